@@ -12,12 +12,12 @@ import consoleRoutes from '../plugins/console/index.ts'
 import cors from '../plugins/cors/index.ts'
 import discovery from '../plugins/discovery/index.ts'
 import docs from '../plugins/docs/index.ts'
+import fastPath from '../plugins/fast-path/index.ts'
 import health from '../plugins/health/index.ts'
 import { clusterIdHeader } from '../plugins/http/cluster-id.ts'
 import json from '../plugins/json/index.ts'
 import history from '../plugins/history/index.ts'
 import keys from '../plugins/keys/index.ts'
-import fastPath from '../plugins/keys/fast-path.ts'
 import listeners from '../plugins/listeners/index.ts'
 import locks from '../plugins/locks/index.ts'
 import metrics, { metricsRoute } from '../plugins/metrics/index.ts'
@@ -64,7 +64,7 @@ export async function buildServer (config: Config, logger: FastifyBaseLogger): P
     ...listenerOptions(config, security),
     return503OnClosing: false,
     routerOptions: { maxParamLength: 16 * 1024, caseSensitive: true },
-    genReqId: ({ failed }) => failed?.requestId ?? nextId(),
+    genReqId: ({ started }) => started?.requestId ?? nextId(),
     // Recovery can take minutes after a power failure.
     pluginTimeout: 0,
     frameworkErrors: frameworkErrors(errors, prepareResponse),
@@ -108,6 +108,7 @@ async function registerPlugins (
   await app.register(trace)
   await app.register(caching)
   await app.register(cors)
+  await app.register(fastPath, { nextRequestId })
   await app.register(shutdown)
   await app.register(stalledClients)
   await app.register(problems, { errors })
@@ -144,7 +145,6 @@ async function registerPlugins (
   await app.register(collections)
   await app.register(usage)
   await app.register(keys)
-  await app.register(fastPath, { nextRequestId })
   await app.register(history)
   await app.register(transactions)
   await app.register(receipts, { renderProblem: (problem) => renderProblem(errors, problem).body })

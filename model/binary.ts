@@ -1,8 +1,31 @@
 /** Writes a safe integer as an unsigned 64-bit number, big-endian. A BigInt would cost an allocation per number. */
 export function writeU64 (target: Buffer, value: number, offset: number): number {
-  target.writeUInt32BE(Math.floor(value / 0x1_0000_0000), offset)
-  target.writeUInt32BE(value >>> 0, offset + 4)
-  return offset + 8
+  writeU32(target, value / 0x1_0000_0000, offset)
+  return writeU32(target, value, offset + 4)
+}
+
+/** Writes the lowest 32 bits of a number. Unlike `Buffer.writeUInt32BE`, this function does not check its arguments. */
+function writeU32 (target: Buffer, value: number, offset: number): number {
+  target[offset] = value >>> 24
+  target[offset + 1] = value >>> 16
+  target[offset + 2] = value >>> 8
+  target[offset + 3] = value
+  return offset + 4
+}
+
+/** Up to this length, a loop over an ASCII string is faster than a call of a native function. */
+const shortTextMax = 48
+
+/** Writes a string as UTF-8, and returns the offset after it. The target must have enough room. */
+export function writeText (target: Buffer, text: string, offset: number): number {
+  const { length } = text
+  if (length > shortTextMax) return offset + target.write(text, offset)
+  for (let at = 0; at < length; at++) {
+    const unit = text.charCodeAt(at)
+    if (unit > 0x7f) return offset + target.write(text, offset)
+    target[offset + at] = unit
+  }
+  return offset + length
 }
 
 export function readU64 (source: Buffer, offset: number): number {
@@ -20,8 +43,14 @@ const scratchBytesMax = 1024 * 1024
  * one turn of the event loop, before creating the next one.
  */
 export class BinaryWriter {
-  #buffer = scratch
-  #at = 0
+  #buffer: Buffer
+  #at: number
+
+  /** To write directly to another buffer, pass that buffer and an offset. The buffer must have enough room. */
+  constructor (buffer: Buffer = scratch, at = 0) {
+    this.#buffer = buffer
+    this.#at = at
+  }
 
   #reserve (bytes: number): Buffer {
     const needed = this.#at + bytes
@@ -47,8 +76,7 @@ export class BinaryWriter {
   }
 
   u32 (value: number): this {
-    this.#reserve(4).writeUInt32BE(value, this.#at)
-    this.#at += 4
+    this.#at = writeU32(this.#reserve(4), value, this.#at)
     return this
   }
 
@@ -61,29 +89,41 @@ export class BinaryWriter {
   text (value: string): this {
     // A UTF-16 unit takes at most three bytes in UTF-8.
     const buffer = this.#reserve(2 + value.length * 3)
-    const length = buffer.write(value, this.#at + 2)
+    const length = writeText(buffer, value, this.#at + 2) - this.#at - 2
     if (length > 0xffff) throw new RangeError('string is longer than 65,535 bytes')
-    buffer.writeUInt16BE(length, this.#at)
+    buffer[this.#at] = length >>> 8
+    buffer[this.#at + 1] = length
     this.#at += 2 + length
     return this
   }
 
   bytes (value: Buffer): this {
-    this.u32(value.length)
-    value.copy(this.#reserve(value.length), this.#at)
-    this.#at += value.length
-    return this
+    return this.u32(value.length).raw(value)
   }
 
   /** Writes a string as UTF-8, without its length. */
   rawText (value: string): this {
-    this.#at += this.#reserve(value.length * 3).write(value, this.#at)
+    this.#at = writeText(this.#reserve(value.length * 3), value, this.#at)
+    return this
+  }
+
+  /** Writes the digits of a safe integer that is not negative. */
+  decimal (value: number): this {
+    let digits = 1
+    for (let limit = 10; limit <= value; limit *= 10) digits++
+    const buffer = this.#reserve(digits)
+    for (let at = this.#at + digits - 1, rest = value; at >= this.#at; at--) {
+      const digit = rest % 10
+      buffer[at] = 0x30 + digit
+      rest = (rest - digit) / 10
+    }
+    this.#at += digits
     return this
   }
 
   /** Writes bytes without their length. */
   raw (value: Buffer): this {
-    value.copy(this.#reserve(value.length), this.#at)
+    this.#reserve(value.length).set(value, this.#at)
     this.#at += value.length
     return this
   }

@@ -1,6 +1,6 @@
 import { tryExecute, neededRows } from './apply/command.ts'
 import type { Catalog } from './catalog.ts'
-import type { Change } from './rows/change.ts'
+import type { StoredChange } from './rows/change.ts'
 import { Cluster } from './apply/cluster.ts'
 import {
   advanceClocks, type AppliedConfiguration, checkFormat, checksumText, encodePosition, type Position,
@@ -18,7 +18,8 @@ import { Problem } from '../model/problem.ts'
 import { restoreRows } from './snapshots/restore.ts'
 import { RowCache } from './engine/row-cache.ts'
 import { MissingRows, Staging } from './apply/staging.ts'
-import type { RowOperations, Store } from './engine/store.ts'
+import { PendingValues } from './pending-values.ts'
+import { RowOperations, type RowOperation, type Store } from './engine/store.ts'
 import type { Command, Outcome, Settings, SingleCommand, WriteProposal } from '../model/types.ts'
 import type { UsageCounters } from './usage.ts'
 
@@ -39,8 +40,16 @@ const writingBytesMax = 16 * 1024 * 1024
 
 const cacheBytesDefault = 32 * 1024 * 1024
 
+/** Limit for `PendingValues.bytes`. A recovery reads at most this much of the history. */
+const pendingBytesMax = 16 * 1024 * 1024
+
+/** Number of pending values that one write stores. This takes about a millisecond on the main thread. */
+const valuesPerStep = 256
+
 export interface DatabaseOptions {
   cacheBytes?: number
+  /** Maximum number of pending values. The default is 0: each batch stores its values. */
+  pendingValuesMax?: number
   /**
    * Called every few seconds with the number of rows read so far, while the usage is computed for data from an earlier
    * release.
@@ -71,12 +80,18 @@ export class Database {
   readonly cache: RowCache
   readonly #gate: GatedStore
   readonly #cluster: Cluster
+  readonly #pending = new PendingValues()
+  readonly #pendingValuesMax: number
+  /** Number of reads that need all values in the store. */
+  #valueReaders = 0
+  /** True while a batch has effects that readers must not see yet. */
+  #isStaging = false
   #working: Catalog
   #position: Position
   #outcomes: OutcomeChunks
   #tenantLists: TenantLists
   /** Changes that `#tenantLists` has not stored yet. */
-  #unlisted: Change[] = []
+  #unlisted: StoredChange[] = []
   #isIncomplete: boolean
   readonly #onUsageProgress: (rows: number) => void
   #failure: Error | null = null
@@ -85,15 +100,17 @@ export class Database {
   #exclusive: Promise<void> | null = null
   #writing: Promise<void> = Promise.resolve()
   #writingBytes = 0
-  #changesListener: (changes: Change[]) => void = () => {}
+  #changesListener: (changes: StoredChange[]) => void = () => {}
   readonly #nodesListeners: Array<() => void> = []
   readonly #restoreListeners: Array<() => void> = []
 
   private constructor (
-    gate: GatedStore, { cacheBytes, onUsageProgress }: Required<DatabaseOptions>, content: DatabaseState
+    store: Store, { cacheBytes, pendingValuesMax, onUsageProgress }: Required<DatabaseOptions>, content: DatabaseState
   ) {
+    const gate = new GatedStore(store, notReadyReason, (read) => this.#withAllValues(read))
     this.store = gate
-    this.cache = new RowCache(gate, cacheBytes)
+    this.#pendingValuesMax = pendingValuesMax
+    this.cache = new RowCache(gate, this.#pending, cacheBytes)
     this.catalog = content.catalogs[0]
     this.usage = content.usage
     this.gaps = content.gaps
@@ -114,12 +131,13 @@ export class Database {
    * @throws FormatError if this release cannot read the layout of the store
    */
   static async open (
-    store: Store, { cacheBytes = cacheBytesDefault, onUsageProgress = () => {} }: DatabaseOptions = {}
+    store: Store,
+    { cacheBytes = cacheBytesDefault, pendingValuesMax = 0, onUsageProgress = () => {} }: DatabaseOptions = {}
   ): Promise<Database> {
     await checkFormat(store)
     const content = await readState(store, onUsageProgress)
     await releaseTrimmedHistory(store, content.position)
-    return new Database(new GatedStore(store, notReadyReason), { cacheBytes, onUsageProgress }, content)
+    return new Database(store, { cacheBytes, pendingValuesMax, onUsageProgress }, content)
   }
 
   get clusterId (): string | null {
@@ -160,6 +178,11 @@ export class Database {
 
   get firstRevision (): number {
     return this.#position.firstRevision
+  }
+
+  /** See `OutcomeChunks.newest`. */
+  get newestOutcomes (): number {
+    return this.#outcomes.newest
   }
 
   /** See `Position.indexedSince`. */
@@ -210,7 +233,7 @@ export class Database {
   }
 
   /** Called with the changes of each batch, in order, after readers can see them. */
-  onChanges (listener: (changes: Change[]) => void): void {
+  onChanges (listener: (changes: StoredChange[]) => void): void {
     this.#changesListener = listener
   }
 
@@ -239,6 +262,25 @@ export class Database {
   /** Resolves when all applied entries are in the store. Rejects if a write to the store failed. */
   waitForWrites (): Promise<void> {
     return this.#writing
+  }
+
+  /** Passes the pending values up to a revision to the store, in steps. Entries can be applied at the same time. */
+  async storeValues (until = Number.MAX_SAFE_INTEGER): Promise<void> {
+    while (this.#pending.since <= until) {
+      if (this.#failure !== null) throw new Problem('STORAGE_FAILED', { reason: this.#failure.message }, { cause: this.#failure })
+      if (!this.#isStaging) this.#write([], valuesPerStep, until)
+      if (this.#pending.since <= until) await (this.#isStaging ? this.#applying : this.#writing).catch(() => {})
+    }
+  }
+
+  async #withAllValues<Result> (read: () => Promise<Result>): Promise<Result> {
+    this.#valueReaders++
+    try {
+      if (this.#pending.size > 0) await this.storeValues()
+      return await read()
+    } finally {
+      this.#valueReaders--
+    }
   }
 
   /**
@@ -300,8 +342,12 @@ export class Database {
 
   async #apply (batch: CommittedEntry[]): Promise<Array<Outcome | null>> {
     if (this.#writingBytes > writingBytesMax) await this.#writing
+    // A recovery needs the changes of all pending values.
+    const trimmed = lastTrimmed(batch[0]!)
+    if (this.#pending.since <= trimmed) await this.storeValues(trimmed)
     const staging = new Staging({
-      store: this.store,
+      store: this.#gate.inner,
+      pending: this.#pending,
       cache: this.cache,
       catalog: this.#working,
       position: this.#position,
@@ -313,6 +359,7 @@ export class Database {
       neededRows: () => batch.flatMap(commandsOf).flatMap((command) => neededRows(this.#working, command)),
     })
     const outcomes: Array<Outcome | null> = []
+    this.#isStaging = true
     this.cache.pin()
     try {
       for (const { index, term, command, configuration } of batch) {
@@ -344,20 +391,38 @@ export class Database {
       this.cache.unpin()
     }
     staging.finish()
+    this.#isStaging = false
     this.#position = staging.position
+    this.#store(staging)
     for (const mutation of staging.mutations) this.catalog.mutate(mutation)
     const hasNodesChanged = this.#cluster.publish()
     if (staging.changes.length > 0) this.#changesListener(staging.changes)
-    this.#store(staging)
     if (hasNodesChanged) for (const listener of this.#nodesListeners) listener()
     return outcomes
   }
 
-  /** Writes the effects of a batch. The store calls `#addTotals` just before it writes one or several batches. */
-  #store ({ effects, outcomes, changes }: Staging): void {
+  #store ({ effects, outcomes, changes, values, droppedCollections }: Staging): void {
     for (const outcome of outcomes) this.#outcomes.add(outcome)
     for (const change of changes) this.#unlisted.push(change)
     this.usage.commit()
+    this.#pending.publish(values, changes.reduce((bytes, { start, end }) => bytes + end - start, 0))
+    for (const collection of droppedCollections) this.#pending.dropCollection(collection)
+    this.#write(effects, this.#valueReaders > 0 ? values.length + valuesPerStep : 0, this.revision)
+  }
+
+  /**
+   * Writes the effects of a batch, and the pending values that exceed the limits. The store calls `#addTotals` just
+   * before it writes one or several batches.
+   *
+   * @param count also writes this many pending values, up to the revision `until`
+   */
+  #write (effects: RowOperation[], count: number, until: number): void {
+    const pending = this.#pending
+    const operations = new RowOperations(effects)
+    for (let left = count; left > 0 && pending.since <= until; left--) pending.storeOldest(operations, this.cache)
+    while (pending.size > this.#pendingValuesMax || pending.bytes > pendingBytesMax) {
+      pending.storeOldest(operations, this.cache)
+    }
     let bytes = 0
     for (const effect of effects) if ('value' in effect && effect.value !== null) bytes += effect.value.length
     const written = this.store.writeLater(effects, this.#addTotals)
@@ -372,6 +437,7 @@ export class Database {
     this.#tenantLists.store(operations, this.#unlisted)
     this.#unlisted = []
     this.usage.store(operations)
+    this.#pending.storeSince(operations)
     operations.put('meta', metaKeys.applied, encodePosition(this.#position))
   }
 
@@ -405,6 +471,7 @@ export class Database {
       await this.#applying.catch(() => {})
       await this.#exclusive
       if (this.#failure !== null) throw this.#failure
+      await this.storeValues()
       await this.#writing
       return (await readImage(chunks)).rows
     } catch (error) {
@@ -429,7 +496,7 @@ export class Database {
 
   /** Starts to read the rows that a command needs, before the command is committed. */
   prefetch (command: WriteProposal): void {
-    for (const row of neededRows(this.catalog, command)) this.cache.prefetch(row)
+    for (const row of neededRows(this.catalog, command)) void this.cache.prefetch(row)
   }
 
   /** Makes all applied entries durable. Returns the position up to which the database no longer needs the Raft log. */
@@ -442,6 +509,12 @@ export class Database {
   async close (): Promise<void> {
     await this.store.close()
   }
+}
+
+/** Returns the newest revision that an entry can remove from the history, or 0. */
+function lastTrimmed ({ command }: CommittedEntry): number {
+  if (command?.kind === 'trim') return command.firstRevision - 1
+  return command?.kind === 'trim-tenants' ? command.revisions.reduce((a, b) => Math.max(a, b), 0) : 0
 }
 
 function commandsOf ({ command }: CommittedEntry): SingleCommand[] {

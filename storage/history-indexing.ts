@@ -79,7 +79,7 @@ export async function buildHistoryIndex ({ store, position, gaps, step, onProgre
   // Writes during the build can add changes to the last row of a tenant list, so the range covers the whole row.
   await forEachStep('changes', changeRange(firstRevision, lastListed(last) + 1), async (batch, rows) => {
     const changes = rows.map(({ key, value }) => decodeChange(revisionOfKey(key), value))
-    const [{ revision: first }] = changes as [Change]
+    const first = changes[0]!.revision
     new TenantLists(await readChanges(store, firstListed(first), first - 1)).store(batch, changes)
     for (const change of changes) {
       const version = versionKeyOf(change.scope, change.revision)

@@ -21,7 +21,10 @@ declare module 'rocksdb-native' {
   }
 
   interface ReadBatch {
-    _db: RocksDB
+    readonly _operations: NativeOperation[]
+    /** Receives the result of each operation. */
+    readonly _promises: Array<{ resolve: (value: Buffer | null) => void, reject: (error: Error) => void }>
+    _resize (): void
     get (key: Buffer): Promise<Buffer | null>
     tryFlush (): void
     destroy (): void
@@ -50,7 +53,7 @@ declare module 'rocksdb-native' {
   }
 
   export class ColumnFamily {
-    constructor (name: string, options?: { writeBufferSize?: number, tableBlockSize?: number })
+    constructor (name: string, options?: { writeBufferSize?: number, filterPolicy?: null })
   }
 
   export default class RocksDB {

@@ -76,23 +76,12 @@ export class Authenticator {
     throw this.#unauthenticated('the Authorization header is malformed or has an unsupported scheme')
   }
 
-  /** Returns null if the `Authorization` header contains no valid bearer token. */
-  identifyByToken (authorization: string): Identification | null {
-    const token = /^Bearer +(\S+) *$/i.exec(authorization)?.[1]
-    return token === undefined ? null : this.#findToken(token)
-  }
-
   #bearer (token: string, address: string): Identification {
-    const found = this.#findToken(token)
-    if (found !== null) return found
-    throw this.#countFailure(address, 'the token is invalid')
-  }
-
-  #findToken (token: string): Identification | null {
     const { tokens } = this.#options
     const digest = digestOf(token)
     const identity = tokens?.().identityOf(digest) ?? null
-    return identity === null ? null : { identity, isValid: () => tokens!().identityOf(digest) === identity }
+    if (identity !== null) return { identity, isValid: () => tokens!().identityOf(digest) === identity }
+    throw this.#countFailure(address, 'the token is invalid')
   }
 
   #basic (credentials: string, address: string): Identification | Promise<Identification> {

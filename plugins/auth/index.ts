@@ -1,4 +1,3 @@
-import type { IncomingHttpHeaders } from 'node:http'
 import type { FastifyInstance, FastifyRequest } from 'fastify'
 import fp from 'fastify-plugin'
 import { Problem } from '../../model/problem.ts'
@@ -27,11 +26,6 @@ export interface AccessControl {
   /** Returns the permissions of the caller. */
   of: (request: Pick<FastifyRequest, 'caller'>) => Access
   /**
-   * Identifies the caller by the headers alone. Returns null if this is not possible, for example for a password or for
-   * wrong credentials.
-   */
-  quickly: (headers: IncomingHttpHeaders) => Pick<FastifyRequest, 'caller'> | null
-  /**
    * Checks the access rule of the route again. Call this after a wait, because permissions may have changed.
    *
    * @throws Problem FORBIDDEN, UNAUTHENTICATED
@@ -44,9 +38,6 @@ export interface AccessControl {
   /** Reloads the password, token and policy files. */
   reload: () => Promise<void>
 }
-
-/** Maximum number of `Host` headers to remember for `AccessControl.quickly`. */
-const allowedHostsMax = 100
 
 /**
  * Authenticates callers and checks their permissions. Register this plugin before the routes that it protects. The
@@ -62,7 +53,6 @@ async function auth (app: FastifyInstance): Promise<void> {
   app.addHook('onRoute', (route) => { routes.push(ruleOf(route)) })
   app.addHook('onReady', async () => authMetrics(app.metrics.registry, denied, files.counts))
   app.decorateRequest('caller', null)
-  let identifyQuickly: AccessControl['quickly'] = () => null
   app.decorate('access', {
     isOn,
     routes,
@@ -71,7 +61,6 @@ async function auth (app: FastifyInstance): Promise<void> {
       if (request.caller === null) throw new Error('an open route cannot check the permissions of its caller')
       return request.caller
     },
-    quickly: (headers) => identifyQuickly(headers),
     recheck ({ caller, routeOptions: { config }, params }) {
       caller?.authorize(config as RouteRule, params)
     },
@@ -92,15 +81,9 @@ async function auth (app: FastifyInstance): Promise<void> {
   })
   if (!isOn) {
     logOpenAccess(app)
-    const anonymous = { caller: null }
-    const allowed = new Set<string>()
-    identifyQuickly = ({ host = '' }) => allowed.has(host) ? anonymous : null
     app.addHook('onRequest', (request, _reply, next) => {
       const problem = isOpen(request) ? null : hostProblem(request)
-      if (problem === null) {
-        if (!isOpen(request) && allowed.size < allowedHostsMax) allowed.add(request.headers.host ?? '')
-        return next()
-      }
+      if (problem === null) return next()
       denied.HOST_NOT_ALLOWED++
       next(problem)
     })
@@ -114,17 +97,12 @@ async function auth (app: FastifyInstance): Promise<void> {
     tokens: tokens.isConfigured ? () => tokens.value : null,
     failuresMax: config.authFailuresMax,
   })
-  const context: CallerContext = {
+  addAuthHooks(app, authenticator, {
     database: () => app.database,
     rightsOf: (identity) => policy.value.rightsOf(identity),
     schemes: authenticator.schemes,
     onDenied: ({ code }) => { if (code in denied) denied[code as keyof DeniedCounts]++ },
-  }
-  identifyQuickly = ({ authorization }) => {
-    const identification = authorization === undefined ? null : authenticator.identifyByToken(authorization)
-    return identification === null ? null : { caller: new Caller(identification, context) }
-  }
-  addAuthHooks(app, authenticator, context, hostProblem)
+  }, hostProblem)
   const paths = [passwords, tokens, policy].filter(({ isConfigured }) => isConfigured).map(({ path }) => path)
   app.log.info({ paths }, `access control enabled${policy.isConfigured ? '' : ', authenticated callers have full access'}`)
 }

@@ -69,14 +69,13 @@ export const outcomes = {
  *
  * @throws Problem INVALID_FIELD
  */
-export function toWrite (
-  { changes, ifRevision, idempotencyKey, ...change }: Static<typeof line>, batchChangesMax: number
-): WriteRequest {
+export function toWrite (content: Static<typeof line>, batchChangesMax: number): WriteRequest {
+  const { changes, ifRevision, idempotencyKey } = content
   if (changes === undefined) {
-    const write: WriteRequest = { then: [operationOf(change)], idempotencyKey }
-    return ifRevision === undefined ? write : { ...write, ...conditionOf(change, ifRevision) }
+    const write: WriteRequest = { then: [operationOf(content)], idempotencyKey }
+    return ifRevision === undefined ? write : { ...write, ...conditionOf(content, ifRevision) }
   }
-  if (ifRevision !== undefined || Object.keys(change).length > 0) {
+  if (Object.keys(content).length > (idempotencyKey === undefined ? 1 : 2)) {
     throw invalid('/changes', 'cannot be combined with other fields: the body is either one change or a batch')
   }
   if (changes.length > batchChangesMax) {
@@ -89,8 +88,14 @@ export function toReply ({ written: changes }: SuccessfulOutcome, isBatch: boole
   return isBatch ? { changes: changes.map(toJson) } : toJson(changes[0]!)
 }
 
-function operationOf ({ type = 'put', data: value, ...names }: Static<typeof single>): Operation {
-  const operation: Operation = { type, ...names }
+/** Copies the members one by one, because spreading an object takes several times as long. */
+function operationOf ({ type = 'put', tenant, collection, key, tags, message, data: value }: Static<typeof single>): Operation {
+  const operation: Operation = { type }
+  if (tenant !== undefined) operation.tenant = tenant
+  if (collection !== undefined) operation.collection = collection
+  if (key !== undefined) operation.key = key
+  if (tags !== undefined) operation.tags = tags
+  if (message !== undefined) operation.message = message
   if (value !== undefined) operation.data = (value as RawJson).bytes
   return operation
 }

@@ -1,5 +1,5 @@
 import type { ServerResponse } from 'node:http'
-import type { Change } from '../../storage/rows/change.ts'
+import type { Change, StoredChange } from '../../storage/rows/change.ts'
 import { Problem } from '../../model/problem.ts'
 import { ChunkCache, FeedStream, type EndReason, type StreamOptions } from './stream.ts'
 import { Tail } from './tail.ts'
@@ -54,8 +54,9 @@ export class Feed {
    * Publishes the changes of one batch. Delivery starts after the current turn of the event loop. Therefore, even
    * thousands of readers do not delay the responses to writers, and one delivery can contain several batches.
    */
-  publish (changes: Change[]): void {
+  publish (changes: StoredChange[]): void {
     this.tail.push(changes)
+    if (this.#streams.size === 0 && this.waiters.size === 0) return
     // Permissions apply to tenant names, so a change to a tenant can end the access of a reader. Disconnect such a
     // reader before the changes are delivered.
     if (this.#options.isGuarded && changes.some(({ scope }) => scope.type.startsWith('tenant-'))) this.recheckAccess()

@@ -1,5 +1,5 @@
 import { escapeLineSeparators } from '../../model/json.ts'
-import type { Change } from '../../storage/rows/change.ts'
+import { StoredChange, type Change } from '../../storage/rows/change.ts'
 
 /** Format of a stream: server-sent events, or one JSON object per line. */
 export type Framing = 'sse' | 'ndjson'
@@ -45,10 +45,16 @@ export function encodeProgress (framing: Framing, lastRevision: number, atEnd: b
 /** Approximate memory for the objects of one frame. */
 const frameOverheadBytes = 400
 
+const noSlab = Buffer.alloc(0)
+
 /** The newest changes in memory, without gaps, up to `bytesMax`. */
 export class Tail {
-  /** Frames are created when a stream needs them. */
-  #changes: Array<Change | Frame> = []
+  /** The row of each change. Objects for all changes would make garbage collections slow. */
+  readonly #slabs: Buffer[] = []
+  readonly #starts: number[] = []
+  readonly #ends: number[] = []
+  /** Frames are created when a reader needs them. */
+  readonly #frames: Array<Frame | null> = []
   /** Array index of the oldest change. Changes before this index are unused, and are removed in batches. */
   #start = 0
   #bytes = 0
@@ -64,36 +70,35 @@ export class Tail {
   }
 
   get firstRevision (): number {
-    return this.lastRevision - (this.#changes.length - this.#start) + 1
+    return this.lastRevision - (this.#frames.length - this.#start) + 1
   }
 
   get bytes (): number {
     return this.#bytes
   }
 
-  push (changes: Change[]): void {
+  push (changes: StoredChange[]): void {
     for (const change of changes) {
       if (change.revision !== this.lastRevision + 1) {
         throw new Error(`change ${change.revision} does not follow ${this.lastRevision}`)
       }
       this.lastRevision = change.revision
-      this.#changes.push(change)
-      this.#bytes += sizeOf(change)
+      this.#slabs.push(change.slab)
+      this.#starts.push(change.start)
+      this.#ends.push(change.end)
+      this.#bytes += this.#sizeAt(this.#frames.push(null) - 1)
     }
-    while (this.#bytes > this.#bytesMax && this.#start < this.#changes.length) {
-      this.#bytes -= sizeOf(this.#changes[this.#start]!)
-      this.#start++
+    while (this.#bytes > this.#bytesMax && this.#start < this.#frames.length) {
+      this.#bytes -= this.#sizeAt(this.#start)
+      this.#frames[this.#start] = null
+      this.#slabs[this.#start++] = noSlab
     }
-    if (this.#start > 1024 && this.#start > this.#changes.length / 2) {
-      this.#changes = this.#changes.slice(this.#start)
-      this.#start = 0
-    }
+    if (this.#start > 1024 && this.#start > this.#frames.length / 2) this.#remove(this.#start)
   }
 
   /** Drops all changes. The next change must follow `lastRevision`. */
   restart (lastRevision: number): void {
-    this.#changes = []
-    this.#start = 0
+    this.#remove(this.#frames.length)
     this.#bytes = 0
     this.lastRevision = lastRevision
     this.restarts++
@@ -107,17 +112,18 @@ export class Tail {
   /** @throws RangeError if the revision is not in memory */
   frame (revision: number): Frame {
     const at = this.#start + revision - this.firstRevision
-    const change = this.#changes[at]
-    if (change === undefined) throw new RangeError(`change ${revision} is not in memory`)
-    if (change instanceof Frame) return change
-    const frame = new Frame(change)
-    this.#changes[at] = frame
-    return frame
+    if (at < this.#start || at >= this.#frames.length) throw new RangeError(`change ${revision} is not in memory`)
+    this.#frames[at] ??= new Frame(new StoredChange(revision, this.#slabs[at]!, this.#starts[at]!, this.#ends[at]!))
+    return this.#frames[at]
   }
-}
 
-/** A change takes up to three times its size: the stored JSON and two encoded forms. */
-function sizeOf (item: Change | Frame): number {
-  const { bytes } = item instanceof Frame ? item.change : item
-  return bytes * 3 + frameOverheadBytes
+  /** A change takes up to three times its size: the row and two encoded forms. */
+  #sizeAt (at: number): number {
+    return (this.#ends[at]! - this.#starts[at]!) * 3 + frameOverheadBytes
+  }
+
+  #remove (count: number): void {
+    for (const list of [this.#slabs, this.#starts, this.#ends, this.#frames]) list.splice(0, count)
+    this.#start = 0
+  }
 }

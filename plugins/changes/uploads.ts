@@ -100,7 +100,8 @@ export class Uploads {
     const { batchChangesMax, jsonDepthMax } = this.#app.config
     const line = parseEnvelope(text, jsonDepthMax) as Static<typeof lineSchema>
     if (!this.#validate(line)) throw new Problem('INVALID_FIELD', explain(this.#validate.errors as ErrorObject[], 'body'))
-    const write = { ...toWrite(line, batchChangesMax), supportsConditions: true }
+    const write = toWrite(line, batchChangesMax)
+    write.supportsConditions = true
     return { request: write, proposal: this.#app.prepareWrite(request, write), isBatch: line.changes !== undefined }
   }
 }

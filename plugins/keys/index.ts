@@ -5,7 +5,7 @@ import type { CollectionRow, TenantNode } from '../../storage/catalog.ts'
 import { readValue, readKeys } from '../../storage/read/values.ts'
 import { Problem } from '../../model/problem.ts'
 import { timestampText, type RawJson } from '../../model/json.ts'
-import type { Operation, StoredValue, Compare } from '../../model/types.ts'
+import type { Operation, Compare } from '../../model/types.ts'
 import { findPastCollection } from '../../storage/read/past-catalog.ts'
 import { readPastKeys, readPastValue } from '../../storage/read/past-values.ts'
 import { assertReadable, pastQuery, pastRevisionOf } from '../history/past-revision.ts'
@@ -17,6 +17,8 @@ import {
   newTags, problems, withHeaders, writeHeaders, written,
 } from '../http/schemas.ts'
 import { sendJson } from '../http/send-json.ts'
+import { fastReads, fastWrites } from './fast-handlers.ts'
+import { etagOf, renderKey, renderKeys } from './render.ts'
 
 const listQuery = Type.Object({
   prefix: Type.String({ default: '', description: 'Returns only keys that start with this text.' }),
@@ -57,9 +59,9 @@ const readConditions = Type.Object({
 const getQuery = Type.Object({ ...pastQuery, consistency }, { additionalProperties: false })
 
 const base = '/tenants/:tenant/collections/:collection/keys'
-export const keyRoute = `${base}/:key`
+const keyRoute = `${base}/:key`
 
-export const namesInPath = { tenant: 'tenant', collection: 'collection', key: 'key' }
+const namesInPath = { tenant: 'tenant', collection: 'collection', key: 'key' }
 
 interface PathNames {
   tenant: string
@@ -120,6 +122,7 @@ export default async function keys (instance: FastifyInstance): Promise<void> {
     },
   }, async (request, reply) => {
     rejectConditions(request, ['if-match'])
+    if (request.method === 'GET') app.allowFastPath(request, fastReads)
     if (request.query.consistency === 'linearizable') await app.raft.readBarrier()
     const { key } = request.params
     const revision = await pastRevisionOf(database, request.query)
@@ -150,6 +153,7 @@ export default async function keys (instance: FastifyInstance): Promise<void> {
       response: { 200: withHeaders(written, etag), 201: withHeaders(written, etag), 202: accepted, ...problems },
     },
   }, async (request, reply) => {
+    app.allowFastPath(request, fastWrites)
     const { data: value, tags: changeTags, message } = request.body
     const { tenant, collection, key } = request.params
     const put: Operation = { type: 'put', tenant, collection, key, data: (value as RawJson).bytes }
@@ -209,35 +213,6 @@ export default async function keys (instance: FastifyInstance): Promise<void> {
     if (params.key !== undefined) checkKey(params.key, config.keyBytesMax, 'key')
     return { tenant, collection }
   }
-}
-
-const closing = Buffer.from('}')
-const comma = Buffer.from(',')
-
-/** Returns the start of the JSON text of a key: all fields except `data`. */
-export function keyHead ({ key, revision, timestamp }: StoredValue): string {
-  return `{"key":${JSON.stringify(key)},"revision":${revision},"timestamp":"${new Date(timestamp).toISOString()}"`
-}
-
-/** Renders a key with its value as JSON. Copies the stored bytes of the value without parsing them. */
-function renderKey (value: StoredValue, withData = true): Buffer {
-  const head = keyHead(value)
-  return withData ? Buffer.concat([Buffer.from(`${head},"data":`), value.data, closing]) : Buffer.from(`${head}}`)
-}
-
-function renderKeys (values: StoredValue[], next: string | null, withData: boolean): Buffer {
-  const parts: Buffer[] = [Buffer.from('{"keys":[')]
-  values.forEach((value, at) => {
-    if (at > 0) parts.push(comma)
-    parts.push(renderKey(value, withData))
-  })
-  parts.push(Buffer.from(`],"next":${JSON.stringify(next)}}`))
-  return Buffer.concat(parts)
-}
-
-/** The entity tag of a key is the revision of its value. */
-export function etagOf (revision: number): string {
-  return `"${revision}"`
 }
 
 const entityTag = new RegExp(`^"${revisionPattern}"$`)

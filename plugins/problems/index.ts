@@ -34,7 +34,6 @@ function problems (app: FastifyInstance, { errors }: ProblemsOptions, done: () =
     next()
   })
   app.addHook('onRequest', ({ raw }, _reply, next) => {
-    if (raw.failed !== undefined) return next(raw.failed.problem)
     if (closing) return next(new Problem('DRAINING', { reason: 'the node is shutting down' }))
     next(protocolViolation(raw))
   })

@@ -81,14 +81,14 @@ export class Housekeeping {
 
   async #hasExpired (): Promise<boolean> {
     const { database, clock } = this.#options
-    const { applied, timestamp } = database
+    const { newestOutcomes, timestamp } = database
     const now = clock.timestamp
     if (await this.#firstOf(expiredRange(database.retentionTimeAt(now))) !== null) return true
     // The retention time advances only when a command is applied. Without client writes, this node must therefore
     // propose a command, so that idempotency keys do not expire late.
     const isIdle = now - timestamp > retentionStepMsMax / 2
     if (isIdle && await this.#firstOf(expiredRange(Number.MAX_SAFE_INTEGER)) !== null) return true
-    const chunk = await this.#firstOf(closedChunks(applied.index))
+    const chunk = await this.#firstOf(closedChunks(newestOutcomes))
     return chunk !== null && expiredChunks([chunk], now) !== null
   }
 

@@ -1,5 +1,5 @@
 import { isUtf8 } from 'node:buffer'
-import { createHash } from 'node:crypto'
+import { hash } from 'node:crypto'
 import type { FastifyInstance, FastifyRequest } from 'fastify'
 import fp from 'fastify-plugin'
 import { expectedTenantNames } from '../../storage/catalog.ts'
@@ -53,7 +53,7 @@ declare module 'fastify' {
      */
     prepareWrite: (request: Pick<FastifyRequest, 'headers' | 'caller'>, write: WriteRequest) => WriteProposal
     /** Returns the problem for a write that the database has rejected. */
-    rejectionOf: (request: FastifyRequest, write: WriteRequest, outcome: RejectedOutcome) => Problem
+    rejectionOf: (request: Pick<FastifyRequest, 'caller'>, write: WriteRequest, outcome: RejectedOutcome) => Problem
     /**
      * Checks permissions, names and limits, then proposes an atomic write. Waits until the write is applied, then
      * returns the result of `toResponse`. With `ack=leader` or `ack=queue`, returns a receipt and sets status 202.
@@ -86,8 +86,8 @@ async function writes (app: FastifyInstance): Promise<void> {
     if (isLow) throw new Problem('DISK_FULL', { freeBytes, neededBytes })
     const place: Place = { branch: 'compare', number: 0, at, fields }
     for (; place.number < compare.length; place.number++) checkCompare(compare[place.number]!, place, limits)
-    checkOperations(then, { ...place, branch: 'then' }, limits)
-    if (otherwise !== undefined) checkOperations(otherwise, { ...place, branch: 'else' }, limits)
+    checkOperations(then, 'then', place, limits)
+    if (otherwise !== undefined) checkOperations(otherwise, 'else', place, limits)
     const message = messageOf(request)
     if (message !== null) for (const operation of [...then, ...otherwise ?? []]) operation.message ??= message
     const write: WriteProposal = { kind: 'write', compare, then }
@@ -158,7 +158,8 @@ function assertPermissions (
 
 /** Returns a 16-byte hash of the content of a write. A retry has the same fingerprint, even through another route. */
 function fingerprintOf (write: WriteProposal): Buffer {
-  return createHash('sha256').update(encodeProposal(write)).digest().subarray(0, 16)
+  // A digest as a buffer would allocate native memory, which takes longer than the hash.
+  return Buffer.from(hash('sha256', encodeProposal(write), 'binary').slice(0, 16), 'latin1')
 }
 
 function ackOf ({ query }: FastifyRequest): Ack {
@@ -206,7 +207,8 @@ function fieldOf ({ branch, number, at, fields }: Place, member: keyof Operation
   return fields[member] ?? `${at(branch, number)}/${member}`
 }
 
-function checkOperations (operations: readonly Operation[], place: Place, limits: NameLimits): void {
+function checkOperations (operations: readonly Operation[], branch: Branch, place: Place, limits: NameLimits): void {
+  place.branch = branch
   for (place.number = 0; place.number < operations.length; place.number++) {
     checkOperation(operations[place.number]!, place, limits)
   }

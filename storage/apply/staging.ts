@@ -1,12 +1,14 @@
 import type { TenantLimits } from '../../model/types.ts'
 import type { Catalog, Mutation, TenantRow } from '../catalog.ts'
-import type { Change } from '../rows/change.ts'
+import type { PendingValues, StagedValue } from '../pending-values.ts'
+import { releaseChangesFrom, type StoredChange } from '../rows/change.ts'
+import { keyStateOf, type KeyState } from '../rows/value.ts'
 import { chainChecksum } from '../rows/checksum.ts'
 import type { HistoryGap } from '../rows/history-gap.ts'
 import type { StoredReceipt } from '../rows/outcomes.ts'
 import type { Position } from '../rows/meta.ts'
 import type { TenantLists } from '../rows/tenant-lists.ts'
-import { isInRange, tenantRowKey } from '../rows/keys.ts'
+import { tenantRowKey } from '../rows/keys.ts'
 import type { CachedKey, RowCache } from '../engine/row-cache.ts'
 import type { Family, Range, Row, RowKey, RowOperation, Store } from '../engine/store.ts'
 import type { UsageCounters } from '../usage.ts'
@@ -29,6 +31,8 @@ interface Savepoint {
   mutations: number
   undo: number
   replaced: number
+  values: number
+  dropped: number
   revision: number
   usage: number
 }
@@ -36,6 +40,7 @@ interface Savepoint {
 interface StagingOptions {
   store: Store
   cache: RowCache
+  pending: PendingValues
   catalog: Catalog
   position: Position
   /** Key of the newest chunk of outcomes. */
@@ -61,11 +66,13 @@ interface Missing {
   range?: RangeRequest
 }
 
-/** Thrown when a command needs rows that are not loaded. The caller loads the rows and executes the command again. */
-export class MissingRows extends Error {
+/**
+ * Thrown when a command needs rows that are not loaded. The caller loads the rows and executes the command again. This
+ * class is not an `Error`, because a stack trace costs more than a write.
+ */
+export class MissingRows {
   readonly missing: Missing
   constructor (missing: Missing) {
-    super('rows are not loaded')
     this.missing = missing
   }
 }
@@ -73,9 +80,6 @@ export class MissingRows extends Error {
 /**
  * The state during a batch: the stored rows, overlaid with the effects of the commands executed so far. The effects of
  * the running command can be rolled back until `commit`.
- *
- * Values and idempotency keys are changed directly in the cache. Readers can therefore see a write shortly before the
- * revision of the database advances, but never a part of a write.
  */
 export class Staging {
   readonly catalog: Catalog
@@ -88,7 +92,11 @@ export class Staging {
   readonly tenantLists: TenantLists
   readonly limits: readonly TenantLimits[]
   readonly lastOutcomes: number
-  readonly changes: Change[] = []
+  readonly changes: StoredChange[] = []
+  /** All puts and deletes of keys. They become pending values at the end of the batch. */
+  readonly values: StagedValue[] = []
+  /** Ids of the deleted collections. */
+  readonly droppedCollections: number[] = []
   readonly mutations: Mutation[] = []
   /** Outcomes to store for receipts. */
   readonly outcomes: StoredReceipt[] = []
@@ -98,6 +106,7 @@ export class Staging {
   readonly position: Position
   readonly #store: Store
   readonly #cache: RowCache
+  readonly #pending: PendingValues
   #neededRows: () => CachedKey[]
   /** Rows that were read for this batch and are not in the cache. */
   readonly #loaded = new Map<string, Buffer | null>()
@@ -110,9 +119,10 @@ export class Staging {
   /** The state at the start of the running command. */
   #checkpoint: Savepoint
 
-  constructor (
-    { store, cache, catalog, position, lastOutcomes, tenantLists, usage, gaps, limits, neededRows }: StagingOptions
-  ) {
+  constructor ({
+    store, cache, pending, catalog, position, lastOutcomes, tenantLists, usage, gaps, limits, neededRows,
+  }: StagingOptions) {
+    this.#pending = pending
     this.#store = store
     this.#cache = cache
     this.#neededRows = neededRows
@@ -126,7 +136,26 @@ export class Staging {
     this.#checkpoint = this.savepoint()
   }
 
-  /** Returns the current value of a cached row, including effects of this batch. */
+  /** Returns the current state of a key, including effects of this batch. */
+  keyState (row: CachedKey): KeyState {
+    const pending = this.#pending.get(row)
+    return pending === undefined ? keyStateOf(this.cached(row)) : pending.staged ?? pending
+  }
+
+  /**
+   * Makes a put or delete the newest change of its key.
+   *
+   * @param before the result of `keyState`
+   * @param dataBytes size of the new value, or 0 for a delete
+   */
+  setValue (row: CachedKey, before: KeyState, change: StoredChange, dataBytes: number, hasData: boolean): void {
+    const pending = this.#pending.get(row) ?? this.#pending.add(row, before.revision)
+    const { revision, timestamp } = this.position
+    pending.staged = { revision, dataBytes, hasData, timestamp, pending, change, replaced: pending.staged }
+    this.values.push(pending.staged)
+  }
+
+  /** Returns the current value of a cached row, including the effects of `putCached`. */
   cached (row: CachedKey): Buffer | null {
     const value = this.#cache.peek(row)
     if (value === undefined) throw new MissingRows({ cached: [row] })
@@ -147,20 +176,13 @@ export class Staging {
     return values as Array<Buffer | null>
   }
 
-  /** Returns the current rows of a range in order, including effects of this batch. */
+  /** Returns the stored rows of a range in order, without pending values and effects of this batch. */
   range (
     family: Family, range: Range, valueBytes: number, limits: Pick<RangeRequest, 'limit' | 'bytesMax'> = {}
   ): RangeRow[] {
     const loaded = this.#ranges.get(rangeName(family, range))
     if (loaded === undefined) throw new MissingRows({ range: { family, range, valueBytes, ...limits } })
-    const rows = new Map(loaded.map((row) => [nameOf(family, row.key), row]))
-    for (const effect of this.effects) {
-      if ('range' in effect || effect.family !== family || !isInRange(effect.key, range)) continue
-      const { key, value } = effect
-      if (value === null) rows.delete(nameOf(family, key))
-      else rows.set(nameOf(family, key), { key, value, valueBytes: value.length })
-    }
-    return [...rows.values()].sort((a, b) => Buffer.compare(a.key, b.key))
+    return loaded
   }
 
   put (family: Family, key: Buffer, value: Buffer): void {
@@ -209,17 +231,17 @@ export class Staging {
   }
 
   /** Stores the outcome of the running command for its receipt. The command must not fail after this call. */
-  storeOutcome (outcome: Pick<StoredReceipt, 'id' | 'keptUntil' | 'outcome'>): void {
+  storeOutcome ({ id, keptUntil, outcome }: Pick<StoredReceipt, 'id' | 'keptUntil' | 'outcome'>): void {
     const { index, timestamp } = this.position
-    this.#outcome = { index, timestamp, ...outcome }
+    this.#outcome = { index, timestamp, id, keptUntil, outcome }
   }
 
   /** Adds the effects of the running command to the batch. */
   commit (): void {
     if (this.#outcome !== null) this.outcomes.push(this.#outcome)
     this.#outcome = null
-    this.#replaced.length = 0
-    this.#undo.length = 0
+    if (this.#replaced.length > 0) this.#replaced.length = 0
+    if (this.#undo.length > 0) this.#undo.length = 0
     this.#checkpoint = this.savepoint()
   }
 
@@ -237,20 +259,26 @@ export class Staging {
       mutations: this.mutations.length,
       undo: this.#undo.length,
       replaced: this.#replaced.length,
+      values: this.values.length,
+      dropped: this.droppedCollections.length,
       revision: this.position.revision,
       usage: this.usage.additions,
     }
   }
 
   /** Discards the effects that the running command added after the savepoint. */
-  rollbackTo ({ effects, changes, mutations, undo, replaced, revision, usage }: Savepoint): void {
+  rollbackTo ({ effects, changes, mutations, undo, replaced, values, dropped, revision, usage }: Savepoint): void {
     this.usage.rollbackTo(usage)
     while (this.#undo.length > undo) this.catalog.mutate(this.#undo.pop()!)
     while (this.#replaced.length > replaced) {
       const { row, value } = this.#replaced.pop()!
       this.#cache.set(row, value)
     }
+    while (this.values.length > values) this.#pending.rollback(this.values.pop()!)
+    this.droppedCollections.length = dropped
     this.effects.length = effects
+    // A command runs without interruption, so no other database has used the slab since the savepoint.
+    if (this.changes.length > changes) releaseChangesFrom(this.changes[changes]!)
     this.changes.length = changes
     this.mutations.length = mutations
     this.position.revision = revision
@@ -262,7 +290,7 @@ export class Staging {
     this.#neededRows = () => []
     const [values] = await Promise.all([
       this.#store.getMany(rows),
-      ...needed.map((row) => this.#cache.load(row)),
+      ...new Set(needed.map((row) => this.#cache.prefetch(row))),
     ])
     rows.forEach(({ family, key }, at) => this.#loaded.set(nameOf(family, key), values[at]!))
     if (range === undefined) return

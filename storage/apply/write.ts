@@ -1,10 +1,10 @@
-import { encodeChange, type Scope } from '../rows/change.ts'
+import { encodeChange, type Scope, type StoredChange } from '../rows/change.ts'
 import { rowOf, type Catalog, type CollectionRow, type TenantNode } from '../catalog.ts'
-import { encodeValue, encodeTombstone, valueRevision, headerBytes, isLive } from '../rows/value.ts'
+import { valueRevision, headerBytes } from '../rows/value.ts'
 import { versionKeyOf } from '../rows/versions.ts'
 import {
   catalogRevisionKey, changeKey, collectionRange, collectionRowKey, renameTag, tagKey, tenantChangeKey,
-  tenantRange, tenantRowKey, valueKeyOf,
+  tenantRange, tenantRowKey,
 } from '../rows/keys.ts'
 import { tenantBytesMax } from '../../model/names.ts'
 import { Problem, type OperationPlace } from '../../model/problem.ts'
@@ -74,8 +74,8 @@ function revisionOf (staging: Staging, { tenant, collection, key }: Compare): nu
   const node = staging.catalog.tenant(tenant)
   const row = node === null ? null : staging.catalog.collection(node, collection)
   if (node === null || row === null) return 0
-  const value = staging.cached({ tenant: node.id, collection: row.id, key })
-  return value !== null && isLive(value) ? valueRevision(value) : 0
+  const { revision, dataBytes } = staging.keyState({ tenant: node.id, collection: row.id, key })
+  return dataBytes === 0 ? 0 : revision
 }
 
 class Writer {
@@ -92,8 +92,8 @@ class Writer {
 
   execute (operation: Operation): void {
     switch (operation.type) {
-      case 'put': return operation.key === undefined ? this.#putEvent(operation) : this.#put(operation)
-      case 'delete': return this.#delete(operation)
+      case 'put': return operation.key === undefined ? this.#putEvent(operation) : this.#writeKey(operation)
+      case 'delete': return this.#writeKey(operation)
       case 'tenant-create': return this.#createTenant(operation)
       case 'tenant-rename': return this.#renameTenant(operation)
       case 'tenant-delete': return this.#deleteTenant(operation)
@@ -110,38 +110,20 @@ class Writer {
     this.#append(operation, tenant, collection, true)
   }
 
-  #put (operation: Operation): void {
+  /** Puts or deletes a key. */
+  #writeKey (operation: Operation): void {
+    const { type, key = '', data } = operation
     const tenant = this.#tenant(operation)
     const collection = this.#collection(operation, tenant)
-    const row = { tenant: tenant.id, collection: collection.id, key: operation.key ?? '' }
-    const before = this.#staging.cached(row)
-    const created = before === null || !isLive(before)
-    const { data = nullData } = operation
-    const version = this.#append(operation, tenant, collection, created, {
-      keys: created ? 1 : 0, bytes: data.length - (created ? 0 : before.length - headerBytes),
+    const row = { tenant: tenant.id, collection: collection.id, key }
+    const before = this.#staging.keyState(row)
+    const isNew = before.dataBytes === 0
+    if (type === 'delete' && isNew) throw new Problem('KEY_NOT_FOUND', { tenant: tenant.name, collection: collection.name, key })
+    const dataBytes = type === 'delete' ? 0 : (data ?? nullData).length
+    const change = this.#append(operation, tenant, collection, isNew, {
+      keys: type === 'delete' ? -1 : Number(isNew), bytes: dataBytes - before.dataBytes,
     })
-    this.#removePreviousChange(tenant, before)
-    const { revision, timestamp } = this.#staging.position
-    this.#staging.putCached(row, before, valueKeyOf(version!), encodeValue(revision, timestamp, data))
-  }
-
-  #delete (operation: Operation): void {
-    const tenant = this.#tenant(operation)
-    const collection = this.#collection(operation, tenant)
-    const row = { tenant: tenant.id, collection: collection.id, key: operation.key ?? '' }
-    const before = this.#staging.cached(row)
-    if (before === null || !isLive(before)) {
-      throw new Problem('KEY_NOT_FOUND', { tenant: tenant.name, collection: collection.name, key: row.key })
-    }
-    const version = this.#append(operation, tenant, collection, false, { keys: -1, bytes: headerBytes - before.length })
-    this.#removePreviousChange(tenant, before)
-    const { revision, timestamp } = this.#staging.position
-    this.#staging.putCached(row, before, valueKeyOf(version!), encodeTombstone(revision, timestamp))
-  }
-
-  /** The feed of a tenant contains only the newest change of each key. */
-  #removePreviousChange (tenant: TenantNode, before: Buffer | null): void {
-    if (before !== null) this.#staging.delete('tenant_changes', tenantChangeKey(tenant.id, valueRevision(before)))
+    this.#staging.setValue(row, before, change, dataBytes, data !== undefined)
   }
 
   #createTenant (operation: Operation): void {
@@ -229,13 +211,13 @@ class Writer {
     const tenant = this.#tenant(operation)
     const collection = this.#collection(operation, tenant)
     const range = collectionRange(tenant.id, collection.id)
-    const rows = this.#staging.range('entries', range, headerBytes)
-    if (operation.recursive !== true && rows.some(({ value }) => isLive(value))) {
+    if (operation.recursive !== true && this.#staging.usage.collection(tenant.id, collection.id).keys > 0) {
       throw new Problem('COLLECTION_NOT_EMPTY', { tenant: tenant.name, collection: collection.name })
     }
+    const rows = this.#staging.range('entries', range, headerBytes)
     const before = this.#staging.savepoint()
     this.#append({ type: operation.type, ...notesOf(operation) }, tenant, collection, false)
-    for (const { value } of rows) this.#removePreviousChange(tenant, value)
+    for (const { value } of rows) this.#staging.delete('tenant_changes', tenantChangeKey(tenant.id, valueRevision(value)))
     this.#staging.delete('tenant_changes', tenantChangeKey(tenant.id, collection.revision))
     this.#staging.deleteRange('entries', range)
     this.#dropCollection(tenant, collection)
@@ -244,6 +226,7 @@ class Writer {
 
   #dropCollection (tenant: TenantNode, collection: CollectionRow): void {
     this.#staging.mutate({ kind: 'collection', tenant: tenant.id, name: collection.name, row: null })
+    this.#staging.droppedCollections.push(collection.id)
     this.#staging.delete('catalog', collectionRowKey(tenant.id, collection.id))
     const { keys, bytes } = this.#staging.usage.collection(tenant.id, collection.id)
     this.#staging.usage.add(tenant.path, collection.id, { ...noUsage, keys: -keys, bytes: -bytes })
@@ -261,12 +244,11 @@ class Writer {
    * Assigns the next revision and adds the change to the history, the tenant feed and the indexes.
    *
    * @param growth how much the change adds to the collection
-   * @returns the key of the version row, or null if the change has none
    */
   #append (
     operation: Operation, tenant: TenantNode | null, collection: CollectionRow | null, created: boolean,
     { keys, bytes }: Pick<Usage, 'keys' | 'bytes'> = noUsage
-  ): Buffer | null {
+  ): StoredChange {
     const { position } = this.#staging
     const revision = ++position.revision
     const tags = operation.tags === undefined ? noTags : [...new Set(operation.tags)]
@@ -290,14 +272,15 @@ class Writer {
     this.#staging.put('changes', changeKey(revision), row)
     const growth = { keys, bytes, historyChanges: 1, historyBytes: row.length }
     this.#staging.usage.add(scope.tenants, scope.collection, growth)
-    if (tenant !== null) this.#staging.put('tenant_changes', tenantChangeKey(tenant.id, revision), row)
+    // `PendingValues` adds the changes of keys to the tenant feed.
+    if (tenant !== null && scope.key === null) this.#staging.put('tenant_changes', tenantChangeKey(tenant.id, revision), row)
     const version = versionKeyOf(scope, revision)
     if (version !== null) this.#staging.put('history', version, emptyValue)
     for (const tag of tags) this.#staging.put('tags', tagKey(tag, revision), emptyValue)
     if (operation.type === 'tenant-rename') this.#staging.put('tags', tagKey(renameTag, revision), emptyValue)
     this.#staging.changes.push(change)
     this.written.push({ revision, timestamp: position.timestamp, created })
-    return version
+    return change
   }
 
   #tenant ({ tenant = '' }: Operation): TenantNode {

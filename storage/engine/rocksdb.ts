@@ -10,8 +10,8 @@ import { SpaceReclaimer } from './space-reclaimer.ts'
 import { WriteBatcher } from './write-batcher.ts'
 import { Problem } from '../../model/problem.ts'
 import {
-  families, RowOperations, type Batch, type CompleteWrite, type Family, type Range, type Row, type RowKey,
-  type RowOperation, type ScanOptions, type Store, type View,
+  families, RowOperations, type Batch, type CompleteWrite, type Family, type GetOptions, type Range, type Row,
+  type RowKey, type RowOperation, type ScanOptions, type Store, type View,
 } from './store.ts'
 
 /** `inFamily` and `NativeOperations` depend on internals of exactly this version. */
@@ -51,7 +51,11 @@ export async function openRocksStore (directory: string): Promise<Store> {
   const holder = await lockHolder(join(directory, 'LOCK'))
   if (holder !== null && holder !== process.pid) throw lockedError(directory, holder)
   const root = new Native(directory, {
-    columnFamilies: families.map((name) => new Native.ColumnFamily(name, { writeBufferSize: 32 * 1024 * 1024 })),
+    columnFamilies: families.map((name) => new Native.ColumnFamily(name, {
+      writeBufferSize: 32 * 1024 * 1024,
+      // Bloom filters speed up only reads of missing rows, and make each write more expensive.
+      ...(name === 'entries' || name === 'requests' ? {} : { filterPolicy: null }),
+    })),
     maxBackgroundJobs: 2,
   })
   try {
@@ -96,9 +100,10 @@ class RocksStore implements Store {
   readonly #sessions: Record<Family, RocksDB>
   readonly #native: NativeOperations
   /** Collects the reads of one turn of the event loop. */
-  #reads: { batch: ReadBatch } | null = null
+  #reads: ReadBatch | null = null
   /** Unfinished writes. Reads wait for these writes. After a write fails, all reads fail. */
   readonly #writes = new WriteBatcher((operations) => this.#write(operations))
+  #hasFailed = false
   readonly #space: SpaceReclaimer
 
   constructor (root: RocksDB, sessions: Record<Family, RocksDB>) {
@@ -109,27 +114,35 @@ class RocksStore implements Store {
   }
 
   async get (family: Family, key: Buffer): Promise<Buffer | null> {
-    const writes = this.#writes.pendingForRead()
-    if (writes !== null) await this.#waitForWrites(writes)
-    if (this.#reads === null) {
-      const reads = { batch: this.#root.read({ autoDestroy: true }) }
-      this.#reads = reads
-      setImmediate(() => {
-        this.#reads = null
-        this.#send(reads.batch)
-      })
-    }
-    return inFamily(this.#reads.batch, this.#sessions[family]).get(key)
+    return (await this.getMany([{ family, key }]))[0]!
   }
 
-  async getMany (rows: RowKey[]): Promise<Array<Buffer | null>> {
+  async getMany (rows: RowKey[], { isUnchanged = false }: GetOptions = {}): Promise<Array<Buffer | null>> {
     if (rows.length === 0) return []
-    const writes = this.#writes.pendingForRead()
+    const writes = isUnchanged && !this.#hasFailed ? null : this.#writes.pendingForRead()
     if (writes !== null) await this.#waitForWrites(writes)
+    const batch = this.#reads ??= this.#createReads()
+    return new Promise((resolve, reject) => {
+      const values: Array<Buffer | null> = []
+      // The batch reports its rows in order. A promise for each row would cost more than the read.
+      const receiver = {
+        resolve: (value: Buffer | null) => { if (values.push(value) === rows.length) resolve(values) }, reject,
+      }
+      for (const row of rows) {
+        batch._operations.push(this.#native.read(row))
+        batch._promises.push(receiver)
+      }
+      batch._resize()
+    })
+  }
+
+  #createReads (): ReadBatch {
     const batch = this.#root.read({ autoDestroy: true })
-    const values = rows.map(({ family, key }) => inFamily(batch, this.#sessions[family]).get(key))
-    this.#send(batch)
-    return Promise.all(values)
+    setImmediate(() => {
+      this.#reads = null
+      batch.tryFlush()
+    })
+    return batch
   }
 
   async #waitForWrites (writes: Promise<void>): Promise<void> {
@@ -138,10 +151,6 @@ class RocksStore implements Store {
     } catch (error) {
       throw new Problem('STORAGE_FAILED', { reason: (error as Error).message }, { cause: error })
     }
-  }
-
-  #send (batch: ReadBatch): void {
-    inFamily(batch, this.#root).tryFlush()
   }
 
   async * scan (family: Family, range: Range, options?: ScanOptions): AsyncGenerator<Row> {
@@ -189,7 +198,7 @@ class RocksStore implements Store {
 
   async #write (operations: RowOperation[]): Promise<void> {
     const batch = this.#root.write({ autoDestroy: true, capacity: Math.max(operationsMin, operations.length) })
-    for (const operation of operations) {
+    for (const operation of byFamily(operations)) {
       batch._operations.push(this.#native.of(operation))
       if ('range' in operation) this.#space.addRange(operation.family, operation.range)
     }
@@ -197,6 +206,7 @@ class RocksStore implements Store {
     try {
       await batch.flush()
     } catch (error) {
+      this.#hasFailed = true
       throw new Error(errorReason(error), { cause: error })
     }
   }
@@ -218,6 +228,13 @@ class RocksStore implements Store {
     for (const family of families) await this.#sessions[family].close()
     await this.#root.close()
   }
+}
+
+/** Keeps the order within each family. RocksDB is faster if consecutive operations change the same table. */
+function byFamily (operations: RowOperation[]): RowOperation[] {
+  const lists = families.map((): RowOperation[] => [])
+  for (const operation of operations) lists[families.indexOf(operation.family)]!.push(operation)
+  return ([] as RowOperation[]).concat(...lists)
 }
 
 async function * scanSession (
@@ -265,7 +282,7 @@ function inFamily<B extends { _db: RocksDB }> (batch: B, session: RocksDB): B {
  */
 class NativeOperations {
   readonly #families: Record<Family, unknown>
-  readonly #types: { put: unknown, delete: unknown, deleteRange: unknown }
+  readonly #types: { get: unknown, put: unknown, delete: unknown, deleteRange: unknown }
 
   /** Reads the types from a test batch, which is never written. Also checks that `inFamily` works. */
   constructor (sessions: Record<Family, RocksDB>) {
@@ -279,18 +296,27 @@ class NativeOperations {
     const operations = [...batch._operations]
     inFamily(batch, sessions.meta).destroy()
     const [put, deletion, rangeDeletion] = [operations[0], operations.at(-2), operations.at(-1)]
-    this.#types = { put: put?.type, delete: deletion?.type, deleteRange: rangeDeletion?.type }
-    const types = Object.values(this.#types)
-    const hasTypes = new Set(types).size === types.length && !types.includes(undefined)
+    const reads = sessions.meta.read()
+    reads.get(probe).catch(() => {})
+    const [get] = reads._operations
+    reads.destroy()
+    this.#types = { get: get?.type, put: put?.type, delete: deletion?.type, deleteRange: rangeDeletion?.type }
+    const { get: getType, ...writeTypes } = this.#types
+    const types = Object.values(writeTypes)
+    const hasTypes = new Set(types).size === types.length && ![getType, ...types].includes(undefined)
     const hasFamilies = families.every((family, at) => {
       const handle = this.#families[family]
       return handle !== undefined && operations[at]?.columnFamily === handle
     })
-    const fields = [put?.key, put?.value, deletion?.key, rangeDeletion?.start, rangeDeletion?.end]
+    const fields = [get?.key, put?.key, put?.value, deletion?.key, rangeDeletion?.start, rangeDeletion?.end]
     if (!hasTypes || !hasFamilies || !fields.every((field) => field === probe) || typeof batch._resize !== 'function') {
       throw new StorageOpenError('NATIVE_MODULE',
         `the installed rocksdb-native is not compatible with this release. Install version ${pinnedVersion}: npm install rocksdb-native@${pinnedVersion}`)
     }
+  }
+
+  read ({ family, key }: RowKey): NativeOperation {
+    return { type: this.#types.get, columnFamily: this.#families[family], key }
   }
 
   of (operation: RowOperation): NativeOperation {

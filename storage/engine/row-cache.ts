@@ -15,7 +15,60 @@ export function requestOf (idempotencyKey: string): CachedKey {
   return { tenant: 0, collection: 0, key: idempotencyKey }
 }
 
-type Rows = Map<string, Buffer | null>
+/** A map by collection and key. Collection ids are unique in the whole database. */
+export class RowMap<Value> {
+  readonly #collections = new Map<number, Map<string, Value>>()
+
+  get collections (): number {
+    return this.#collections.size
+  }
+
+  get ({ collection, key }: CachedKey): Value | undefined {
+    return this.#collections.get(collection)?.get(key)
+  }
+
+  set ({ collection, key }: CachedKey, value: Value): void {
+    let rows = this.#collections.get(collection)
+    if (rows === undefined) this.#collections.set(collection, rows = new Map())
+    rows.set(key, value)
+  }
+
+  delete ({ collection, key }: CachedKey): void {
+    const rows = this.#collections.get(collection)
+    if (rows?.delete(key) === true && rows.size === 0) this.#collections.delete(collection)
+  }
+
+  /** Returns the deleted values. */
+  deleteCollection (collection: number): Iterable<Value> {
+    const rows = this.#collections.get(collection)
+    this.#collections.delete(collection)
+    return rows?.values() ?? []
+  }
+}
+
+/** Values that are newer than the rows in the store. A value with revision 0 is not visible yet. */
+interface NewerValues {
+  get (row: CachedKey): { revision: number, encode (): Buffer } | undefined
+}
+
+/** One request to the store for several rows. */
+interface Read {
+  rows: CachedKey[]
+  values: Promise<Array<Buffer | null>>
+}
+
+/** Stands for a row in the cache until its read is complete. */
+class Loading {
+  readonly read: Read
+  readonly at: number
+
+  constructor (read: Read, row: CachedKey) {
+    this.read = read
+    this.at = read.rows.push(row) - 1
+  }
+}
+
+type Cached = Buffer | null | Loading
 
 /** Approximate memory per row for its name, map slot and buffer object. */
 const rowOverheadBytes = 200
@@ -32,27 +85,30 @@ const collectionOverheadBytes = 500
  */
 export class RowCache {
   readonly #store: Store
+  readonly #newer: NewerValues
   readonly #generationBytesMax: number
-  /** Rows by collection. Collection ids are unique in the whole database. */
-  #young = new Map<number, Rows>()
-  #old = new Map<number, Rows>()
+  #young = new RowMap<Cached>()
+  #old = new RowMap<Cached>()
   #youngBytes = 0
   #oldBytes = 0
-  readonly #loading = new Map<string, Promise<Buffer | null>>()
+  /** The read that has not started yet. */
+  #nextRead: Read | null = null
+  /** Number of discarded generations. */
+  #evictions = 0
+  /** The store has written all rows of this many discarded generations. */
+  #writtenEvictions = -1
   #isPinned = false
 
-  constructor (store: Store, bytesMax: number) {
+  constructor (store: Store, newer: NewerValues, bytesMax: number) {
     this.#store = store
+    this.#newer = newer
     this.#generationBytesMax = bytesMax / 2
   }
 
   /** Discards all rows. Call this after the content of the store was replaced. */
   clear (): void {
-    this.#young = new Map()
-    this.#old = new Map()
-    this.#youngBytes = 0
-    this.#oldBytes = 0
-    this.#loading.clear()
+    this.#evict()
+    this.#evict()
   }
 
   get bytes (): number {
@@ -69,64 +125,98 @@ export class RowCache {
     this.#limit()
   }
 
-  /** Returns the row, null if the store does not have it, or undefined if it is not cached. */
-  peek ({ collection, key }: CachedKey): Buffer | null | undefined {
-    const value = this.#young.get(collection)?.get(key)
-    if (value !== undefined) return value
-    const old = this.#old.get(collection)?.get(key)
-    if (old !== undefined) this.#add(collection, key, old)
-    return old
+  /** Returns the row, null if it does not exist, or undefined if it is not cached. */
+  peek (row: CachedKey): Buffer | null | undefined {
+    const newer = this.#newer.get(row)
+    if (newer !== undefined && newer.revision !== 0) return newer.encode()
+    const value = this.#find(row)
+    return value instanceof Loading ? undefined : value
   }
 
-  /** Starts to load a row that will be needed soon, unless it is cached. */
-  prefetch (row: CachedKey): void {
-    if (this.peek(row) === undefined) this.load(row).catch(() => {})
+  /** Starts to load a row that will be needed soon. Returns a promise for the read, or null if the row is cached. */
+  prefetch (row: CachedKey): Promise<unknown> | null {
+    if (this.#newer.get(row) !== undefined) return null
+    const value = this.#findOrLoad(row)
+    return value instanceof Loading ? value.read.values : null
   }
 
   /** Returns the row from the cache or the store. Concurrent callers share one read. */
-  load (row: CachedKey): Promise<Buffer | null> {
-    const known = this.peek(row)
-    if (known !== undefined) return Promise.resolve(known)
-    const name = nameOf(row)
-    const loading = this.#loading.get(name)
-    if (loading !== undefined) return loading
-    const { family, key } = storedKey(row)
-    const read = this.#store.get(family, key).then((value) => {
-      if (this.#loading.get(name) === read) this.#add(row.collection, row.key, value)
-      return value
-    }).finally(() => {
-      if (this.#loading.get(name) === read) this.#loading.delete(name)
-    })
-    this.#loading.set(name, read)
-    return read
+  async load (row: CachedKey): Promise<Buffer | null> {
+    const value = this.peek(row) ?? this.#findOrLoad(row)
+    return value instanceof Loading ? (await value.read.values)[value.at]! : value
   }
 
   /** Sets the new value of a row. Null means that the row was deleted. */
   set (row: CachedKey, value: Buffer | null): void {
-    if (this.#loading.size > 0) this.#loading.delete(nameOf(row))
-    this.#add(row.collection, row.key, value)
+    this.#add(row, value)
+  }
+
+  #find (row: CachedKey): Cached | undefined {
+    const value = this.#young.get(row)
+    if (value !== undefined) return value
+    const old = this.#old.get(row)
+    if (old !== undefined) this.#add(row, old)
+    return old
+  }
+
+  #findOrLoad (row: CachedKey): Cached {
+    let value = this.#find(row)
+    if (value === undefined) this.#add(row, value = new Loading(this.#nextRead ??= this.#createRead(), row))
+    return value
+  }
+
+  #createRead (): Read {
+    const read: Read = { rows: [], values: Promise.resolve().then(() => this.#read(read)) }
+    // A prefetch has no caller that handles the error.
+    read.values.catch(() => {})
+    return read
+  }
+
+  async #read (read: Read): Promise<Array<Buffer | null>> {
+    this.#nextRead = null
+    const evictions = this.#evictions
+    let values: Array<Buffer | null> | null = null
+    try {
+      // A written row stays in the cache until an eviction. Without one, no unfinished write contains a missing row.
+      const isUnchanged = evictions === this.#writtenEvictions
+      values = await this.#store.getMany(read.rows.map(storedKey), { isUnchanged })
+      this.#writtenEvictions = evictions
+      return values
+    } finally {
+      for (let at = 0; at < read.rows.length; at++) this.#finish(read, read.rows[at]!, values?.[at])
+    }
+  }
+
+  /** @param value undefined if the read has failed */
+  #finish (read: Read, row: CachedKey, value: Buffer | null | undefined): void {
+    const current = this.#find(row)
+    if (!(current instanceof Loading) || current.read !== read) return
+    if (value !== undefined) return this.#add(row, value)
+    this.#young.delete(row)
+    this.#old.delete(row)
   }
 
   /** Lookups check the young generation first, so a stale copy in the old generation is never returned. */
-  #add (collection: number, key: string, value: Buffer | null): void {
-    let rows = this.#young.get(collection)
-    if (rows === undefined) {
-      this.#young.set(collection, rows = new Map())
-      this.#youngBytes += collectionOverheadBytes
-    }
-    const before = rows.get(key)
-    if (before !== undefined) this.#youngBytes -= sizeOf(key, before)
-    rows.set(before === undefined ? detach(key) : key, value)
-    this.#youngBytes += sizeOf(key, value)
+  #add (row: CachedKey, value: Cached): void {
+    const young = this.#young
+    const { collections } = young
+    const before = young.get(row)
+    young.set(row, value)
+    this.#youngBytes += sizeOf(row, value) - (before === undefined ? 0 : sizeOf(row, before)) +
+      (young.collections - collections) * collectionOverheadBytes
     this.#limit()
   }
 
   #limit (): void {
-    if (this.#isPinned || this.#youngBytes <= this.#generationBytesMax) return
+    if (!this.#isPinned && this.#youngBytes > this.#generationBytesMax) this.#evict()
+  }
+
+  #evict (): void {
     this.#old = this.#young
     this.#oldBytes = this.#youngBytes
-    this.#young = new Map()
+    this.#young = new RowMap()
     this.#youngBytes = 0
+    this.#evictions++
   }
 }
 
@@ -137,15 +227,6 @@ function storedKey ({ tenant, collection, key }: CachedKey): RowKey {
     : { family: 'entries', key: valueKey(tenant, collection, key) }
 }
 
-function nameOf ({ collection, key }: CachedKey): string {
-  return `${collection} ${key}`
-}
-
-/** Returns a copy of a string. The original can be part of a much larger string, which V8 would keep in memory. */
-function detach (text: string): string {
-  return Buffer.from(text).toString()
-}
-
-function sizeOf (key: string, value: Buffer | null): number {
-  return key.length + (value?.length ?? 0) + rowOverheadBytes
+function sizeOf ({ key }: CachedKey, value: Cached): number {
+  return key.length + (value === null || value instanceof Loading ? 0 : value.length) + rowOverheadBytes
 }

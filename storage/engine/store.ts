@@ -16,6 +16,11 @@ export interface ScanOptions {
   limit?: number
 }
 
+export interface GetOptions {
+  /** True if no unfinished write changes the rows. The read then does not wait for these writes. */
+  isUnchanged?: boolean
+}
+
 export interface Row {
   key: Buffer
   value: Buffer
@@ -87,8 +92,8 @@ export async function firstRow (
 export interface Store {
   /** Returns the value or null. Reads of one turn of the event loop are sent together. */
   get (family: Family, key: Buffer): Promise<Buffer | null>
-  /** Returns the values in the order of the keys, with one request. */
-  getMany (rows: RowKey[]): Promise<Array<Buffer | null>>
+  /** Returns the values in the order of the keys, like `get`. */
+  getMany (rows: RowKey[], options?: GetOptions): Promise<Array<Buffer | null>>
   /** Returns the rows as they were when the first row was read. */
   scan (family: Family, range: Range, options?: ScanOptions): AsyncIterable<Row>
   /**

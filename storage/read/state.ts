@@ -8,6 +8,7 @@ import { chunksUntil, OutcomeChunks } from '../rows/outcomes.ts'
 import { firstListed, TenantLists } from '../rows/tenant-lists.ts'
 import { firstRow, type Store, type View } from '../engine/store.ts'
 import type { Settings } from '../../model/types.ts'
+import { recoverValues } from '../pending-values.ts'
 import { UsageCounters } from '../usage.ts'
 import { readChanges } from './history.ts'
 import { computeUsage, readUsage } from './usage.ts'
@@ -38,6 +39,7 @@ export async function readState (store: Store, onProgress: (rows: number) => voi
   const configuration = await store.get('meta', metaKeys.configuration)
   const position = decodePosition(await store.get('meta', metaKeys.applied))
   const catalog = await readCatalog(store)
+  await recoverValues(store, catalog)
   const usage = position.hasUsage ? await readUsage(store) : await computeUsage(store, catalog, position, onProgress)
   return {
     catalogs: [catalog, await readCatalog(store)],

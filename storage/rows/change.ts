@@ -40,18 +40,49 @@ export interface ChangeFields {
 const closingBrace = 0x7d
 
 /**
+ * New rows are written one after another into a buffer of this size, called a slab. The feed and the pending values
+ * refer to the rows in the slab, so a change in memory needs no objects of its own.
+ */
+const slabBytes = 256 * 1024
+let slab: Buffer = Buffer.alloc(0)
+let slabEnd = 0
+
+/** Upper limit for the numbers and member names in a row. A scope can contain 255 tenant ids. */
+const fixedBytesMax = 2200
+
+/**
  * Encodes a change as a row: the length of the scope, the scope, and the JSON text, which contains `data` unchanged.
  */
 export function encodeChange (scope: Scope, fields: ChangeFields): StoredChange {
-  const out = new BinaryWriter().u32(0)
+  const { revision, data } = fields
+  const shared = sharedMembers(scope.type, fields)
+  const key = scope.key === null ? '' : escaped(scope.key)
+  const notes = notesOf(scope, fields)
+  // A UTF-16 unit takes at most three bytes, and a string can be in both the scope and the text.
+  const bytesMax = fixedBytesMax + shared.length + 6 * (key.length + notes.length) + (data?.length ?? 0)
+  if (slabEnd + bytesMax > slab.length) {
+    slab = Buffer.allocUnsafeSlow(Math.max(slabBytes, bytesMax))
+    slabEnd = 0
+  }
+  const start = slabEnd
+  const out = new BinaryWriter(slab, start + scopeLengthBytes)
   writeScope(out, scope)
-  const scopeEnd = out.length
-  out.rawText(encodeHead(scope, fields))
-  if (fields.data !== undefined) out.raw(fields.data)
-  out.u8(closingBrace)
-  const row = out.finish()
-  row.writeUInt32BE(scopeEnd - scopeLengthBytes, 0)
-  return new StoredChange(fields.revision, row, scope)
+  slab.writeUInt32BE(out.length - start - scopeLengthBytes, start)
+  out.rawText('{"revision":').decimal(revision).raw(shared)
+  if (scope.key !== null) out.rawText(',"key":"').rawText(key).u8(quote)
+  out.rawText(notes)
+  if (data !== undefined) out.rawText(',"data":').raw(data)
+  slabEnd = out.u8(closingBrace).length
+  return new StoredChange(revision, slab, start, slabEnd, scope)
+}
+
+/**
+ * Reuses the space of a change that was rolled back, and of all changes that were encoded after it. Without this step,
+ * a few changes between many rejected writes would keep many slabs in memory.
+ */
+export function releaseChangesFrom (change: StoredChange): void {
+  slab = change.slab
+  slabEnd = change.start
 }
 
 /** Encodes the row of a change from its existing JSON text. */
@@ -66,27 +97,36 @@ export function encodeStoredChange (scope: Scope, text: Buffer): Buffer {
 
 const scopeLengthBytes = 4
 
-/** Returns the JSON text before the value of `data`. Without data, only the closing brace is missing. */
-function encodeHead ({ type, key, tags, author }: Scope, fields: ChangeFields): string {
-  const { revision, timestamp, tenant, collection, message, data } = fields
-  let head = `{"revision":${revision},"timestamp":"${timestamp}","type":"${type}"`
-  if (tenant !== undefined) head += encodePlace(tenant, collection)
-  if (key !== null) head += `,"key":${JSON.stringify(key)}`
-  if (tags.length > 0) head += `,"tags":${JSON.stringify(tags)}`
-  if (author !== undefined) head += `,"author":${JSON.stringify(author)}`
-  if (message !== undefined) head += `,"message":${JSON.stringify(message)}`
-  return data === undefined ? head : `${head},"data":`
+/** Returns a string as JSON, without the quotes. */
+function escaped (text: string): string {
+  for (let at = 0; at < text.length; at++) {
+    const unit = text.charCodeAt(at)
+    if (unit < 0x20 || unit > 0x7e || unit === quote || unit === backslash) return JSON.stringify(text).slice(1, -1)
+  }
+  return text
 }
 
-/** Cache of the last result, because consecutive changes often have the same tenant and collection. */
-let lastPlace: { tenant: string, collection: string | undefined, text: string } = { tenant: '', collection: undefined, text: '' }
+function notesOf ({ tags, author }: Scope, { message }: ChangeFields): string {
+  let notes = ''
+  if (tags.length > 0) notes += `,"tags":${JSON.stringify(tags)}`
+  if (author !== undefined) notes += `,"author":"${escaped(author)}"`
+  if (message !== undefined) notes += `,"message":"${escaped(message)}"`
+  return notes
+}
 
-function encodePlace (tenant: string, collection: string | undefined): string {
-  if (lastPlace.tenant === tenant && lastPlace.collection === collection && lastPlace.text !== '') return lastPlace.text
-  const text = `,"tenant":${JSON.stringify(tenant)}` +
-    (collection === undefined ? '' : `,"collection":${JSON.stringify(collection)}`)
-  lastPlace = { tenant, collection, text }
-  return text
+let lastShared: Pick<ChangeFields, 'timestamp' | 'tenant' | 'collection'> & { type: ChangeType, text: Buffer } | undefined
+
+/** Returns the JSON members that consecutive changes often have in common. Caches the last result. */
+function sharedMembers (type: ChangeType, { timestamp, tenant, collection }: ChangeFields): Buffer {
+  const last = lastShared
+  if (last?.timestamp === timestamp && last.type === type && last.tenant === tenant && last.collection === collection) {
+    return last.text
+  }
+  let text = `,"timestamp":"${timestamp}","type":"${type}"`
+  if (tenant !== undefined) text += `,"tenant":"${escaped(tenant)}"`
+  if (collection !== undefined) text += `,"collection":"${escaped(collection)}"`
+  lastShared = { timestamp, type, tenant, collection, text: Buffer.from(text) }
+  return lastShared.text
 }
 
 function writeScope (out: BinaryWriter, { type, tenants, collection, key, tags, author }: Scope): void {
@@ -128,45 +168,50 @@ export function previousNameOf ({ text }: Change): string {
   return data.previous
 }
 
-export function decodeChange (revision: number, row: Buffer): Change {
-  return new StoredChange(revision, row)
+export function decodeChange (revision: number, row: Buffer): StoredChange {
+  return new StoredChange(revision, row, 0, row.length)
 }
 
-/**
- * A change and its row. Creates the other objects when they are needed: the newest changes stay in memory for readers,
- * and each object that stays in memory makes garbage collections slower.
- */
+/** A change and the location of its row. Decodes the row when necessary. */
 export class StoredChange implements Change {
   readonly revision: number
-  readonly row: Buffer
+  readonly slab: Buffer
+  readonly start: number
+  readonly end: number
   #scope: Scope | null
   #text: Buffer | null = null
 
-  constructor (revision: number, row: Buffer, scope: Scope | null = null) {
+  constructor (revision: number, slab: Buffer, start: number, end: number, scope: Scope | null = null) {
     this.revision = revision
-    this.row = row
+    this.slab = slab
+    this.start = start
+    this.end = end
     this.#scope = scope
   }
 
+  get row (): Buffer {
+    return this.slab.subarray(this.start, this.end)
+  }
+
   get scope (): Scope {
-    return (this.#scope ??= decodeScope(this.row))
+    return (this.#scope ??= decodeScope(this.slab.subarray(this.start + scopeLengthBytes, this.#textStart)))
   }
 
   get text (): Buffer {
-    return (this.#text ??= this.row.subarray(textStart(this.row)))
+    return (this.#text ??= this.slab.subarray(this.#textStart, this.end))
   }
 
   get bytes (): number {
-    return this.row.length - textStart(this.row)
+    return this.end - this.#textStart
+  }
+
+  get #textStart (): number {
+    return this.start + scopeLengthBytes + this.slab.readUInt32BE(this.start)
   }
 }
 
-function textStart (row: Buffer): number {
-  return scopeLengthBytes + row.readUInt32BE(0)
-}
-
-function decodeScope (row: Buffer): Scope {
-  const from = new BinaryReader(row.subarray(0, textStart(row)), scopeLengthBytes)
+function decodeScope (bytes: Buffer): Scope {
+  const from = new BinaryReader(bytes)
   const type = changeTypes[from.u8()]
   if (type === undefined) throw new RangeError('unknown change type')
   const tenants: number[] = []

@@ -19,13 +19,13 @@ const none: ReadonlySet<Family> = new Set()
  * Adds row operations to a CRC32C checksum. The kind and the lengths of each operation precede its bytes, so that
  * different operations never produce the same input.
  *
- * @param skipped ignores new rows of these families
+ * @param skipped ignores the operations of these families
  */
 export function chainChecksum (operations: readonly RowOperation[], before: number, skipped = none): number {
   let checksum = before
   let filled = 0
   for (const operation of operations) {
-    if ('value' in operation && operation.value !== null && skipped.has(operation.family)) continue
+    if (skipped.has(operation.family)) continue
     const isRange = 'range' in operation
     const first = isRange ? operation.range.start : operation.key
     const second = isRange ? operation.range.end : operation.value

@@ -1,4 +1,4 @@
-import { readU64, writeU64 } from '../../model/binary.ts'
+import { readU64, writeText, writeU64 } from '../../model/binary.ts'
 import type { Range } from '../engine/store.ts'
 
 /** Keys of the rows in each family. Numbers are big-endian, so keys sort by number. */
@@ -18,6 +18,8 @@ export const metaKeys = {
   configuration: Buffer.from('configuration'),
   /** Revisions that this database skipped, because the previous cluster may have assigned them. */
   lostRanges: Buffer.from('lost-ranges'),
+  /** Revision of the oldest pending value. Absent if no value is pending. */
+  pendingSince: Buffer.from('pending-since'),
   /** Present only while a restore is running or after it was interrupted. */
   incomplete: Buffer.from('torn'),
 }
@@ -47,7 +49,7 @@ export function valueKey (tenant: number, collection: number, key: string): Buff
   const row = Buffer.allocUnsafe(16 + length)
   writeU64(row, tenant, 0)
   writeU64(row, collection, 8)
-  row.write(key, 16)
+  writeText(row, key, 16)
   return row
 }
 
@@ -136,14 +138,9 @@ export function versionKey (tenant: number, collection: number, key: string, rev
   row[0] = versionKind
   writeU64(row, tenant, 1)
   writeU64(row, collection, 9)
-  row.write(key, 17)
+  writeText(row, key, 17)
   writeU64(row, revision, 17 + length)
   return row
-}
-
-/** Returns the key of the current value of a key, given the key of one of its versions. */
-export function valueKeyOf (version: Buffer): Buffer {
-  return version.subarray(1, version.length - 8)
 }
 
 export function versionRange (tenant: number, collection: number, key: string, from: number, to: number): Range {
@@ -211,7 +208,10 @@ const expiryKind = 0x65
 const chunkKind = 0x6f
 
 export function requestKey (idempotencyKey: string): Buffer {
-  return Buffer.concat([Buffer.of(requestKind), Buffer.from(idempotencyKey)])
+  const row = Buffer.allocUnsafe(1 + Buffer.byteLength(idempotencyKey))
+  row[0] = requestKind
+  writeText(row, idempotencyKey, 1)
+  return row
 }
 
 /** Rows of all idempotency keys. */
@@ -223,7 +223,10 @@ export function requestKeyName (row: Buffer): string {
 }
 
 export function expiryKey (expiresAt: number, idempotencyKey: string): Buffer {
-  return Buffer.concat([Buffer.of(expiryKind), u64s(expiresAt), Buffer.from(idempotencyKey)])
+  const row = Buffer.allocUnsafe(9 + Buffer.byteLength(idempotencyKey))
+  row[0] = expiryKind
+  writeText(row, idempotencyKey, writeU64(row, expiresAt, 1))
+  return row
 }
 
 /** Returns the range of expiry rows for all idempotency keys that expire before `retentionTime`. */

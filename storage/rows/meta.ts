@@ -1,6 +1,7 @@
 import { BinaryReader, BinaryWriter } from '../../model/binary.ts'
 import type { Store } from '../engine/store.ts'
 import { metaKeys } from './keys.ts'
+import { upgradeChunks } from './outcomes.ts'
 
 /** The position of the database, stored in one row. Each batch updates this row. */
 export interface Position {
@@ -107,9 +108,12 @@ export function decodeConfiguration (row: Buffer): AppliedConfiguration {
   return { bytes: from.bytes(), voters, learners }
 }
 
-/** Version of the row layout. Version 1 had no indexes of the history; they are built after the upgrade. */
-export const formatVersion = 2
-const upgradableVersion = 1
+/**
+ * Version of the row layout. Version 1 had no indexes of the history; they are built after the upgrade. Versions 1
+ * and 2 had no pending values, and used other keys for the chunks of outcomes.
+ */
+export const formatVersion = 3
+const upgradableVersions = ['1', '2']
 
 /** The data directory has a format that this release cannot read. */
 export class FormatError extends Error {
@@ -119,8 +123,9 @@ export class FormatError extends Error {
 /** Writes the format version to an empty or upgraded store, and rejects stores with an unsupported version. */
 export async function checkFormat (store: Store): Promise<void> {
   const found = await store.get('meta', metaKeys.format)
-  if (found === null || Number(found.toString()) === upgradableVersion) {
+  if (found === null || upgradableVersions.includes(found.toString())) {
     const batch = store.batch()
+    if (found !== null) await upgradeChunks(store, batch)
     batch.put('meta', metaKeys.format, Buffer.from(String(formatVersion)))
     await batch.write()
     await store.flush()

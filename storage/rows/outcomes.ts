@@ -2,7 +2,7 @@ import { BinaryReader, BinaryWriter, readU64, writeU64 } from '../../model/binar
 import type { ProblemCode, Problems } from '../../model/problem.ts'
 import { receiptIdBytes } from '../../model/receipt.ts'
 import type { Outcome } from '../../model/types.ts'
-import type { Range, Row, RowOperations } from '../engine/store.ts'
+import type { Range, Row, RowOperations, Store } from '../engine/store.ts'
 import { chunkIndexOf, chunkKey, chunkRange } from './keys.ts'
 import { packOutcome, unpackOutcome, type PackedOutcome } from './packed-outcome.ts'
 
@@ -143,7 +143,7 @@ export class OutcomeChunks {
 
   #append (bytes: Buffer): void {
     this.#reserve(bytes.length)
-    bytes.copy(this.#outcomes, this.#length)
+    this.#outcomes.set(bytes, this.#length)
     this.#length += bytes.length
   }
 
@@ -188,4 +188,12 @@ export function expiredChunks (chunks: readonly Row[], timestamp: number): Range
   const expired = firstKept === -1 ? chunks : chunks.slice(0, firstKept)
   if (expired.length === 0) return null
   return { start: expired[0]!.key, end: Buffer.concat([expired.at(-1)!.key, Buffer.of(0)]) }
+}
+
+/** Converts the chunks of formats 1 and 2, whose keys were the log index divided by 32. */
+export async function upgradeChunks (store: Store, operations: RowOperations): Promise<void> {
+  operations.deleteRange('requests', chunksFrom(0))
+  for await (const { key, value } of store.scan('requests', chunksFrom(0))) {
+    operations.put('requests', chunkKey(Math.max(1, chunkIndexOf(key) * 32)), value)
+  }
 }

@@ -19,7 +19,7 @@ function encode (flags: number, revision: number, timestamp: number, data: Buffe
   row[0] = flags
   writeU64(row, revision, 1)
   writeU64(row, timestamp, 9)
-  data.copy(row, headerBytes)
+  row.set(data, headerBytes)
   return row
 }
 
@@ -33,4 +33,18 @@ export function valueRevision (row: Buffer): number {
 
 export function decodeValue (key: string, row: Buffer): StoredValue {
   return { key, revision: valueRevision(row), timestamp: readU64(row, 9), data: row.subarray(headerBytes) }
+}
+
+/** The facts about a key that a write needs. */
+export interface KeyState {
+  /** Revision of the last put or delete, or 0 if the key has no row. */
+  readonly revision: number
+  /** Size of the value, or 0 if the key does not exist. */
+  readonly dataBytes: number
+}
+
+const noKey: KeyState = { revision: 0, dataBytes: 0 }
+
+export function keyStateOf (row: Buffer | null): KeyState {
+  return row === null ? noKey : { revision: valueRevision(row), dataBytes: row.length - headerBytes }
 }

@@ -370,7 +370,9 @@ export class Replica {
     this.#persister.close()
     await this.#options.log.close()
     await this.#applier.idle()
-    if (this.#failure === null) await this.#options.database.flush()
+    if (this.#failure !== null) return
+    await this.#options.database.storeValues()
+    await this.#options.database.flush()
   }
 
   get #isOnlyVoter (): boolean {

@@ -1,0 +1,210 @@
+import { maxHeaderSize, STATUS_CODES, type IncomingMessage, type ServerResponse } from 'node:http'
+import type { Socket } from 'node:net'
+
+declare module 'http' {
+  interface IncomingMessage {
+    /** Set if the fast path has started this request. Fastify runs the route only if the response is null. */
+    started?: { requestId: string, response: Promise<FastResponse | null> }
+  }
+}
+
+export interface FastRequest {
+  id: string
+  /** Still percent-encoded. Has no query string. */
+  path: string
+  body: Buffer
+}
+
+/** A successful response with a JSON body. */
+export interface FastResponse {
+  status: number
+  text: string
+  etag: string
+  cacheControl: string
+  /** Revision of the database. */
+  revision: number
+}
+
+export interface FastHandler {
+  /** Returns null if Fastify must handle the request. If the promise rejects, Fastify sends the error. */
+  handle: (request: FastRequest) => FastResponse | Promise<FastResponse | null> | null
+  /** Counts the responses that Fastify does not send. `start` is a `performance.now()` time. */
+  meter: { add: (status: number, start: number) => void }
+}
+
+export interface ConnectionOptions {
+  nextRequestId: () => string
+  bodyBytesMax: number
+  /** Header lines for all responses. */
+  headers: string
+}
+
+/** The head of an accepted request, without its path and the value of `Content-Length`. */
+interface Template {
+  beforePath: string
+  afterPath: string
+  /** Null if the request has no `Content-Length`. */
+  afterLength: string | null
+  handler: FastHandler
+}
+
+export const jsonType = 'application/json; charset=utf-8'
+
+/** Number of templates for each connection. */
+const templatesMax = 4
+
+/** Maximum size of the request line and the headers. Only Node.js reports that a head is too large. */
+const headBytesMax = Math.min(4096, maxHeaderSize)
+
+/** A head whose end is unambiguous: lines of printable ASCII characters, each followed by CR LF. */
+const plainHead = /^[A-Z]+ [!-~]+ HTTP\/1\.1\r\n(?:[!-~][ -~]*\r\n)+\r\n/
+const plainPath = /\/[\w\-.~%/:@=+,]*/y
+const plainLength = /0|[1-9]\d{0,5}/y
+
+/**
+ * Receives the data of an HTTP/1.1 connection before the parser of Node.js does. This class parses no headers. A
+ * request is fast only if it arrives in one chunk, and its head matches an earlier head that Fastify has accepted.
+ *
+ * A body must never be mistaken for a request (RFC 9112, section 11.2). The connection therefore counts the bytes of
+ * all other requests. If it cannot tell where a request ends, Node.js gets all later data.
+ */
+export class Connection {
+  readonly #socket: Socket
+  readonly #options: ConnectionOptions
+  readonly #parse: (chunk: Buffer) => void
+  #templates: Template[] = []
+  #isDisabled = false
+  /** The head of the last request that Node.js received. */
+  #head = ''
+  /** Missing bytes of the request that Node.js is receiving. */
+  #missingBytes = 0
+  /** True until Node.js has sent its response. */
+  #isResponding = false
+  /** The fast request that waits for its response. */
+  #waiting: NonNullable<IncomingMessage['started']> & { chunk: Buffer } | null = null
+
+  constructor (socket: Socket, options: ConnectionOptions) {
+    this.#socket = socket
+    this.#options = options
+    this.#parse = socket.listeners('data')[0] as (chunk: Buffer) => void
+    socket.on('data', (chunk: Buffer) => this.#receive(chunk)).off('data', this.#parse)
+  }
+
+  /** Call this method when Node.js has parsed the head of a request. */
+  onParsed (request: IncomingMessage, response: ServerResponse): void {
+    if (this.#waiting !== null) request.started = this.#waiting
+    this.#waiting = null
+    const { 'content-length': length = 0, 'transfer-encoding': encoding, upgrade } = request.headers
+    if (this.#isResponding || encoding !== undefined || upgrade !== undefined) this.#isDisabled = true
+    if (this.#isDisabled) return
+    this.#missingBytes += this.#head.length + Number(length)
+    this.#isResponding = true
+    response.once('finish', () => { this.#isResponding = false })
+  }
+
+  /** Makes the current request a template. */
+  allow (handler: FastHandler): void {
+    if (this.#isDisabled || !this.#isResponding) return
+    const [, beforePath = '', rest = ''] = /^(\S+ )\S+(.*)$/s.exec(this.#head)!
+    const [, afterPath = rest, afterLength = null] = /^(.*\ncontent-length: *)\d+(.*)$/is.exec(rest) ?? []
+    const others = this.#templates.filter((other) => (
+      other.beforePath !== beforePath || other.afterPath !== afterPath || other.afterLength !== afterLength))
+    this.#templates = [{ beforePath, afterPath, afterLength, handler }, ...others].slice(0, templatesMax)
+  }
+
+  /** Passes the waiting request and all later data to Node.js. */
+  disable (): void {
+    this.#isDisabled = true
+    if (this.#waiting !== null) this.#forward(this.#waiting.chunk)
+  }
+
+  #receive (chunk: Buffer): void {
+    const isStart = this.#missingBytes === 0
+    // Node.js keeps the responses to pipelined requests in order.
+    if (isStart && (this.#waiting !== null || this.#isResponding)) this.disable()
+    if (this.#isDisabled || !isStart || !this.#tryFast(chunk)) this.#forward(chunk)
+  }
+
+  #forward (chunk: Buffer): void {
+    // Node.js reuses the parser of a closed connection for other connections.
+    if (this.#socket.destroyed) return
+    if (!this.#isDisabled && this.#missingBytes === 0) {
+      this.#head = plainHead.exec(chunk.toString('latin1', 0, headBytesMax))?.[0] ?? ''
+      this.#isDisabled = this.#head === ''
+    }
+    this.#parse(chunk)
+    this.#missingBytes -= chunk.length
+    if (this.#missingBytes < 0) this.#isDisabled = true
+  }
+
+  #tryFast (chunk: Buffer): boolean {
+    // Node.js stops reading if the client does not read the responses.
+    if (this.#templates.length === 0 || !this.#socket.writable || this.#socket.writableNeedDrain) return false
+    const text = chunk.toString('latin1', 0, headBytesMax)
+    for (const template of this.#templates) {
+      const found = match(template, text, chunk)
+      if (found === null || found.body.length > this.#options.bodyBytesMax) continue
+      return this.#handle(template.handler, { id: this.#options.nextRequestId(), path: found.path, body: found.body }, chunk)
+    }
+    return false
+  }
+
+  #handle ({ handle, meter }: FastHandler, request: FastRequest, chunk: Buffer): boolean {
+    const start = performance.now()
+    const response = handle(request)
+    if (response === null) return false
+    const send = (ready: FastResponse): void => {
+      this.#waiting = null
+      this.#send(request.id, ready)
+      meter.add(ready.status, start)
+    }
+    if (response instanceof Promise) {
+      const waiting = this.#waiting = { requestId: request.id, response, chunk }
+      const finish = (ready: FastResponse | null): void => {
+        if (this.#waiting !== waiting) return
+        if (ready === null) this.#forward(chunk)
+        else send(ready)
+      }
+      response.then(finish, () => finish(null))
+    } else send(response)
+    return true
+  }
+
+  #send (requestId: string, { status, text, etag, cacheControl, revision }: FastResponse): void {
+    if (!this.#socket.writable) return
+    this.#socket.write(`HTTP/1.1 ${status} ${STATUS_CODES[status]}\r\nx-request-id: ${requestId}\r\n` +
+      `cache-control: ${cacheControl}\r\netag: ${etag}\r\ncontent-type: ${jsonType}\r\nchangewell-revision: ${revision}\r\n` +
+      `content-length: ${Buffer.byteLength(text)}\r\nDate: ${httpDate()}\r\n${this.#options.headers}\r\n${text}`)
+  }
+}
+
+const noBody = Buffer.alloc(0)
+
+/**
+ * Returns null unless the chunk is exactly one request that matches the template.
+ *
+ * @param text the start of the chunk
+ */
+function match ({ beforePath, afterPath, afterLength }: Template, text: string, chunk: Buffer): Omit<FastRequest, 'id'> | null {
+  plainPath.lastIndex = beforePath.length
+  if (!text.startsWith(beforePath) || !plainPath.test(text)) return null
+  const path = text.slice(beforePath.length, plainPath.lastIndex)
+  const lengthStart = plainPath.lastIndex + afterPath.length
+  if (text.slice(plainPath.lastIndex, lengthStart) !== afterPath) return null
+  if (afterLength === null) return lengthStart === chunk.length ? { path, body: noBody } : null
+  plainLength.lastIndex = lengthStart
+  if (!plainLength.test(text)) return null
+  const bodyStart = plainLength.lastIndex + afterLength.length
+  if (text.slice(plainLength.lastIndex, bodyStart) !== afterLength) return null
+  const length = Number(text.slice(lengthStart, plainLength.lastIndex))
+  return bodyStart + length === chunk.length ? { path, body: chunk.subarray(bodyStart) } : null
+}
+
+let lastDate = { second: 0, text: '' }
+
+/** Returns the current time for the `Date` header. Formats the time only once per second. */
+function httpDate (): string {
+  const second = Math.floor(Date.now() / 1000)
+  if (second !== lastDate.second) lastDate = { second, text: new Date(second * 1000).toUTCString() }
+  return lastDate.text
+}
