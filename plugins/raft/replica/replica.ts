@@ -100,6 +100,7 @@ export class Replica {
       idempotencySeconds: options.idempotencySeconds,
       timestamp: () => options.clock.timestamp,
       propose: (data, onResult, onAppended) => this.#proposeEntry(data, onResult, onAppended),
+      wake,
     })
     this.#compactor = new LogCompactor({ ...options, onFailure })
     const storage = new CoreLogStorage({
@@ -402,7 +403,7 @@ export class Replica {
       if (this.#failure !== null) return
       try {
         this.#barriers.request()
-        this.#writes.proposeAll()
+        this.#writes.proposeIfDue()
         this.#driver.processPending()
         this.#coalescer.endTurn()
       } catch (error) {

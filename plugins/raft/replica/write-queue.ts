@@ -20,6 +20,8 @@ export interface WriteQueueOptions {
   /** The time for new commands, in milliseconds since 1970. */
   timestamp: () => number
   propose: (data: Buffer, onResult: (result: EntryResult) => void, onAppended: () => void) => void
+  /** Schedules a call of `proposeIfDue`. */
+  wake: () => void
 }
 
 /**
@@ -28,13 +30,24 @@ export interface WriteQueueOptions {
  */
 const entryBytesMax = 256 * 1024
 
+/** Maximum time that a write waits for other writes. */
+const gatherMs = 2
+
 /**
- * Combines the writes of one turn of the event loop into one log entry. The costs of an entry, for example its checksum
- * and the messages to followers, are then shared by all these writes.
+ * Combines concurrent writes into one log entry. The writes share the costs of the entry: the disk sync, the messages
+ * to followers and the database batch. These cost about as much as ten writes.
  */
 export class WriteQueue {
   readonly #options: WriteQueueOptions
   #writes: QueuedWrite[] = []
+  /** Number of writes in the last proposal. */
+  #lastCount = 0
+  /** Number of waiting writes at the last call of `proposeIfDue`. */
+  #seenCount = 0
+  /** The writes of the last entry, until its result is known. */
+  #unfinished: QueuedWrite[] | null = null
+  #timer: NodeJS.Timeout | null = null
+  #isOverdue = false
 
   constructor (options: WriteQueueOptions) {
     this.#options = options
@@ -44,11 +57,33 @@ export class WriteQueue {
     this.#writes.push(write)
   }
 
+  /**
+   * Call this method at the end of a turn of the event loop. The writes wait while the previous entry is unfinished, and
+   * while each turn brings more writes. A client that writes alone never waits.
+   */
+  proposeIfDue (): void {
+    const { length } = this.#writes
+    if (length === 0) return
+    const isGrowing = this.#lastCount > 1 && length > this.#seenCount
+    this.#seenCount = length
+    if (this.#isOverdue || (this.#unfinished === null && !isGrowing)) return this.proposeAll()
+    if (this.#unfinished === null) this.#options.wake()
+    this.#timer ??= setTimeout(() => {
+      this.#isOverdue = true
+      this.#options.wake()
+    }, gatherMs)
+  }
+
   /** Proposes all waiting writes. */
   proposeAll (): void {
     if (this.#writes.length === 0) return
     const writes = this.#writes
     this.#writes = []
+    this.#lastCount = writes.length
+    this.#seenCount = 0
+    this.#isOverdue = false
+    if (this.#timer !== null) clearTimeout(this.#timer)
+    this.#timer = null
     const { timestamp: now, idempotencySeconds } = this.#options
     const timestamp = now()
     let [group, commands, bytes]: [QueuedWrite[], WriteCommand[], number] = [[], [], 0]
@@ -71,7 +106,13 @@ export class WriteQueue {
 
   #propose (writes: QueuedWrite[], commands: WriteCommand[], timestamp: number): void {
     const command: Command = commands.length === 1 ? commands[0]! : { kind: 'writes', timestamp, writes: commands }
+    this.#unfinished = writes
     this.#options.propose(encodeOwnCommand(command), (result) => {
+      if (this.#unfinished === writes) {
+        this.#unfinished = null
+        this.#seenCount = 0
+        if (this.#writes.length > 0) this.#options.wake()
+      }
       for (const [at, { timer, onResult }] of writes.entries()) {
         if (result.result !== 'applied') {
           onResult(result)
