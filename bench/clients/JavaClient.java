@@ -22,6 +22,7 @@ import java.util.concurrent.Callable;
  */
 public class JavaClient {
     private static final int WRITES = 200;
+    private static final int READ_ROUNDS = 11;
     private static double ms;
 
     public static void main(String[] args) throws Exception {
@@ -43,12 +44,18 @@ public class JavaClient {
 
         ReplicaMap<String> values = replica.collection("values");
         // A lookup with the key object of the map is unrealistically fast, so the reads use copies of the keys.
-        List<String> keys = new ArrayList<>(plain.keySet().stream().map(key -> new String(key)).toList());
+        // new String(key) would share its bytes with the key of the plain map.
+        List<String> keys = new ArrayList<>(plain.keySet().stream().map(key -> new String(key.toCharArray())).toList());
         Collections.shuffle(keys);
         // The first reads warm up the compiler.
-        for (Map<String, String> map : List.of(values, plain, values, plain)) readRate(map, keys);
-        double reads = readRate(values, keys);
-        double plainReads = readRate(plain, keys);
+        for (int at = 0; at < 2 * READ_ROUNDS; at++) readRate(at % 2 == 0 ? values : plain, keys);
+        // The measurements alternate, so that other load on the machine affects both maps.
+        double[] reads = new double[READ_ROUNDS];
+        double[] plainReads = new double[READ_ROUNDS];
+        for (int at = 0; at < READ_ROUNDS; at++) {
+            reads[at] = readRate(values, keys);
+            plainReads[at] = readRate(plain, keys);
+        }
 
         replica.reached(replica.put("values", "warm-up", "0").join()).join();
         double[] confirmed = new double[WRITES];
@@ -62,8 +69,8 @@ public class JavaClient {
         }
         replica.close();
         System.out.printf("{\"firstCopy\":[%f,%f],\"copyOnDisk\":[%f,%f],\"reads\":[%f,%f],\"write\":[%f,%f]}%n",
-            plain.size() / firstCopyMs * 1000, plain.size() / plainCopyMs * 1000, copyOnDiskMs, plainFileMs, reads,
-            plainReads, median(readable), median(confirmed));
+            plain.size() / firstCopyMs * 1000, plain.size() / plainCopyMs * 1000, copyOnDiskMs, plainFileMs,
+            median(reads), median(plainReads), median(readable), median(confirmed));
     }
 
     /** Runs the work, and stores its duration in {@code ms}. */
@@ -102,15 +109,15 @@ public class JavaClient {
         long startedAt = System.nanoTime();
         long found = 0;
         double seconds = 0;
-        while (seconds < 0.3) {
+        while (seconds < 0.06) {
             for (String key : keys) if (map.get(key) != null) found++;
             seconds = (System.nanoTime() - startedAt) / 1e9;
         }
         return found / seconds;
     }
 
-    private static double median(double[] durations) {
-        Arrays.sort(durations);
-        return durations[durations.length / 2];
+    private static double median(double[] values) {
+        Arrays.sort(values);
+        return values[values.length / 2];
     }
 }

@@ -3,6 +3,7 @@ import { request, type IncomingMessage } from 'node:http'
 import { join } from 'node:path'
 import { monitorEventLoopDelay } from 'node:perf_hooks'
 import { createInterface } from 'node:readline'
+import { setTimeout } from 'node:timers/promises'
 import { openReplica } from '../../clients/node/src/index.ts'
 import { quantile } from '../measure/quantile.ts'
 import type { Pair } from './pair.ts'
@@ -22,11 +23,16 @@ interface Timed<Result> {
 }
 
 async function timed<Result> (work: () => Promise<Result>): Promise<Timed<Result>> {
+  // The garbage of the previous measurement must not cause pauses in this one.
+  globalThis.gc!()
   const delays = monitorEventLoopDelay({ resolution: 1 })
   delays.enable()
+  // The monitor records the time between two of its ticks, so it needs a tick before and after the work.
+  await setTimeout(2)
   const startedAt = performance.now()
   const result = await work()
   const ms = performance.now() - startedAt
+  await setTimeout(2)
   delays.disable()
   return { result, ms, pauseMs: delays.max / 1e6 }
 }

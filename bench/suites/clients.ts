@@ -37,7 +37,7 @@ export async function clients ({ dist, quick, print, records: wanted }: SuiteOpt
     await mkdir(classes)
     await runProgram(['javac', '-d', classes, '-sourcepath', 'clients/java/src/main/java', 'bench/clients/JavaClient.java'])
     const commands: Record<string, [string, ...string[]]> = {
-      'Node.js': [process.execPath, '--import=tsx', 'bench/clients/node-client.ts'],
+      'Node.js': [process.execPath, '--expose-gc', '--import=tsx', 'bench/clients/node-client.ts'],
       Java: ['java', '-cp', classes, 'JavaClient'],
     }
     let runs = 0
