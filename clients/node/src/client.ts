@@ -10,7 +10,7 @@ import { SharedWrites } from './shared-writes.ts'
 import { storedValueOf, type StoredValue } from './values.ts'
 import { keepAlive } from './wait.ts'
 import {
-  changeText, transactionText, writtenOf, type Transaction, type TransactionOptions, type TransactionResult,
+  changeText, putLine, transactionText, writtenOf, type Transaction, type TransactionOptions, type TransactionResult,
   type WriteOptions, type Written,
 } from './writes.ts'
 
@@ -47,9 +47,9 @@ export class TenantRequests {
    *   `OUTCOME_UNKNOWN` if the write may have been applied, otherwise the last error.
    * @throws TypeError if the value cannot be stored as JSON, such as `NaN`, or if an option is undefined
    */
-  async put (collection: string, key: string, value: unknown, options: WriteOptions = {}): Promise<Written> {
+  async put (collection: string, key: string, value: unknown, options?: WriteOptions): Promise<Written> {
     if (value === undefined) throw new TypeError('The value must not be undefined. Use delete() to delete a key.')
-    return this.#write({ type: 'put', collection, key, data: value }, options)
+    return await this.#write(collection, key, value, options)
   }
 
   /**
@@ -57,8 +57,8 @@ export class TenantRequests {
    *
    * @throws ChangewellError `KEY_NOT_FOUND` if the key does not exist; otherwise the same errors as `put`
    */
-  async delete (collection: string, key: string, options: WriteOptions = {}): Promise<Written> {
-    return this.#write({ type: 'delete', collection, key }, options)
+  async delete (collection: string, key: string, options?: WriteOptions): Promise<Written> {
+    return await this.#write(collection, key, undefined, options)
   }
 
   /**
@@ -100,16 +100,21 @@ export class TenantRequests {
     }
   }
 
-  #write (
-    change: { type: 'put' | 'delete', collection: string, key: string, data?: unknown },
-    { timeoutMs = timeoutMsDefault, ...options }: WriteOptions
-  ): Promise<Written> {
-    const { collection, key } = change
+  /** @param data undefined deletes the key */
+  #write (collection: string, key: string, data: unknown, options?: WriteOptions): Promise<Written> {
     assertNames(collection, key)
-    assertDefined(options)
+    const name = `${collection}\n${key}`
+    const tenant = this.#tenant()
+    const idempotencyKey = newIdempotencyKey()
+    if (options === undefined && data !== undefined) {
+      return this.#writes.send(name, putLine(tenant, collection, key, idempotencyKey, data), timeoutMsDefault)
+    }
+    const { timeoutMs = timeoutMsDefault, ...members } = options ?? {}
+    assertDefined(members)
     assertTimeout(timeoutMs)
-    const line = changeText({ tenant: this.#tenant(), ...change, idempotencyKey: newIdempotencyKey(), ...options })
-    return this.#writes.send(`${collection}\n${key}`, line, timeoutMs)
+    const type = data === undefined ? 'delete' : 'put'
+    const text = changeText({ tenant, type, collection, key, data, idempotencyKey, ...members })
+    return this.#writes.send(name, `${text}\n`, timeoutMs)
   }
 
   async #request (path: string, options: RequestOptions, timeoutMs = timeoutMsDefault): Promise<string> {

@@ -170,7 +170,7 @@ export async function * linesOf (response: IncomingMessage): AsyncGenerator<Buff
     for await (const chunk of response as AsyncIterable<Buffer>) {
       const end = chunk.lastIndexOf(lineFeed) + 1
       if (end > 0) {
-        yield Buffer.concat([...rest, chunk.subarray(0, end)])
+        yield rest.length === 0 ? chunk.subarray(0, end) : Buffer.concat([...rest, chunk.subarray(0, end)])
         rest = []
       }
       if (end < chunk.length) rest.push(chunk.subarray(end))

@@ -27,6 +27,11 @@ export function jsonTextOf (value: unknown): string {
   return text
 }
 
+/** Converts a name to a JSON string. Most names need no escapes, and this check is faster than `JSON.stringify`. */
+export function quote (name: string): string {
+  return /[^\w./:-]/.test(name) ? JSON.stringify(name) : `"${name}"`
+}
+
 const emptyInJson = /^\[object (Map|Set|Promise|Error|RegExp)\]$/
 
 /** @param value the result of `toJSON`, if the member has this method */

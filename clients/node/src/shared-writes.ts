@@ -13,7 +13,8 @@ interface Write {
   line: string
   bytes: number
   attempts: Attempts
-  isSettled: boolean
+  /** Ends the write at its time limit, and keeps the process running. Null after the write has settled. */
+  timer: NodeJS.Timeout | null
   resolve: (written: Written) => void
   reject: (problem: ChangewellError) => void
 }
@@ -50,6 +51,7 @@ export class SharedWrites {
   readonly #senders: readonly Sender[]
   /** The reason why the last request failed, or null. */
   #problem: ChangewellError | null = null
+  #isStartQueued = false
 
   constructor (http: Http) {
     this.#http = http
@@ -60,31 +62,30 @@ export class SharedWrites {
 
   /**
    * @param name identifies the key within the tenant
-   * @param line a line for `POST /changes`, with an idempotency key
+   * @param line a line for `POST /changes`, with an idempotency key and a line feed
    * @throws ChangewellError
    */
   send (name: string, line: string, timeoutMs: number): Promise<Written> {
     return new Promise((resolve, reject) => {
-      const attempts = new Attempts(true)
-      // This timer also keeps the process running.
-      const timer = setTimeout(() => write.reject(attempts.timeout(this.#problem)), timeoutMs)
-      const settle = <Result>(callback: (result: Result) => void) => (result: Result): void => {
-        write.isSettled = true
-        clearTimeout(timer)
-        callback(result)
-      }
+      const key = this.#keyOf(name)
       const write: Write = {
-        key: this.#keyOf(name),
-        line,
-        bytes: Buffer.byteLength(line) + 1,
-        attempts,
-        isSettled: false,
-        resolve: settle(resolve),
-        reject: settle(reject),
+        key, line, bytes: Buffer.byteLength(line), attempts: new Attempts(true), timer: null, resolve, reject,
       }
-      write.key.writes.push(write)
-      // The writes of the same turn share a request.
-      queueMicrotask(() => this.#startSenders())
+      write.timer = setTimeout(this.#expire, timeoutMs, write)
+      key.writes.push(write)
+      this.#queueStart()
+    })
+  }
+
+  readonly #expire = (write: Write): void => settle(write, write.attempts.timeout(this.#problem))
+
+  /** Starts the senders after the current turn, so that the writes of this turn share a request. */
+  #queueStart (): void {
+    if (this.#isStartQueued) return
+    this.#isStartQueued = true
+    queueMicrotask(() => {
+      this.#isStartQueued = false
+      this.#startSenders()
     })
   }
 
@@ -109,11 +110,7 @@ export class SharedWrites {
     sender.isBusy = true
     for (let writes = this.#take(sender); writes.length > 0; writes = this.#take(sender)) {
       const problem = await this.#exchange(writes)
-      // The first write without an outcome may have caused the failure.
-      const suspect = writes.find(isOpen)?.key
-      for (const key of new Set(writes.map((write) => write.key))) {
-        (key === suspect ? this.#suspects : this.#waiting).add(key)
-      }
+      this.#release(writes)
       this.#startSenders()
       this.#problem = problem
       if (problem === null) backoff.succeeded()
@@ -122,12 +119,26 @@ export class SharedWrites {
     sender.isBusy = false
   }
 
+  /** Lets the keys of a finished request wait for the next one if they have unfinished writes. */
+  #release (writes: readonly Write[]): void {
+    // The first write without an outcome may have caused the failure.
+    const suspect = writes.find(isOpen)?.key
+    let previous: Key | null = null
+    for (const { key } of writes) {
+      if (key === previous) continue
+      previous = key
+      if (key === suspect) this.#suspects.add(key)
+      else if (key.writes.some(isOpen)) this.#waiting.add(key)
+      else this.#keys.delete(key.name)
+    }
+  }
+
   /** Returns the writes for the next request. Removes their keys, so that no other request contains them. */
   #take ({ keys, hasOneKey }: Sender): Write[] {
     const taken: Write[] = []
     let bytes = 0
     for (const key of keys) {
-      key.writes = key.writes.filter(isOpen)
+      if (!key.writes.every(isOpen)) key.writes = key.writes.filter(isOpen)
       for (const write of key.writes) {
         bytes += write.bytes
         if (taken.length === linesMax || (taken.length > 0 && bytes > bytesMax)) return taken
@@ -156,15 +167,14 @@ export class SharedWrites {
     let isRefused = false
     const fail = (write: Write, problem: ChangewellError): void => {
       if (isRefused || isTemporary(problem)) return write.attempts.failed(problem, isRefused ? false : undefined)
-      write.reject(write.attempts.rejection(problem))
+      settle(write, write.attempts.rejection(problem))
       hasOutcome = true
     }
     try {
       const response = await this.#http.send(node, '/changes', {
         method: 'POST',
         headers: { 'content-type': 'application/x-ndjson' },
-        // The node waits for more data if the last line has no line feed.
-        body: writes.map(({ line }) => `${line}\n`).join(''),
+        body: writes.map(({ line }) => line).join(''),
         onSend: () => { for (const { attempts } of writes) attempts.sent() },
       })
       for await (const lines of linesOf(response)) {
@@ -175,7 +185,7 @@ export class SharedWrites {
           const write = writes[answered++]!
           if (outcome.code !== undefined) fail(write, ChangewellError.fromProblem(outcome))
           else {
-            write.resolve(writtenOf(outcome))
+            settle(write, writtenOf(outcome))
             hasOutcome = true
           }
         }
@@ -191,6 +201,14 @@ export class SharedWrites {
   }
 }
 
-function isOpen ({ isSettled }: Write): boolean {
-  return !isSettled
+function isOpen ({ timer }: Write): boolean {
+  return timer !== null
+}
+
+function settle (write: Write, outcome: Written | ChangewellError): void {
+  if (write.timer === null) return
+  clearTimeout(write.timer)
+  write.timer = null
+  if (outcome instanceof ChangewellError) write.reject(outcome)
+  else write.resolve(outcome)
 }

@@ -1,5 +1,6 @@
 import { assertDefined } from './checks.ts'
-import { jsonTextOf } from './json-text.ts'
+import { jsonTextOf, quote } from './json-text.ts'
+import { parseTimestamp } from './timestamp.ts'
 
 /** Conditions and limits of a write. */
 export interface WriteOptions {
@@ -28,7 +29,7 @@ export interface Written {
 
 /** Converts a successful response of the server. */
 export function writtenOf ({ revision, timestamp }: { revision: number, timestamp: string }): Written {
-  return { revision, timestamp: Date.parse(timestamp) }
+  return { revision, timestamp: parseTimestamp(timestamp) }
 }
 
 /** A change in a transaction. */
@@ -78,6 +79,19 @@ export function transactionText (tenant: string, transaction: Transaction): stri
   const textOf = (changes: readonly TransactionChange[]): string => (
     changes.map((each) => changeText({ tenant, ...each })).join())
   return `{"compare":${JSON.stringify(comparisons)},"then":[${textOf(then)}],"else":[${textOf(otherwise)}]}`
+}
+
+/**
+ * Returns the line for a `put` without options. This is faster than `changeText`.
+ *
+ * @param idempotencyKey must not contain characters that JSON escapes
+ * @throws TypeError if `data` is not a JSON value
+ */
+export function putLine (
+  tenant: string, collection: string, key: string, idempotencyKey: string, data: unknown
+): string {
+  return `{"tenant":${quote(tenant)},"type":"put","collection":${quote(collection)},"key":${quote(key)},` +
+    `"idempotencyKey":"${idempotencyKey}","data":${jsonTextOf(data)}}\n`
 }
 
 interface Line extends TransactionChange {

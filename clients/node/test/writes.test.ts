@@ -6,6 +6,7 @@ import { startNodeProcess } from '../../../test/support/node-process.ts'
 import { keysPath, startNodeWithCollection } from '../../../test/support/node.ts'
 import { tempDir } from '../../../test/support/temp-dir.ts'
 import { Client, RawJson } from '../src/index.ts'
+import { changeText, putLine } from '../src/writes.ts'
 
 t.test('applies each write once although the node is killed and restarted', async (t) => {
   const environment = { CHANGEWELL_DATA_DIR: tempDir(t), CHANGEWELL_PORT: String(await freePort()) }
@@ -91,4 +92,11 @@ t.test('ends with OUTCOME_UNKNOWN or the last error when the time limit ends', a
   t.match(outcomes, [
     { reason: { code: 'OUTCOME_UNKNOWN' } }, { reason: { code: 'DISK_FULL' } }, { reason: { code: 'NOT_READY' } },
   ])
+})
+
+t.test('escapes names in the same way for a put with and without options', async (t) => {
+  for (const key of ['eu/plain-1.0', 'a","type":"delete', 'back\\slash', 'line\n', 'ключ', '\ud800']) {
+    const text = changeText({ tenant: key, type: 'put', collection: key, key, idempotencyKey: 'id-1', data: [key] })
+    t.equal(putLine(key, key, key, 'id-1', [key]), `${text}\n`)
+  }
 })
