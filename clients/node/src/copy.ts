@@ -35,7 +35,7 @@ export class Copy {
     this.revision = revision
     this.tenant = tenant
     for (const [name, { exists, entries }] of collections) {
-      for (const [key, entry] of entries) if (entry === null) entries.delete(key)
+      entries.forEach((entry, key) => { if (entry === null) entries.delete(key) })
       this.tables.set(name, new Table(exists, entries as Map<string, Entry>))
     }
   }

@@ -1,6 +1,6 @@
 const undecoded = Symbol('undecoded')
 
-/** A text in a file that is still in memory. Creating many strings takes longer than reading the file. */
+/** A text in a file or response that is still in memory. Creating many strings takes longer than reading them. */
 export interface LazyText {
   toString: () => string
 }

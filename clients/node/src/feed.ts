@@ -1,7 +1,10 @@
 import type { IncomingMessage } from 'node:http'
 import type { Tenant } from './copy.ts'
+import { TextSlice } from './disk/bytes.ts'
+import type { LazyText } from './entry.ts'
 import { ChangewellError, closedConnection } from './error.ts'
 import { lineFeed, linesOf } from './http.ts'
+import { TimeSlice } from './time-slice.ts'
 import { Update, type ChangeHead } from './update.ts'
 
 export interface Progress {
@@ -24,16 +27,20 @@ const dataMember = Buffer.from(',"data":')
  */
 export async function * readFeed (response: IncomingMessage, tenant: Tenant | null): AsyncGenerator<Progress, never> {
   let update = new Update(tenant)
+  const slice = new TimeSlice()
   for await (const lines of linesOf(response)) {
     for (let start = 0, end; start < lines.length; start = end + 1) {
       end = lines.indexOf(lineFeed, start)
       const { head, text } = parseLine(lines, start, end)
-      if (head.progress === undefined) update.add(head, text)
+      // A lazy text keeps its whole buffer in memory. Only the buffers of a complete copy have a limited total size.
+      if (head.progress === undefined) update.add(head, update.tenant === null ? text.toString() : text)
       else if (head.progress.atEnd || update.isEmpty) {
         yield { update, revision: head.progress.lastRevision, atEnd: head.progress.atEnd }
         update = new Update()
       }
     }
+    // Node.js reads up to 2 MB from a socket in one turn of the event loop.
+    if (slice.isOver) await slice.next()
   }
   throw closedConnection()
 }
@@ -49,12 +56,12 @@ interface LineHead extends ChangeHead {
  *
  * @param bytes contains the JSON text from `start` to `end`
  */
-export function parseLine (bytes: Buffer, start = 0, end = bytes.length): { head: LineHead, text: string } {
+export function parseLine (bytes: Buffer, start = 0, end = bytes.length): { head: LineHead, text: LazyText } {
   if (bytes[end - 1] !== closingBrace) throw new SyntaxError('A change is incomplete')
   const dataAt = bytes.indexOf(dataMember, start)
   const hasData = dataAt !== -1 && dataAt < end
   const head: LineHead = JSON.parse(hasData ? `${bytes.toString('utf8', start, dataAt)}}` : bytes.toString('utf8', start, end))
   if (head.problem !== undefined) throw ChangewellError.fromProblem(head.problem)
   if (head.progress === undefined && typeof head.revision !== 'number') throw new SyntaxError('A change has no revision')
-  return { head, text: hasData ? bytes.toString('utf8', dataAt + dataMember.length, end - 1) : 'null' }
+  return { head, text: hasData ? new TextSlice(bytes, dataAt + dataMember.length, end - 1) : 'null' }
 }

@@ -1,5 +1,6 @@
 import type { Tenant } from './copy.ts'
-import { Entry } from './entry.ts'
+import { Entry, type LazyText } from './entry.ts'
+import { parseTimestamp } from './timestamp.ts'
 
 /** A line of the feed without its `data`. */
 export interface ChangeHead {
@@ -38,12 +39,12 @@ export class Update {
    *
    * @param text the JSON text of `data`
    */
-  add ({ revision, timestamp, type, collection, key }: ChangeHead, text: string): void {
+  add ({ revision, timestamp, type, collection, key }: ChangeHead, text: LazyText): void {
     if (collection === undefined) return
     if (type === 'collection-create') this.reset(collection, true)
     else if (type === 'collection-delete') this.reset(collection, false)
     else if (key !== undefined) {
-      this.set(collection, key, type === 'put' ? new Entry(key, text, revision, Date.parse(timestamp)) : null)
+      this.set(collection, key, type === 'put' ? new Entry(key, text, revision, parseTimestamp(timestamp)) : null)
     }
   }
 

@@ -124,6 +124,22 @@ t.test('includes changes that arrive while a large copy is written', async (t) =
   t.same(contentOf(await load(t, folder)), contentOf(saved.copy))
 })
 
+t.test('lets the event loop run while it loads a large file', async (t) => {
+  const folder = tempDir(t)
+  const saved = create(folder)
+  const count = 50_000
+  for (let at = 0; at < count; at++) saved.put(`key-${at}`, at)
+  await saved.file.close()
+  const { file, copy } = new Saved(folder)
+  const sizes: number[] = []
+  const timer = setInterval(() => sizes.push(copy.table('settings').entries.size), 1)
+  await file.load()
+  clearInterval(timer)
+  await file.close()
+  t.ok(sizes.some((size) => size > 0 && size < count))
+  t.equal(copy.table('settings').entries.size, count)
+})
+
 t.test('rewrites the file when most of it is out of date', async (t) => {
   const folder = tempDir(t)
   const saved = create(folder)

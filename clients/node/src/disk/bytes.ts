@@ -62,25 +62,29 @@ export class ByteWriter {
 /** Reads the values that `ByteWriter` writes. */
 export class ByteReader {
   readonly #buffer: Buffer
+  readonly #view: DataView
+  /** The last result of `repeatedName`, and its place in the buffer. */
+  #repeated = { name: '', start: 0, length: 0 }
   position: number
 
   constructor (buffer: Buffer, position = 0) {
     this.#buffer = buffer
+    this.#view = new DataView(buffer.buffer, buffer.byteOffset, buffer.length)
     this.position = position
   }
 
   u8 (): number {
-    return this.#buffer.readUInt8(this.position++)
+    return this.#view.getUint8(this.position++)
   }
 
   u16 (): number {
     this.position += 2
-    return this.#buffer.readUInt16BE(this.position - 2)
+    return this.#view.getUint16(this.position - 2)
   }
 
   u32 (): number {
     this.position += 4
-    return this.#buffer.readUInt32BE(this.position - 4)
+    return this.#view.getUint32(this.position - 4)
   }
 
   u64 (): number {
@@ -93,6 +97,19 @@ export class ByteReader {
     return this.#buffer.toString('utf8', this.position - length, this.position)
   }
 
+  /** Reads a name that is usually the same as in the last call. Comparing bytes is faster than creating a string. */
+  repeatedName (): string {
+    const length = this.u16()
+    const start = this.position
+    this.position += length
+    let isSame = length === this.#repeated.length
+    for (let at = 0; isSame && at < length; at++) {
+      isSame = this.#buffer[start + at] === this.#buffer[this.#repeated.start + at]
+    }
+    if (!isSame) this.#repeated = { name: this.#buffer.toString('utf8', start, this.position), start, length }
+    return this.#repeated.name
+  }
+
   text (): TextSlice {
     const length = this.u32()
     this.position += length
@@ -101,7 +118,7 @@ export class ByteReader {
 }
 
 /** A part of a buffer that is decoded when it is read. */
-class TextSlice {
+export class TextSlice {
   readonly #buffer: Buffer
   readonly #start: number
   readonly #end: number

@@ -42,6 +42,8 @@ export class CopyFile {
   /** Time of the last check whether another process has replaced the file. */
   #checkedAt = 0
   #isDue = false
+  /** True while the copy contains only a part of the file. It must not be saved then. */
+  #isLoading = false
   /** False until the first call of `save`. Until then, the file can contain a copy that could not be read. */
   #isSaved = false
   #work: Promise<void> | null = null
@@ -61,8 +63,9 @@ export class CopyFile {
 
   /** Loads the file into the copy. The copy remains empty if there is no intact file. */
   async load (): Promise<void> {
+    this.#isLoading = true
     try {
-      decode(await readFile(this.#path), this.#copy)
+      await decode(await readFile(this.#path), this.#copy)
       // An administrator may have renamed the file.
       if (this.#copy.tenant?.name !== this.#tenant) this.#copy.clear()
       this.#writtenAt = this.#copy.confirmedAt
@@ -70,6 +73,7 @@ export class CopyFile {
       this.#copy.clear()
       if ((error as NodeJS.ErrnoException).code !== 'ENOENT') this.#report(error)
     }
+    this.#isLoading = false
   }
 
   /** Saves an update in the background. Call it after the update is applied. Deletes the file if the copy is empty. */
@@ -91,7 +95,7 @@ export class CopyFile {
   }
 
   #everyMinute (): void {
-    if (this.#copy.tenant === null && !this.#isSaved) return
+    if (this.#isLoading || (this.#copy.tenant === null && !this.#isSaved)) return
     if (this.problem !== null || this.#copy.confirmedAt > this.#writtenAt) this.#start()
   }
 

@@ -1,6 +1,7 @@
 import { crc32 } from 'node:zlib'
 import type { Copy, Tenant } from '../copy.ts'
 import { Entry } from '../entry.ts'
+import { TimeSlice } from '../time-slice.ts'
 import type { Update } from '../update.ts'
 import { ByteReader, ByteWriter } from './bytes.ts'
 
@@ -89,8 +90,9 @@ function blockOf (records: Buffer, flag: number, { revision, confirmedAt }: Copy
 }
 
 /** Reads all complete steps of a file into an empty copy. Ignores everything after the first damaged block. */
-export function decode (file: Buffer, copy: Copy): void {
-  const end = endOfSteps(file)
+export async function decode (file: Buffer, copy: Copy): Promise<void> {
+  const slice = new TimeSlice()
+  const end = await endOfSteps(file, slice)
   const reader = new ByteReader(file, headerBytes)
   while (reader.position < end) {
     const blockEnd = reader.u32() + reader.position + 4
@@ -99,11 +101,12 @@ export function decode (file: Buffer, copy: Copy): void {
     copy.revision = reader.u64()
     copy.confirmedAt = reader.u64()
     while (reader.position < blockEnd) readRecord(reader, copy)
+    if (slice.isOver) await slice.next()
   }
 }
 
 /** Returns the end of the last step of which all blocks are intact. */
-function endOfSteps (file: Buffer): number {
+async function endOfSteps (file: Buffer, slice: TimeSlice): Promise<number> {
   let end = 0
   if (!file.subarray(0, magic.length).equals(magic)) return end
   for (let start = headerBytes; start + blockHeaderBytes < file.length;) {
@@ -115,6 +118,7 @@ function endOfSteps (file: Buffer): number {
     if (crc32(content) !== file.readUInt32BE(start + 4)) break
     if ((content[0]! & flags.isContinued) === 0) end = next
     start = next
+    if (slice.isOver) await slice.next()
   }
   return end
 }
@@ -125,9 +129,11 @@ function readRecord (reader: ByteReader, copy: Copy): void {
     copy.tenant = { clusterId: reader.name(), id: reader.name(), name: reader.name() }
     return
   }
-  const table = copy.table(reader.name())
+  const table = copy.table(reader.repeatedName())
   if (kind === kinds.put) {
-    const [key, revision, timestamp] = [reader.name(), reader.u64(), reader.u64()]
+    const key = reader.name()
+    const revision = reader.u64()
+    const timestamp = reader.u64()
     table.set(key, new Entry(key, reader.text(), revision, timestamp))
   } else if (kind === kinds.delete) table.set(reader.name(), null)
   else table.reset(kind === kinds.collectionCreate)
