@@ -52,6 +52,7 @@
         <version>3.14.1</version>
         <configuration>
           <debuglevel>lines,source</debuglevel>
+          <createMissingPackageInfoClass>false</createMissingPackageInfoClass>
           <compilerArgs>
             <arg>-Xlint:all</arg>
             <arg>-Werror</arg>

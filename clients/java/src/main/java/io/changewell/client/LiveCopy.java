@@ -78,7 +78,7 @@ final class LiveCopy {
     }
 
     private void replace(Copy copy, boolean isReload) {
-        List<Change> changes = view().copy.changesTo(copy, isReload);
+        List<Change> changes = stepReceivers.isEmpty() ? List.of() : view().copy.changesTo(copy, isReload);
         newest.set(view().advance(copy));
         if (!changes.isEmpty()) {
             Step step = new Step(copy.revision(), changes);

@@ -41,7 +41,7 @@ final class NewestView {
                 before = Copy.NONE;
             }
             version = start | 1;
-            for (Edit edit : before.editsTo(next.copy)) apply(edit);
+            Tree.compare(before.collections(), next.copy.collections(), this::update);
             view = next;
             version = (start | 1) + 1;
         } else {
@@ -49,11 +49,16 @@ final class NewestView {
         }
     }
 
-    private void apply(Edit edit) {
-        if (edit instanceof Edit.Put put) {
-            Map<String, Row> rows = hashed.computeIfAbsent(put.collection(), name -> new ConcurrentHashMap<>());
-            if (put.row() == null) rows.remove(put.key());
-            else rows.put(put.key(), put.row());
-        } else if (edit instanceof Edit.Reset reset) hashed.remove(reset.collection());
+    private void update(String collection, Copy.Rows before, Copy.Rows after) {
+        if (after == null) {
+            hashed.remove(collection);
+            return;
+        }
+        if (before == null) hashed.put(collection, new ConcurrentHashMap<>(Tree.size(after.tree())));
+        Map<String, Row> rows = hashed.get(collection);
+        Tree.compare(before == null ? null : before.tree(), after.tree(), (key, old, row) -> {
+            if (row == null) rows.remove(key);
+            else rows.put(key, row);
+        });
     }
 }

@@ -198,9 +198,13 @@ final class Tree<K extends Comparable<? super K>, V> implements Map.Entry<K, V> 
      */
     static <K extends Comparable<? super K>, V> void compare(
             Tree<K, V> before, Tree<K, V> after, Difference<K, V> difference) {
+        if (before == null) {
+            reportAdded(after, difference);
+            return;
+        }
         Deque<Tree<K, V>> old = new ArrayDeque<>();
         Deque<Tree<K, V>> now = new ArrayDeque<>();
-        if (before != null) old.push(before);
+        old.push(before);
         if (after != null) now.push(after);
         while (!old.isEmpty() || !now.isEmpty()) {
             Tree<K, V> a = old.peek();
@@ -218,6 +222,13 @@ final class Tree<K extends Comparable<? super K>, V> implements Map.Entry<K, V> 
                 else if (order > 0) difference.accept(b.key, null, b.value);
                 else if (a.value != b.value) difference.accept(a.key, a.value, b.value);
             }
+        }
+    }
+
+    private static <K extends Comparable<? super K>, V> void reportAdded(Tree<K, V> tree, Difference<K, V> difference) {
+        for (; tree != null; tree = tree.right) {
+            reportAdded(tree.left, difference);
+            difference.accept(tree.key, null, tree.value);
         }
     }
 

@@ -27,6 +27,14 @@ class CopyTest {
     }
 
     @Test
+    void keepsTheNewestEditOfEachKeyInANewCollection() {
+        Copy copy = after(Copy.NONE, put("s", "c", "1"), put("s", "a", "1"), put("s", "b", "1"), put("s", "c", "2"),
+            new Edit.Put("s", "a", null), new Edit.Put("s", "b", null), put("s", "a", "2"));
+        assertEquals(List.of(new Change("s", "a", "2", null), new Change("s", "c", "2", null)),
+            Copy.NONE.changesTo(copy, false));
+    }
+
+    @Test
     void ignoresADeletionInACollectionThatDoesNotExist() {
         assertNull(after(Copy.NONE, new Edit.Put("s", "a", null)).collections());
     }
