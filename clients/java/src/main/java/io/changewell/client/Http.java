@@ -1,5 +1,6 @@
 package io.changewell.client;
 
+import java.io.IOException;
 import java.net.URI;
 import java.net.URLEncoder;
 import java.net.http.HttpRequest;
@@ -8,6 +9,7 @@ import java.net.http.HttpTimeoutException;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.Base64;
+import java.util.Objects;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
@@ -85,6 +87,19 @@ final class Http {
         } catch (InterruptedException closed) {
             exchange.cancel(true);
             throw closed;
+        }
+    }
+
+    /**
+     * Like {@link #send}, but only for short responses. This method needs less CPU time: {@code sendAsync} passes each
+     * request between more threads, and even starts a new thread on a machine with two cores.
+     */
+    Response sendShort(HttpRequest.Builder builder) throws InterruptedException {
+        HttpRequest request = builder.timeout(HEADERS_MAX).build();
+        try {
+            return tls.client().send(request, Response::new).body();
+        } catch (IOException | IllegalArgumentException error) {
+            throw ConnectionErrors.of(request.uri(), Objects.requireNonNullElse(error.getCause(), error));
         }
     }
 }

@@ -9,10 +9,10 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.StringJoiner;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicLong;
-import java.util.stream.Collectors;
 
 /**
  * Sends the writes that wait at the same time in one request. A key is in only one request at a time, and a failed
@@ -169,14 +169,19 @@ final class Writer {
      * @throws ChangewellException if no write has a final outcome
      */
     private void attempt(URI node, List<Write> writes) throws InterruptedException {
-        List<Write> open = writes.stream().filter(write -> write.pending.sending()).toList();
+        List<Write> open = new ArrayList<>(writes.size());
+        StringJoiner body = new StringJoiner("");
+        for (Write write : writes) {
+            if (!write.pending.sending()) continue;
+            open.add(write);
+            body.add(write.line);
+        }
         if (open.isEmpty()) return;
-        String body = open.stream().map(Write::line).collect(Collectors.joining());
         int answered = 0;
         boolean hasOutcome = false;
         ChangewellException problem = null;
-        try (Response response = http.send(http.request(node, "/changes")
-                .header("Content-Type", "application/x-ndjson").POST(BodyPublishers.ofString(body)).build())) {
+        try (Response response = http.sendShort(http.request(node, "/changes")
+                .header("Content-Type", "application/x-ndjson").POST(BodyPublishers.ofString(body.toString())))) {
             if (response.status != 200) throw response.problem();
             while (answered < open.size()) {
                 String line = response.next();
@@ -193,6 +198,8 @@ final class Writer {
                 }
                 hasOutcome |= write.isDone();
             }
+            // The connection can be used again only after the end of the response.
+            response.next();
         } catch (RuntimeException error) {
             problem = ChangewellException.of(error);
             for (Write write : open.subList(answered, open.size())) {
