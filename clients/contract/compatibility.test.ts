@@ -1,0 +1,66 @@
+import { execFileSync, spawn, spawnSync } from 'node:child_process'
+import { once } from 'node:events'
+import { readFileSync, symlinkSync } from 'node:fs'
+import { join } from 'node:path'
+import t, { type Test } from 'tap'
+import { project } from '../../test/support/project.ts'
+import { tempDir } from '../../test/support/temp-dir.ts'
+import { waitFor } from '../../test/support/wait-for.ts'
+import { Client } from '../node/src/index.ts'
+import { Adapter } from './adapter.ts'
+import { languages } from './languages.ts'
+
+/** The other files of this suite test the libraries with the server of this release. */
+const current = '0.2'
+/** Release 0.1 has no tag. This is the last commit before the work on clusters. */
+const previous = { release: '0.1', commit: '4b30b9ccfac0f986fa6d3555f23fcbf5d524dc24' }
+
+const upgrades = readFileSync(join(project, 'docs/operating/upgrades.md'), 'utf8')
+const hasCommit = spawnSync('git', ['cat-file', '-e', previous.commit], { cwd: project }).status === 0
+const skip = hasCommit ? false : 'the Git history is missing (git fetch --unshallow)'
+
+/** Runs the source code of the previous release with the installed packages, and resolves to its URL. */
+async function startPreviousRelease (t: Test): Promise<string> {
+  const cwd = tempDir(t)
+  execFileSync('git', ['archive', '--output', join(cwd, 'source.tar'), previous.commit], { cwd: project })
+  execFileSync('tar', ['-xf', 'source.tar'], { cwd })
+  symlinkSync(join(project, 'node_modules'), join(cwd, 'node_modules'))
+  const env = { CHANGEWELL_PORT: '0', CHANGEWELL_STREAM_HEARTBEAT_SECONDS: '1' }
+  const child = spawn(process.execPath, ['--import=tsx', 'app/main.ts', 'serve'], { cwd, env })
+  const ended = once(child, 'close')
+  t.teardown(async () => {
+    child.kill('SIGKILL')
+    await ended
+  })
+  let output = ''
+  for (const stream of [child.stdout, child.stderr]) stream.on('data', (chunk) => { output += chunk })
+  const address = /http:\/\/127\.0\.0\.1:\d+/
+  await waitFor(() => address.test(output) || child.exitCode !== null, 'the previous release to start', 120)
+  if (child.exitCode !== null) throw new Error(`the previous release did not start:\n${output}`)
+  return address.exec(output)![0]
+}
+
+t.test('lists exactly the tested servers in the compatibility table', async (t) => {
+  const rows = [...upgrades.matchAll(/^\| (\d+\.\d+) \| (.*) \|$/gm)].map(([, library, servers]) => [library, servers])
+  t.same(rows, [[current, current]])
+  t.match(upgrades, `Servers of release ${previous.release} do not support the libraries.`)
+  const changelog = readFileSync(join(project, 'CHANGELOG.md'), 'utf8')
+  const releases = [...changelog.matchAll(/^## \[(\d+\.\d+)\./gm)].map(([, release]) => release)
+  t.equal(releases.find((release) => release !== current), previous.release, 'this file knows the newest releases')
+})
+
+t.test('reports errors with a server of the previous release', { skip }, async (t) => {
+  const url = await startPreviousRelease(t)
+  for (const [path, name] of [['/tenants', 'acme'], ['/tenants/acme/collections', 'settings']]) {
+    const headers = { 'content-type': 'application/json' }
+    t.match(await fetch(url + path, { method: 'POST', headers, body: JSON.stringify({ name }) }), { status: 201 })
+  }
+  await t.rejects(new Client({ url, tenant: 'acme' }).put('settings', 'key', 1), { code: 'UNSUPPORTED_MEDIA_TYPE' })
+  for (const language of languages) {
+    // The feeds of this server do not mark the end of the backlog, so the first copy is never complete.
+    await t.test(`${language.name}: does not open a replica`, { skip: language.missing }, async (t) => {
+      const opened = Adapter.start(t, language).open(t, { urls: [url], tenant: 'acme', timeoutMs: 3000 })
+      await t.rejects(opened, { code: /^(UNREACHABLE|INVALID_RESPONSE)$/ })
+    })
+  }
+})
