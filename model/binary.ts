@@ -140,6 +140,31 @@ export class BinaryWriter {
   }
 }
 
+/**
+ * Decodes UTF-8, and remembers the last short ASCII strings. Names of members, tenants and collections often repeat,
+ * and comparing a string with its bytes is faster than decoding the bytes again.
+ */
+export class TextCache {
+  readonly #texts = new Array<string>(256).fill('')
+
+  decode (bytes: Buffer, start: number, end: number): string {
+    const length = end - start
+    if (length === 0 || length > 32) return bytes.toString(undefined, start, end)
+    const slot = (length * 31 + bytes[start]! * 7 + bytes[end - 1]!) & 255
+    const known = this.#texts[slot]!
+    if (known.length === length) {
+      let at = length - 1
+      while (at >= 0 && known.charCodeAt(at) === bytes[start + at]) at--
+      if (at < 0) return known
+    }
+    const text = bytes.toString(undefined, start, end)
+    if (text.length === length) this.#texts[slot] = text
+    return text
+  }
+}
+
+const texts = new TextCache()
+
 /** Reads the format of BinaryWriter. Returned bytes are views of the source buffer, not copies. */
 export class BinaryReader {
   readonly #buffer: Buffer
@@ -175,7 +200,7 @@ export class BinaryReader {
   text (): string {
     const length = this.u16()
     const at = this.#skip(length)
-    return this.#buffer.toString('utf8', at, at + length)
+    return texts.decode(this.#buffer, at, at + length)
   }
 
   bytes (): Buffer {

@@ -320,8 +320,9 @@ export function addTimestamp (proposal: Proposal, timestamp: number, expiresAt: 
     command.idempotency = { key, fingerprint, expiresAt }
   }
   if (parts !== undefined) {
-    command.parts = parts.map(({ idempotency: own, ...counts }) => (
-      own === undefined ? counts : { ...counts, idempotency: { ...own, expiresAt } }))
+    command.parts = parts.map(({ compare, then, idempotency: own }) => own === undefined
+      ? { compare, then }
+      : { compare, then, idempotency: { key: own.key, fingerprint: own.fingerprint, expiresAt } })
   }
   return command
 }

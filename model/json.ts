@@ -40,3 +40,8 @@ export function timestampText (timestamp: number): string {
   if (timestamp !== last.timestamp) last = { timestamp, text: new Date(timestamp).toISOString() }
   return last.text
 }
+
+/** Returns the JSON text that reports a committed change to its writer. */
+export function writtenText ({ revision, timestamp }: { revision: number, timestamp: number }): string {
+  return `{"revision":${revision},"timestamp":"${timestampText(timestamp)}"}`
+}

@@ -1,8 +1,8 @@
 import { Type } from '../../model/schema-type.ts'
 import type { Static } from 'typebox'
 import { Problem } from '../../model/problem.ts'
-import { type RawJson, timestampText } from '../../model/json.ts'
-import type { Operation, OperationResult } from '../../model/types.ts'
+import { type RawJson, writtenText } from '../../model/json.ts'
+import type { Operation } from '../../model/types.ts'
 import { batchLimits, changeLimits, keyLimits, referenceLimits, type Limits } from '../http/limits.ts'
 import { data, newMessage, newTags, written } from '../http/schemas.ts'
 import type { SuccessfulOutcome, WriteRequest } from '../writes/index.ts'
@@ -84,8 +84,9 @@ export function toWrite (content: Static<typeof line>, batchChangesMax: number):
   return { then: changes.map(operationOf), at: (_, place) => `/changes/${place}`, idempotencyKey }
 }
 
-export function toReply ({ written: changes }: SuccessfulOutcome, isBatch: boolean): Static<typeof reply> {
-  return isBatch ? { changes: changes.map(toJson) } : toJson(changes[0]!)
+/** Returns the JSON text for the schema `reply`. */
+export function toReply ({ written: changes }: SuccessfulOutcome, isBatch: boolean): string {
+  return isBatch ? `{"changes":[${changes.map(writtenText).join()}]}` : writtenText(changes[0]!)
 }
 
 /** Copies the members one by one, because spreading an object takes several times as long. */
@@ -111,10 +112,6 @@ function conditionOf (
     at: (branch) => branch === 'compare' ? '/ifRevision' : '',
     fields: { tenant: '/tenant', collection: '/collection', key: '/key' },
   }
-}
-
-function toJson ({ revision, timestamp }: OperationResult): Static<typeof written> {
-  return { revision, timestamp: timestampText(timestamp) }
 }
 
 function invalid (field: string, reason: string): Problem {

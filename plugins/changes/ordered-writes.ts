@@ -33,20 +33,20 @@ export async function proposeInOrder (
 
 function combine (writes: WriteProposal[]): WriteProposal {
   const expected = new Map<string, ExpectedTenantName>()
-  for (const { expectedTenantNames = [] } of writes) {
+  const parts: NonNullable<WriteProposal['parts']> = []
+  const combined: WriteProposal = { kind: 'write', compare: [], then: [], parts }
+  for (const { compare, then, idempotency, expectedTenantNames = [] } of writes) {
     for (const each of expectedTenantNames) expected.set(`${each.id} ${each.name}`, each)
+    for (const each of compare) combined.compare.push(each)
+    for (const each of then) combined.then.push(each)
+    parts.push(idempotency === undefined
+      ? { compare: compare.length, then: then.length }
+      : { compare: compare.length, then: then.length, idempotency })
   }
   const author = writes[0]?.author
-  return {
-    kind: 'write',
-    ...(author === undefined ? {} : { author }),
-    compare: writes.flatMap(({ compare }) => compare),
-    then: writes.flatMap(({ then }) => then),
-    parts: writes.map(({ compare, then, idempotency }) => ({
-      compare: compare.length, then: then.length, ...(idempotency === undefined ? {} : { idempotency }),
-    })),
-    ...(expected.size === 0 ? {} : { expectedTenantNames: [...expected.values()] }),
-  }
+  if (author !== undefined) combined.author = author
+  if (expected.size > 0) combined.expectedTenantNames = [...expected.values()]
+  return combined
 }
 
 /** Replaces the receipt in a problem. The new receipt identifies one part of the combined write. */

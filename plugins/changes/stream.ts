@@ -171,10 +171,34 @@ export class FeedStream {
 
   #write (bytes: Buffer): void {
     const { response, bufferBytesMax } = this.#options
+    if (writeDirectly(response, bytes)) return
     // Node.js emits `drain` only after `write` has returned false.
     const isFull = !response.write(bytes)
     if (isFull && response.writableLength > bufferBytesMax) this.#isBlocked = true
   }
+}
+
+/** Larger chunks could fill the buffer of a socket. */
+const directBytesMax = 8 * 1024
+
+/** The last chunk with its HTTP/1.1 framing, which many streams send one after another. */
+let lastFramed: { bytes: Buffer, framed: Buffer } | null = null
+
+/**
+ * Writes a small chunk to an idle HTTP/1.1 connection (RFC 9112, section 7.1). `response.write` would add the framing
+ * for each stream, and keep four buffers per stream in memory until all streams have written.
+ *
+ * @returns false if the caller must use `response.write`
+ */
+function writeDirectly (response: ServerResponse, bytes: Buffer): boolean {
+  if (!response.chunkedEncoding || response.writableLength > 0 || bytes.length > directBytesMax) return false
+  const { socket } = response
+  if (socket?.writable !== true) return false
+  if (lastFramed?.bytes !== bytes) {
+    lastFramed = { bytes, framed: Buffer.concat([Buffer.from(`${bytes.length.toString(16)}\r\n`), bytes, Buffer.from('\r\n')]) }
+  }
+  socket.write(lastFramed.framed)
+  return true
 }
 
 function asProblem (error: unknown): Problem {

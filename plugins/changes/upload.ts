@@ -143,7 +143,7 @@ export class Upload<Write> {
   }
 
   async #applyGroup (lines: Line<Write>[]): Promise<void> {
-    const writes = lines.flatMap(({ write }) => write instanceof Problem ? [] : [write])
+    const writes = lines.map(({ write }) => write).filter((write): write is Write => !(write instanceof Problem))
     const result = writes.length === 0 ? [] : await this.#options.apply(writes).catch((problem: Problem) => problem)
     if (!(result instanceof Problem)) return this.#respond(lines, result)
     if (lines.length > 1) {

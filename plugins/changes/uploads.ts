@@ -80,7 +80,7 @@ export class Uploads {
         }
       },
       apply: (writes) => proposeInOrder(this.#app, writes.map(({ proposal }) => proposal), origin),
-      renderReply: ({ isBatch }, outcome) => JSON.stringify(toReply(outcome, isBatch)),
+      renderReply: ({ isBatch }, outcome) => toReply(outcome, isBatch),
       rejectionOf: (line, outcome) => this.#app.rejectionOf(request, line.request, outcome),
       renderProblem: this.#renderProblem,
       onLines: (counts) => {

@@ -37,6 +37,10 @@ export async function writeRoutes (instance: FastifyInstance, options: UploadsOp
     if (request.body instanceof Readable) return uploads.open(request, response, request.body)
     const isBatch = request.body.changes !== undefined
     response.code(201)
-    return app.write(request, response, toWrite(request.body, batchChangesMax), (outcome) => toReply(outcome, isBatch))
+    return app.write(request, response, toWrite(request.body, batchChangesMax), (outcome) => {
+      // With this type, Fastify sends a string unchanged.
+      response.type('application/json; charset=utf-8')
+      return toReply(outcome, isBatch) as never
+    })
   })
 }

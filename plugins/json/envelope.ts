@@ -1,4 +1,5 @@
 import { isUtf8 } from 'node:buffer'
+import { TextCache } from '../../model/binary.ts'
 import { Problem } from '../../model/problem.ts'
 import { RawJson } from '../../model/json.ts'
 import {
@@ -91,8 +92,8 @@ function parseValue (scanner: Scanner, depthMax: number): unknown {
     }
     // The value is complete. Also complete the arrays and objects that end directly after this value.
     for (;;) {
-      const level = levels[levels.length - 1]
-      if (level === undefined) return value
+      if (levels.length === 0) return value
+      const level = levels[levels.length - 1]!
       add(level, value)
       if (scanner.more(level.closer)) {
         readName(scanner, values, level)
@@ -156,30 +157,8 @@ function invalidUtf8Offset (body: Buffer): number {
   return at
 }
 
-/** Longer strings are not remembered. */
-const rememberedBytesMax = 32
-
-/**
- * The last short ASCII strings, by a hash of their length and some of their bytes. Names of members, tenants and
- * collections repeat in most bodies. Comparing a string with its bytes is faster than decoding the bytes again.
- */
-const remembered: string[] = new Array<string>(64).fill('')
-
-/** Decodes bytes that are all ASCII. */
-function decodeAscii (body: Buffer, start: number, end: number): string {
-  const length = end - start
-  if (length === 0 || length > rememberedBytesMax) return body.toString('latin1', start, end)
-  const slot = (length * 7 + body[start]! * 5 + body[end - 1]! * 3) & 63
-  const known = remembered[slot]!
-  if (isSame(known, body, start, length)) return known
-  return (remembered[slot] = body.toString('latin1', start, end))
-}
-
-function isSame (text: string, body: Buffer, start: number, length: number): boolean {
-  if (text.length !== length) return false
-  for (let at = 0; at < length; at++) if (text.charCodeAt(at) !== body[start + at]) return false
-  return true
-}
+/** Separate caches, because keys rarely repeat and would replace the names of members. */
+const [names, strings] = [new TextCache(), new TextCache()]
 
 /** Reads strings, numbers, true, false and null as JavaScript values, from the position of the scanner. */
 class ValueReader {
@@ -193,7 +172,7 @@ class ValueReader {
   scalar (first: number): unknown {
     const scanner = this.#scanner
     const start = scanner.at
-    if (first === quote) return this.#text(start, scanner.string())
+    if (first === quote) return this.#text(start, scanner.string(), strings)
     scanner.scalar()
     switch (first) {
       case letterT: return true
@@ -207,14 +186,14 @@ class ValueReader {
     const scanner = this.#scanner
     scanner.next()
     const start = scanner.at
-    return this.#text(start, scanner.memberName())
+    return this.#text(start, scanner.memberName(), names)
   }
 
   /** Returns the value of the last scanned string, which started at `start`. */
-  #text (start: number, holds: number): string {
+  #text (start: number, holds: number, cache: TextCache): string {
     const scanner = this.#scanner
     const end = scanner.at - 1
-    if (holds === 0) return decodeAscii(scanner.body, start + 1, end)
+    if (holds === 0) return cache.decode(scanner.body, start + 1, end)
     if (holds === holdsNonAscii) return scanner.body.toString('utf8', start + 1, end)
     return this.#unescape(start, scanner.body.toString('utf8', start, scanner.at))
   }
@@ -266,8 +245,8 @@ function skipValue (scanner: Scanner, depthMax: number): void {
     }
     // The value is complete. Also complete the arrays and objects that end directly after this value.
     for (;;) {
-      const closer = closers[closers.length - 1]
-      if (closer === undefined) return
+      if (closers.length === 0) return
+      const closer = closers[closers.length - 1]!
       if (scanner.more(closer)) {
         skipName(scanner, closer)
         break

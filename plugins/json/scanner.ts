@@ -112,11 +112,9 @@ export class Scanner {
     const { body } = this
     let holds = 0
     let at = this.at + 1
-    for (; at < body.length; at++) {
+    for (; (at = skipPlain(body, at)) < body.length; at++) {
       const byte = body[at]!
-      const kind = stringBytes[byte]
-      if (kind === plain) continue
-      if (kind === holdsNonAscii) {
+      if (stringBytes[byte] === holdsNonAscii) {
         holds |= holdsNonAscii
       } else if (byte === quote) {
         this.at = at + 1
@@ -205,6 +203,18 @@ export class Scanner {
     }
     this.at += word.length
   }
+}
+
+/** Returns the position of the next byte in a string that is not plain, or the length of the body. */
+function skipPlain (body: Buffer, start: number): number {
+  const classes = stringBytes
+  const { length } = body
+  let at = start
+  for (; at + 4 <= length; at += 4) {
+    if ((classes[body[at]!]! | classes[body[at + 1]!]! | classes[body[at + 2]!]! | classes[body[at + 3]!]!) !== 0) break
+  }
+  while (at < length && classes[body[at]!] === plain) at++
+  return at
 }
 
 function isSpace (byte: number): boolean {

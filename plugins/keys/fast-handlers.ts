@@ -1,5 +1,5 @@
 import type { FastifyInstance, FastifyRequest } from 'fastify'
-import { RawJson, timestampText } from '../../model/json.ts'
+import { RawJson, writtenText } from '../../model/json.ts'
 import type { Compare, WriteProposal } from '../../model/types.ts'
 import { decodeValue, isLive } from '../../storage/rows/value.ts'
 import type { FastHandler, FastResponse } from '../fast-path/index.ts'
@@ -62,8 +62,9 @@ export function fastWrites (app: FastifyInstance, request: FastifyRequest): Fast
   async function write (proposal: WriteProposal, requestId: string): Promise<FastResponse> {
     const outcome = await raft.propose(proposal, { requestId, traceparent: undefined })
     if (!outcome.ok) throw app.rejectionOf(sender, proposal, outcome)
-    const { revision, timestamp, created } = outcome.written[0]!
-    const text = `{"revision":${revision},"timestamp":"${timestampText(timestamp)}"}`
+    const written = outcome.written[0]!
+    const { revision, created } = written
+    const text = writtenText(written)
     return { status: created ? 201 : 200, text, etag: etagOf(revision), cacheControl: 'no-store', revision: database.revision }
   }
 

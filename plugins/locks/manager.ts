@@ -188,7 +188,11 @@ function addLocks (locks: Lock[], { type, tenant, collection, key, name }: Opera
   if (name !== undefined) locks.push({ tenant: name.split('/'), mode: modes.X })
 }
 
-function segmentsOf (reference: string, catalog: Catalog): string[] {
+/** Cache of the last result, because consecutive locks often have the same tenant. */
+let last = { name: '', segments: [''] }
+
+function segmentsOf (reference: string, catalog: Catalog): readonly string[] {
   const name = catalog.tenant(reference)?.name ?? reference
-  return name.includes('/') ? name.split('/') : [name]
+  if (name !== last.name) last = { name, segments: name.split('/') }
+  return last.segments
 }

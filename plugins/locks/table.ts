@@ -37,8 +37,8 @@ export function nameOf (set: number): ModeName {
 type Node<Owner> = LockNode<Hold<Owner>>
 type ClaimOf<Owner> = Claim<Hold<Owner>>
 
-/** Maximum number of unused tree nodes to keep for reuse. Most writes need two or three tree nodes for a short time. */
-const freeNodesMax = 256
+/** Maximum number of unused tree nodes to keep for reuse. Each key of a write needs a tree node for a short time. */
+const freeNodesMax = 8192
 
 export interface Lock extends Resource {
   mode: Mode
@@ -205,6 +205,7 @@ export class LockTable<Owner> {
     const node = this.#freeNodes.pop() ?? new LockNode<Hold<Owner>>(parent, name)
     node.parent = parent
     node.name = name
+    node.siblings = children
     children.add(node)
     parent.users++
     this.#nodes++
@@ -229,9 +230,9 @@ export class LockTable<Owner> {
     let at = node
     while (at.users === 0 && at.parent !== null) {
       const { parent } = at
-      if (parent.tenants?.get(at.name) === at) parent.tenants.remove(at)
-      else if (parent.parts?.get(at.name) === at) parent.parts.remove(at)
-      else return
+      if (at.siblings === null) return
+      at.siblings.remove(at)
+      at.siblings = null
       parent.users--
       this.#nodes--
       if (this.#freeNodes.length < freeNodesMax) this.#freeNodes.push(at)
@@ -279,6 +280,8 @@ interface Claim<Hold> {
 class LockNode<Hold> {
   parent: LockNode<Hold> | null
   name: string
+  /** The list of the parent that contains this tree node. Null after the tree node was removed. */
+  siblings: ChildNodes<LockNode<Hold>> | null = null
   /** Child tenants. */
   tenants: ChildNodes<LockNode<Hold>> | null = null
   /** The collections of a tenant, or the keys of a collection. */

@@ -12,6 +12,7 @@ import { MissingRows, type Staging } from './staging.ts'
 import { executeWrite, neededValues } from './write.ts'
 
 const noFingerprint = Buffer.alloc(16)
+const emptyValue = Buffer.alloc(0)
 
 /**
  * Executes a command. If the command needs rows that are not loaded, it has no effects, and this function returns the
@@ -107,7 +108,8 @@ function executeWithIdempotencyKey (staging: Staging, command: WriteCommand): Ou
   }
   const outcome = toOutcome(staging, () => executeWrite(staging, command))
   if (known !== null) staging.delete('requests', expiryKey(known.expiresAt, idempotency.key))
-  storeRequest(staging, idempotency.key, row, { ...idempotency, outcome })
+  const { key, fingerprint, expiresAt } = idempotency
+  storeRequest(staging, key, row, { fingerprint, expiresAt, outcome })
   return outcome
 }
 
@@ -141,9 +143,10 @@ function executeParts (staging: Staging, command: WriteCommand, parts: WritePart
  */
 function storeRequest (staging: Staging, name: string, before: Buffer | null, request: StoredRequest): void {
   const { timestamp, retentionTime } = staging.position
+  const { fingerprint, outcome } = request
   const expiresAt = retentionTime + request.expiresAt - timestamp
-  staging.putCached(requestOf(name), before, requestKey(name), encodeRequest({ ...request, expiresAt }))
-  staging.put('requests', expiryKey(expiresAt, name), Buffer.alloc(0))
+  staging.putCached(requestOf(name), before, requestKey(name), encodeRequest({ fingerprint, expiresAt, outcome }))
+  staging.put('requests', expiryKey(expiresAt, name), emptyValue)
 }
 
 /** Executes a command and converts a thrown problem to an outcome. A rejected command has no effects. */

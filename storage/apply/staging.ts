@@ -1,6 +1,6 @@
 import type { TenantLimits } from '../../model/types.ts'
 import type { Catalog, Mutation, TenantRow } from '../catalog.ts'
-import type { PendingValues, StagedValue } from '../pending-values.ts'
+import { PendingValue, type PendingValues, type StagedValue } from '../pending-values.ts'
 import { releaseChangesFrom, type StoredChange } from '../rows/change.ts'
 import { keyStateOf, type KeyState } from '../rows/value.ts'
 import { chainChecksum } from '../rows/checksum.ts'
@@ -149,7 +149,8 @@ export class Staging {
    * @param dataBytes size of the new value, or 0 for a delete
    */
   setValue (row: CachedKey, before: KeyState, change: StoredChange, dataBytes: number, hasData: boolean): void {
-    const pending = this.#pending.get(row) ?? this.#pending.add(row, before.revision)
+    const known = before instanceof PendingValue ? before : this.#pending.get(row)
+    const pending = known ?? this.#pending.add(row, before.revision)
     const { revision, timestamp } = this.position
     pending.staged = { revision, dataBytes, hasData, timestamp, pending, change, replaced: pending.staged }
     this.values.push(pending.staged)

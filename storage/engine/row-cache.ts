@@ -53,22 +53,17 @@ interface NewerValues {
 
 /** One request to the store for several rows. */
 interface Read {
-  rows: CachedKey[]
-  values: Promise<Array<Buffer | null>>
+  rows: RowKey[]
+  slots: Slot[]
+  done: Promise<void>
 }
 
-/** Stands for a row in the cache until its read is complete. */
-class Loading {
-  readonly read: Read
-  readonly at: number
-
-  constructor (read: Read, row: CachedKey) {
-    this.read = read
-    this.at = read.rows.push(row) - 1
-  }
+interface Slot {
+  /** Null if the row does not exist. Undefined until the row is read or written. */
+  value: Buffer | null | undefined
+  /** The unfinished read of the row. */
+  read: Read | null
 }
-
-type Cached = Buffer | null | Loading
 
 /** Approximate memory per row for its name, map slot and buffer object. */
 const rowOverheadBytes = 200
@@ -87,8 +82,8 @@ export class RowCache {
   readonly #store: Store
   readonly #newer: NewerValues
   readonly #generationBytesMax: number
-  #young = new RowMap<Cached>()
-  #old = new RowMap<Cached>()
+  #young = new RowMap<Slot>()
+  #old = new RowMap<Slot>()
   #youngBytes = 0
   #oldBytes = 0
   /** The read that has not started yet. */
@@ -129,82 +124,77 @@ export class RowCache {
   peek (row: CachedKey): Buffer | null | undefined {
     const newer = this.#newer.get(row)
     if (newer !== undefined && newer.revision !== 0) return newer.encode()
-    const value = this.#find(row)
-    return value instanceof Loading ? undefined : value
+    return this.#slotOf(row).value
   }
 
   /** Starts to load a row that will be needed soon. Returns a promise for the read, or null if the row is cached. */
-  prefetch (row: CachedKey): Promise<unknown> | null {
-    if (this.#newer.get(row) !== undefined) return null
-    const value = this.#findOrLoad(row)
-    return value instanceof Loading ? value.read.values : null
+  prefetch (row: CachedKey): Promise<void> | null {
+    return this.#newer.get(row) === undefined ? this.#fill(this.#slotOf(row), row) : null
   }
 
   /** Returns the row from the cache or the store. Concurrent callers share one read. */
   async load (row: CachedKey): Promise<Buffer | null> {
-    const value = this.peek(row) ?? this.#findOrLoad(row)
-    return value instanceof Loading ? (await value.read.values)[value.at]! : value
+    const known = this.peek(row)
+    if (known !== undefined) return known
+    const slot = this.#slotOf(row)
+    await this.#fill(slot, row)
+    return slot.value!
   }
 
   /** Sets the new value of a row. Null means that the row was deleted. */
   set (row: CachedKey, value: Buffer | null): void {
-    this.#add(row, value)
+    const slot = this.#slotOf(row)
+    this.#youngBytes += (value?.length ?? 0) - (slot.value?.length ?? 0)
+    slot.value = value
+    this.#limit()
   }
 
-  #find (row: CachedKey): Cached | undefined {
-    const value = this.#young.get(row)
-    if (value !== undefined) return value
-    const old = this.#old.get(row)
-    if (old !== undefined) this.#add(row, old)
-    return old
+  /** Returns the slot of a row in the young generation. Creates the slot if necessary. */
+  #slotOf (row: CachedKey): Slot {
+    const found = this.#young.get(row)
+    if (found !== undefined) return found
+    const slot = this.#old.get(row) ?? { value: undefined, read: null }
+    this.#limit()
+    const { collections } = this.#young
+    this.#young.set(row, slot)
+    this.#youngBytes += row.key.length + (slot.value?.length ?? 0) + rowOverheadBytes +
+      (this.#young.collections - collections) * collectionOverheadBytes
+    return slot
   }
 
-  #findOrLoad (row: CachedKey): Cached {
-    let value = this.#find(row)
-    if (value === undefined) this.#add(row, value = new Loading(this.#nextRead ??= this.#createRead(), row))
-    return value
+  #fill (slot: Slot, row: CachedKey): Promise<void> | null {
+    if (slot.value !== undefined) return null
+    if (slot.read === null) {
+      slot.read = this.#nextRead ??= this.#createRead()
+      slot.read.rows.push(storedKey(row))
+      slot.read.slots.push(slot)
+    }
+    return slot.read.done
   }
 
   #createRead (): Read {
-    const read: Read = { rows: [], values: Promise.resolve().then(() => this.#read(read)) }
+    const read: Read = { rows: [], slots: [], done: Promise.resolve().then(() => this.#read(read)) }
     // A prefetch has no caller that handles the error.
-    read.values.catch(() => {})
+    read.done.catch(() => {})
     return read
   }
 
-  async #read (read: Read): Promise<Array<Buffer | null>> {
+  async #read ({ rows, slots }: Read): Promise<void> {
     this.#nextRead = null
     const evictions = this.#evictions
-    let values: Array<Buffer | null> | null = null
     try {
-      // A written row stays in the cache until an eviction. Without one, no unfinished write contains a missing row.
-      const isUnchanged = evictions === this.#writtenEvictions
-      values = await this.#store.getMany(read.rows.map(storedKey), { isUnchanged })
+      // Written rows stay in the cache until an eviction. Only then can an unfinished write contain a missing row.
+      const values = await this.#store.getMany(rows, { isUnchanged: evictions === this.#writtenEvictions })
       this.#writtenEvictions = evictions
-      return values
+      slots.forEach((slot, at) => {
+        if (slot.value !== undefined) return
+        slot.value = values[at]
+        this.#youngBytes += slot.value?.length ?? 0
+      })
+      this.#limit()
     } finally {
-      for (let at = 0; at < read.rows.length; at++) this.#finish(read, read.rows[at]!, values?.[at])
+      for (const slot of slots) slot.read = null
     }
-  }
-
-  /** @param value undefined if the read has failed */
-  #finish (read: Read, row: CachedKey, value: Buffer | null | undefined): void {
-    const current = this.#find(row)
-    if (!(current instanceof Loading) || current.read !== read) return
-    if (value !== undefined) return this.#add(row, value)
-    this.#young.delete(row)
-    this.#old.delete(row)
-  }
-
-  /** Lookups check the young generation first, so a stale copy in the old generation is never returned. */
-  #add (row: CachedKey, value: Cached): void {
-    const young = this.#young
-    const { collections } = young
-    const before = young.get(row)
-    young.set(row, value)
-    this.#youngBytes += sizeOf(row, value) - (before === undefined ? 0 : sizeOf(row, before)) +
-      (young.collections - collections) * collectionOverheadBytes
-    this.#limit()
   }
 
   #limit (): void {
@@ -225,8 +215,4 @@ function storedKey ({ tenant, collection, key }: CachedKey): RowKey {
   return collection === 0
     ? { family: 'requests', key: requestKey(key) }
     : { family: 'entries', key: valueKey(tenant, collection, key) }
-}
-
-function sizeOf ({ key }: CachedKey, value: Cached): number {
-  return key.length + (value === null || value instanceof Loading ? 0 : value.length) + rowOverheadBytes
 }

@@ -49,7 +49,7 @@ export interface StoredRequest {
 
 export function encodeRequest ({ fingerprint, expiresAt, outcome }: StoredRequest): Buffer {
   const text = JSON.stringify(packOutcome(outcome))
-  return new BinaryWriter().u64(expiresAt).raw(fingerprint).bytes(Buffer.from(text)).finish()
+  return new BinaryWriter().u64(expiresAt).raw(fingerprint).u32(Buffer.byteLength(text)).rawText(text).finish()
 }
 
 export function decodeRequest (row: Buffer): StoredRequest {

@@ -26,6 +26,7 @@ const randomBlockBytes = 4096
 export class ReceiptIssuer {
   readonly #options: ReceiptIssuerOptions
   #random = Buffer.alloc(0)
+  #randomUsed = 0
   /** How far the leader's clock was ahead of this node's clock when the leader last rejected a write as expired. */
   #leaderAheadMs = 0
 
@@ -62,9 +63,10 @@ export class ReceiptIssuer {
   }
 
   #nextId (): Buffer {
-    if (this.#random.length < receiptIdBytes) this.#random = randomFillSync(Buffer.allocUnsafeSlow(randomBlockBytes))
-    const id = this.#random.subarray(0, receiptIdBytes)
-    this.#random = this.#random.subarray(receiptIdBytes)
-    return id
+    if (this.#randomUsed + receiptIdBytes > this.#random.length) {
+      this.#random = randomFillSync(Buffer.allocUnsafeSlow(randomBlockBytes))
+      this.#randomUsed = 0
+    }
+    return this.#random.subarray(this.#randomUsed, this.#randomUsed += receiptIdBytes)
   }
 }

@@ -30,8 +30,8 @@ export interface WriteQueueOptions {
  */
 const entryBytesMax = 256 * 1024
 
-/** Maximum time that a write waits for other writes. */
-const gatherMs = 2
+/** Maximum time that a write waits in this queue. */
+const gatherMs = 5
 
 /**
  * Combines concurrent writes into one log entry. The writes share the costs of the entry: the disk sync, the messages
