@@ -43,8 +43,8 @@ const cacheBytesDefault = 32 * 1024 * 1024
 /** Limit for `PendingValues.bytes`. A recovery reads at most this much of the history. */
 const pendingBytesMax = 16 * 1024 * 1024
 
-/** Number of pending values that one write stores. This takes about a millisecond on the main thread. */
-const valuesPerStep = 256
+/** Number of pending values that one write stores. The store does not delay a write of this size. */
+const valuesPerStep = 512
 
 export interface DatabaseOptions {
   cacheBytes?: number

@@ -36,8 +36,11 @@ export async function writeRoutes (instance: FastifyInstance, options: UploadsOp
   }, async (request, response) => {
     if (request.body instanceof Readable) return uploads.open(request, response, request.body)
     const isBatch = request.body.changes !== undefined
+    const write = toWrite(request.body, batchChangesMax)
+    // Each garbage collection would copy the parsed body while the write waits.
+    request.body = {}
     response.code(201)
-    return app.write(request, response, toWrite(request.body, batchChangesMax), (outcome) => {
+    return app.write(request, response, write, (outcome) => {
       // With this type, Fastify sends a string unchanged.
       response.type('application/json; charset=utf-8')
       return toReply(outcome, isBatch) as never

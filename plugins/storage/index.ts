@@ -21,7 +21,7 @@ declare module 'fastify' {
 const pendingValuesMax = 16_384
 
 /** A value is pending for at most twice this time. */
-const pendingMs = 1000
+const pendingMs = 10_000
 
 /**
  * Opens the database before the plugins that use it, and closes the database after them. Adds the database revision to

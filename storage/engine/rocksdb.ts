@@ -4,6 +4,7 @@ import { createRequire } from 'node:module'
 import { join, resolve } from 'node:path'
 import type RocksDB from 'rocksdb-native'
 import type { NativeOperation, ReadBatch } from 'rocksdb-native'
+import { blockKeyOf, findChange, packChanges, scanChanges, splitBlocks } from './change-blocks.ts'
 import { makeDirectory } from './directory.ts'
 import { lockHolder } from './lock-holder.ts'
 import { SpaceReclaimer } from './space-reclaimer.ts'
@@ -102,7 +103,7 @@ class RocksStore implements Store {
   /** Collects the reads of one turn of the event loop. */
   #reads: ReadBatch | null = null
   /** Unfinished writes. Reads wait for these writes. After a write fails, all reads fail. */
-  readonly #writes = new WriteBatcher((operations) => this.#write(operations))
+  readonly #writes = new WriteBatcher((operations, isDeferred) => this.#write(operations, isDeferred))
   #hasFailed = false
   readonly #space: SpaceReclaimer
 
@@ -121,6 +122,15 @@ class RocksStore implements Store {
     if (rows.length === 0) return []
     const writes = isUnchanged && !this.#hasFailed ? null : this.#writes.pendingForRead()
     if (writes !== null) await this.#waitForWrites(writes)
+    const blocks = rows.filter(({ family }) => family === 'changes').map(({ family, key }) => ({ family, key: blockKeyOf(key) }))
+    if (blocks.length === 0) return this.#read(rows)
+    const values = await this.#read([...rows, ...blocks])
+    let block = rows.length
+    return rows.map(({ family, key }, at) => family === 'changes' ? findChange(key, values[at]!, values[block++]!) : values[at]!)
+  }
+
+  /** Reads at least one stored row. All rows are from the same moment. */
+  #read (rows: RowKey[]): Promise<Array<Buffer | null>> {
     const batch = this.#reads ??= this.#createReads()
     return new Promise((resolve, reject) => {
       const values: Array<Buffer | null> = []
@@ -160,7 +170,7 @@ class RocksStore implements Store {
   async * scanChunks (family: Family, range: Range, options?: ScanOptions): AsyncGenerator<Row[]> {
     const writes = this.#writes.pendingForRead()
     if (writes !== null) await this.#waitForWrites(writes)
-    yield * scanSession(this.#sessions[family], range, options)
+    yield * scanFamily(this.#sessions[family], family, range, options)
   }
 
   async view (): Promise<View> {
@@ -174,11 +184,15 @@ class RocksStore implements Store {
       return session
     }
     return {
-      get: (family, key) => sessionOf(family).get(key),
-      async * scan (family, range, options) {
-        for await (const rows of scanSession(sessionOf(family), range, options)) yield * rows
+      async get (family, key) {
+        const session = sessionOf(family)
+        if (family !== 'changes') return session.get(key)
+        return findChange(key, ...await Promise.all([session.get(key), session.get(blockKeyOf(key))]))
       },
-      scanChunks: (family, range, options) => scanSession(sessionOf(family), range, options),
+      async * scan (family, range, options) {
+        for await (const rows of scanFamily(sessionOf(family), family, range, options)) yield * rows
+      },
+      scanChunks: (family, range, options) => scanFamily(sessionOf(family), family, range, options),
       release: async () => {
         for (const session of sessions.values()) await session.close()
         await root.close()
@@ -196,19 +210,29 @@ class RocksStore implements Store {
     return this.#writes.add(operations, complete)
   }
 
-  async #write (operations: RowOperation[]): Promise<void> {
-    const batch = this.#root.write({ autoDestroy: true, capacity: Math.max(operationsMin, operations.length) })
-    for (const operation of byFamily(operations)) {
-      batch._operations.push(this.#native.of(operation))
-      if ('range' in operation) this.#space.addRange(operation.family, operation.range)
-    }
-    batch._resize()
+  async #write (operations: RowOperation[], isDeferred: boolean): Promise<void> {
+    // RocksDB is faster if consecutive operations have the same family.
+    const lists = families.map((): RowOperation[] => [])
+    for (const operation of operations) lists[families.indexOf(operation.family)]!.push(operation)
+    const [changes = []] = lists.splice(families.indexOf('changes'), 1)
     try {
-      await batch.flush()
+      const split = await splitBlocks(changes, (keys) => this.#read(keys.map((key) => ({ family: 'changes', key }))))
+      // Only `writeLater` guarantees that all changes are new.
+      await this.#writeRows(split.concat(isDeferred ? packChanges(changes) : changes, ...lists))
     } catch (error) {
       this.#hasFailed = true
       throw new Error(errorReason(error), { cause: error })
     }
+  }
+
+  #writeRows (operations: RowOperation[]): Promise<void> {
+    const batch = this.#root.write({ autoDestroy: true, capacity: Math.max(operationsMin, operations.length) })
+    for (const operation of operations) {
+      batch._operations.push(this.#native.of(operation))
+      if ('range' in operation) this.#space.addRange(operation.family, operation.range)
+    }
+    batch._resize()
+    return batch.flush()
   }
 
   /**
@@ -230,11 +254,9 @@ class RocksStore implements Store {
   }
 }
 
-/** Keeps the order within each family. RocksDB is faster if consecutive operations change the same table. */
-function byFamily (operations: RowOperation[]): RowOperation[] {
-  const lists = families.map((): RowOperation[] => [])
-  for (const operation of operations) lists[families.indexOf(operation.family)]!.push(operation)
-  return ([] as RowOperation[]).concat(...lists)
+function scanFamily (session: RocksDB, family: Family, range: Range, options?: ScanOptions): AsyncGenerator<Row[]> {
+  if (family !== 'changes') return scanSession(session, range, options)
+  return scanChanges((stored, limits) => scanSession(session, stored, limits), range, options)
 }
 
 async function * scanSession (

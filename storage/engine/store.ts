@@ -106,6 +106,8 @@ export interface Store {
    * Applies the operations atomically, like a batch. The write can wait briefly for other writes, but all later reads
    * see the operations. Just before the write, the store calls `complete`, which can add operations. If several calls
    * become one write, only the `complete` of the last call is used.
+   *
+   * Puts in the family `changes` must add new revisions in ascending order. These rows must never be overwritten.
    */
   writeLater (operations: readonly RowOperation[], complete: CompleteWrite): Promise<void>
   /** Returns a view that later writes do not change. */

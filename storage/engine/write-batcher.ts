@@ -2,18 +2,21 @@ import { setImmediate as afterThisTurn } from 'node:timers/promises'
 import { RowOperations, type CompleteWrite, type RowOperation } from './store.ts'
 
 /** Maximum time that operations wait for more operations. A read causes them to be written immediately. */
-const lingerMs = 20
+const lingerMs = 100
 
 /**
  * This many operations are written immediately. Such a write takes about a millisecond on the main thread.
  */
-const operationsMax = 512
+const operationsMax = 1024
 
 /**
  * Operations wait for more operations only if the last read was at least this long ago. Otherwise, the next read would
  * probably have to wait for the batch.
  */
 const readQuietMs = 100
+
+/** @param isDeferred true if the write contains operations that were added with `complete` */
+type Write = (operations: RowOperation[], isDeferred: boolean) => Promise<void>
 
 interface Group {
   operations: RowOperation[]
@@ -31,13 +34,13 @@ interface Group {
  * unknown.
  */
 export class WriteBatcher {
-  readonly #write: (operations: RowOperation[]) => Promise<void>
+  readonly #write: Write
   #group: Group | null = null
   /** The latest write. Kept after a failure, so that later writes and reads fail too. */
   #running: Promise<void> | null = null
   #lastRead = -Infinity
 
-  constructor (write: (operations: RowOperation[]) => Promise<void>) {
+  constructor (write: Write) {
     this.#write = write
   }
 
@@ -89,7 +92,7 @@ export class WriteBatcher {
       this.#group = null
     }
     group.complete?.(new RowOperations(group.operations))
-    const running = this.#write(group.operations)
+    const running = this.#write(group.operations, group.complete !== null)
     this.#running = running
     await running
     if (this.#running === running) this.#running = null
