@@ -90,8 +90,6 @@ export class Database {
   #position: Position
   #outcomes: OutcomeChunks
   #tenantLists: TenantLists
-  /** Changes that `#tenantLists` has not stored yet. */
-  #unlisted: StoredChange[] = []
   #isIncomplete: boolean
   readonly #onUsageProgress: (rows: number) => void
   #failure: Error | null = null
@@ -403,7 +401,7 @@ export class Database {
 
   #store ({ effects, outcomes, changes, values, droppedCollections }: Staging): void {
     for (const outcome of outcomes) this.#outcomes.add(outcome)
-    for (const change of changes) this.#unlisted.push(change)
+    this.#tenantLists.add(new RowOperations(effects), changes)
     this.usage.commit()
     this.#pending.publish(values, changes.reduce((bytes, { start, end }) => bytes + end - start, 0))
     for (const collection of droppedCollections) this.#pending.dropCollection(collection)
@@ -434,8 +432,7 @@ export class Database {
   /** Adds the rows that almost every batch changes, as of the last batch. */
   readonly #addTotals = (operations: RowOperations): void => {
     this.#outcomes.store(operations)
-    this.#tenantLists.store(operations, this.#unlisted)
-    this.#unlisted = []
+    this.#tenantLists.store(operations)
     this.usage.store(operations)
     this.#pending.storeSince(operations)
     operations.put('meta', metaKeys.applied, encodePosition(this.#position))

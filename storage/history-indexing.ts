@@ -80,7 +80,9 @@ export async function buildHistoryIndex ({ store, position, gaps, step, onProgre
   await forEachStep('changes', changeRange(firstRevision, lastListed(last) + 1), async (batch, rows) => {
     const changes = rows.map(({ key, value }) => decodeChange(revisionOfKey(key), value))
     const first = changes[0]!.revision
-    new TenantLists(await readChanges(store, firstListed(first), first - 1)).store(batch, changes)
+    const lists = new TenantLists(await readChanges(store, firstListed(first), first - 1))
+    lists.add(batch, changes)
+    lists.store(batch)
     for (const change of changes) {
       const version = versionKeyOf(change.scope, change.revision)
       if (version !== null) batch.put('history', version, emptyValue)

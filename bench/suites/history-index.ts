@@ -118,7 +118,8 @@ function createIndexRows (writes: number): void {
     }))
     const rows = new RowOperations()
     for (const { scope, revision } of changes) rows.put('history', versionKeyOf(scope, revision)!, emptyValue)
-    lists.store(rows, changes)
+    lists.add(rows, changes)
+    lists.store(rows)
   }
 }
 

@@ -50,6 +50,8 @@ type Listed = Pick<Scope, 'tenants' | 'collection'> & { revision: number }
 export class TenantLists {
   /** The changes that the newest rows list. */
   #newest: Listed[]
+  /** Tenants whose newest rows have changed and are not stored yet. */
+  #changed: number[] = []
   /** Rows that `remove` has changed and that are not stored yet. */
   #shortened: Row[] = []
 
@@ -58,24 +60,30 @@ export class TenantLists {
     this.#newest = newest.map(listed)
   }
 
-  /** Adds the rows that list new changes, and the rows that `remove` has changed. */
-  store (operations: RowOperations, changes: readonly Change[]): void {
+  /** Lists new changes. Adds the rows that are then complete. */
+  add (operations: RowOperations, changes: readonly Change[]): void {
+    for (const change of changes) {
+      if (this.#newest.length > 0 && this.#newest[0]!.revision < firstListed(change.revision)) {
+        this.store(operations)
+        this.#newest = []
+      }
+      this.#newest.push(listed(change))
+      for (const tenant of change.scope.tenants) if (!this.#changed.includes(tenant)) this.#changed.push(tenant)
+    }
+  }
+
+  /** Adds the newest rows, and the rows that `remove` has changed. */
+  store (operations: RowOperations): void {
     for (const { key, value } of this.#shortened) {
       if (value.length === 0) operations.delete('history', key)
       else operations.put('history', key, value)
     }
     this.#shortened = []
-    for (let at = 0; at < changes.length;) {
-      const first = firstListed(changes[at]!.revision)
-      if (this.#newest.length > 0 && this.#newest[0]!.revision < first) this.#newest = []
-      const tenants = new Set<number>()
-      for (; at < changes.length && changes[at]!.revision < first + revisionsPerRow; at++) {
-        const change = listed(changes[at]!)
-        this.#newest.push(change)
-        for (const tenant of change.tenants) tenants.add(tenant)
-      }
-      for (const tenant of tenants) operations.put('history', tenantListKey(tenant, first), this.#encode(tenant, first))
+    for (const tenant of this.#changed) {
+      const first = firstListed(this.#newest[0]!.revision)
+      operations.put('history', tenantListKey(tenant, first), this.#encode(tenant, first))
     }
+    this.#changed = []
   }
 
   /**
@@ -101,7 +109,7 @@ export class TenantLists {
     for (const { revision, tenants, collection } of this.#newest) {
       if (!tenants.includes(tenant)) continue
       row[length] = revision - first
-      writeU64(row, tenants.at(-1)!, length + 1)
+      writeU64(row, tenants[tenants.length - 1]!, length + 1)
       writeU64(row, collection, length + 9)
       length += changeBytes
     }

@@ -257,7 +257,9 @@ const requests: Record<ProblemCode, (t: Test) => Promise<Refusal>> = {
     const first = client.post('/changes', {})
     await waitFor(() => client.app.raft.status.lastIndex > client.app.raft.status.appliedIndex, 'the first write to reach the log')
     Date.now = now
+    const { lastIndex } = client.app.raft.status
     const second = client.post('/changes', {})
+    await waitFor(() => client.app.raft.status.lastIndex > lastIndex, 'the second write to reach the log')
     release()
     t.equal((await first).status, 201)
     return second

@@ -1,8 +1,13 @@
-import { connect } from 'node:net'
+import { once } from 'node:events'
+import { Agent, request as httpRequest, type IncomingMessage } from 'node:http'
+import { connect, type Socket } from 'node:net'
+import { text as readText } from 'node:stream/consumers'
 import { test, type Test } from 'tap'
 import type { Config } from '../../app/config.ts'
-import { bearer, files } from '../auth/files.ts'
+import { bearer, files, tokenOf } from '../auth/files.ts'
 import { buildNode, keysPath, TestNode } from '../support/node.ts'
+import { stallDisk } from '../support/disks/stalled-disk.ts'
+import { waitFor } from '../support/wait-for.ts'
 
 /** Number of requests that reached Fastify. */
 let routed = 0
@@ -36,15 +41,20 @@ function neutral (text: string): string {
     .replace(/"instance":"[^"]+"/g, '"instance":""')
 }
 
+/** Sends all requests to a node over one connection. */
+const agent = new Agent({ keepAlive: true, maxSockets: 1 })
+
 async function send ({ url }: TestNode, { method = 'GET', path = `${keysPath}/k`, body, headers = {} }: Request): Promise<Answer> {
-  const response = await fetch(`${url}${path}`, { method, headers, ...(body === undefined ? {} : { body }) })
-  const { date, 'x-request-id': id, etag, 'changewell-revision': revision, 'content-length': length, ...rest } = Object.fromEntries(response.headers)
+  const [response] = await once(httpRequest(`${url}${path}`, { method, headers, agent }).end(body), 'response') as [IncomingMessage]
+  const { date, 'x-request-id': id, etag, 'changewell-revision': revision, 'content-length': length, ...rest } = response.headers as Record<string, string>
   if (id === undefined || date === undefined || !/^\d+$/.test(revision ?? '')) throw new Error('a standard header is missing')
-  return { status: response.status, headers: { ...rest, etag: String(etag).replace(/\d+/, '0') }, text: neutral(await response.text()) }
+  return { status: response.statusCode!, headers: { ...rest, etag: String(etag).replace(/\d+/, '0') }, text: neutral(await readText(response)) }
 }
 
 /** Sends the same request on both paths. A header that Changewell does not know selects the normal path. */
 async function compare (t: Test, node: TestNode, request: Request, name: string): Promise<boolean> {
+  // The first request with these headers uses the normal path.
+  await send(node, request)
   const before = routed
   const fast = await send(node, request)
   const isFast = routed === before
@@ -66,7 +76,6 @@ async function start (t: Test): Promise<TestNode> {
 
 test('both paths send the same responses', async (t) => {
   const node = await start(t)
-  // The node remembers allowed host names from earlier requests.
   await send(node, {})
   const put = (body: string, more: Request = {}): Request => ({ method: 'PUT', body, headers: json, ...more })
   const fast: Request[] = [
@@ -99,7 +108,8 @@ test('both paths send the same responses', async (t) => {
     put('{"data":1}', { path: `${keysPath}/k?ack=unknown` }),
     put('{"data":1}', { path: `${keysPath}/${'x'.repeat(1025)}` }),
     put('{"data":1}', { path: '/tenants/none/collections/settings/keys/k' }),
-    put(`{"data":"${'x'.repeat(20_000)}"}`),
+    put(`{"data":"${'x'.repeat(100_000)}"}`),
+    {},
   ]
   for (const [at, request] of normal.entries()) t.equal(await compare(t, node, request, `normal ${at}`), false)
   // Fastify rejects this path before it runs any hook.
@@ -154,22 +164,114 @@ test('counts the requests on the fast path', async (t) => {
   t.equal(await count(), before + 1)
 })
 
-test('answers pipelined requests in order, and closes the connection if the client asks for it', async (t) => {
-  const node = await start(t)
-  await send(node, {})
-  const socket = connect(node.port, '127.0.0.1')
-  const host = `host: 127.0.0.1:${node.port}\r\n`
-  const put = (body: string): string => (
-    `PUT ${keysPath}/k HTTP/1.1\r\n${host}content-type: application/json\r\ncontent-length: ${body.length}\r\n\r\n${body}`)
-  const get = `GET ${keysPath}/k HTTP/1.1\r\n${host}`
-  const before = routed
-  socket.write(`${put('{"data":"a"}')}${get}\r\n${put('{"data":"b"}')}${get}connection: close\r\n\r\n`)
+test('rejects a revoked token on a connection that uses the fast path', async (t) => {
+  const { config, write } = files(t, { tokens: ['ann'] })
+  const node = await startCounting(t, config)
+  await node.post('/tenants', { name: 'acme' }, bearer('ann'))
+  await node.post('/tenants/acme/collections', { name: 'settings' }, bearer('ann'))
+  const requests = [{ method: 'PUT', body: '{"data":1}', headers: { ...json, ...bearer('ann') } }, { headers: bearer('ann') }]
+  for (const request of requests) t.equal(await compare(t, node, request, 'valid token'), true)
+  write('tokens', `${tokenOf('bob')} bob\n`)
+  await node.app.access.reload()
+  for (const request of requests) t.equal((await send(node, request)).status, 401)
+})
+
+const rawGet = `GET ${keysPath}/k HTTP/1.1\r\nhost: localhost\r\n\r\n`
+const rawHead = (framing: string): string => (
+  `PUT ${keysPath}/k HTTP/1.1\r\nhost: localhost\r\ncontent-type: application/json\r\n${framing}\r\n\r\n`)
+const rawPut = (body: string): string => `${rawHead(`content-length: ${body.length}`)}${body}`
+
+/** Opens a connection on which `rawGet` and `rawPut` use the fast path. */
+async function openFast (t: Test, node: TestNode) {
+  const accepted = once(node.app.server, 'connection')
+  const socket = connect(node.port, '127.0.0.1').setNoDelay()
+  t.teardown(() => socket.destroy())
+  const [peer] = await accepted as [Socket]
   let text = ''
-  for await (const chunk of socket) text += String(chunk)
+  socket.on('data', (chunk) => { text += String(chunk) }).on('error', () => {})
+  const connection = {
+    socket,
+    /** The node receives each part in a separate chunk. */
+    async write (...parts: string[]): Promise<void> {
+      for (const part of parts) {
+        socket.write(part)
+        await waitFor(() => peer.destroyed || peer.bytesRead === socket.bytesWritten, 'the node to read the chunk')
+      }
+    },
+    async read (count: number): Promise<string[]> {
+      const split = (): string[] => text.split('HTTP/1.1 ').slice(1)
+      await waitFor(() => split().length >= count && text.endsWith('}'), `${count} responses`)
+      const responses = split()
+      text = ''
+      return responses
+    },
+  }
+  const before = routed
+  for (const request of [rawGet, rawPut('{"data":1}'), rawGet, rawPut('{"data":22}')]) {
+    await connection.write(request)
+    await connection.read(1)
+  }
+  t.equal(routed, before + 2)
+  return connection
+}
+
+test('responds to pipelined requests in order, and applies each write once', async (t) => {
+  const node = await start(t)
+  const requests = [rawPut('{"data":"a"}'), rawGet, rawPut('{"data":"b"}'), rawGet]
+  for (const parts of [requests, [requests.join('')]]) {
+    const connection = await openFast(t, node)
+    const revision = await node.revision()
+    const release = stallDisk(t)
+    await connection.write(...parts)
+    release()
+    const responses = await connection.read(4)
+    t.same(responses.map((text) => [text.slice(0, 3), text.includes('"key"')]), [['200', false], ['200', true], ['200', false], ['200', true]])
+    t.equal(await node.revision(), revision + 2)
+  }
+})
+
+test('never treats a part of another request as a request', async (t) => {
+  const node = await start(t)
+  const hidden = rawPut('{"data":"hidden"}')
+  const head = rawHead(`content-length: ${hidden.length}`)
+  const cases = {
+    body: [head, hidden],
+    'body after an early response': [head.replace('/tenants', '/unknown'), hidden],
+    'body of a read': [head.replace('PUT', 'GET'), hidden],
+    'body after a split head': [head.slice(0, 20), head.slice(20), hidden],
+    'body of a pipelined request': [rawGet + head, hidden],
+    'body after an empty line': [`\r\n${head}`, hidden],
+    'expected body': [rawHead(`expect: 100-continue\r\ncontent-length: ${hidden.length}`), hidden],
+    chunk: [rawHead('transfer-encoding: chunked'), `${hidden.length.toString(16)}\r\n`, hidden, '\r\n0\r\n\r\n'],
+    'header value': ['GET /livez HTTP/1.1\r\nx-text: ', hidden],
+  }
+  for (const [name, parts] of Object.entries(cases)) {
+    const connection = await openFast(t, node)
+    const revision = await node.revision()
+    await connection.write(...parts)
+    await connection.read(1)
+    t.equal((await node.put(`${keysPath}/k`, { data: 1 })).body.revision, revision + 1, name)
+  }
+})
+
+test('uses the fast path again after a request that arrived in several chunks', async (t) => {
+  const connection = await openFast(t, await start(t))
+  await connection.write(rawHead('content-length: 10'), '{"data"', ':7}')
+  await connection.read(1)
+  const before = routed
+  await connection.write(rawGet)
+  t.match(await connection.read(1), [/"data":7/])
   t.equal(routed, before)
-  const answers = text.split(/(?=HTTP\/1\.1 )/)
-  t.same(answers.map((answer) => answer.slice(9, 12)), ['200', '200', '200', '200'])
-  // A read can return an earlier value than the write before it, because the node starts all four requests at once.
-  t.same(answers.map((answer) => answer.includes('"key"')), [false, true, false, true])
-  t.match(answers[3], /connection: close/i)
+})
+
+test('completes a fast write during the shutdown', async (t) => {
+  const node = await start(t)
+  const [connection, idle] = [await openFast(t, node), await openFast(t, node)]
+  const release = stallDisk(t)
+  await connection.write(rawPut('{"data":3}'))
+  const closed = node.app.close()
+  await once(idle.socket, 'close')
+  release()
+  t.match(await connection.read(1), [/^200 .*connection: close/is])
+  await closed
 })

@@ -24,9 +24,9 @@ t.test('rejects a second process on the same data directory', async (t) => {
 
 t.test('writes the format version to an empty store and rejects other versions', async (t) => {
   for (const [version, message] of [
-    [formatVersion + 1, /format 3, but this release supports only format 2\. Run the release that wrote it/],
-    [0, /format 0, but this release supports only format 2\. Make a dump/],
-    ['x', /format x, but this release supports only format 2/],
+    [formatVersion + 1, /format 4, but this release supports only format 3\. Run the release that wrote it/],
+    [0, /format 0, but this release supports only format 3\. Make a dump/],
+    ['x', /format x, but this release supports only format 3/],
   ] as const) {
     const directory = tempDir(t)
     const store = await openRocksStore(directory)

@@ -40,6 +40,8 @@ export interface PendingProposal extends NewProposal {
   isReceiptRenewed: boolean
   /** The node that received the last attempt. Null if this node has not found a leader. */
   leader: string | null
+  /** Index in the list of pending proposals, or -1 after the caller has received the result. */
+  place: number
   readonly timer: WriteTimer
   readonly resolve: (outcome: Outcome | null) => void
   readonly reject: (error: Error) => void
@@ -52,7 +54,11 @@ const sweepIntervalMs = 100
  * each write would be slow.
  */
 export class PendingProposals {
-  readonly #all = new Set<PendingProposal>()
+  /**
+   * Not a `Set`: V8 often replaces the table of a set whose members change quickly. The old tables would keep each
+   * finished write in memory until the next full garbage collection.
+   */
+  readonly #all: PendingProposal[] = []
   readonly #options: PendingProposalsOptions
   readonly #sweep: NodeJS.Timeout
 
@@ -63,7 +69,7 @@ export class PendingProposals {
   }
 
   get size (): number {
-    return this.#all.size
+    return this.#all.length
   }
 
   add ({ proposal, origin, waitFor, receipt, timeoutMs, leaderDeadline }: NewProposal): PendingProposal {
@@ -79,6 +85,7 @@ export class PendingProposals {
       leaderDeadline,
       outcome,
       deadline: performance.now() + timeoutMs,
+      place: this.#all.length,
       attempts: 0,
       isUncertain: false,
       isReceiptRenewed: false,
@@ -87,28 +94,28 @@ export class PendingProposals {
       resolve,
       reject,
     }
-    this.#all.add(pending)
+    this.#all.push(pending)
     return pending
   }
 
   /** @throws Problem TOO_MANY_WRITES */
   assertRoom (): void {
     const limit = this.#options.writesMax
-    if (this.#all.size >= limit) throw new Problem('TOO_MANY_WRITES', { limit })
+    if (this.#all.length >= limit) throw new Problem('TOO_MANY_WRITES', { limit })
   }
 
   has (pending: PendingProposal): boolean {
-    return this.#all.has(pending)
+    return pending.place !== -1
   }
 
   resolve (pending: PendingProposal, outcome: Outcome | null): void {
-    if (!this.#all.delete(pending)) return
+    if (!this.#remove(pending)) return
     this.#options.onSettled(pending)
     pending.resolve(outcome)
   }
 
   reject (pending: PendingProposal, error: Error): void {
-    if (!this.#all.delete(pending)) return
+    if (!this.#remove(pending)) return
     if (pending.origin?.queuedAt === undefined) this.#options.onSettled(pending)
     pending.reject(error)
   }
@@ -119,17 +126,28 @@ export class PendingProposals {
   }
 
   rejectAllUnknown (reason: string, options?: ErrorOptions): void {
-    for (const pending of this.#all) this.rejectUnknown(pending, reason, options)
+    for (const pending of [...this.#all]) this.rejectUnknown(pending, reason, options)
   }
 
   close (): void {
     clearInterval(this.#sweep)
   }
 
+  /** Returns false if the proposal is no longer pending. */
+  #remove (pending: PendingProposal): boolean {
+    if (!this.has(pending)) return false
+    const last = this.#all.pop()!
+    if (last !== pending) {
+      this.#all[pending.place] = last
+      last.place = pending.place
+    }
+    pending.place = -1
+    return true
+  }
+
   #expire (): void {
     const now = performance.now()
-    for (const pending of this.#all) {
-      if (pending.deadline > now) continue
+    for (const pending of this.#all.filter(({ deadline }) => deadline <= now)) {
       const timeoutSeconds = pending.timeoutMs / 1000
       this.reject(pending, new Problem('WRITE_TIMEOUT', { timeoutSeconds, ...this.#receiptOf(pending) }))
     }

@@ -82,8 +82,12 @@ export class Router {
   }
 
   /** Resolves when this node has applied the command. */
-  async propose (proposal: Proposal, origin?: Origin): Promise<Outcome> {
-    return (await this.#begin(proposal, origin, 'applied').outcome)!
+  propose (proposal: Proposal, origin?: Origin): Promise<Outcome> {
+    try {
+      return this.#begin(proposal, origin, 'applied').outcome as Promise<Outcome>
+    } catch (error) {
+      return Promise.reject(error)
+    }
   }
 
   /** Resolves to the receipt once the write is in the leader's log. */

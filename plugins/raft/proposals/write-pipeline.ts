@@ -92,8 +92,8 @@ export class StagedWrite {
    * again at the first stage.
    */
   pass (release?: () => void, isStillValid?: () => boolean): void {
-    if (release !== undefined) this.#releases.push(release)
-    if (isStillValid !== undefined) this.#checks.push(isStillValid)
+    if (release !== undefined) this.#releases = withItem(this.#releases, release)
+    if (isStillValid !== undefined) this.#checks = withItem(this.#checks, isStillValid)
     this.#stage++
     this.#enter()
   }
@@ -127,4 +127,9 @@ export class StagedWrite {
     for (const release of this.#releases) release()
     this.#releases = []
   }
+}
+
+/** `push` would reserve room for 17 items, but most lists of a write have one. */
+function withItem<Item> (list: Item[], item: Item): Item[] {
+  return list.length === 0 ? [item] : [...list, item]
 }

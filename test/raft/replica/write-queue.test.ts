@@ -4,6 +4,7 @@ import type { Outcome, WriteProposal } from '../../../model/types.ts'
 import { WriteQueue, type EntryResult } from '../../../plugins/raft/replica/write-queue.ts'
 import type { ProposalResult, WaitFor } from '../../../plugins/raft/proposals/proposal-result.ts'
 import { WriteTimer } from '../../../plugins/raft/proposals/write-timer.ts'
+import { waitFor } from '../../support/wait-for.ts'
 
 const now = 1_000_000
 
@@ -25,6 +26,7 @@ function build (): Built {
   const queue = new WriteQueue({
     idempotencySeconds: 60,
     timestamp: () => now,
+    wake: () => { setImmediate(() => queue.proposeIfDue()) },
     propose: (data, onResult, onAppended) => { proposed.push({ data, onResult, onAppended }) },
   })
   const add = (key: string, { bytes = 1, deadline = now, waitFor = 'applied' }: Added = {}): ProposalResult[] => {
@@ -102,4 +104,19 @@ t.test('reports appended writes only to callers that wait for this, and a refusa
   t.same([applied, appended], [[], [{ result: 'appended' }]])
   proposed[0]!.onResult({ result: 'not-leader' })
   t.same([applied, appended], [[{ result: 'not-leader' }], [{ result: 'appended' }, { result: 'not-leader' }]])
+})
+
+t.test('proposes a single write at once, and gathers writes during an unfinished entry', async (t) => {
+  const { queue, proposed, add } = build()
+  for (const key of ['a', 'b', 'c']) {
+    add(key)
+    queue.proposeIfDue()
+  }
+  t.same(proposed.map(keysOf), [['a']])
+  proposed[0]!.onResult({ result: 'not-leader' })
+  queue.proposeIfDue()
+  t.same(proposed.map(keysOf), [['a'], ['b', 'c']])
+  add('d')
+  queue.proposeIfDue()
+  await waitFor(() => proposed.length === 3, 'the next entry, although the previous entry has no result')
 })

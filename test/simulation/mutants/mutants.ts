@@ -1,7 +1,8 @@
 import type { Mutant } from './mutant.ts'
 import { raftMutants } from './raft.ts'
 import { receiptMutants } from './receipts.ts'
+import { storageMutants } from './storage.ts'
 
 export { plant } from './mutant.ts'
 
-export const mutants: readonly Mutant[] = [...raftMutants, ...receiptMutants]
+export const mutants: readonly Mutant[] = [...raftMutants, ...receiptMutants, ...storageMutants]

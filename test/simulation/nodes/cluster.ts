@@ -45,7 +45,8 @@ export class Cluster implements ClusterServices {
 
   async #add (contents: SnapshotContents, hardState: { term: number, vote: null, commit: number }): Promise<SimNode> {
     const id = nodeIdOf(this.nodes.size + 1)
-    const machine = await StateMachine.fromSnapshot(contents, this.#env.code.Database)
+    const { code: { Database }, plan: { pendingValuesMax } } = this.#env
+    const machine = await StateMachine.fromSnapshot(contents, (store) => Database.open(store, { pendingValuesMax }))
     const { index, term } = contents
     const node = new SimNode(this.#env, this, id, shortId(id), { machine, hardState, before: { index, term } })
     this.nodes.set(id, node)

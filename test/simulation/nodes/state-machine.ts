@@ -4,9 +4,9 @@ import { entryTypes, type Configuration, type Entry } from '../../../plugins/raf
 import type { ApplyRequest } from '../../../plugins/raft/replica/driver.ts'
 import type { CommittedEntry, Database } from '../../../storage/database.ts'
 import type { Change } from '../../../storage/rows/change.ts'
+import { metaKeys } from '../../../storage/rows/keys.ts'
 import { MemoryRows, MemoryStore } from '../../support/store/memory-store.ts'
 import type { Random } from '../../support/random.ts'
-import type { CodeUnderTest } from '../environment/code-under-test.ts'
 
 /** The contents of a snapshot: the state machine at one log index. */
 export interface SnapshotContents {
@@ -17,6 +17,8 @@ export interface SnapshotContents {
   readonly rows: MemoryRows
 }
 
+type Open = (store: MemoryStore) => Promise<Database>
+
 /** The real database on an in-memory store, with the Raft configurations of the applied entries. */
 export class StateMachine {
   database: Database
@@ -25,14 +27,14 @@ export class StateMachine {
   /** Entries up to this index survive a power loss. */
   flushedIndex: number
   rows: MemoryRows
-  readonly #type: CodeUnderTest['Database']
+  readonly #open: Open
   /** Configurations and the index of their entries, oldest first. A power loss can restore an older configuration. */
   #configurations: { index: number, configuration: Configuration }[]
 
   private constructor (
-    type: CodeUnderTest['Database'], database: Database, rows: MemoryRows, configurations: StateMachine['configurations']
+    open: Open, database: Database, rows: MemoryRows, configurations: StateMachine['configurations']
   ) {
-    this.#type = type
+    this.#open = open
     this.database = database
     this.rows = rows
     this.#configurations = configurations
@@ -40,9 +42,9 @@ export class StateMachine {
     this.#listen()
   }
 
-  static async fromSnapshot ({ rows, configuration, index }: SnapshotContents, type: CodeUnderTest['Database']): Promise<StateMachine> {
+  static async fromSnapshot ({ rows, configuration, index }: SnapshotContents, open: Open): Promise<StateMachine> {
     const own = rows.copy()
-    return new StateMachine(type, await type.open(new MemoryStore(own)), own, [{ index, configuration }])
+    return new StateMachine(open, await open(new MemoryStore(own)), own, [{ index, configuration }])
   }
 
   get applied (): { index: number, term: number } {
@@ -61,9 +63,20 @@ export class StateMachine {
     return this.rows.checksum
   }
 
+  /** The rows of two nodes are equal only if neither node has pending values. */
+  get hasPendingValues (): boolean {
+    return this.rows.families.get('meta')!.held.has(metaKeys.pendingSince.toString())
+  }
+
+  /** Completes synchronously, because the store is in memory and few values are pending. */
+  storeValues (): void {
+    void this.database.storeValues()
+  }
+
   async apply ({ entries, configuration }: ApplyRequest): Promise<Array<Outcome | null>> {
     const outcomes = await this.database.apply(entries.map(appliedOf))
     if (configuration !== null) this.#configurations.push({ index: entries.at(-1)!.index, configuration })
+    if (this.applied.index % 8 === 0) this.storeValues()
     return outcomes
   }
 
@@ -73,6 +86,7 @@ export class StateMachine {
   }
 
   contents (): SnapshotContents {
+    this.storeValues()
     return { ...this.applied, configuration: this.configuration, rows: this.rows.copy() }
   }
 
@@ -91,7 +105,7 @@ export class StateMachine {
   }
 
   async open (): Promise<void> {
-    this.database = await this.#type.open(new MemoryStore(this.rows))
+    this.database = await this.#open(new MemoryStore(this.rows))
     const { index } = this.applied
     this.#configurations = this.#configurations.filter((it) => it.index <= index)
     this.changes = []

@@ -2,9 +2,10 @@ import { cpSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { BinaryReader } from '../../../model/binary.ts'
+import { recoverValues } from '../../../storage/pending-values.ts'
 import { decodeChange } from '../../../storage/rows/change.ts'
 import { decodeValue, isLive } from '../../../storage/rows/value.ts'
-import { decodeLostRanges } from '../../../storage/read/state.ts'
+import { decodeLostRanges, readCatalog } from '../../../storage/read/state.ts'
 import { metaKeys, nodeRows, usageRows, valueKeyName } from '../../../storage/rows/keys.ts'
 import { decodeTrimmedVersion } from '../../../storage/rows/versions.ts'
 import { decodeRequest } from '../../../storage/rows/outcomes.ts'
@@ -43,6 +44,7 @@ export async function verifyDataDir (dataDir: string, known: readonly string[] =
     cpSync(join(dataDir, 'db'), copy, { recursive: true })
     const store = await openRocksStore(copy)
     try {
+      await recoverValues(store, await readCatalog(store))
       return await verifyStore(store, known)
     } finally {
       await store.close()

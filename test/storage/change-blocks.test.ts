@@ -1,0 +1,57 @@
+import assert from 'node:assert/strict'
+import fc from 'fast-check'
+import { test } from 'tap'
+import { packChanges } from '../../storage/engine/change-blocks.ts'
+import { openRocksStore } from '../../storage/engine/rocksdb.ts'
+import type { Range, Row, RowOperation, ScanOptions, View } from '../../storage/engine/store.ts'
+import { allKeys, changeKey, changeRange, revisionOfKey } from '../../storage/rows/keys.ts'
+import { MemoryStore } from '../support/store/memory-store.ts'
+import { tempDir } from '../support/temp-dir.ts'
+
+function puts (first: number, count: number, bytes = 10): RowOperation[] {
+  return Array.from({ length: count }, (_, at) => (
+    { family: 'changes', key: changeKey(first + at), value: Buffer.from(String(first + at).padEnd(bytes)) }))
+}
+
+async function scan (store: Pick<View, 'scan'>, range: Range, options?: ScanOptions): Promise<Row[]> {
+  const rows: Row[] = []
+  for await (const row of store.scan('changes', range, options)) rows.push(row)
+  return rows
+}
+
+test('packs only complete blocks of small changes', async (t) => {
+  const keysOf = (operations: RowOperation[]): number[] => packChanges(operations).map((row) => revisionOfKey((row as Row).key))
+  t.same(keysOf(puts(14, 36)), [14, 15, 31, 47, 48, 49])
+  t.equal(keysOf(puts(16, 16, 2000)).length, 16)
+  t.equal(keysOf([...puts(16, 8), ...puts(25, 8)]).length, 16)
+})
+
+test('reads the same rows as a store without blocks after any writes and deletions', async (t) => {
+  const store = await openRocksStore(tempDir(t))
+  t.teardown(() => store.close())
+  const revision = fc.nat({ max: 120 })
+  const range = fc.tuple(revision, fc.nat({ max: 50 })).map(([from, count]) => changeRange(from, from + count))
+  const step = fc.oneof(
+    { weight: 3, arbitrary: fc.record({ count: fc.integer({ min: 1, max: 50 }), bytes: fc.constantFrom(5, 5, 1100) }) },
+    fc.record({ range }),
+    fc.record({ key: revision.map(changeKey), value: fc.constant(null) }))
+  const read = fc.record({ range, reverse: fc.boolean(), limit: fc.constantFrom(1, 2, 17, 1000) })
+  await fc.assert(fc.asyncProperty(fc.array(fc.tuple(step, fc.array(read, { maxLength: 3 }))), async (steps) => {
+    const expected = new MemoryStore()
+    let next = 1
+    for (const [one, reads] of [[{ range: allKeys }, []] as const, ...steps]) {
+      const operations = 'count' in one ? puts(next, one.count, one.bytes) : [{ family: 'changes' as const, ...one }]
+      if ('count' in one) next += one.count
+      for (const each of [store, expected]) void each.writeLater(operations, () => {})
+      for (const { range, ...options } of reads) {
+        const view = await store.view()
+        for (const reader of [store, view]) {
+          assert.deepEqual(await scan(reader, range, options), await scan(expected, range, options))
+          assert.deepEqual(await reader.get('changes', range.start), await expected.get('changes', range.start))
+        }
+        await view.release()
+      }
+    }
+    assert.deepEqual(await scan(store, allKeys), await scan(expected, allKeys))
+  }), { numRuns: 200 })
+})
