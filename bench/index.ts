@@ -16,6 +16,9 @@ const suites: Record<string, () => Promise<(options: SuiteOptions) => Promise<vo
   'history-index': async () => (await import('./suites/history-index.ts')).historyIndex,
   clients: async () => (await import('./suites/clients.ts')).clients,
   'etcd-grpc': async () => (await import('./suites/etcd-grpc.ts')).etcdGrpc,
+  'cold-start': async () => (await import('./suites/cold-start.ts')).coldStart,
+  'fan-out': async () => (await import('./suites/fan-out.ts')).fanOut,
+  scale: async () => (await import('./suites/scale.ts')).scale,
   'raft-core': async () => (await import('./suites/raft-core.ts')).raftCore,
 }
 
@@ -25,7 +28,7 @@ Suites: ${Object.keys(suites).join(', ')} (default: single-node)
 
   --quick      run fewer and shorter rounds, and do not update bench/results
   --dist DIR   measure this build instead of building the project
-  --records N  number of records for the suites lifecycle, history and clients (default: 100000)
+  --records N  number of records for the suites lifecycle, history, clients and scale (default: 100000)
   --help       print this help
 `
 

@@ -15,6 +15,8 @@ export interface GoJob extends CallerLoad {
   server: 'changewell' | 'etcd'
   /** `batch` writes 100 keys in one request. */
   operation: 'put' | 'batch' | 'get'
+  /** If true, each write creates a key. By default, the requests use the same 10,000 keys. */
+  hasNewKeys?: boolean
 }
 
 /** The load client in Go, which runs in its own process and does one job at a time. */

@@ -18,6 +18,7 @@ import (
 type job struct {
 	Server        string  `json:"server"`    // "changewell" or "etcd"
 	Operation     string  `json:"operation"` // "put", "batch" or "get"
+	HasNewKeys    bool    `json:"hasNewKeys"`
 	Callers       int     `json:"callers"`
 	WarmupSeconds float64 `json:"warmupSeconds"`
 	Seconds       float64 `json:"seconds"`
@@ -45,6 +46,7 @@ func main() {
 		if jobs.Decode(&next) != nil {
 			return
 		}
+		hasNewKeys = next.HasNewKeys
 		if err := results.Encode(run(next, servers[next.Server][next.Operation])); err != nil {
 			log.Fatal(err)
 		}

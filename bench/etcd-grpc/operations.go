@@ -7,6 +7,7 @@ import (
 	"log"
 	"net/http"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -81,7 +82,15 @@ func changewell(port, value string) operations {
 	}
 }
 
+var (
+	hasNewKeys bool
+	newKeys    atomic.Uint64
+)
+
 func key(n int) string {
+	if hasNewKeys {
+		return fmt.Sprintf("new-%09d", newKeys.Add(1))
+	}
 	return fmt.Sprintf("key-%06d", n%keyCount)
 }
 

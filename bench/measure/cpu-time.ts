@@ -8,9 +8,14 @@ export function cpuSeconds (pid: number): Promise<number> {
   return secondsIn(`/proc/${pid}/stat`)
 }
 
+/** The part of `cpuSeconds` that the process has spent in the kernel. */
+export function kernelSeconds (pid: number): Promise<number> {
+  return secondsIn(`/proc/${pid}/stat`, [12])
+}
+
 /** CPU time of all exited child processes of this process, in seconds. NaN on systems without /proc. */
 export function childCpuSeconds (): Promise<number> {
-  return secondsIn('/proc/self/stat', 13)
+  return secondsIn('/proc/self/stat', [13, 14])
 }
 
 /** Activity of a process's threads since their start. */
@@ -39,17 +44,13 @@ async function waitsOf (pid: number): Promise<number> {
   }
 }
 
-/**
- * Adds user and system time.
- *
- * @param place index of the user time in the fields after the program name
- */
-async function secondsIn (file: string, place = 11): Promise<number> {
+/** @param places indexes of the fields to add, counted after the program name. The default is user and system time. */
+async function secondsIn (file: string, places = [11, 12]): Promise<number> {
   try {
     const stat = await readFile(file, 'utf8')
     // The program name is in parentheses and can contain any character.
     const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ')
-    return (Number(fields[place]) + Number(fields[place + 1])) / ticksPerSecond
+    return places.reduce((ticks, place) => ticks + Number(fields[place]), 0) / ticksPerSecond
   } catch {
     return NaN
   }

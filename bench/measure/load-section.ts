@@ -67,6 +67,11 @@ export const clusterCpuTime: Measure = {
   unit: 'CPU µs per request, all nodes', better: 'lower', value: (sample) => sample.clusterCpuMicros,
 }
 
+/** Average CPU time of the two followers in a cluster of three nodes. */
+export const followerCpuTime: Measure = {
+  unit: 'CPU µs per request, follower', better: 'lower', value: (sample) => (sample.clusterCpuMicros - sample.cpuMicros) / 2,
+}
+
 export function rate (unit: string, each = 1): Measure {
   return { unit, better: 'higher', value: (sample) => sample.perSecond * each }
 }

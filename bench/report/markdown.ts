@@ -32,6 +32,11 @@ function table ({ figures, subject = 'Changewell' }: Section): string {
     ]
   })
   const head = ['', subject, ...names, ...names.map((name) => `vs. ${name}`)]
+  return renderTable([head, ...rows])
+}
+
+/** Renders a table whose first row is the heading. */
+export function renderTable ([head = [], ...rows]: string[][]): string {
   return [head, head.map((_, column) => column === 0 ? ':--' : '--:'), ...rows]
     .map((cells) => `| ${cells.join(' | ')} |`).join('\n')
 }

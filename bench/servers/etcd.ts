@@ -22,9 +22,9 @@ export async function startEtcd (dataDir: string, program = installed): Promise<
  * to each other with mutual TLS.
  */
 export async function startEtcdCluster (
-  folder: string, tls?: { name: string, certificates: Certificates }
+  folder: string, options?: Pick<MemberOptions, 'name' | 'certificates' | 'program'>
 ): Promise<BenchServer | null> {
-  return await startEtcdMembers({ folder, count: 3, ...tls })
+  return await startEtcdMembers({ folder, count: 3, ...options })
 }
 
 interface MemberOptions {

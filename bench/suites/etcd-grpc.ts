@@ -1,20 +1,21 @@
-import { mkdir, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { Client } from '../../clients/node/src/index.ts'
-import { endChildren, runProgram } from '../children.ts'
+import { runProgram } from '../children.ts'
 import type { LoadResult } from '../client/load.ts'
+import { JavaWrites } from '../clients/java-writes.ts'
 import { buildPrograms } from '../etcd-grpc/build.ts'
 import { GoClient, type CallerLoad, type GoJob } from '../etcd-grpc/go-client.ts'
 import { writeWithLibrary } from '../etcd-grpc/library-writes.ts'
 import type { Section } from '../measure/figure.ts'
-import { cpuTime, loadFigure, p50, p99, rate, withCpuTime } from '../measure/load-section.ts'
+import { cpuTime, followerCpuTime, loadFigure, p50, p99, rate, withCpuTime } from '../measure/load-section.ts'
 import { describeMachine } from '../measure/machine.ts'
 import { fullSchedule, inRounds, quickSchedule, type Schedule } from '../measure/rounds.ts'
 import { renderMarkdown } from '../report/markdown.ts'
+import { publish } from '../report/publish.ts'
 import type { BenchServer } from '../servers/bench-server.ts'
-import { startChangewell } from '../servers/changewell.ts'
-import { startEtcd } from '../servers/etcd.ts'
-import { dataFolder, value, type SuiteOptions } from './setup.ts'
+import { startChangewell, startChangewellCluster } from '../servers/changewell.ts'
+import { startEtcd, startEtcdCluster } from '../servers/etcd.ts'
+import { value, withDataFolder, type SuiteOptions } from './setup.ts'
 
 interface ServerWithClient {
   server: BenchServer
@@ -25,27 +26,26 @@ interface Comparison extends Pick<Section, 'title' | 'about' | 'subject'> {
   unit: string
   /** Number of keys in each request. */
   keysEach?: number
+  /** Numbers of concurrent callers. */
+  callers?: number[]
   changewell: ServerWithClient
   etcd: ServerWithClient
 }
 
 /** Compares Changewell with etcd's gRPC API, which applications use through etcd's official Go client. */
-export async function etcdGrpc ({ dist, quick, print }: SuiteOptions): Promise<void> {
+export async function etcdGrpc (options: SuiteOptions): Promise<void> {
+  const { dist, quick, print } = options
   const schedule = quick ? quickSchedule : fullSchedule
   // The JIT compiler of a node needs some 40,000 requests until the CPU time per request no longer decreases.
   const firstSeconds = quick ? 1 : 15
   print('building etcd and its Go client ...')
   const programs = buildPrograms()
-  const folder = await dataFolder()
-  try {
+  await withDataFolder(async (folder) => {
     const changewell = await startChangewell({ dist, dataDir: join(folder, 'changewell') })
     const etcd = (await startEtcd(join(folder, 'etcd'), programs.etcd))!
-    const goClient = new GoClient(programs.client, changewell.port, etcd.port, value)
+    const withGo = goClientOf(programs.client, changewell, etcd)
+    const java = await JavaWrites.start(join(folder, 'classes'), changewell.port)
     const library = new Client({ url: `http://127.0.0.1:${changewell.port}`, tenant: 'bench' })
-    const withGo = (operation: GoJob['operation']): Pick<Comparison, 'changewell' | 'etcd'> => ({
-      changewell: { server: changewell, load: (plan) => goClient.load({ server: 'changewell', operation, ...plan }) },
-      etcd: { server: etcd, load: (plan) => goClient.load({ server: 'etcd', operation, ...plan }) },
-    })
     const comparisons: Comparison[] = [{
       title: 'Single writes',
       about: 'Puts of 200 bytes to 10,000 keys. Both servers respond when the value is on disk.',
@@ -70,15 +70,43 @@ export async function etcdGrpc ({ dist, quick, print }: SuiteOptions): Promise<v
       unit: 'writes per second',
       changewell: { server: changewell, load: (plan) => writeWithLibrary(library, plan) },
       etcd: withGo('put').etcd,
+    }, {
+      title: 'Single writes with the Java client',
+      about: 'The same comparison with Changewell\'s Java client.',
+      subject: 'Changewell, Java client',
+      unit: 'writes per second',
+      callers: [64, 256],
+      changewell: { server: changewell, load: (plan) => java.load(plan) },
+      etcd: withGo('put').etcd,
+    }, {
+      title: 'Single writes of new keys',
+      about: 'Each put creates a key. Changewell must look for the key on disk, and must store all rows of each change.',
+      unit: 'writes per second',
+      callers: [64],
+      ...withGo('put', true),
+    }, {
+      title: 'Batches of new keys',
+      about: 'Each request creates 100 keys.',
+      unit: 'writes per second',
+      keysEach: 100,
+      callers: [64],
+      ...withGo('batch', true),
     }]
     const sections: Section[] = []
-    for (const comparison of comparisons) {
+    const run = async (comparison: Comparison): Promise<void> => {
       print(`${comparison.title} ...`)
       sections.push(await compare(comparison, schedule, firstSeconds))
     }
+    for (const comparison of comparisons) await run(comparison)
+    await Promise.all([changewell.stop(), etcd.stop()])
+    const inCluster = goClientOf(programs.client, await startChangewellCluster({ dist, folder: join(folder, 'nodes') }),
+      (await startEtcdCluster(join(folder, 'members'), { program: programs.etcd }))!)
+    const about = 'The leader gets all requests. All nodes and the client share the same CPUs. "CPU µs per request" is the time of the leader.'
+    await run({ title: 'Single writes with three nodes', about, unit: 'writes per second', ...inCluster('put') })
+    await run({ title: 'Linearizable reads with three nodes', about, unit: 'reads per second', ...inCluster('get') })
     const versions = await runProgram([programs.etcd, '--version'])
     const page = renderMarkdown({
-      title: 'One node compared with etcd and its Go client',
+      title: 'Comparison with etcd and its Go client',
       introduction: [
         'Measured with `npm run bench -- etcd-grpc` ([how to read the results](../../docs/operating/benchmarks.md)). A Go program sends the ' +
         'requests: to etcd with its official client, which uses gRPC, and to Changewell over HTTP/1.1. Each caller waits for its response ' +
@@ -90,28 +118,30 @@ export async function etcdGrpc ({ dist, quick, print }: SuiteOptions): Promise<v
       machine: [...await describeMachine(folder), ...versions.split('\n').filter((line) => /^(etcd|Go) Version/.test(line))],
       sections,
     })
-    print(page)
-    if (quick) return
-    await mkdir('bench/results', { recursive: true })
-    await writeFile('bench/results/etcd-grpc.md', page)
-    print('written to bench/results/etcd-grpc.md')
-  } finally {
-    await endChildren()
-    await rm(folder, { recursive: true, force: true })
-  }
+    await publish('etcd-grpc', page, options)
+  })
+}
+
+function goClientOf (program: string, changewell: BenchServer, etcd: BenchServer) {
+  const client = new GoClient(program, changewell.port, etcd.port, value)
+  return (operation: GoJob['operation'], hasNewKeys = false): Pick<Comparison, 'changewell' | 'etcd'> => ({
+    changewell: { server: changewell, load: (plan) => client.load({ server: 'changewell', operation, hasNewKeys, ...plan }) },
+    etcd: { server: etcd, load: (plan) => client.load({ server: 'etcd', operation, hasNewKeys, ...plan }) },
+  })
 }
 
 async function compare (
-  { changewell, etcd, unit, keysEach, ...section }: Comparison, { rounds, ...schedule }: Schedule, firstSeconds: number
+  { changewell, etcd, unit, keysEach, callers: counts = [1, 64, 256], ...section }: Comparison,
+  { rounds, ...schedule }: Schedule, firstSeconds: number
 ): Promise<Section> {
   const servers = Object.entries({ Changewell: changewell, etcd })
   for (const [, { load }] of servers) await load({ callers: 64, warmupSeconds: 0, seconds: firstSeconds })
   const figures = []
-  for (const callers of [1, 64, 256]) {
+  for (const callers of counts) {
     const samples = await inRounds(servers.map(([name, { server, load }]) => (
       { name, measure: () => withCpuTime(server, () => load({ callers, ...schedule })) })), rounds)
     const title = `${callers} caller${callers === 1 ? '' : 's'}`
-    for (const aspect of [rate(unit, keysEach), p50, p99, cpuTime]) {
+    for (const aspect of [rate(unit, keysEach), p50, p99, cpuTime, ...etcd.server.pids.length > 1 ? [followerCpuTime] : []]) {
       figures.push(loadFigure(title, samples, { ...aspect, isCharted: false }))
     }
   }

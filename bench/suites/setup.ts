@@ -15,7 +15,7 @@ export interface SuiteOptions {
   dist: string
   /** Runs fewer and shorter rounds, and writes no files. */
   quick: boolean
-  /** Number of records for the suites `clients` and `lifecycle`. A quick run uses a tenth of this number. */
+  /** Number of records for the suites that load data. A quick run uses a tenth of this number. */
   records: number
   print: (text: string) => void
 }
@@ -43,8 +43,7 @@ export const value = `{"name":"frontend","replicas":3,"image":"registry.example/
 
 /** Starts all servers in a new directory, and stops them when `use` has finished. */
 export async function withServers<T> (dist: string, schedule: Schedule, use: (setup: Setup) => Promise<T>): Promise<T> {
-  const folder = await dataFolder()
-  try {
+  return await withDataFolder(async (folder) => {
     const data = (name: string) => join(folder, name)
     const setup: Setup = {
       folder,
@@ -60,10 +59,7 @@ export async function withServers<T> (dist: string, schedule: Schedule, use: (se
     }
     await fill(setup.client, [...serversOf(setup), setup.changewellFromDisk])
     return await use(setup)
-  } finally {
-    await endChildren()
-    await rm(folder, { recursive: true, force: true })
-  }
+  })
 }
 
 /** Returns all servers to compare, starting with Changewell. */
@@ -124,21 +120,28 @@ type Clusters = Pick<Setup, 'changewell' | 'others' | 'etcd'>
 async function withClusterSetup<T> (
   schedule: Schedule, start: (folder: string) => Promise<Clusters>, use: (setup: Setup) => Promise<T>
 ): Promise<T> {
-  const folder = await dataFolder()
-  try {
+  return await withDataFolder(async (folder) => {
     const clusters = await start(folder)
     const { changewell: changewellFromDisk } = clusters
     const setup: Setup = { folder, schedule, client: new Client(), changewellFromDisk, bare: null, ...clusters }
     await fill(setup.client, serversOf(setup))
     return await use(setup)
-  } finally {
-    await endChildren()
-    await rm(folder, { recursive: true, force: true })
-  }
+  })
 }
 
 /** Creates a directory in `data/`. The system's temporary directory can be in memory, where a sync costs nothing. */
 export async function dataFolder (): Promise<string> {
   await mkdir('data', { recursive: true })
   return await mkdtemp(join('data', 'bench-'))
+}
+
+/** Runs a benchmark in a new directory. Then stops all servers and deletes the directory. */
+export async function withDataFolder<T> (use: (folder: string) => Promise<T>): Promise<T> {
+  const folder = await dataFolder()
+  try {
+    return await use(folder)
+  } finally {
+    await endChildren()
+    await rm(folder, { recursive: true, force: true })
+  }
 }

@@ -1,0 +1,146 @@
+import { readFile, rm } from 'node:fs/promises'
+import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { runProgram } from '../children.ts'
+import { describeMachine } from '../measure/machine.ts'
+import { renderMarkdown, renderTable } from '../report/markdown.ts'
+import { shown } from '../report/numbers.ts'
+import { publish } from '../report/publish.ts'
+import { startBuiltNode, type NodeProcess } from '../servers/changewell.ts'
+import { value, withDataFolder, type SuiteOptions } from './setup.ts'
+
+const keysPerTenant = 100
+
+/** Number of changes for the measurements of the feed and of trimming, at every size. */
+const sampleChanges = 50_000
+
+/** Lets one node grow to `--records` keys, and measures it at three sizes. */
+export function scale (options: SuiteOptions): Promise<void> {
+  const { dist, quick, records, print } = options
+  return withDataFolder(async (folder) => {
+    const dataDir = join(folder, 'node')
+    let node = await startBuiltNode({ dist, dataDir })
+    const columns: Array<Record<string, number>> = []
+    let tenants = 0
+    for (const share of [0.01, 0.1, 1]) {
+      const wanted = Math.ceil(records * share / keysPerTenant / (quick ? 10 : 1))
+      const loadRate = (wanted - tenants) * keysPerTenant / await secondsOf(() => load(node, tenants, wanted))
+      tenants = wanted
+      const loadedMiB = await memoryMiB(node)
+      await node.stop()
+      const startSeconds = await secondsOf(async () => {
+        node = await startBuiltNode({ dist, dataDir })
+        await until(() => hasTenant(node, 0))
+      })
+      const { firstRevision, revision } = await historyOf(node)
+      const changes = revision - firstRevision + 1
+      const sample = Math.min(sampleChanges, changes >> 1)
+      columns.push({
+        keys: tenants * keysPerTenant,
+        tenants,
+        'changes in the history': changes,
+        'loading, keys/s': loadRate,
+        'memory after loading, MiB': loadedMiB,
+        'start, s': startSeconds,
+        'memory after the start, MiB': await memoryMiB(node),
+        'disk, MiB': parseInt(await runProgram(['du', '-sm', dataDir])),
+        'reader of old changes, changes/s': sample / await secondsOf(() => readFeed(node, firstRevision - 1, sample)),
+        'feed of one tenant, ms': await secondsOf(async () => {
+          for (let at = 0; at < 100; at++) await call(node, `/tenants/t${at * 7919 % tenants}/changes?limit=1000`)
+        }) * 10,
+        'trimming, changes/s': await trimRate(node, changes, sample),
+        ...await addReplica(node, { dist, dataDir: join(folder, 'replica') }, tenants),
+      })
+      print(JSON.stringify(columns.at(-1)))
+    }
+    const rows = Object.keys(columns[0]!).map((name) => [name, ...columns.map((column) => shown(column[name]!))])
+    await publish('scale', renderMarkdown({
+      title: 'Scale',
+      introduction: [
+        `Measured with \`npm run bench -- scale --records ${records}\` ([explanation](../../docs/operating/benchmarks.md#scale)). ` +
+        `Each tenant has one collection with ${keysPerTenant} values of 200 bytes. Each number is a single measurement.`,
+        renderTable(rows),
+      ],
+      machine: await describeMachine(folder),
+      sections: [],
+    }), options)
+  })
+}
+
+async function load (node: NodeProcess, from: number, to: number): Promise<void> {
+  let next = from
+  await Promise.all(Array.from({ length: 32 }, async () => {
+    while (next < to) {
+      const tenant = `t${next++}`
+      await call(node, '/tenants', 'POST', `{"name":"${tenant}"}`)
+      await call(node, `/tenants/${tenant}/collections`, 'POST', '{"name":"values"}')
+      const changes = Array.from({ length: keysPerTenant }, (_, at) => (
+        `{"tenant":"${tenant}","collection":"values","key":"key-${at}","data":${value}}`))
+      await call(node, '/changes', 'POST', `{"changes":[${changes.join()}]}`)
+    }
+  }))
+}
+
+async function readFeed (node: NodeProcess, first: number, count: number): Promise<void> {
+  for (let since = first; since < first + count;) {
+    const limit = Math.min(5000, first + count - since)
+    since = (JSON.parse(await call(node, `/changes?since=${since}&limit=${limit}`)) as { lastRevision: number }).lastRevision
+  }
+}
+
+/** The time includes up to one second until the leader starts to trim. */
+async function trimRate (node: NodeProcess, changes: number, count: number): Promise<number> {
+  const { firstRevision } = await historyOf(node)
+  await call(node, '/cluster/settings', 'PUT', `{"historyChanges":${changes - count}}`)
+  const seconds = await secondsOf(() => until(async () => (await historyOf(node)).firstRevision >= firstRevision + count))
+  await call(node, '/cluster/settings', 'PUT', '{"historyChanges":null}')
+  return count / seconds
+}
+
+/** Measures how long a new replica needs to get all data, and removes the replica again. */
+async function addReplica (
+  node: NodeProcess, place: { dist: string, dataDir: string }, tenants: number
+): Promise<Record<string, number>> {
+  const members = async (): Promise<Array<{ id: string, peerAddress: string }>> => JSON.parse(await call(node, '/cluster')).members
+  const [leader] = await members()
+  const replica = await startBuiltNode({ ...place, env: { CHANGEWELL_JOIN: leader!.peerAddress, CHANGEWELL_ROLE: 'replica' } })
+  const seconds = await secondsOf(() => until(() => hasTenant(replica, tenants - 1)))
+  const memory = await memoryMiB(replica)
+  await replica.stop()
+  for (const { id } of await members()) if (id !== leader!.id) await call(node, `/cluster/members/${id}`, 'DELETE')
+  await rm(place.dataDir, { recursive: true })
+  return { 'new replica, s': seconds, 'new replica, keys/s': tenants * keysPerTenant / seconds, 'memory of the replica, MiB': memory }
+}
+
+async function historyOf (node: NodeProcess): Promise<{ firstRevision: number, revision: number }> {
+  const metrics = await call(node, '/metrics')
+  const read = (name: string): number => Number(new RegExp(`^changewell_${name} (\\d+)`, 'm').exec(metrics)![1])
+  return { firstRevision: read('first_revision'), revision: read('revision') }
+}
+
+/** The read is linearizable, so it succeeds only after the node has caught up. */
+async function hasTenant ({ port }: NodeProcess, number: number): Promise<boolean> {
+  return (await fetch(`http://127.0.0.1:${port}/tenants/t${number}`, { method: 'HEAD' })).ok
+}
+
+async function call ({ port }: NodeProcess, path: string, method = 'GET', body: string | null = null): Promise<string> {
+  const response = await fetch(`http://127.0.0.1:${port}${path}`, { method, body, headers: { 'content-type': 'application/json' } })
+  const text = await response.text()
+  if (!response.ok) throw new Error(`${method} ${path} failed with status ${response.status}: ${text}`)
+  return text
+}
+
+async function memoryMiB ({ pid }: NodeProcess): Promise<number> {
+  return Number(/^VmRSS:\s*(\d+)/m.exec(await readFile(`/proc/${pid}/status`, 'utf8'))![1]) / 1024
+}
+
+async function secondsOf (work: () => Promise<void>): Promise<number> {
+  const start = performance.now()
+  await work()
+  return (performance.now() - start) / 1000
+}
+
+async function until (condition: () => Promise<boolean>): Promise<void> {
+  const timeout = AbortSignal.timeout(3_600_000)
+  while (!await condition()) await sleep(100, undefined, { signal: timeout })
+}
