@@ -1,4 +1,5 @@
 import { tryExecute, neededRows } from './apply/command.ts'
+import { commandsOf, lastTrimmed, splitRuns, type CommittedEntry } from './apply/entries.ts'
 import type { Catalog } from './catalog.ts'
 import type { StoredChange } from './rows/change.ts'
 import { Cluster } from './apply/cluster.ts'
@@ -20,20 +21,12 @@ import { RowCache } from './engine/row-cache.ts'
 import { MissingRows, Staging } from './apply/staging.ts'
 import { PendingValues } from './pending-values.ts'
 import { RowOperations, type RowOperation, type Store } from './engine/store.ts'
-import type { Command, Outcome, Settings, SingleCommand, WriteProposal } from '../model/types.ts'
+import type { Outcome, Settings, WriteProposal } from '../model/types.ts'
 import type { UsageCounters } from './usage.ts'
 
 export type { AppliedConfiguration } from './rows/meta.ts'
+export type { CommittedEntry } from './apply/entries.ts'
 export type { NodeRecord } from './apply/nodes.ts'
-
-/** A committed log entry. `command` is null for entries without a command, such as the no-op of a new leader. */
-export interface CommittedEntry {
-  index: number
-  term: number
-  command: Command | null
-  /** The new Raft configuration, if the entry changes it. */
-  configuration?: AppliedConfiguration
-}
 
 /** Maximum size of unfinished writes to the store. Above this limit, `apply` waits. */
 const writingBytesMax = 16 * 1024 * 1024
@@ -257,7 +250,7 @@ export class Database {
     }
   }
 
-  /** Resolves when all applied entries are in the store. Rejects if a write to the store failed. */
+  /** Resolves when the store has all applied entries, except for pending values. Rejects if a write failed. */
   waitForWrites (): Promise<void> {
     return this.#writing
   }
@@ -508,17 +501,6 @@ export class Database {
   }
 }
 
-/** Returns the newest revision that an entry can remove from the history, or 0. */
-function lastTrimmed ({ command }: CommittedEntry): number {
-  if (command?.kind === 'trim') return command.firstRevision - 1
-  return command?.kind === 'trim-tenants' ? command.revisions.reduce((a, b) => Math.max(a, b), 0) : 0
-}
-
-function commandsOf ({ command }: CommittedEntry): SingleCommand[] {
-  if (command === null) return []
-  return command.kind === 'writes' ? command.writes : [command]
-}
-
 /**
  * Deletes the rows of the trimmed history again, to free their disk space. The store frees only the space of rows that
  * were deleted since the store was opened.
@@ -528,23 +510,4 @@ async function releaseTrimmedHistory (store: Store, { firstRevision }: Position)
   const batch = store.batch()
   batch.deleteRange('changes', changeRange(0, firstRevision))
   await batch.write()
-}
-
-/**
- * Splits a batch into runs of consecutive entries. A run can contain several writes, and entries without a command.
- * Every other entry is the only entry of its run, for two reasons. The range scans of `expire` and `trim` can miss rows
- * that earlier entries of the same run have written. A cluster command does not see the effects of earlier cluster
- * commands in the same run.
- */
-function splitRuns (batch: CommittedEntry[]): CommittedEntry[][] {
-  const runs: CommittedEntry[][] = []
-  let canJoin = false
-  for (const applied of batch) {
-    const { command, configuration } = applied
-    const isPlain = configuration === undefined && (command === null || command.kind === 'write' || command.kind === 'writes')
-    if (isPlain && canJoin) runs.at(-1)?.push(applied)
-    else runs.push([applied])
-    canJoin = isPlain
-  }
-  return runs
 }

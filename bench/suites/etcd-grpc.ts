@@ -136,12 +136,13 @@ async function compare (
 ): Promise<Section> {
   const servers = Object.entries({ Changewell: changewell, etcd })
   for (const [, { load }] of servers) await load({ callers: 64, warmupSeconds: 0, seconds: firstSeconds })
+  const ofFollowers = etcd.server.pids.length > 1 ? [followerCpuTime] : []
   const figures = []
   for (const callers of counts) {
     const samples = await inRounds(servers.map(([name, { server, load }]) => (
       { name, measure: () => withCpuTime(server, () => load({ callers, ...schedule })) })), rounds)
     const title = `${callers} caller${callers === 1 ? '' : 's'}`
-    for (const aspect of [rate(unit, keysEach), p50, p99, cpuTime, ...etcd.server.pids.length > 1 ? [followerCpuTime] : []]) {
+    for (const aspect of [rate(unit, keysEach), p50, p99, cpuTime, ...ofFollowers]) {
       figures.push(loadFigure(title, samples, { ...aspect, isCharted: false }))
     }
   }

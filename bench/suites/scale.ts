@@ -90,9 +90,9 @@ async function readFeed (node: NodeProcess, first: number, count: number): Promi
 
 /** The time includes up to one second until the leader starts to trim. */
 async function trimRate (node: NodeProcess, changes: number, count: number): Promise<number> {
-  const { firstRevision } = await historyOf(node)
+  const wanted = (await historyOf(node)).firstRevision + count
   await call(node, '/cluster/settings', 'PUT', `{"historyChanges":${changes - count}}`)
-  const seconds = await secondsOf(() => until(async () => (await historyOf(node)).firstRevision >= firstRevision + count))
+  const seconds = await secondsOf(() => until(async () => (await historyOf(node)).firstRevision >= wanted))
   await call(node, '/cluster/settings', 'PUT', '{"historyChanges":null}')
   return count / seconds
 }

@@ -66,7 +66,7 @@ const plainLength = /0|[1-9]\d{0,5}/y
  * request is fast only if it arrives in one chunk, and its head matches an earlier head that Fastify has accepted.
  *
  * A body must never be mistaken for a request (RFC 9112, section 11.2). The connection therefore counts the bytes of
- * all other requests. If it cannot tell where a request ends, Node.js gets all later data.
+ * all other requests. If the end of a request is unknown, Node.js gets all later data.
  */
 export class Connection {
   readonly #socket: Socket
@@ -126,8 +126,8 @@ export class Connection {
   }
 
   #forward (chunk: Buffer): void {
-    // Node.js reuses the parser of a closed connection for other connections.
-    if (this.#socket.destroyed) return
+    // After a CONNECT request or the end of the connection, Node.js gives the parser to another connection.
+    if (this.#socket.destroyed || (this.#socket as { parser?: unknown }).parser == null) return
     if (!this.#isDisabled && this.#missingBytes === 0) {
       this.#head = plainHead.exec(chunk.toString('latin1', 0, headBytesMax))?.[0] ?? ''
       this.#isDisabled = this.#head === ''
@@ -144,7 +144,8 @@ export class Connection {
     for (const template of this.#templates) {
       const found = match(template, text, chunk)
       if (found === null || found.body.length > this.#options.bodyBytesMax) continue
-      return this.#handle(template.handler, { id: this.#options.nextRequestId(), path: found.path, body: found.body }, chunk)
+      const { path, body } = found
+      return this.#handle(template.handler, { id: this.#options.nextRequestId(), path, body }, chunk)
     }
     return false
   }

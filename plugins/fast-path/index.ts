@@ -6,13 +6,15 @@ import { Connection, jsonType, type ConnectionOptions, type FastHandler } from '
 
 export type { FastHandler, FastResponse } from './connection.ts'
 
+type HandlerFactory = (app: FastifyInstance, request: FastifyRequest) => FastHandler
+
 declare module 'fastify' {
   interface FastifyInstance {
     /**
      * Passes later requests of the same connection to a handler if they have the same method and headers as this
      * request. Call this function only after the request has passed all checks.
      */
-    allowFastPath: (request: FastifyRequest, create: (app: FastifyInstance, request: FastifyRequest) => FastHandler) => void
+    allowFastPath: (request: FastifyRequest, create: HandlerFactory) => void
   }
 }
 
@@ -48,6 +50,10 @@ async function fastPath (app: FastifyInstance, { nextRequestId }: Pick<Connectio
   server.prependListener('request', (request: IncomingMessage, response: ServerResponse) => {
     connections.get(request.socket)?.onParsed(request, response)
   })
+  // These requests do not emit `request`, so the connection cannot count their bytes.
+  for (const event of ['checkContinue', 'checkExpectation', 'connect']) {
+    server.prependListener(event, ({ socket }: IncomingMessage) => connections.get(socket)?.disable())
+  }
   app.decorate('allowFastPath', (request, create) => {
     const { headers, socket, url = '' } = request.raw
     const isPlain = !url.includes('?') && Object.keys(headers).every((name) => plainHeaders.has(name))

@@ -1,7 +1,7 @@
 import type { TenantLimits } from '../../model/types.ts'
 import type { Catalog, Mutation, TenantRow } from '../catalog.ts'
 import { PendingValue, type PendingValues, type StagedValue } from '../pending-values.ts'
-import { releaseChangesFrom, type StoredChange } from '../rows/change.ts'
+import { releaseChanges, type StoredChange } from '../rows/change.ts'
 import { keyStateOf, type KeyState } from '../rows/value.ts'
 import { chainChecksum } from '../rows/checksum.ts'
 import type { HistoryGap } from '../rows/history-gap.ts'
@@ -279,8 +279,7 @@ export class Staging {
     this.droppedCollections.length = dropped
     this.effects.length = effects
     // A command runs without interruption, so no other database has used the slab since the savepoint.
-    if (this.changes.length > changes) releaseChangesFrom(this.changes[changes]!)
-    this.changes.length = changes
+    releaseChanges(this.changes.splice(changes))
     this.mutations.length = mutations
     this.position.revision = revision
   }

@@ -47,6 +47,9 @@ const slabBytes = 256 * 1024
 let slab: Buffer = Buffer.alloc(0)
 let slabEnd = 0
 
+/** A larger row gets its own buffer, so that little space at the end of a slab stays unused. */
+const sharedBytesMax = slabBytes / 8
+
 /** Upper limit for the numbers and member names in a row. A scope can contain 255 tenant ids. */
 const fixedBytesMax = 2200
 
@@ -60,29 +63,34 @@ export function encodeChange (scope: Scope, fields: ChangeFields): StoredChange 
   const notes = notesOf(scope, fields)
   // A UTF-16 unit takes at most three bytes, and a string can be in both the scope and the text.
   const bytesMax = fixedBytesMax + shared.length + 6 * (key.length + notes.length) + (data?.length ?? 0)
-  if (slabEnd + bytesMax > slab.length) {
-    slab = Buffer.allocUnsafeSlow(Math.max(slabBytes, bytesMax))
+  const isShared = bytesMax <= sharedBytesMax
+  if (isShared && slabEnd + bytesMax > slab.length) {
+    slab = Buffer.allocUnsafeSlow(slabBytes)
     slabEnd = 0
   }
-  const start = slabEnd
-  const out = new BinaryWriter(slab, start + scopeLengthBytes)
+  const target = isShared ? slab : Buffer.allocUnsafeSlow(bytesMax)
+  const start = isShared ? slabEnd : 0
+  const out = new BinaryWriter(target, start + scopeLengthBytes)
   writeScope(out, scope)
-  slab.writeUInt32BE(out.length - start - scopeLengthBytes, start)
+  target.writeUInt32BE(out.length - start - scopeLengthBytes, start)
   out.rawText('{"revision":').decimal(revision).raw(shared)
   if (scope.key !== null) out.rawText(',"key":"').rawText(key).u8(quote)
   out.rawText(notes)
   if (data !== undefined) out.rawText(',"data":').raw(data)
-  slabEnd = out.u8(closingBrace).length
-  return new StoredChange(revision, slab, start, slabEnd, scope)
+  const end = out.u8(closingBrace).length
+  if (isShared) slabEnd = end
+  return new StoredChange(revision, isShared ? slab : target.subarray(0, end), start, end, scope)
 }
 
 /**
- * Reuses the space of a change that was rolled back, and of all changes that were encoded after it. Without this step,
- * a few changes between many rejected writes would keep many slabs in memory.
+ * Reuses the space of the newest changes after a rollback. Without this step, a few changes between many rejected
+ * writes would keep many slabs in memory.
  */
-export function releaseChangesFrom (change: StoredChange): void {
-  slab = change.slab
-  slabEnd = change.start
+export function releaseChanges (newest: readonly StoredChange[]): void {
+  const first = newest.find((change) => change.end - change.start < change.slab.length)
+  if (first === undefined) return
+  slab = first.slab
+  slabEnd = first.start
 }
 
 /** Encodes the row of a change from its existing JSON text. */

@@ -275,3 +275,31 @@ test('completes a fast write during the shutdown', async (t) => {
   t.match(await connection.read(1), [/^200 .*connection: close/is])
   await closed
 })
+
+test('does not treat a body as a request after a request with Expect', async (t) => {
+  const node = await start(t)
+  for (const expect of ['100-continue', 'unknown']) {
+    const connection = await openFast(t, node)
+    const revision = await node.revision()
+    // The second head has the length of its body, so a connection that missed the first request would see no body.
+    const head = `${'GET /unknown HTTP/1.1\r\nhost: localhost\r\ncontent-length: 500\r\nx-padding: '.padEnd(496, 'x')}\r\n\r\n`
+    await connection.write(`GET /unknown HTTP/1.1\r\nhost: localhost\r\nexpect: ${expect}\r\n\r\n${head}`)
+    await connection.read(expect === 'unknown' ? 2 : 3)
+    await connection.write(rawPut('{"data":"hidden"}'))
+    t.equal((await node.put(`${keysPath}/k`, { data: 1 })).body.revision, revision + 1)
+  }
+})
+
+test('passes no data to the parser after a CONNECT request', async (t) => {
+  const node = await start(t)
+  const accepted = once(node.app.server, 'connection')
+  const socket = connect({ port: node.port, host: '127.0.0.1', allowHalfOpen: true }).on('error', () => {}).resume()
+  const [peer] = await accepted as [Socket]
+  // The large first response makes Node.js pause the socket, and resume it after the CONNECT request.
+  socket.write([`GET /%zz${'a'.repeat(15_000)}`, 'GET /readyz', 'CONNECT a:1'].map((line) => `${line} HTTP/1.1\r\nhost: localhost\r\n\r\n`).join(''))
+  await once(socket, 'end')
+  socket.write(rawGet)
+  await waitFor(() => peer.destroyed || peer.bytesRead === socket.bytesWritten, 'the node to read the request')
+  socket.destroy()
+  t.equal((await node.get('/readyz')).status, 200)
+})

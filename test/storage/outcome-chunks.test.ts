@@ -30,7 +30,8 @@ test('finds the outcomes of format 2 after the upgrade', async (t) => {
 test('proposes no cleanup if only the newest chunk has expired', async (t) => {
   const database = await Database.open(new MemoryStore())
   const receipt = { id: Buffer.alloc(10), deadline: 10, keptUntil: 20, isDeduplicated: false }
-  await database.apply([{ index: 1, term: 1, command: { ...beginning, receipt } }, { index: 2, term: 1, command: null }])
+  await database.apply([{ index: 1, term: 1, command: { ...beginning, receipt } }])
+  await database.apply([{ index: 2, term: 1, command: null }])
   let [checks, proposals] = [0, 0]
   const housekeeping = new Housekeeping({
     database,

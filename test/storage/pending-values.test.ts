@@ -107,3 +107,15 @@ test('lists all keys of one atomic write while other writes are applied', async 
   stop.abort()
   await writing
 })
+
+test('keeps no slabs in memory for rejected writes', async (t) => {
+  const database = await Database.open(new MemoryStore())
+  const slabs = new Set<Buffer>()
+  database.onChanges((changes) => { for (const { slab } of changes) slabs.add(slab) })
+  await apply(database, [beginning])
+  for (let round = 0; round < 30; round++) {
+    const large = round % 2 === 0 ? [put('l', '1'.repeat(1e6))] : Array<Operation>(50).fill(put('l', '1'.repeat(2e4)))
+    await apply(database, [writeOf([...large, { type: 'delete', ...place, key: 'missing' }]), writeOf([put('k', '1')])])
+  }
+  t.ok(slabs.size <= 2)
+})

@@ -67,6 +67,7 @@ export class ReceiptIssuer {
       this.#random = randomFillSync(Buffer.allocUnsafeSlow(randomBlockBytes))
       this.#randomUsed = 0
     }
-    return this.#random.subarray(this.#randomUsed, this.#randomUsed += receiptIdBytes)
+    this.#randomUsed += receiptIdBytes
+    return this.#random.subarray(this.#randomUsed - receiptIdBytes, this.#randomUsed)
   }
 }

@@ -1,5 +1,5 @@
 import { addTimestamp, encodeOwnCommand } from '../../../model/command.ts'
-import type { Command, Outcome, WriteCommand, WriteProposal } from '../../../model/types.ts'
+import type { Command, Operation, Outcome, WriteCommand, WriteProposal } from '../../../model/types.ts'
 import type { ProposalResult, WaitFor } from '../proposals/proposal-result.ts'
 import type { WriteTimer } from '../proposals/write-timer.ts'
 
@@ -58,8 +58,8 @@ export class WriteQueue {
   }
 
   /**
-   * Call this method at the end of a turn of the event loop. The writes wait while the previous entry is unfinished, and
-   * while each turn brings more writes. A client that writes alone never waits.
+   * Call this method at the end of a turn of the event loop. The writes wait while the previous entry is unfinished,
+   * and while each turn brings more writes. A client that writes alone never waits.
    */
   proposeIfDue (): void {
     const { length } = this.#writes
@@ -96,7 +96,7 @@ export class WriteQueue {
       }
       group.push(write)
       commands.push(addTimestamp(proposal, timestamp, timestamp + idempotencySeconds * 1000))
-      for (const { data } of proposal.then) bytes += data?.length ?? 0
+      bytes += sizeOf(proposal.compare) + sizeOf(proposal.then) + sizeOf(proposal.else ?? [])
       if (bytes < entryBytesMax) continue
       this.#propose(group, commands, timestamp)
       ;[group, commands, bytes] = [[], [], 0]
@@ -128,4 +128,14 @@ export class WriteQueue {
       for (const { waitFor, onResult } of writes) if (waitFor === 'appended') onResult({ result: 'appended' })
     })
   }
+}
+
+/** Returns the approximate size of operations or comparisons in the log. */
+function sizeOf (operations: ReadonlyArray<Partial<Operation>>): number {
+  let bytes = 0
+  for (const { tenant = '', collection = '', key = '', message = '', tags, data } of operations) {
+    bytes += tenant.length + collection.length + key.length + message.length + (data?.length ?? 0)
+    if (tags !== undefined) for (const tag of tags) bytes += tag.length
+  }
+  return bytes
 }

@@ -15,8 +15,10 @@ export interface Versions {
 /**
  * The protocol versions of this release. Two nodes use the newest version that both support. A release that adds a
  * version must also support the previous one, so that a cluster can be upgraded node by node.
+ *
+ * Only development builds used version 1. They cannot apply log entries with several writes.
  */
-export const protocolVersions: Versions = { oldest: 1, newest: 1 }
+export const protocolVersions: Versions = { oldest: 2, newest: 2 }
 
 export const protocolName = 'changewell-raft'
 

@@ -120,3 +120,12 @@ t.test('proposes a single write at once, and gathers writes during an unfinished
   queue.proposeIfDue()
   await waitFor(() => proposed.length === 3, 'the next entry, although the previous entry has no result')
 })
+
+t.test('counts both branches of a transaction towards the size of an entry', async (t) => {
+  const { queue, proposed, add } = build()
+  const proposal: WriteProposal = { kind: 'write', compare: [], then: [], else: [{ type: 'put', data: Buffer.alloc(300_000, '1') }] }
+  queue.add({ proposal, waitFor: 'applied', timer: new WriteTimer(), onResult: () => {} })
+  add('small')
+  queue.proposeAll()
+  t.equal(proposed.length, 2)
+})

@@ -125,7 +125,7 @@ t.test('does not connect to a server that is not the expected node', async (t) =
     'HTTP/1.1 200 OK\r\nContent-Length: 5\r\nConnection: close\r\n\r\nhello',
     'HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n\r\n',
     'HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: changewell-raft\r\n' +
-      `Changewell-Node: ${c}\r\nChangewell-Protocol: 1\r\n\r\n`,
+      `Changewell-Node: ${c}\r\nChangewell-Protocol: ${protocolVersions.newest}\r\n\r\n`,
     'HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: changewell-raft\r\n' +
       `Changewell-Node: ${b}\r\nChangewell-Protocol: 999\r\n\r\n`,
     `HTTP/1.1 404 Not Found\r\nConnection: close\r\n\r\n${'x'.repeat(100_000)}`,

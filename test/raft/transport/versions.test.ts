@@ -19,7 +19,7 @@ t.test('uses the newest protocol version that both nodes support', async (t) => 
 
 t.test('rejects nodes without a common protocol version', async (t) => {
   const addresses: Addresses = new Map()
-  const older = await startNode(t, a, addresses)
+  const older = await startNode(t, a, addresses, { versions: { oldest: 1, newest: 1 } })
   const newer = await startNode(t, b, addresses, { versions: { oldest: 2, newest: 3 } })
   older.transport.setPeers([b])
   newer.transport.setPeers([a])
