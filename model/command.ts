@@ -141,7 +141,7 @@ export function decodeOnce (data: Buffer): Command {
   return command
 }
 
-/** Writes a write that shares its log entry with other writes. */
+/** Encodes a write that shares its log entry with other writes. */
 function writeAnyWrite (out: BinaryWriter, command: WriteCommand): void {
   const { receipt, parts } = command
   out.u8((receipt === undefined ? 0 : 1) | (parts === undefined ? 0 : 2))

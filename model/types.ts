@@ -112,7 +112,7 @@ export interface WritePart {
 
 /**
  * Independent writes that share a log entry. The outcome of the command contains the outcome of each write in `parts`.
- * The leader combines the writes of one turn of the event loop, because an entry costs more than a small write.
+ * The leader combines concurrent writes, because an entry costs more than a small write.
  */
 export interface WritesCommand {
   kind: 'writes'

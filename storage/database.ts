@@ -255,7 +255,7 @@ export class Database {
     return this.#writing
   }
 
-  /** Passes the pending values up to a revision to the store, in steps. Entries can be applied at the same time. */
+  /** Stores the pending values up to the revision `until`, in steps. Entries can be applied at the same time. */
   async storeValues (until = Number.MAX_SAFE_INTEGER): Promise<void> {
     while (this.#pending.since <= until) {
       if (this.#failure !== null) throw new Problem('STORAGE_FAILED', { reason: this.#failure.message }, { cause: this.#failure })

@@ -53,7 +53,7 @@ export const jsonType = 'application/json; charset=utf-8'
 /** Number of templates for each connection. */
 const templatesMax = 4
 
-/** Maximum size of the request line and the headers. Only Node.js reports that a head is too large. */
+/** Maximum size of the request line and the headers. Node.js handles requests with a larger head. */
 const headBytesMax = Math.min(4096, maxHeaderSize)
 
 /** A head whose end is unambiguous: lines of printable ASCII characters, each followed by CR LF. */

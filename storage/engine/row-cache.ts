@@ -183,7 +183,7 @@ export class RowCache {
     this.#nextRead = null
     const evictions = this.#evictions
     try {
-      // Written rows stay in the cache until an eviction. Only then can an unfinished write contain a missing row.
+      // Written rows stay in the cache until an eviction. A read must wait for unfinished writes only after one.
       const values = await this.#store.getMany(rows, { isUnchanged: evictions === this.#writtenEvictions })
       this.#writtenEvictions = evictions
       slots.forEach((slot, at) => {

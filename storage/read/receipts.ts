@@ -76,7 +76,7 @@ async function findRequest ({ store }: Pick<Database, 'store'>, { id, part }: De
 }
 
 /**
- * Searches the chunks of outcomes, from the one with the first log entry after the receipt was issued. The last
+ * Searches the chunks of outcomes. The first chunk contains the earliest log entry that can hold the write. The last
  * one is the first chunk that began after the deadline.
  */
 async function findInChunks (

@@ -82,7 +82,7 @@ export const chunkHeadBytes = 16
 
 /**
  * The newest chunk, and full chunks that are not stored yet. The key of a chunk is the log index of its first outcome.
- * A full chunk still gets the outcomes of its last log entry. The rows therefore depend only on the log, and not on how
+ * The outcomes of one log entry always share a chunk. The rows therefore depend only on the log, and not on how
  * entries were batched.
  */
 export class OutcomeChunks {

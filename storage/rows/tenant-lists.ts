@@ -60,7 +60,7 @@ export class TenantLists {
     this.#newest = newest.map(listed)
   }
 
-  /** Lists new changes. Adds the rows that are then complete. */
+  /** Appends new changes to the lists of their tenants. Adds a put for each row that becomes complete. */
   add (operations: RowOperations, changes: readonly Change[]): void {
     for (const change of changes) {
       if (this.#newest.length > 0 && this.#newest[0]!.revision < firstListed(change.revision)) {

@@ -281,7 +281,8 @@ test('does not treat a body as a request after a request with Expect', async (t)
   for (const expect of ['100-continue', 'unknown']) {
     const connection = await openFast(t, node)
     const revision = await node.revision()
-    // The second head has the length of its body, so a connection that missed the first request would see no body.
+    // This head and its body both have 500 bytes. A connection that missed the first request would count the head as
+    // the body.
     const head = `${'GET /unknown HTTP/1.1\r\nhost: localhost\r\ncontent-length: 500\r\nx-padding: '.padEnd(496, 'x')}\r\n\r\n`
     await connection.write(`GET /unknown HTTP/1.1\r\nhost: localhost\r\nexpect: ${expect}\r\n\r\n${head}`)
     await connection.read(expect === 'unknown' ? 2 : 3)

@@ -25,7 +25,7 @@ export interface WriteQueueOptions {
 }
 
 /**
- * Maximum size of the data in an entry with several writes. A larger entry would delay the first of these writes,
+ * An entry takes no more writes once it reaches this size. A larger entry would delay its first write,
  * because a follower acknowledges an entry only as a whole.
  */
 const entryBytesMax = 256 * 1024
