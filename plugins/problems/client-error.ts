@@ -70,6 +70,8 @@ export function connectHandler (errors: ErrorTable, app: FastifyInstance, hooks 
     if (!('writeHead' in socket)) {
       socket.on('error', () => socket.destroy())
       respond(errors, hooks, app, 'CONNECT', problem, socket)
+      // Node.js no longer manages this socket. Without this timer, the client could keep it open and delay a shutdown.
+      setTimeout(() => socket.destroy(), 1000).unref()
       return
     }
     const common = hooks.headersOf(app)

@@ -291,7 +291,7 @@ test('does not treat a body as a request after a request with Expect', async (t)
   }
 })
 
-test('passes no data to the parser after a CONNECT request', async (t) => {
+test('ignores data after a CONNECT request, and closes the connection', async (t) => {
   const node = await start(t)
   const accepted = once(node.app.server, 'connection')
   const socket = connect({ port: node.port, host: '127.0.0.1', allowHalfOpen: true }).on('error', () => {}).resume()
@@ -300,7 +300,7 @@ test('passes no data to the parser after a CONNECT request', async (t) => {
   socket.write([`GET /%zz${'a'.repeat(15_000)}`, 'GET /readyz', 'CONNECT a:1'].map((line) => `${line} HTTP/1.1\r\nhost: localhost\r\n\r\n`).join(''))
   await once(socket, 'end')
   socket.write(rawGet)
-  await waitFor(() => peer.destroyed || peer.bytesRead === socket.bytesWritten, 'the node to read the request')
+  await waitFor(() => peer.destroyed, 'the node to close the connection')
   socket.destroy()
   t.equal((await node.get('/readyz')).status, 200)
 })
