@@ -126,12 +126,12 @@ test('a write that the database rejects gets the same response on both paths', a
 })
 
 test('the fast path checks tokens and permissions', async (t) => {
-  const identities = { admin: { read: ['*'], write: ['*'] }, writer: { read: ['acme'], write: ['acme'] }, reader: { read: ['acme'] }, stranger: { read: ['other'] } }
+  const identities = { admin: { read: ['*'], write: ['*'] }, writer: { read: ['acme'], write: ['acme'] }, reader: { read: ['acme'] }, outsider: { read: ['other'] } }
   const node = await startCounting(t, files(t, { tokens: Object.keys(identities), policy: { identities } }).config)
   await node.post('/tenants', { name: 'acme' }, bearer('admin'))
   await node.post('/tenants/acme/collections', { name: 'settings' }, bearer('admin'))
   await node.put(`${keysPath}/k`, { data: 1 }, bearer('admin'))
-  const expected = { writer: [200, 200], reader: [200, 403], stranger: [403, 403], nobody: [401, 401] }
+  const expected = { writer: [200, 200], reader: [200, 403], outsider: [403, 403], nobody: [401, 401] }
   for (const [name, [reads, writes]] of Object.entries(expected)) {
     const put: Request = { method: 'PUT', body: '{"data":1}', headers: { ...json, ...bearer(name) } }
     for (const [request, status] of [[{ headers: bearer(name) }, reads], [put, writes]] as Array<[Request, number]>) {
