@@ -1,6 +1,6 @@
 import t, { type Test } from 'tap'
 import { createServer, type AddressInfo, type Socket } from 'node:net'
-import { acceptResponse } from '../../../plugins/raft/transport/handshake.ts'
+import { acceptResponse, protocolVersions } from '../../../plugins/raft/transport/handshake.ts'
 import { waitFor } from '../../support/wait-for.ts'
 import { a, b, append, failure, RawPeer, startNode, type Addresses, type TestNode } from './node.ts'
 
@@ -12,7 +12,7 @@ async function startSlowPeer (t: Test): Promise<{ address: string, socket: () =>
     socket.on('error', () => {})
     socket.once('data', () => {
       socket.pause()
-      socket.write(acceptResponse(b, 1))
+      socket.write(acceptResponse(b, protocolVersions.newest))
     })
     t.teardown(() => socket.destroy())
   })
