@@ -98,6 +98,20 @@ testClients('opens a complete copy after the process was killed during a write',
   await hasDataOf(t, replica, node.url, tenant.name)
 })
 
+testClients('stores the copy if the program ends at once and without close()', async (t, adapter, language) => {
+  const tenant = await Tenant.create(node)
+  // With this much data, the file is still incomplete when the program ends.
+  for (let n = 0; n < 50; n++) await tenant.put(`key-${n}`, 'x'.repeat(500_000))
+  const revision = await tenant.put('last', 1)
+  const folder = tempDir(t)
+  const program = Adapter.start(t, language)
+  await program.open(t, { urls: [node.url], tenant: tenant.name, folder })
+  void program.call('exit').catch(() => {})
+  await program.ended
+  const offline = await adapter.open(t, { urls: ['http://127.0.0.1:1'], tenant: tenant.name, folder, timeoutMs: 30_000 })
+  t.ok((await offline.status()).revision >= revision)
+})
+
 testClients('opens the files that other client libraries have written', async (t, adapter, language) => {
   for (const other of languages) {
     if (other === language || other.missing !== false) continue

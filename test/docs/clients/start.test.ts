@@ -1,4 +1,5 @@
 import { execFile, spawn } from 'node:child_process'
+import { once } from 'node:events'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
@@ -54,6 +55,7 @@ async function checkOutput (
   await waitFor(() => running.text.split('\n').length > 2, 'the change')
   t.equal(running.text, first)
   running.child.kill('SIGTERM')
+  await once(running.child, 'exit')
   await node.app.close()
   const restarted = start()
   await waitFor(() => restarted.text.includes('\n'), 'the value from the copy', 60)

@@ -13,6 +13,8 @@ final class Disk {
     /** If the disk is slow, only the newest copy is stored. */
     private final Mailbox<Blocks.Saved> mailbox;
     private final CountDownLatch isClosed = new CountDownLatch(1);
+    /** Without this hook, a program that ends soon after its start would never store a copy. */
+    private final Thread shutdownHook = new Thread(this::close);
     private Blocks.Saved newest;
 
     /** @param onProblem receives the reason why the copy cannot be stored, or null when it can be stored again */
@@ -24,6 +26,7 @@ final class Disk {
 
     /** Returns the stored copy, or null. Call this method before the others. */
     Blocks.Saved read() {
+        setShutdownHook(true);
         return file.read();
     }
 
@@ -50,6 +53,16 @@ final class Disk {
     private void writeLast() {
         if (newest != null) file.write(newest, true);
         file.close();
+        setShutdownHook(false);
         isClosed.countDown();
+    }
+
+    private void setShutdownHook(boolean isActive) {
+        try {
+            if (isActive) Runtime.getRuntime().addShutdownHook(shutdownHook);
+            else Runtime.getRuntime().removeShutdownHook(shutdownHook);
+        } catch (IllegalStateException shuttingDown) {
+            // The JVM has already started its hooks.
+        }
     }
 }

@@ -36,9 +36,10 @@ final class LiveCopy {
 
     /** Continues with the copy on disk, if there is one. */
     synchronized void open(Disk newDisk) {
+        if (isClosed()) return;
         disk = newDisk;
         Blocks.Saved saved = disk.read();
-        if (saved == null || isClosed()) return;
+        if (saved == null) return;
         newest.set(view().advance(saved.copy()));
         Instant confirmedAt = saved.confirmedAt() == 0 ? null : Instant.ofEpochMilli(saved.confirmedAt());
         set(new Status(Status.State.STALE, view().revision(), confirmedAt, null, status.storageProblem()));
@@ -52,17 +53,19 @@ final class LiveCopy {
     synchronized void publish(Copy copy, boolean isReload) {
         if (isClosed()) return;
         Instant now = Instant.now();
+        // The program can end as soon as it sees the copy, so the copy must be queued for the disk first.
+        if (disk != null) disk.save(copy, now.toEpochMilli());
         replace(copy, isReload);
         set(new Status(Status.State.CURRENT, copy.revision(), now, null, status.storageProblem()));
-        if (disk != null) disk.save(copy, now.toEpochMilli());
     }
 
     /** Deletes all data, also on disk. */
     synchronized void clear(Status.State state, ChangewellException problem) {
         if (isClosed()) return;
-        replace(new Copy(null, view().revision(), null), true);
+        Copy empty = new Copy(null, view().revision(), null);
+        if (disk != null) disk.save(empty, 0);
+        replace(empty, true);
         set(new Status(state, view().revision(), status.confirmedAt(), problem, status.storageProblem()));
-        if (disk != null) disk.save(view().copy, 0);
     }
 
     synchronized void fail(ChangewellException problem) {
