@@ -95,3 +95,22 @@ for (const fault of ['throw', 'block', 'slow']) {
     await hasDataOf(t, replica, node.url, tenant.name)
   })
 }
+
+testClients('reads changes with any combination of optional members', async (t, adapter) => {
+  const tenant = await Tenant.create(node)
+  const options = { urls: [node.url], tenant: tenant.name }
+  const following = await adapter.open(t, options)
+  const confusing = '","key":"x","data":1}\\'
+  const changes: object[] = []
+  for (const key of [null, 'plain', 'größe', confusing]) {
+    for (const notes of [{}, { tags: ['key', 'data', confusing] }, { message: confusing }]) {
+      for (const data of [undefined, null, { key: confusing, data: 2 }]) {
+        const name = key === null ? {} : { key: `${changes.length}${key}` }
+        changes.push({ tenant: tenant.name, collection: 'settings', ...name, ...notes, data })
+      }
+    }
+  }
+  const { body } = await node.post('/changes', { changes })
+  await following.reached(body.changes.at(-1).revision)
+  for (const replica of [following, await adapter.open(t, options)]) await hasDataOf(t, replica, node.url, tenant.name)
+})

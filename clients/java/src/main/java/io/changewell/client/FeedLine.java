@@ -21,13 +21,14 @@ record FeedLine(Edit edit, long revision, boolean isProgress, boolean atEnd) {
     }
 
     /**
-     * Returns the text of {@code data} exactly as the server sends it.
+     * Returns the text of {@code data} exactly as the server sends it. A put without {@code data} stores null.
      *
-     * @throws IllegalArgumentException if the line has no valid {@code data}
+     * @throws IllegalArgumentException if {@code data} is invalid
      */
     static String dataOf(String line) {
         int end = line.indexOf(DATA);
-        if (end < 0 || !line.endsWith("}")) throw new IllegalArgumentException("Invalid JSON: incomplete object.");
+        if (!line.endsWith("}")) throw new IllegalArgumentException("Invalid JSON: incomplete object.");
+        if (end < 0) return "null";
         String text = line.substring(end + DATA.length(), line.length() - 1);
         Json.check(text);
         return text;
