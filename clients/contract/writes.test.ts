@@ -1,6 +1,6 @@
 import { waitFor } from '../../test/support/wait-for.ts'
 import { hasDataOf, startSharedNode, testClients } from './case.ts'
-import { FaultProxy, hangUp, loseResponse } from './fault-proxy.ts'
+import { FaultProxy, hangUp, loseResponse, problem } from './fault-proxy.ts'
 import { Tenant } from './tenant.ts'
 
 const node = await startSharedNode()
@@ -34,6 +34,24 @@ testClients('applies each write once if the responses are lost', async (t, adapt
   t.same(await historyOf(tenant, 'both'), [2])
   await replica.reached(Math.max(...revisions))
   await hasDataOf(t, replica, node.url, tenant.name)
+})
+
+testClients('reports an unknown outcome if the retry of an applied write is denied', async (t, adapter) => {
+  const tenant = await Tenant.create(node)
+  const proxy = await FaultProxy.open(t, node.url)
+  const replica = await adapter.open(t, { urls: [proxy.url], tenant: tenant.name })
+  await replica.reached(await tenant.put('second', 2))
+  const deny = problem(401, 'UNAUTHENTICATED', node.app.database.clusterId!)
+  const place = { collection: 'settings', key: 'key' }
+  const calls = { put: { ...place, text: '1' }, transaction: { body: { compare: [], then: [{ tenant: tenant.name, ...place, data: 2 }] } } }
+  for (const [name, parameters] of Object.entries(calls)) {
+    proxy.fault = (exchange) => {
+      if (exchange.request.method === 'POST') proxy.fault = deny
+      loseResponse(exchange)
+    }
+    await t.rejects(replica.call(name, parameters), { code: 'OUTCOME_UNKNOWN' }, name)
+    await t.rejects(replica.call(name, parameters), { code: 'UNAUTHENTICATED' }, `${name} without an earlier attempt`)
+  }
 })
 
 testClients('adds a message to a change', async (t, adapter) => {

@@ -214,7 +214,7 @@ public final class Client {
                         request.header("Content-Type", "application/json").header("Idempotency-Key", idempotencyKey)
                             .POST(BodyPublishers.ofString(body));
                     }
-                    try (Response response = http.send(request.build())) {
+                    try (Response response = http.sendShort(request)) {
                         if (response.status >= 400) throw response.problem();
                         pending.result.complete(response.text().strip());
                     } catch (RuntimeException error) {
@@ -223,7 +223,7 @@ public final class Client {
                     }
                 });
             } catch (RuntimeException | InterruptedException error) {
-                pending.result.completeExceptionally(ChangewellException.of(error));
+                pending.reject(ChangewellException.of(error));
             }
         });
         return pending.result;

@@ -19,7 +19,7 @@ final class Retries {
     }
 
     /** A result that the caller receives before the time limit. */
-    static final class Pending<T> {
+    static class Pending<T> {
         final CompletableFuture<T> result = new CompletableFuture<>();
         private ChangewellException problem;
         /** True if a write was sent and may have been applied. */
@@ -30,7 +30,7 @@ final class Retries {
         Pending(Duration timeout) {
             CompletableFuture<Void> timer = new CompletableFuture<>();
             timer.orTimeout(timeout.toMillis(), TimeUnit.MILLISECONDS).exceptionally(error -> {
-                result.completeExceptionally(timeout());
+                result.completeExceptionally(giveUp());
                 return null;
             });
             result.whenComplete((value, error) -> timer.complete(null));
@@ -49,13 +49,20 @@ final class Retries {
             if (problem == null || !problem.details().containsKey("receipt")) problem = error;
         }
 
-        private synchronized ChangewellException timeout() {
+        /** Ends the call after a permanent error. Status 401 or 403 says nothing about earlier attempts. */
+        void reject(ChangewellException error) {
+            boolean isDenied = error.status() == 401 || error.status() == 403;
+            result.completeExceptionally(isDenied ? giveUp() : error);
+        }
+
+        /** Returns the error for the caller if no more attempts follow. */
+        private synchronized ChangewellException giveUp() {
             hasExpired = true;
             if (!isUncertain) {
                 return problem != null ? problem
                     : ChangewellException.notSent("No node has responded within the time limit.", null);
             }
-            return new ChangewellException("OUTCOME_UNKNOWN", 0, "No node has reported a result within the time limit. "
+            return new ChangewellException("OUTCOME_UNKNOWN", 0, "No node has confirmed the write. "
                 + "The write may have been applied. To find out, repeat it with the same idempotency key.",
                 problem == null ? Map.of() : problem.details(), 0, problem);
         }

@@ -26,14 +26,19 @@ final class Writer {
     private static final String KEY_PREFIX = UUID.randomUUID() + "-";
     private static final AtomicLong KEYS = new AtomicLong();
 
-    /**
-     * One write.
-     *
-     * @param key identifies the key
-     */
-    private record Write(String key, String line, Retries.Pending<Long> pending) {
+    private static final class Write extends Retries.Pending<Long> {
+        /** Identifies the key. */
+        final String key;
+        final String line;
+
+        Write(String key, String line, WriteOptions options) {
+            super(options.timeout());
+            this.key = key;
+            this.line = line;
+        }
+
         boolean isDone() {
-            return pending.result.isDone();
+            return result.isDone();
         }
     }
 
@@ -76,7 +81,7 @@ final class Writer {
             Json.check(text);
             line.append(",\"data\":").append(text.replace('\n', ' ').replace('\r', ' '));
         }
-        Write write = new Write(place, line.append("}\n").toString(), new Retries.Pending<>(options.timeout()));
+        Write write = new Write(place, line.append("}\n").toString(), options);
         synchronized (this) {
             if (!unfinished.containsKey(place)) {
                 unfinished.put(place, new ArrayList<>());
@@ -85,7 +90,7 @@ final class Writer {
             unfinished.get(place).add(write);
             startSenders();
         }
-        return write.pending.result;
+        return write.result;
     }
 
     private synchronized void startSenders() {
@@ -172,7 +177,7 @@ final class Writer {
         List<Write> open = new ArrayList<>(writes.size());
         StringJoiner body = new StringJoiner("");
         for (Write write : writes) {
-            if (!write.pending.sending()) continue;
+            if (!write.sending()) continue;
             open.add(write);
             body.add(write.line);
         }
@@ -189,12 +194,12 @@ final class Writer {
                 Map<String, Object> outcome = Json.readObject(line);
                 if (outcome.containsKey("problem")) throw endOf(outcome);
                 Write write = open.get(answered++);
-                if (outcome.containsKey("timestamp")) write.pending.result.complete((Long) outcome.get("revision"));
+                if (outcome.containsKey("timestamp")) write.result.complete((Long) outcome.get("revision"));
                 else {
                     ChangewellException error = ChangewellException.of(outcome, 0);
-                    write.pending.failed(error);
+                    write.failed(error);
                     if (error.isTemporary()) problem = error;
-                    else write.pending.result.completeExceptionally(error);
+                    else write.reject(error);
                 }
                 hasOutcome |= write.isDone();
             }
@@ -203,8 +208,8 @@ final class Writer {
         } catch (RuntimeException error) {
             problem = ChangewellException.of(error);
             for (Write write : open.subList(answered, open.size())) {
-                write.pending.failed(problem);
-                if (!problem.isTemporary()) write.pending.result.completeExceptionally(problem);
+                write.failed(problem);
+                if (!problem.isTemporary()) write.reject(problem);
             }
         }
         if (problem != null && !hasOutcome) throw problem;
