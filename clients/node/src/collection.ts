@@ -1,4 +1,3 @@
-import type { Entry } from './entry.ts'
 import { createIndex, type Index } from './field-index.ts'
 import type { SortedEntries } from './sorted-entries.ts'
 import type { Table } from './table.ts'
@@ -35,7 +34,7 @@ export class CollectionView<Value = unknown> extends Values<Value> {
 /** The current keys of a collection. The map changes when the replica receives changes, but never during your code. */
 export class Collection<Value = unknown> extends Values<Value> {
   readonly #table: Table
-  readonly #entries: ReadonlyMap<string, Entry>
+  readonly #entries: Table['entries']
 
   constructor (table: Table) {
     super(table.entries)

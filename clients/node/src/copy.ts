@@ -76,7 +76,7 @@ export class Copy {
   clear (): Change[] {
     const changes: Change[] = []
     for (const [name, table] of this.tables) {
-      for (const [key, entry] of table.entries) changes.push(new Change(name, key, entry, null))
+      for (const entry of table.entries.values()) changes.push(new Change(name, entry.key, entry, null))
       table.reset(false)
     }
     this.tenant = null

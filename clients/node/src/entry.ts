@@ -1,31 +1,46 @@
 const undecoded = Symbol('undecoded')
 
 /** A text in a file or response that is still in memory. Creating many strings takes longer than reading them. */
-export interface LazyText {
-  toString: () => string
+export interface TextSlice {
+  bytes: Buffer
+  start: number
+  end: number
+}
+
+export function decodeText ({ bytes, start, end }: TextSlice): string {
+  return bytes.toString(undefined, start, end)
 }
 
 /** The value of one key. The value is parsed when it is first read. */
 export class Entry {
+  #value: unknown = undecoded
   readonly key: string
   readonly revision: number
   /** Time of the write, in milliseconds since 1970. */
   readonly timestamp: number
-  #text: string | LazyText
-  #value: unknown = undecoded
+  /** The text, or the members of a slice. A second object for each key would make garbage collections slower. */
+  #text: string | Buffer
+  readonly #start: number
+  readonly #end: number
 
-  constructor (key: string, text: string | LazyText, revision: number, timestamp: number) {
+  constructor (key: string, text: string | TextSlice, revision: number, timestamp: number) {
     this.key = key
     this.revision = revision
     this.timestamp = timestamp
-    this.#text = text
+    const isDecoded = typeof text === 'string'
+    this.#text = isDecoded ? text : text.bytes
+    this.#start = isDecoded ? 0 : text.start
+    this.#end = isDecoded ? 0 : text.end
   }
 
   /** The JSON text, as stored by the server. */
   get text (): string {
-    const text = this.#text.toString()
-    this.#text = text
-    return text
+    return (this.#text = this.peekText())
+  }
+
+  /** Like `text`, but does not keep the string in memory. */
+  peekText (): string {
+    return typeof this.#text === 'string' ? this.#text : this.#text.toString(undefined, this.#start, this.#end)
   }
 
   get value (): unknown {

@@ -1,7 +1,6 @@
 import type { IncomingMessage } from 'node:http'
 import type { Tenant } from './copy.ts'
-import { TextSlice } from './disk/bytes.ts'
-import type { LazyText } from './entry.ts'
+import { decodeText, type TextSlice } from './entry.ts'
 import { ChangewellError, closedConnection } from './error.ts'
 import { lineFeed, linesOf } from './http.ts'
 import { TimeSlice } from './time-slice.ts'
@@ -16,6 +15,8 @@ export interface Progress {
 }
 
 const closingBrace = 0x7d
+/** A put without `data` stores null. */
+const nullText: TextSlice = { bytes: Buffer.from('null'), start: 0, end: 4 }
 const dataMember = Buffer.from(',"data":')
 
 /**
@@ -33,7 +34,7 @@ export async function * readFeed (response: IncomingMessage, tenant: Tenant | nu
       end = lines.indexOf(lineFeed, start)
       const { head, text } = parseLine(lines, start, end)
       // A lazy text keeps its whole buffer in memory. Only the buffers of a complete copy have a limited total size.
-      if (head.progress === undefined) update.add(head, update.tenant === null ? text.toString() : text)
+      if (head.progress === undefined) update.add(head, update.tenant === null ? decodeText(text) : text)
       else if (head.progress.atEnd || update.isEmpty) {
         yield { update, revision: head.progress.lastRevision, atEnd: head.progress.atEnd }
         update = new Update()
@@ -56,12 +57,12 @@ interface LineHead extends ChangeHead {
  *
  * @param bytes contains the JSON text from `start` to `end`
  */
-export function parseLine (bytes: Buffer, start = 0, end = bytes.length): { head: LineHead, text: LazyText } {
+export function parseLine (bytes: Buffer, start = 0, end = bytes.length): { head: LineHead, text: TextSlice } {
   if (bytes[end - 1] !== closingBrace) throw new SyntaxError('A change is incomplete')
   const dataAt = bytes.indexOf(dataMember, start)
   const hasData = dataAt !== -1 && dataAt < end
   const head: LineHead = JSON.parse(hasData ? `${bytes.toString('utf8', start, dataAt)}}` : bytes.toString('utf8', start, end))
   if (head.problem !== undefined) throw ChangewellError.fromProblem(head.problem)
   if (head.progress === undefined && typeof head.revision !== 'number') throw new SyntaxError('A change has no revision')
-  return { head, text: hasData ? new TextSlice(bytes, dataAt + dataMember.length, end - 1) : 'null' }
+  return { head, text: hasData ? { bytes, start: dataAt + dataMember.length, end: end - 1 } : nullText }
 }

@@ -59,7 +59,7 @@ export function createIndex<Key, Value> (
       warnOnce(keyOf, `The function of an index failed for key ${JSON.stringify(key)}`, error)
     }
   }
-  for (const [key, entry] of table.entries) update(key, entry)
+  for (const entry of table.entries.values()) update(entry.key, entry)
   table.indexers.push(update)
   return new Index(groups)
 }

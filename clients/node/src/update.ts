@@ -1,5 +1,5 @@
 import type { Tenant } from './copy.ts'
-import { Entry, type LazyText } from './entry.ts'
+import { Entry, type TextSlice } from './entry.ts'
 import { parseTimestamp } from './timestamp.ts'
 
 /** A line of the feed without its `data`. */
@@ -39,7 +39,7 @@ export class Update {
    *
    * @param text the JSON text of `data`
    */
-  add ({ revision, timestamp, type, collection, key }: ChangeHead, text: LazyText): void {
+  add ({ revision, timestamp, type, collection, key }: ChangeHead, text: string | TextSlice): void {
     if (collection === undefined) return
     if (type === 'collection-create') this.reset(collection, true)
     else if (type === 'collection-delete') this.reset(collection, false)

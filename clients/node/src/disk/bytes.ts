@@ -1,3 +1,5 @@
+import type { TextSlice } from '../entry.ts'
+
 /** Writes numbers and texts to a buffer that grows as required. All numbers are big-endian. */
 export class ByteWriter {
   #buffer: Buffer
@@ -88,13 +90,15 @@ export class ByteReader {
   }
 
   u64 (): number {
-    return this.u32() * 2 ** 32 + this.u32()
+    const high = this.u32()
+    // The product is a floating-point number, for which V8 allocates memory.
+    return high === 0 ? this.u32() : high * 2 ** 32 + this.u32()
   }
 
   name (): string {
     const length = this.u16()
     this.position += length
-    return this.#buffer.toString('utf8', this.position - length, this.position)
+    return this.#buffer.toString(undefined, this.position - length, this.position)
   }
 
   /** Reads a name that is usually the same as in the last call. Comparing bytes is faster than creating a string. */
@@ -106,30 +110,13 @@ export class ByteReader {
     for (let at = 0; isSame && at < length; at++) {
       isSame = this.#buffer[start + at] === this.#buffer[this.#repeated.start + at]
     }
-    if (!isSame) this.#repeated = { name: this.#buffer.toString('utf8', start, this.position), start, length }
+    if (!isSame) this.#repeated = { name: this.#buffer.toString(undefined, start, this.position), start, length }
     return this.#repeated.name
   }
 
   text (): TextSlice {
     const length = this.u32()
     this.position += length
-    return new TextSlice(this.#buffer, this.position - length, this.position)
-  }
-}
-
-/** A part of a buffer that is decoded when it is read. */
-export class TextSlice {
-  readonly #buffer: Buffer
-  readonly #start: number
-  readonly #end: number
-
-  constructor (buffer: Buffer, start: number, end: number) {
-    this.#buffer = buffer
-    this.#start = start
-    this.#end = end
-  }
-
-  toString (): string {
-    return this.#buffer.toString('utf8', this.#start, this.#end)
+    return { bytes: this.#buffer, start: this.position - length, end: this.position }
   }
 }

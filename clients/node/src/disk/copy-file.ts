@@ -191,7 +191,7 @@ export class CopyFile {
     if (tenant !== null) yield tenantRecord(tenant)
     for (const [name, table] of tables) {
       if (table.exists) yield collectionRecord(name, true)
-      for (const [key, entry] of table.entries) yield keyRecord(name, key, entry)
+      for (const entry of table.entries.peekValues()) yield keyRecord(name, entry.key, entry)
     }
     yield * this.#pendingRecords()
   }

@@ -1,6 +1,7 @@
 import { crc32 } from 'node:zlib'
 import type { Copy, Tenant } from '../copy.ts'
 import { Entry } from '../entry.ts'
+import type { ReadEntry } from '../table.ts'
 import { TimeSlice } from '../time-slice.ts'
 import type { Update } from '../update.ts'
 import { ByteReader, ByteWriter } from './bytes.ts'
@@ -49,7 +50,7 @@ export function keyRecord (collection: string, key: string, entry: Entry | null)
     if (entry === null) return
     writer.u64(entry.revision)
     writer.u64(entry.timestamp)
-    writer.text(entry.text)
+    writer.text(entry.peekText())
   }
 }
 
@@ -94,13 +95,14 @@ export async function decode (file: Buffer, copy: Copy): Promise<void> {
   const slice = new TimeSlice()
   const end = await endOfSteps(file, slice)
   const reader = new ByteReader(file, headerBytes)
+  const readEntry = entryReaderOf(file)
   while (reader.position < end) {
     const blockEnd = reader.u32() + reader.position + 4
     reader.u32()
     if ((reader.u8() & flags.isWhole) !== 0) copy.clear()
     copy.revision = reader.u64()
     copy.confirmedAt = reader.u64()
-    while (reader.position < blockEnd) readRecord(reader, copy)
+    while (reader.position < blockEnd) readRecord(reader, copy, readEntry)
     if (slice.isOver) await slice.next()
   }
 }
@@ -123,7 +125,16 @@ async function endOfSteps (file: Buffer, slice: TimeSlice): Promise<number> {
   return end
 }
 
-function readRecord (reader: ByteReader, copy: Copy): void {
+function entryReaderOf (file: Buffer): ReadEntry {
+  const reader = new ByteReader(file)
+  return (position) => {
+    reader.position = position
+    const [key, revision, timestamp] = [reader.name(), reader.u64(), reader.u64()]
+    return new Entry(key, reader.text(), revision, timestamp)
+  }
+}
+
+function readRecord (reader: ByteReader, copy: Copy, readEntry: ReadEntry): void {
   const kind = reader.u8()
   if (kind === kinds.tenant) {
     copy.tenant = { clusterId: reader.name(), id: reader.name(), name: reader.name() }
@@ -131,10 +142,11 @@ function readRecord (reader: ByteReader, copy: Copy): void {
   }
   const table = copy.table(reader.repeatedName())
   if (kind === kinds.put) {
-    const key = reader.name()
-    const revision = reader.u64()
-    const timestamp = reader.u64()
-    table.set(key, new Entry(key, reader.text(), revision, timestamp))
+    const { position } = reader
+    table.entries.setPosition(reader.name(), position, readEntry)
+    // Skips the revision, the timestamp and the text.
+    reader.position += 16
+    reader.text()
   } else if (kind === kinds.delete) table.set(reader.name(), null)
   else table.reset(kind === kinds.collectionCreate)
 }
