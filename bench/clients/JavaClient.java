@@ -22,6 +22,7 @@ import java.util.concurrent.Callable;
  */
 public class JavaClient {
     private static final int WRITES = 200;
+    private static final int WARMUP_WRITES = 2000;
     private static final int READ_ROUNDS = 11;
     private static double ms;
 
@@ -57,7 +58,7 @@ public class JavaClient {
             plainReads[at] = readRate(plain, keys);
         }
 
-        replica.reached(replica.put("values", "warm-up", "0").join()).join();
+        for (int at = 0; at < WARMUP_WRITES; at++) replica.reached(replica.put("values", "warm-up", "0").join()).join();
         double[] confirmed = new double[WRITES];
         double[] readable = new double[WRITES];
         for (int at = 0; at < WRITES; at++) {
@@ -75,6 +76,8 @@ public class JavaClient {
 
     /** Runs the work, and stores its duration in {@code ms}. */
     private static <T> T timed(Callable<T> work) throws Exception {
+        // The garbage of the previous measurement must not cause pauses in this one.
+        System.gc();
         long startedAt = System.nanoTime();
         T result = work.call();
         ms = (System.nanoTime() - startedAt) / 1e6;
@@ -90,7 +93,8 @@ public class JavaClient {
         for (String line = lines.next(); !line.contains("\"atEnd\":true"); line = lines.next()) {
             int key = line.indexOf(",\"key\":\"") + 8;
             int data = line.indexOf(",\"data\":");
-            if (data != -1) map.put(line.substring(key, line.indexOf('"', key)), line.substring(data + 8, line.length() - 1));
+            if (key < 8) continue;
+            map.put(line.substring(key, line.indexOf('"', key)), line.substring(data + 8, line.length() - 1));
         }
         return map;
     }
@@ -104,13 +108,13 @@ public class JavaClient {
         return map;
     }
 
-    /** Returns the number of reads per second. */
+    /** Returns the number of reads per second. Like a real program, the loop accesses each value. */
     private static double readRate(Map<String, String> map, List<String> keys) {
         long startedAt = System.nanoTime();
         long found = 0;
         double seconds = 0;
         while (seconds < 0.06) {
-            for (String key : keys) if (map.get(key) != null) found++;
+            for (String key : keys) if (!map.get(key).isEmpty()) found++;
             seconds = (System.nanoTime() - startedAt) / 1e9;
         }
         return found / seconds;

@@ -14,6 +14,7 @@ import type * as ReadRate from './read-rate.ts'
 const [url = '', folder = ''] = process.argv.slice(2)
 const options = { url, tenant: 'bench', folder }
 const writes = 200
+const warmupWrites = 2000
 
 interface Timed<Result> {
   result: Result
@@ -93,9 +94,11 @@ const [readRate, plainReadRate] = [await readRateFor('client'), await readRateFo
 // The first reads parse the values and warm up the compiler.
 readRate(values, keys)
 plainReadRate(plain, keys)
-const reads: Pair = [readRate(values, keys), plainReadRate(plain, keys)]
+// The measurements alternate, so that other load on the machine affects both maps.
+const rates = Array.from({ length: 7 }, (): Pair => [readRate(values, keys), plainReadRate(plain, keys)])
+const reads = rates.sort((a, b) => a[0] / a[1] - b[0] / b[1])[3]!
 
-await replica.reached((await replica.put('values', 'warm-up', 0)).revision)
+for (let at = 0; at < warmupWrites; at++) await replica.reached((await replica.put('values', 'warm-up', 0)).revision)
 const write = await writeMs()
 await replica.close()
 

@@ -27,7 +27,7 @@ const figures: Array<Pick<Figure, 'title' | 'unit' | 'better'> & { name: string 
 /** Compares the client libraries with a plain map. */
 export async function clients ({ dist, quick, print, records: wanted }: SuiteOptions): Promise<void> {
   const count = quick ? Math.ceil(wanted / 10) : wanted
-  const rounds = quick ? 1 : 3
+  const rounds = quick ? 1 : 5
   const folder = await dataFolder()
   try {
     const system = changewellLifecycle(dist)
@@ -77,7 +77,7 @@ function sectionOf (name: string, results: Results[]): Section {
     title: name,
     subject: 'client',
     about: 'The plain program reads the same feed or a file with the same data, and fills a map. For writes, it only waits for the ' +
-      'response of the node.',
+      'response of the node. Copies are measured in a new process, and writes after 2,000 earlier writes.',
     figures: measured.map(({ name, ...figure }) => ({
       ...figure,
       subject: results.map((result) => result[name]![0]),
