@@ -95,7 +95,9 @@ export class Connection {
     if (this.#waiting !== null) request.started = this.#waiting
     this.#waiting = null
     const { 'content-length': length = 0, 'transfer-encoding': encoding, upgrade } = request.headers
-    if (this.#isResponding || encoding !== undefined || upgrade !== undefined) this.#isDisabled = true
+    // If the request starts in the middle of a chunk, `#head` belongs to an earlier request.
+    const isPipelined = this.#isResponding || this.#missingBytes !== 0
+    if (isPipelined || encoding !== undefined || upgrade !== undefined) this.#isDisabled = true
     if (this.#isDisabled) return
     this.#missingBytes += this.#head.length + Number(length)
     this.#isResponding = true

@@ -1,13 +1,16 @@
 import { once } from 'node:events'
 import { Agent, request as httpRequest, type IncomingMessage } from 'node:http'
+import { Agent as SecureAgent } from 'node:https'
 import { connect, type Socket } from 'node:net'
 import { text as readText } from 'node:stream/consumers'
 import { test, type Test } from 'tap'
 import type { Config } from '../../app/config.ts'
 import { bearer, files, tokenOf } from '../auth/files.ts'
+import { authority, leaf, PemFolder } from '../support/certificates.ts'
 import { buildNode, keysPath, TestNode } from '../support/node.ts'
 import { stallDisk } from '../support/disks/stalled-disk.ts'
 import { waitFor } from '../support/wait-for.ts'
+import { ask, keyPair } from '../tls/https.ts'
 
 /** Number of requests that reached Fastify. */
 let routed = 0
@@ -303,4 +306,47 @@ test('ignores data after a CONNECT request, and closes the connection', async (t
   await waitFor(() => peer.destroyed, 'the node to close the connection')
   socket.destroy()
   t.equal((await node.get('/readyz')).status, 200)
+})
+
+test('rejects a client certificate that lost its permissions on a connection that uses the fast path', async (t) => {
+  const [servers, clients, pem] = [authority('Server CA'), authority('Client CA'), new PemFolder(t)]
+  const secure = { ...pem.server(leaf(servers)), ...pem.clients([clients], 'required') }
+  for (const http2 of [false, true]) {
+    const { config, write } = files(t, { policy: { identities: { web: { read: ['*'], write: ['*'] } } } })
+    const { app, port } = await startCounting(t, { ...secure, ...config, http2 })
+    let connections = 0
+    app.server.on('secureConnection', () => { connections++ })
+    const agent = new SecureAgent({ keepAlive: true, maxSockets: 1, ...keyPair(leaf(clients, { commonName: 'web' })) })
+    t.teardown(() => agent.destroy())
+    const call = async (method: string, path: string, body?: object): Promise<number> => (
+      (await ask(port, path, { ca: servers.certificate, agent, method, body })).status)
+    const writeAndRead = async (): Promise<number[]> => [await call('PUT', `${keysPath}/k`, { data: 1 }), await call('GET', `${keysPath}/k`)]
+    await call('POST', '/tenants', { name: 'acme' })
+    await call('POST', '/tenants/acme/collections', { name: 'settings' })
+    await writeAndRead()
+    const before = routed
+    t.same(await writeAndRead(), [200, 200])
+    t.equal(routed, before, 'uses the fast path')
+    write('policy', JSON.stringify({ identities: {} }))
+    await app.access.reload()
+    t.same(await writeAndRead(), [403, 403])
+    t.equal(connections, 1)
+  }
+})
+
+test('does not give the permissions of a request to the headers of the previous request', async (t) => {
+  const node = await startCounting(t, files(t, { tokens: ['ann'] }).config)
+  await node.post('/tenants', { name: 'acme' }, bearer('ann'))
+  await node.post('/tenants/acme/collections', { name: 'settings' }, bearer('ann'))
+  await node.put(`${keysPath}/k`, { data: 1 }, bearer('ann'))
+  const socket = connect(node.port, '127.0.0.1')
+  t.teardown(() => socket.destroy())
+  // Both heads have the same length. The body of the first request arrives together with the second request.
+  const head = (line: string): string => `${`${rawGet.slice(0, -2)}${line}\r\nuser-agent: `.padEnd(200, 'x')}\r\n\r\n`
+  const statuses = []
+  for (const part of [head('content-length: 1'), `x${head(`authorization: Bearer ${tokenOf('ann')}`)}`, head('content-length: 0')]) {
+    socket.write(part)
+    statuses.push(String(await once(socket, 'data')).slice(9, 12))
+  }
+  t.same(statuses, ['401', '200', '401'])
 })
