@@ -81,7 +81,8 @@ function parseValue (scanner: Scanner, depthMax: number): unknown {
     } else if (first === openBrace || first === openBracket) {
       if (levels.length === depthMax) scanner.fail(`more than ${depthMax} nested levels (CHANGEWELL_JSON_DEPTH_MAX)`)
       const level: Level = { container: first === openBrace ? {} : [], closer: closerOf(first), name: '' }
-      if (scanner.enter(level.closer)) {
+      const isChange = first === openBrace && canHaveData(levels, levels.length + 1)
+      if (scanner.enter(level.closer) && (!isChange || readUsualMembers(scanner, values, level.container, depthMax))) {
         levels.push(level)
         readName(scanner, values, level)
         continue
@@ -107,10 +108,38 @@ function parseValue (scanner: Scanner, depthMax: number): unknown {
 
 /** Returns true if the next value is a `data` member to keep as bytes. */
 function isDataNext (levels: Level[]): boolean {
-  const depth = levels.length
-  if (depth !== 1 && depth !== 3) return false
-  if (levels[depth - 1]!.name !== 'data') return false
-  return depth === 1 || (levels[0]!.closer === closeBrace && levels[1]!.closer === closeBracket)
+  return canHaveData(levels, levels.length) && levels[levels.length - 1]!.name === 'data'
+}
+
+function canHaveData (levels: Level[], depth: number): boolean {
+  return depth === 1 || (depth === 3 && levels[0]!.closer === closeBrace && levels[1]!.closer === closeBracket)
+}
+
+const usual = {
+  tenant: Buffer.from('"tenant":"'),
+  collection: Buffer.from('"collection":"'),
+  key: Buffer.from('"key":"'),
+  data: Buffer.from('"data":'),
+  type: Buffer.from('"type":"'),
+  idempotencyKey: Buffer.from('"idempotencyKey":"'),
+}
+
+/**
+ * Reads the members that most changes have, until another member follows. This shortcut does not change the result. It
+ * is faster, because V8 compiles assignments to fixed names. Returns false at the end of the object.
+ */
+function readUsualMembers (scanner: Scanner, values: ValueReader, object: object, depthMax: number): boolean {
+  const to: Partial<Record<keyof typeof usual, unknown>> = object
+  do {
+    if (to.tenant === undefined && scanner.skip(usual.tenant)) to.tenant = values.openString(names)
+    else if (to.collection === undefined && scanner.skip(usual.collection)) to.collection = values.openString(names)
+    else if (to.key === undefined && scanner.skip(usual.key)) to.key = values.openString(null)
+    else if (to.data === undefined && scanner.skip(usual.data)) to.data = readOpaque(scanner, depthMax)
+    else if (to.type === undefined && scanner.skip(usual.type)) to.type = values.openString(names)
+    else if (to.idempotencyKey !== undefined || !scanner.skip(usual.idempotencyKey)) return true
+    else to.idempotencyKey = values.openString(null)
+  } while (scanner.more(closeBrace))
+  return false
 }
 
 function readName (scanner: Scanner, values: ValueReader, level: Level): void {
@@ -182,6 +211,12 @@ class ValueReader {
     }
   }
 
+  /** Reads a string whose opening quote was just scanned. */
+  openString (cache: TextCache | null): string {
+    const start = --this.#scanner.at
+    return this.#text(start, this.#scanner.string(), cache)
+  }
+
   memberName (): string {
     const scanner = this.#scanner
     scanner.next()
@@ -190,11 +225,11 @@ class ValueReader {
   }
 
   /** Returns the value of the last scanned string, which started at `start`. */
-  #text (start: number, holds: number, cache: TextCache): string {
+  #text (start: number, holds: number, cache: TextCache | null): string {
     const scanner = this.#scanner
     const end = scanner.at - 1
-    if (holds === 0) return cache.decode(scanner.body, start + 1, end)
-    if (holds === holdsNonAscii) return scanner.body.toString('utf8', start + 1, end)
+    if (holds === 0 && cache !== null) return cache.decode(scanner.body, start + 1, end)
+    if (holds <= holdsNonAscii) return scanner.body.toString(undefined, start + 1, end)
     return this.#unescape(start, scanner.body.toString('utf8', start, scanner.at))
   }
 
@@ -224,19 +259,21 @@ function readOpaque (scanner: Scanner, depthMax: number): RawJson {
   return new RawJson(spaces === 0 ? bytes : compact(bytes, spaces))
 }
 
+/** The closing brackets and braces that `skipValue` expects, the outermost first. All calls share this array. */
+const closers: number[] = []
+
 /** Not recursive, because deeply nested values would overflow the stack. */
 function skipValue (scanner: Scanner, depthMax: number): void {
-  /** Expected closing brackets and braces, the outermost first. */
-  const closers: number[] = []
+  let depth = 0
   for (;;) {
     const first = scanner.next()
     if (first === quote) {
       scanner.string()
     } else if (first === openBrace || first === openBracket) {
-      if (closers.length === depthMax) scanner.fail(`more than ${depthMax} nested levels (CHANGEWELL_JSON_DEPTH_MAX)`)
+      if (depth === depthMax) scanner.fail(`more than ${depthMax} nested levels (CHANGEWELL_JSON_DEPTH_MAX)`)
       const closer = closerOf(first)
       if (scanner.enter(closer)) {
-        closers.push(closer)
+        closers[depth++] = closer
         skipName(scanner, closer)
         continue
       }
@@ -245,13 +282,13 @@ function skipValue (scanner: Scanner, depthMax: number): void {
     }
     // The value is complete. Also complete the arrays and objects that end directly after this value.
     for (;;) {
-      if (closers.length === 0) return
-      const closer = closers[closers.length - 1]!
+      if (depth === 0) return
+      const closer = closers[depth - 1]!
       if (scanner.more(closer)) {
         skipName(scanner, closer)
         break
       }
-      closers.pop()
+      depth--
     }
   }
 }

@@ -102,6 +102,16 @@ export class Scanner {
     return this.string()
   }
 
+  /** Scans exactly these bytes. Returns false and scans nothing if the body continues differently. */
+  skip (bytes: Uint8Array): boolean {
+    const { body, at } = this
+    const { length } = bytes
+    if (at + length > body.length) return false
+    for (let place = 0; place < length; place++) if (body[at + place] !== bytes[place]) return false
+    this.at = at + length
+    return true
+  }
+
   colon (): void {
     if (this.next() !== colon) this.fail("expected ':' after a member name")
     this.at++

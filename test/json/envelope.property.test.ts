@@ -22,6 +22,23 @@ t.test('returns data without white space between tokens', async () => {
   }), { numRuns: 1000 })
 })
 
+t.test('reads the usual members of a change like any other members', async () => {
+  const name = fc.constantFrom('tenant', 'collection', 'key', 'data', 'type', 'idempotencyKey', 'tags', 'keys')
+  const members = fc.array(fc.tuple(name, spelling), { maxLength: 5 })
+  fc.assert(fc.property(members, fc.constantFrom('%', '{"changes":[%]}', '[%]', '{"a":{"b":%}}'), (list, frame) => {
+    const parse = (colon: string): unknown => {
+      const object = `{${list.map(([name, { spaced }]) => `"${name}"${colon}${spaced}`).join()}}`
+      try {
+        return parseEnvelope(Buffer.from(frame.replace('%', () => object)), depthMax)
+      } catch (error) {
+        return (error as Problem<'INVALID_JSON'>).params.reason
+      }
+    }
+    // A space before the colon prevents the shortcut.
+    return isDeepStrictEqual(parse(':'), parse(' :'))
+  }), { numRuns: 3000 })
+})
+
 t.test('does not copy compact data that is nearly as long as the body', async () => {
   fc.assert(fc.property(spelling, ({ compact }) => {
     const body = Buffer.from(`{"data":${compact}}`)
