@@ -1,3 +1,4 @@
+import { performance } from 'node:perf_hooks'
 import type { Catalog } from '../../storage/catalog.ts'
 import { Problem } from '../../model/problem.ts'
 import type { WriteProposal, Operation } from '../../model/types.ts'

@@ -1,3 +1,5 @@
+import { randomInt } from 'node:crypto'
+
 /**
  * Lock modes: shared, exclusive, and the intention to lock a child resource in one of these modes (Gray et al. 1976,
  * "Granularity of locks in a shared data base"). Each mode is a bit, so that a set of modes fits in a number.
@@ -100,7 +102,12 @@ export class LockTable<Owner> {
     const hold: Hold<Owner> = {
       owner, onGranted, first: null, last: null, blocked: 0, isReleased: false, older: this.#newest, newer: null,
     }
-    for (const lock of locks) this.#addClaims(hold, lock)
+    let node = this.#root
+    for (let at = 0; at < locks.length; at++) {
+      const lock = locks[at]!
+      if (at === 0 || !areSiblings(lock, locks[at - 1]!)) node = this.#addClaims(hold, lock)
+      else this.#addClaim(hold, this.#child(node.parent!, node.siblings!, lock.key!), lock.mode)
+    }
     for (let claim = hold.first; claim !== null; claim = claim.next) {
       claim.node.newest = null
       if (!claim.node.acquire(claim)) hold.blocked++
@@ -180,8 +187,8 @@ export class LockTable<Owner> {
     this.#size--
   }
 
-  /** Adds a claim for the resource and one for each of its parents. */
-  #addClaims (hold: Hold<Owner>, { tenant, collection, key, mode }: Lock): void {
+  /** Adds a claim for the resource and one for each of its parents. Returns the tree node of the resource. */
+  #addClaims (hold: Hold<Owner>, { tenant, collection, key, mode }: Lock): Node<Owner> {
     const intention = intentionOf(mode)
     let node = this.#root
     for (let at = 0; at < tenant.length; at++) {
@@ -189,22 +196,25 @@ export class LockTable<Owner> {
       node = this.#child(node, node.tenants, tenant[at]!)
       this.#addClaim(hold, node, collection === undefined && at === tenant.length - 1 ? mode : intention)
     }
-    if (collection === undefined) return
+    if (collection === undefined) return node
     node.parts ??= new ChildNodes()
     node = this.#child(node, node.parts, collection)
     this.#addClaim(hold, node, key === undefined ? mode : intention)
-    if (key === undefined) return
+    if (key === undefined) return node
     node.parts ??= new ChildNodes()
     node = this.#child(node, node.parts, key)
     this.#addClaim(hold, node, mode)
+    return node
   }
 
-  #child (parent: Node<Owner>, children: ChildNodes<Node<Owner>>, name: string): Node<Owner> {
-    const found = children.get(name)
-    if (found !== undefined) return found
+  #child (parent: Node<Owner>, children: ChildNodes<Hold<Owner>>, name: string): Node<Owner> {
+    const hash = hashOf(name)
+    const found = children.get(name, hash)
+    if (found !== null) return found
     const node = this.#freeNodes.pop() ?? new LockNode<Hold<Owner>>(parent, name)
     node.parent = parent
     node.name = name
+    node.hash = hash
     node.siblings = children
     children.add(node)
     parent.users++
@@ -232,7 +242,8 @@ export class LockTable<Owner> {
       const { parent } = at
       if (at.siblings === null) return
       at.siblings.remove(at)
-      at.siblings = null
+      at.siblings = at.tenants = at.parts = null
+      at.name = ''
       parent.users--
       this.#nodes--
       if (this.#freeNodes.length < freeNodesMax) this.#freeNodes.push(at)
@@ -251,6 +262,12 @@ export class LockTable<Owner> {
       tenant, ...(collection === undefined ? {} : { collection }), ...(key === undefined ? {} : { key }),
     }
   }
+}
+
+/** Returns true if both locks are for keys, and need the same claims on the same parents. */
+function areSiblings (a: Lock, b: Lock): boolean {
+  return a.key !== undefined && b.key !== undefined && a.mode === b.mode &&
+    a.tenant === b.tenant && a.collection === b.collection
 }
 
 /** A tenant, collection or key to lock. */
@@ -280,12 +297,14 @@ interface Claim<Hold> {
 class LockNode<Hold> {
   parent: LockNode<Hold> | null
   name: string
+  hash = 0
+  nextInBucket: LockNode<Hold> | null = null
   /** The list of the parent that contains this tree node. Null after the tree node was removed. */
-  siblings: ChildNodes<LockNode<Hold>> | null = null
+  siblings: ChildNodes<Hold> | null = null
   /** Child tenants. */
-  tenants: ChildNodes<LockNode<Hold>> | null = null
+  tenants: ChildNodes<Hold> | null = null
   /** The collections of a tenant, or the keys of a collection. */
-  parts: ChildNodes<LockNode<Hold>> | null = null
+  parts: ChildNodes<Hold> | null = null
   /**
    * The claim of the hold that `LockTable.acquire` is creating, otherwise null. A hold has only one claim per resource,
    * even if it needs several lock modes.
@@ -361,25 +380,65 @@ class LockNode<Hold> {
   }
 }
 
+/** Random, so that clients cannot choose names with the same hash. */
+const hashSeed = randomInt(2 ** 30)
+
+/** Returns a hash of 30 bits, which V8 stores without an allocation. */
+function hashOf (name: string): number {
+  let hash = hashSeed
+  for (let at = 0; at < name.length; at++) {
+    hash = Math.imul(hash ^ name.charCodeAt(at), 0x5bd1e995)
+    hash ^= hash >>> 15
+  }
+  return hash >>> 2
+}
+
 /**
- * Children of a tree node, by name. Most tree nodes have only one child, so the map is created for the second child.
+ * Children of a tree node, by name: a hash table with chaining. A `Map` allocates a new table after every few thousand
+ * additions and deletions, and its old tables keep young objects alive.
  */
-class ChildNodes<Child extends { readonly name: string }> {
-  #first: Child | null = null
-  #others: Map<string, Child> | null = null
+class ChildNodes<Hold> {
+  #buckets: Array<LockNode<Hold> | null> = [null]
+  #size = 0
 
-  get (name: string): Child | undefined {
-    if (this.#first !== null && this.#first.name === name) return this.#first
-    return this.#others?.get(name)
+  get (name: string, hash = hashOf(name)): LockNode<Hold> | null {
+    let child = this.#buckets[hash & (this.#buckets.length - 1)]!
+    while (child !== null && (child.hash !== hash || child.name !== name)) child = child.nextInBucket!
+    return child
   }
 
-  add (child: Child): void {
-    if (this.#first === null) this.#first = child
-    else (this.#others ??= new Map()).set(child.name, child)
+  add (child: LockNode<Hold>): void {
+    if (this.#size++ > this.#buckets.length / 2) this.#grow()
+    this.#link(child)
   }
 
-  remove (child: Child): void {
-    if (this.#first === child) this.#first = null
-    else this.#others!.delete(child.name)
+  remove (child: LockNode<Hold>): void {
+    this.#size--
+    const bucket = child.hash & (this.#buckets.length - 1)
+    let before = this.#buckets[bucket]!
+    if (before === child) this.#buckets[bucket] = child.nextInBucket
+    else {
+      while (before.nextInBucket !== child) before = before.nextInBucket!
+      before.nextInBucket = child.nextInBucket
+    }
+    child.nextInBucket = null
+  }
+
+  #link (child: LockNode<Hold>): void {
+    const bucket = child.hash & (this.#buckets.length - 1)
+    child.nextInBucket = this.#buckets[bucket]!
+    this.#buckets[bucket] = child
+  }
+
+  #grow (): void {
+    const old = this.#buckets
+    this.#buckets = new Array(old.length * 4).fill(null)
+    for (let child of old) {
+      while (child !== null) {
+        const next = child.nextInBucket
+        this.#link(child)
+        child = next
+      }
+    }
   }
 }

@@ -15,7 +15,16 @@ const place: fc.Arbitrary<Omit<Lock, 'mode'>> = fc.oneof(
 const lock: fc.Arbitrary<Lock> = fc.tuple(place, fc.constantFrom(...Object.values(modes)))
   .map(([where, mode]) => ({ ...where, mode }))
 
+/** Generates the locks of a batch. They share the array for the tenant, and need larger hash tables. */
+const batch: fc.Arbitrary<Lock[]> = fc.array(fc.record({
+  collection: name, key: fc.constantFrom(...'abcdefghijklmnop'), mode: fc.constantFrom(modes.S, modes.X),
+})).map((keys) => {
+  const tenant = ['a']
+  return keys.map((key) => ({ tenant, ...key }))
+})
+
 const step = fc.oneof(
+  { weight: 1, arbitrary: fc.record({ acquire: batch }) },
   { weight: 3, arbitrary: fc.record({ acquire: fc.array(lock, { maxLength: 3 }) }) },
   { weight: 2, arbitrary: fc.record({ release: fc.nat() }) },
   { weight: 1, arbitrary: fc.record({ releaseInCallback: fc.nat() }) }
