@@ -1,3 +1,5 @@
+import { Buffer } from 'node:buffer'
+
 /** Writes a safe integer as an unsigned 64-bit number, big-endian. A BigInt would cost an allocation per number. */
 export function writeU64 (target: Buffer, value: number, offset: number): number {
   writeU32(target, value / 0x1_0000_0000, offset)
@@ -5,7 +7,7 @@ export function writeU64 (target: Buffer, value: number, offset: number): number
 }
 
 /** Writes the lowest 32 bits of a number. Unlike `Buffer.writeUInt32BE`, this function does not check its arguments. */
-function writeU32 (target: Buffer, value: number, offset: number): number {
+export function writeU32 (target: Buffer, value: number, offset: number): number {
   target[offset] = value >>> 24
   target[offset + 1] = value >>> 16
   target[offset + 2] = value >>> 8
@@ -26,6 +28,14 @@ export function writeText (target: Buffer, text: string, offset: number): number
     target[offset + at] = unit
   }
   return offset + length
+}
+
+/** Returns the size of a string in UTF-8. */
+export function textBytes (text: string): number {
+  const { length } = text
+  if (length > shortTextMax) return Buffer.byteLength(text)
+  for (let at = 0; at < length; at++) if (text.charCodeAt(at) > 0x7f) return Buffer.byteLength(text)
+  return length
 }
 
 export function readU64 (source: Buffer, offset: number): number {
@@ -54,13 +64,15 @@ export class BinaryWriter {
 
   #reserve (bytes: number): Buffer {
     const needed = this.#at + bytes
-    if (needed > this.#buffer.length) {
-      const larger = Buffer.allocUnsafeSlow(Math.max(needed, this.#buffer.length * 2))
-      this.#buffer.copy(larger, 0, 0, this.#at)
-      this.#buffer = larger
-      if (larger.length <= scratchBytesMax) scratch = larger
-    }
-    return this.#buffer
+    return needed > this.#buffer.length ? this.#grow(needed) : this.#buffer
+  }
+
+  /** Separate from `#reserve`, so that V8 can inline that method. */
+  #grow (needed: number): Buffer {
+    const larger = Buffer.allocUnsafeSlow(Math.max(needed, this.#buffer.length * 2))
+    this.#buffer.copy(larger, 0, 0, this.#at)
+    if (larger.length <= scratchBytesMax) scratch = larger
+    return (this.#buffer = larger)
   }
 
   u8 (value: number): this {

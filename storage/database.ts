@@ -1,7 +1,7 @@
-import { tryExecute, neededRows } from './apply/command.ts'
+import { tryExecute, neededRequests, neededRows } from './apply/command.ts'
 import { commandsOf, lastTrimmed, splitRuns, type CommittedEntry } from './apply/entries.ts'
 import type { Catalog } from './catalog.ts'
-import type { StoredChange } from './rows/change.ts'
+import { StoredChange } from './rows/change.ts'
 import { Cluster } from './apply/cluster.ts'
 import {
   advanceClocks, type AppliedConfiguration, checkFormat, checksumText, encodePosition, type Position,
@@ -38,6 +38,9 @@ const pendingBytesMax = 16 * 1024 * 1024
 
 /** Number of pending values that one write stores. The store does not delay a write of this size. */
 const valuesPerStep = 512
+
+/** Prefetching pauses after this many changes without a cache miss. */
+const prefetchChanges = 10_000
 
 export interface DatabaseOptions {
   cacheBytes?: number
@@ -79,6 +82,8 @@ export class Database {
   #valueReaders = 0
   /** True while a batch has effects that readers must not see yet. */
   #isStaging = false
+  /** The revision at which a write last needed a row from the store. */
+  #missedAt = 0
   #working: Catalog
   #position: Position
   #outcomes: OutcomeChunks
@@ -369,6 +374,7 @@ export class Database {
         for (const one of command.kind === 'writes' ? command.writes : [command]) {
           let outcome = tryExecute(staging, this.#cluster, one)
           while (outcome instanceof MissingRows) {
+            this.#missedAt = staging.position.revision
             await staging.load(outcome)
             outcome = tryExecute(staging, this.#cluster, one)
           }
@@ -415,7 +421,10 @@ export class Database {
       pending.storeOldest(operations, this.cache)
     }
     let bytes = 0
-    for (const effect of effects) if ('value' in effect && effect.value !== null) bytes += effect.value.length
+    for (const effect of effects) {
+      if (effect instanceof StoredChange) bytes += effect.end - effect.start
+      else if ('value' in effect) bytes += effect.value?.length ?? 0
+    }
     const written = this.store.writeLater(effects, this.#addTotals)
     this.#writing = written
     this.#writingBytes += bytes
@@ -486,7 +495,11 @@ export class Database {
 
   /** Starts to read the rows that a command needs, before the command is committed. */
   prefetch (command: WriteProposal): void {
-    for (const row of neededRows(this.catalog, command)) void this.cache.prefetch(row)
+    // If all values are in memory, the lookups only cost time.
+    const needsValues = this.revision <= this.#missedAt + prefetchChanges
+    for (const row of needsValues ? neededRows(this.catalog, command) : neededRequests(command)) {
+      if (this.cache.prefetch(row) !== null && row.collection !== 0) this.#missedAt = this.revision
+    }
   }
 
   /** Makes all applied entries durable. Returns the position up to which the database no longer needs the Raft log. */

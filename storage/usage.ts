@@ -5,7 +5,7 @@ import { encodeUsage, noUsage, type Usage, type UsageRow } from './rows/usage.ts
 interface Addition {
   tenants: readonly number[]
   collection: number
-  by: Readonly<Usage>
+  by: Usage
 }
 
 /**
@@ -20,6 +20,8 @@ export class UsageCounters {
   readonly #totals = new Map<number, Usage>()
   /** Additions since the last call of `commit`. */
   readonly #added: Addition[] = []
+  /** The sum of the newest additions to one collection. The counters include it only after a call of `mark`. */
+  #open: Addition | null = null
   /** Counters that changed since the last call of `store`, as of the last call of `commit`. */
   readonly #changed = new Map<string, UsageRow>()
 
@@ -29,11 +31,13 @@ export class UsageCounters {
 
   /** Returns the usage of a tenant with all its descendants, or of the whole database if `tenant` is absent. */
   total (tenant = 0): Readonly<Usage> {
+    this.mark()
     return this.#totals.get(tenant) ?? noUsage
   }
 
   /** Returns the usage of a collection. For collection 0, returns the usage of changes without a collection. */
   collection (tenant: number, collection: number): Readonly<Usage> {
+    this.mark()
     return this.#collections.get(tenant)?.get(collection) ?? noUsage
   }
 
@@ -43,25 +47,30 @@ export class UsageCounters {
    * @param tenants tenant ids from the top level down
    */
   add (tenants: readonly number[], collection: number, by: Readonly<Usage>): void {
-    const addition = { tenants, collection, by }
-    this.#added.push(addition)
-    this.#add(addition, 1)
+    if (this.#open?.tenants !== tenants || this.#open.collection !== collection) this.mark()
+    this.#open ??= { tenants, collection, by: { keys: 0, bytes: 0, historyChanges: 0, historyBytes: 0 } }
+    addUsage(this.#open.by, by, 1)
   }
 
-  /** Number of additions since the last call of `commit`, for `rollbackTo`. */
-  get additions (): number {
+  /** Returns the number of additions since the last call of `commit`, for `rollbackTo` and `growthSince`. */
+  mark (): number {
+    if (this.#open !== null) {
+      this.#added.push(this.#open)
+      this.#add(this.#open, 1)
+      this.#open = null
+    }
     return this.#added.length
   }
 
   /** Undoes the newest additions until only the given number remains. */
   rollbackTo (additions: number): void {
-    while (this.#added.length > additions) this.#add(this.#added.pop()!, -1)
+    while (this.mark() > additions) this.#add(this.#added.pop()!, -1)
   }
 
   /** Ignores the first `additions` additions, and returns the sum of all later ones for each tenant. */
   growthSince (additions: number): Map<number, Readonly<Usage>> {
     const growth = new Map<number, Usage>()
-    for (let at = additions; at < this.#added.length; at++) {
+    for (let at = additions; at < this.mark(); at++) {
       const { tenants, by } = this.#added[at]!
       for (const id of tenants) addTo(growth, id, by, 1)
     }
@@ -70,6 +79,7 @@ export class UsageCounters {
 
   /** Marks the end of a batch. `store` ignores all later additions. */
   commit (): void {
+    this.mark()
     let last: Addition | null = null
     for (const addition of this.#added) {
       const { tenants, collection } = addition
@@ -112,11 +122,15 @@ function lastOf (tenants: readonly number[]): number {
 function addTo (counters: Map<number, Usage>, id: number, by: Readonly<Usage>, sign: 1 | -1): void {
   let sum = counters.get(id)
   if (sum === undefined) counters.set(id, sum = { ...noUsage })
+  addUsage(sum, by, sign)
+  if (isNothing(sum)) counters.delete(id)
+}
+
+function addUsage (sum: Usage, by: Readonly<Usage>, sign: 1 | -1): void {
   sum.keys += sign * by.keys
   sum.bytes += sign * by.bytes
   sum.historyChanges += sign * by.historyChanges
   sum.historyBytes += sign * by.historyBytes
-  if (isNothing(sum)) counters.delete(id)
 }
 
 function isNothing ({ keys, bytes, historyChanges, historyBytes }: Readonly<Usage>): boolean {

@@ -1,6 +1,8 @@
 import { Problem } from '../../model/problem.ts'
 import { receiptRequestKey } from '../../model/receipt.ts'
-import type { Outcome, Proposal, Receipt, RejectCommand, SingleCommand, WriteCommand, WritePart } from '../../model/types.ts'
+import type {
+  Outcome, Proposal, Receipt, RejectCommand, SingleCommand, WriteCommand, WritePart, WriteProposal,
+} from '../../model/types.ts'
 import type { Catalog } from '../catalog.ts'
 import { requestOf, type CachedKey } from '../engine/row-cache.ts'
 import { expiryKey, requestKey } from '../rows/keys.ts'
@@ -166,8 +168,12 @@ function toOutcome (staging: Staging, execute: () => Pick<Outcome & { ok: true }
 /** Returns the cached rows that a command probably reads. All other rows are loaded while the command runs. */
 export function neededRows (catalog: Catalog, command: Proposal): CachedKey[] {
   if (command.kind === 'reject') return [requestOf(receiptRequestKey(command.receipt.id))]
-  if (command.kind !== 'write') return []
-  const rows = neededValues(catalog, command)
+  return command.kind === 'write' ? neededValues(catalog, command).concat(neededRequests(command)) : []
+}
+
+/** Returns the rows in which a write looks for an earlier outcome. */
+export function neededRequests (command: WriteProposal): CachedKey[] {
+  const rows: CachedKey[] = []
   const { receipt } = command
   for (const { idempotency } of command.parts ?? [command]) {
     if (idempotency !== undefined) rows.push(requestOf(idempotency.key))

@@ -13,7 +13,7 @@ const byTenant = new WeakMap<readonly TenantLimits[], Map<string, TenantLimits>>
 /**
  * Checks the limits of all tenants that a write changes. A write that makes a tenant smaller is always accepted.
  *
- * @param start `usage.additions` at the start of the write
+ * @param start result of `usage.mark` at the start of the write
  * @throws Problem QUOTA_EXCEEDED
  */
 export function assertQuotas ({ limits, usage, catalog }: Staging, start: number): void {

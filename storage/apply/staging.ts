@@ -3,7 +3,7 @@ import type { Catalog, Mutation, TenantRow } from '../catalog.ts'
 import { PendingValue, type PendingValues, type StagedValue } from '../pending-values.ts'
 import { releaseChanges, type StoredChange } from '../rows/change.ts'
 import { keyStateOf, type KeyState } from '../rows/value.ts'
-import { chainChecksum } from '../rows/checksum.ts'
+import { chainEffects } from '../rows/checksum.ts'
 import type { HistoryGap } from '../rows/history-gap.ts'
 import type { StoredReceipt } from '../rows/outcomes.ts'
 import type { Position } from '../rows/meta.ts'
@@ -186,6 +186,12 @@ export class Staging {
     return loaded
   }
 
+  /** Adds a change to the history. */
+  addChange (change: StoredChange): void {
+    this.changes.push(change)
+    this.effects.push(change)
+  }
+
   put (family: Family, key: Buffer, value: Buffer): void {
     this.effects.push({ family, key, value })
   }
@@ -263,7 +269,7 @@ export class Staging {
       values: this.values.length,
       dropped: this.droppedCollections.length,
       revision: this.position.revision,
-      usage: this.usage.additions,
+      usage: this.usage.mark(),
     }
   }
 
@@ -310,12 +316,9 @@ export class Staging {
 
   /** Updates the checksum after the last command of the batch. */
   finish (): void {
-    this.position.checksum = chainChecksum(this.effects, this.position.checksum, derivedFamilies)
+    this.position.checksum = chainEffects(this.effects, this.position.checksum)
   }
 }
-
-/** The rows of these families contain only data that is also in a change. The checksum therefore skips them. */
-const derivedFamilies: ReadonlySet<Family> = new Set<Family>(['entries', 'tenant_changes', 'history', 'tags'])
 
 function nameOf (family: Family, key: Buffer): string {
   return `${family} ${key.toString('latin1')}`

@@ -3,7 +3,7 @@ import { rowOf, type Catalog, type CollectionRow, type TenantNode } from '../cat
 import { valueRevision, headerBytes } from '../rows/value.ts'
 import { versionKeyOf } from '../rows/versions.ts'
 import {
-  catalogRevisionKey, changeKey, collectionRange, collectionRowKey, renameTag, tagKey, tenantChangeKey,
+  catalogRevisionKey, collectionRange, collectionRowKey, renameTag, tagKey, tenantChangeKey,
   tenantRange, tenantRowKey,
 } from '../rows/keys.ts'
 import { tenantBytesMax } from '../../model/names.ts'
@@ -13,7 +13,7 @@ import type { Staging } from './staging.ts'
 import type { CachedKey } from '../engine/row-cache.ts'
 import { timestampText } from '../../model/json.ts'
 import type { Compare, Operation, WriteCommand, OperationResult } from '../../model/types.ts'
-import { noUsage, type Usage } from '../rows/usage.ts'
+import { noUsage } from '../rows/usage.ts'
 
 /**
  * Executes a write against the staged state. The result depends only on the state and the command, which contains the
@@ -36,7 +36,7 @@ export function executeWrite (staging: Staging, command: WriteCommand): { branch
   }
   const branch = failed === -1 ? 'then' : 'else'
   const operations = failed === -1 ? command.then : command.else ?? []
-  const start = staging.usage.additions
+  const start = staging.usage.mark()
   const writer = new Writer(staging, timestampText(staging.position.timestamp), command.author)
   let place = 0
   try {
@@ -120,9 +120,8 @@ class Writer {
     const isNew = before.dataBytes === 0
     if (type === 'delete' && isNew) throw new Problem('KEY_NOT_FOUND', { tenant: tenant.name, collection: collection.name, key })
     const dataBytes = type === 'delete' ? 0 : (data ?? nullData).length
-    const change = this.#append(operation, tenant, collection, isNew, {
-      keys: type === 'delete' ? -1 : Number(isNew), bytes: dataBytes - before.dataBytes,
-    })
+    const keys = type === 'delete' ? -1 : Number(isNew)
+    const change = this.#append(operation, tenant, collection, isNew, keys, dataBytes - before.dataBytes)
     this.#staging.setValue(row, before, change, dataBytes, data !== undefined)
   }
 
@@ -243,11 +242,12 @@ class Writer {
   /**
    * Assigns the next revision and adds the change to the history, the tenant feed and the indexes.
    *
-   * @param growth how much the change adds to the collection
+   * @param keys number of keys that the change adds to the collection
+   * @param bytes growth of the values in the collection
    */
   #append (
     operation: Operation, tenant: TenantNode | null, collection: CollectionRow | null, created: boolean,
-    { keys, bytes }: Pick<Usage, 'keys' | 'bytes'> = noUsage
+    keys = 0, bytes = 0
   ): StoredChange {
     const { position } = this.#staging
     const revision = ++position.revision
@@ -268,17 +268,15 @@ class Writer {
       message: operation.message,
       data: operation.data,
     })
-    const { row } = change
-    this.#staging.put('changes', changeKey(revision), row)
-    const growth = { keys, bytes, historyChanges: 1, historyBytes: row.length }
+    this.#staging.addChange(change)
+    const growth = { keys, bytes, historyChanges: 1, historyBytes: change.end - change.start }
     this.#staging.usage.add(scope.tenants, scope.collection, growth)
     // `PendingValues` adds the changes of keys to the tenant feed.
-    if (tenant !== null && scope.key === null) this.#staging.put('tenant_changes', tenantChangeKey(tenant.id, revision), row)
+    if (tenant !== null && scope.key === null) this.#staging.put('tenant_changes', tenantChangeKey(tenant.id, revision), change.row)
     const version = versionKeyOf(scope, revision)
     if (version !== null) this.#staging.put('history', version, emptyValue)
     for (const tag of tags) this.#staging.put('tags', tagKey(tag, revision), emptyValue)
     if (operation.type === 'tenant-rename') this.#staging.put('tags', tagKey(renameTag, revision), emptyValue)
-    this.#staging.changes.push(change)
     this.written.push({ revision, timestamp: position.timestamp, created })
     return change
   }

@@ -2,10 +2,11 @@
  * Stores 16 consecutive changes in one RocksDB row, called a block, because RocksDB has a high cost per row
  * (docs/decisions/0071). Blocks are not visible outside the store: reads return a row for each change.
  *
- * A block starts at a revision that is a multiple of 16, and has the key of its last change. Its value is a marker,
- * followed by the length (2 bytes) and the row of each change.
+ * A block starts at a revision that is a multiple of 16, and has the key of its last change. Its value contains the
+ * record of each change (see `recordHeaderBytes`).
  */
 import { readU64 } from '../../model/binary.ts'
+import { recordFlag, recordHeaderBytes, recordsOf, StoredChange } from '../rows/change.ts'
 import { changeKey, isInRange } from '../rows/keys.ts'
 import type { Range, Row, RowOperation, ScanOptions } from './store.ts'
 
@@ -14,9 +15,6 @@ const blockChanges = 16
 /** A read of one change reads the whole block, so large changes keep their own rows. */
 const blockBytesMax = 16 * 1024
 
-/** The row of a change starts with the length of its scope, which never has this value. */
-const marker = 0xffff_ffff
-const markerBytes = 4
 const keyBytes = 8
 
 /** Returns the key of the block that can contain a change. */
@@ -41,17 +39,15 @@ export function findChange (key: Buffer, own: Buffer | null, block: Buffer | nul
 /**
  * Replaces new changes with blocks where possible.
  *
- * @param operations operations of the family `changes`. The puts must add new changes in the order of their revisions.
+ * @param operations operations of the family `changes`. Only results of `encodeChange` are packed.
  */
 export function packChanges (operations: RowOperation[]): RowOperation[] {
-  if (!operations.every((operation): operation is RowOperation & Row => 'value' in operation && operation.value !== null)) {
-    return operations
-  }
+  if (!operations.every((operation) => operation instanceof StoredChange)) return operations
   const packed: RowOperation[] = []
   for (let at = 0; at < operations.length;) {
-    const first = readU64(operations[at]!.key, 0)
+    const first = operations[at]!.revision
     const last = first % blockChanges === 0 ? operations.at(at + blockChanges - 1) : undefined
-    const isComplete = last !== undefined && readU64(last.key, 0) === first + blockChanges - 1
+    const isComplete = last?.revision === first + blockChanges - 1
     const value = isComplete ? encodeBlock(operations.slice(at, at + blockChanges)) : null
     packed.push(value === null ? operations[at]! : { family: 'changes', key: last!.key, value })
     at += value === null ? 1 : blockChanges
@@ -69,7 +65,7 @@ export async function splitBlocks (
 ): Promise<RowOperation[]> {
   const touched = new Map<string, Buffer>()
   for (const operation of operations) {
-    if ('value' in operation && operation.value !== null) continue
+    if (operation instanceof StoredChange || ('value' in operation && operation.value !== null)) continue
     for (const key of 'range' in operation ? [operation.range.start, operation.range.end] : [operation.key]) {
       const block = blockKeyOf(key)
       if (block.length === keyBytes) touched.set(block.toString('latin1'), block)
@@ -113,29 +109,24 @@ export async function * scanChanges (
   }
 }
 
+/** The row of a single change starts with the length of its scope, in which the highest bit is never set. */
 function isBlock (value: Buffer): boolean {
-  return value.length >= markerBytes && value.readUInt32BE(0) === marker
+  return value.length >= recordHeaderBytes && value.readUInt32BE(0) >= recordFlag
 }
 
 /** Returns null if the block would be too large. */
-function encodeBlock (rows: Row[]): Buffer | null {
-  const bytes = rows.reduce((sum, { value }) => sum + 2 + value.length, markerBytes)
-  if (bytes > blockBytesMax) return null
-  const block = Buffer.allocUnsafe(bytes)
-  let at = block.writeUInt32BE(marker, 0)
-  for (const { value } of rows) {
-    block.set(value, block.writeUInt16BE(value.length, at))
-    at += 2 + value.length
-  }
-  return block
+function encodeBlock (changes: StoredChange[]): Buffer | null {
+  const parts = recordsOf(changes)
+  if (parts.reduce((bytes, { length }) => bytes + length, 0) > blockBytesMax) return null
+  return parts.length === 1 ? parts[0]! : Buffer.concat(parts)
 }
 
 function valuesOf (block: Buffer): Buffer[] {
   const values: Buffer[] = []
-  for (let at = markerBytes; at < block.length;) {
-    const end = at + 2 + block.readUInt16BE(at)
-    values.push(block.subarray(at + 2, end))
-    at = end
+  for (let at = 0; at < block.length;) {
+    const start = at + recordHeaderBytes
+    at = start + block.readUInt32BE(at) - recordFlag
+    values.push(block.subarray(start, at))
   }
   return values
 }

@@ -103,7 +103,7 @@ class RocksStore implements Store {
   /** Collects the reads of one turn of the event loop. */
   #reads: ReadBatch | null = null
   /** Unfinished writes. Reads wait for these writes. After a write fails, all reads fail. */
-  readonly #writes = new WriteBatcher((operations, isDeferred) => this.#write(operations, isDeferred))
+  readonly #writes = new WriteBatcher((operations) => this.#write(operations))
   #hasFailed = false
   readonly #space: SpaceReclaimer
 
@@ -210,15 +210,14 @@ class RocksStore implements Store {
     return this.#writes.add(operations, complete)
   }
 
-  async #write (operations: RowOperation[], isDeferred: boolean): Promise<void> {
+  async #write (operations: RowOperation[]): Promise<void> {
     // RocksDB is faster if consecutive operations have the same family.
     const lists = families.map((): RowOperation[] => [])
     for (const operation of operations) lists[families.indexOf(operation.family)]!.push(operation)
     const [changes = []] = lists.splice(families.indexOf('changes'), 1)
     try {
       const split = await splitBlocks(changes, (keys) => this.#read(keys.map((key) => ({ family: 'changes', key }))))
-      // Only `writeLater` guarantees that all changes are new.
-      await this.#writeRows(split.concat(isDeferred ? packChanges(changes) : changes, ...lists))
+      await this.#writeRows(split.concat(packChanges(changes), ...lists))
     } catch (error) {
       this.#hasFailed = true
       throw new Error(errorReason(error), { cause: error })

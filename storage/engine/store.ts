@@ -107,7 +107,7 @@ export interface Store {
    * see the operations. Just before the write, the store calls `complete`, which can add operations. If several calls
    * become one write, only the `complete` of the last call is used.
    *
-   * Puts in the family `changes` must add new revisions in ascending order. These rows must never be overwritten.
+   * Results of `encodeChange` must have new revisions in ascending order. Their rows must never be overwritten.
    */
   writeLater (operations: readonly RowOperation[], complete: CompleteWrite): Promise<void>
   /** Returns a view that later writes do not change. */

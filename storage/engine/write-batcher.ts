@@ -15,8 +15,7 @@ const operationsMax = 1024
  */
 const readQuietMs = 100
 
-/** @param isDeferred true if the write contains operations that were added with `complete` */
-type Write = (operations: RowOperation[], isDeferred: boolean) => Promise<void>
+type Write = (operations: RowOperation[]) => Promise<void>
 
 interface Group {
   operations: RowOperation[]
@@ -92,7 +91,7 @@ export class WriteBatcher {
       this.#group = null
     }
     group.complete?.(new RowOperations(group.operations))
-    const running = this.#write(group.operations, group.complete !== null)
+    const running = this.#write(group.operations)
     this.#running = running
     await running
     if (this.#running === running) this.#running = null

@@ -42,7 +42,7 @@ export async function readState (store: Store, onProgress: (rows: number) => voi
   await recoverValues(store, catalog)
   const usage = position.hasUsage ? await readUsage(store) : await computeUsage(store, catalog, position, onProgress)
   return {
-    catalogs: [catalog, await readCatalog(store)],
+    catalogs: [catalog, catalog.copy()],
     position: { ...position, hasUsage: true },
     usage: new UsageCounters(usage),
     gaps: await readGaps(store),

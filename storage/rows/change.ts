@@ -1,5 +1,6 @@
-import { BinaryReader, BinaryWriter } from '../../model/binary.ts'
+import { BinaryReader, BinaryWriter, writeU32 } from '../../model/binary.ts'
 import { changeTypes, type ChangeType } from '../../model/types.ts'
+import { changeKey } from './keys.ts'
 
 /**
  * Identifies what a change affects. Contains ids instead of names, because a rename does not change ids. The scope
@@ -50,6 +51,13 @@ let slabEnd = 0
 /** A larger row gets its own buffer, so that little space at the end of a slab stays unused. */
 const sharedBytesMax = slabBytes / 8
 
+/**
+ * A header precedes each row in a slab: the size of the row with the highest bit set. A row with its header is called
+ * a record. Consecutive records have the format of a block in the store, so the store needs no copy of them.
+ */
+export const recordHeaderBytes = 4
+export const recordFlag = 0x8000_0000
+
 /** Upper limit for the numbers and member names in a row. A scope can contain 255 tenant ids. */
 const fixedBytesMax = 2200
 
@@ -69,15 +77,16 @@ export function encodeChange (scope: Scope, fields: ChangeFields): StoredChange 
     slabEnd = 0
   }
   const target = isShared ? slab : Buffer.allocUnsafeSlow(bytesMax)
-  const start = isShared ? slabEnd : 0
+  const start = (isShared ? slabEnd : 0) + recordHeaderBytes
   const out = new BinaryWriter(target, start + scopeLengthBytes)
   writeScope(out, scope)
-  target.writeUInt32BE(out.length - start - scopeLengthBytes, start)
+  writeU32(target, out.length - start - scopeLengthBytes, start)
   out.rawText('{"revision":').decimal(revision).raw(shared)
   if (scope.key !== null) out.rawText(',"key":"').rawText(key).u8(quote)
   out.rawText(notes)
   if (data !== undefined) out.rawText(',"data":').raw(data)
   const end = out.u8(closingBrace).length
+  writeU32(target, recordFlag | (end - start), start - recordHeaderBytes)
   if (isShared) slabEnd = end
   return new StoredChange(revision, isShared ? slab : target.subarray(0, end), start, end, scope)
 }
@@ -87,10 +96,23 @@ export function encodeChange (scope: Scope, fields: ChangeFields): StoredChange 
  * writes would keep many slabs in memory.
  */
 export function releaseChanges (newest: readonly StoredChange[]): void {
-  const first = newest.find((change) => change.end - change.start < change.slab.length)
+  const first = newest.find((change) => change.end - change.start + recordHeaderBytes < change.slab.length)
   if (first === undefined) return
   slab = first.slab
-  slabEnd = first.start
+  slabEnd = first.start - recordHeaderBytes
+}
+
+/** Returns the records of results of `encodeChange`. Adjacent records share one buffer. */
+export function recordsOf (changes: readonly StoredChange[]): Buffer[] {
+  const parts: Buffer[] = []
+  for (let at = 0; at < changes.length;) {
+    let { slab, start, end } = changes[at++]!
+    while (at < changes.length && changes[at]!.slab === slab && changes[at]!.start === end + recordHeaderBytes) {
+      end = changes[at++]!.end
+    }
+    parts.push(slab.subarray(start - recordHeaderBytes, end))
+  }
+  return parts
 }
 
 /** Encodes the row of a change from its existing JSON text. */
@@ -180,7 +202,10 @@ export function decodeChange (revision: number, row: Buffer): StoredChange {
   return new StoredChange(revision, row, 0, row.length)
 }
 
-/** A change and the location of its row. Decodes the row when necessary. */
+/**
+ * A change and the location of its row. Decodes the row when necessary. A result of `encodeChange` is also the
+ * `RowOperation` that adds it to the history, which saves three objects per change.
+ */
 export class StoredChange implements Change {
   readonly revision: number
   readonly slab: Buffer
@@ -195,6 +220,18 @@ export class StoredChange implements Change {
     this.start = start
     this.end = end
     this.#scope = scope
+  }
+
+  get family (): 'changes' {
+    return 'changes'
+  }
+
+  get key (): Buffer {
+    return changeKey(this.revision)
+  }
+
+  get value (): Buffer {
+    return this.row
   }
 
   get row (): Buffer {

@@ -1,4 +1,5 @@
 import { crc32c } from '@node-rs/crc32'
+import { recordsOf, StoredChange } from './change.ts'
 import { allKeys, metaKeys } from './keys.ts'
 import { checksumText, decodePosition } from './meta.ts'
 import { families, type Family, type RowOperation, type View } from '../engine/store.ts'
@@ -13,43 +14,57 @@ const copiedBytesMax = 8192
 
 const scratch = Buffer.allocUnsafeSlow(64 * 1024)
 
-const none: ReadonlySet<Family> = new Set()
+/**
+ * Adds the effects of applied commands to a checksum. The result does not depend on how the commands were batched.
+ * Skips the families whose rows contain only data that is also in a change.
+ */
+export function chainEffects (effects: readonly RowOperation[], before: number): number {
+  return chainChecksum(effects.filter(({ family }) => (
+    family !== 'history' && family !== 'entries' && family !== 'tenant_changes' && family !== 'tags')), before)
+}
 
 /**
  * Adds row operations to a CRC32C checksum. The kind and the lengths of each operation precede its bytes, so that
  * different operations never produce the same input.
- *
- * @param skipped ignores the operations of these families
  */
-export function chainChecksum (operations: readonly RowOperation[], before: number, skipped = none): number {
+export function chainChecksum (operations: readonly RowOperation[], before: number): number {
   let checksum = before
   let filled = 0
-  for (const operation of operations) {
-    if (skipped.has(operation.family)) continue
+  const flush = (): void => {
+    if (filled > 0) checksum = crc32c(scratch.subarray(0, filled), checksum)
+    filled = 0
+  }
+  const add = (bytes: Buffer): void => {
+    if (bytes.length > copiedBytesMax || filled + bytes.length > scratch.length) flush()
+    if (bytes.length > copiedBytesMax) checksum = crc32c(bytes, checksum)
+    else {
+      scratch.set(bytes, filled)
+      filled += bytes.length
+    }
+  }
+  for (let at = 0; at < operations.length;) {
+    const start = at
+    const operation = operations[at++]!
+    if (operation instanceof StoredChange) {
+      // A record contains its own length and revision.
+      while (at < operations.length && operations[at] instanceof StoredChange) at++
+      recordsOf(operations.slice(start, at) as StoredChange[]).forEach(add)
+      continue
+    }
     const isRange = 'range' in operation
     const first = isRange ? operation.range.start : operation.key
     const second = isRange ? operation.range.end : operation.value
     const kind = isRange ? kinds.deleteRange : second === null ? kinds.delete : kinds.put
-    const length = first.length + (second?.length ?? 0)
-    if (filled + headBytes + length > scratch.length) {
-      if (filled > 0) checksum = crc32c(scratch.subarray(0, filled), checksum)
-      filled = 0
-    }
+    if (filled + headBytes > scratch.length) flush()
     scratch[filled] = numbers[operation.family] | kind
     scratch.writeUInt32BE(first.length, filled + 1)
     scratch.writeUInt32BE(second?.length ?? 0, filled + 5)
     filled += headBytes
-    if (length <= copiedBytesMax) {
-      scratch.set(first, filled)
-      if (second !== null) scratch.set(second, filled + first.length)
-      filled += length
-    } else {
-      checksum = crc32c(first, crc32c(scratch.subarray(0, filled), checksum))
-      filled = 0
-      if (second !== null) checksum = crc32c(second, checksum)
-    }
+    add(first)
+    if (second !== null) add(second)
   }
-  return filled === 0 ? checksum : crc32c(scratch.subarray(0, filled), checksum)
+  flush()
+  return checksum
 }
 
 /**

@@ -1,4 +1,5 @@
-import { readU64, writeText, writeU64 } from '../../model/binary.ts'
+import { Buffer } from 'node:buffer'
+import { readU64, textBytes, writeText, writeU64 } from '../../model/binary.ts'
 import type { Range } from '../engine/store.ts'
 
 /** Keys of the rows in each family. Numbers are big-endian, so keys sort by number. */
@@ -45,7 +46,7 @@ export function tenantRange (tenant: number): Range {
 }
 
 export function valueKey (tenant: number, collection: number, key: string): Buffer {
-  const length = Buffer.byteLength(key)
+  const length = textBytes(key)
   const row = Buffer.allocUnsafe(16 + length)
   writeU64(row, tenant, 0)
   writeU64(row, collection, 8)
@@ -133,7 +134,7 @@ const catalogRevisionKind = 0x63
  * Keys cannot contain NUL, and each revision starts with this byte, so the versions of different keys do not overlap.
  */
 export function versionKey (tenant: number, collection: number, key: string, revision: number): Buffer {
-  const length = Buffer.byteLength(key)
+  const length = textBytes(key)
   const row = Buffer.allocUnsafe(25 + length)
   row[0] = versionKind
   writeU64(row, tenant, 1)
@@ -191,7 +192,7 @@ export const renameTag = ''
 
 /** A NUL byte terminates the tag. Tags have no control characters, so the rows of different tags do not overlap. */
 export function tagKey (tag: string, revision: number): Buffer {
-  const length = Buffer.byteLength(tag)
+  const length = textBytes(tag)
   const key = Buffer.allocUnsafe(length + 9)
   key.write(tag, 0)
   key[length] = 0
@@ -208,7 +209,7 @@ const expiryKind = 0x65
 const chunkKind = 0x6f
 
 export function requestKey (idempotencyKey: string): Buffer {
-  const row = Buffer.allocUnsafe(1 + Buffer.byteLength(idempotencyKey))
+  const row = Buffer.allocUnsafe(1 + textBytes(idempotencyKey))
   row[0] = requestKind
   writeText(row, idempotencyKey, 1)
   return row
@@ -223,7 +224,7 @@ export function requestKeyName (row: Buffer): string {
 }
 
 export function expiryKey (expiresAt: number, idempotencyKey: string): Buffer {
-  const row = Buffer.allocUnsafe(9 + Buffer.byteLength(idempotencyKey))
+  const row = Buffer.allocUnsafe(9 + textBytes(idempotencyKey))
   row[0] = expiryKind
   writeText(row, idempotencyKey, writeU64(row, expiresAt, 1))
   return row

@@ -1,3 +1,4 @@
+import { Buffer } from 'node:buffer'
 import { BinaryReader, BinaryWriter, readU64, writeU64 } from '../../model/binary.ts'
 import type { ProblemCode, Problems } from '../../model/problem.ts'
 import { receiptIdBytes } from '../../model/receipt.ts'
@@ -47,16 +48,32 @@ export interface StoredRequest {
   outcome: Outcome
 }
 
+const shortRequestBytes = 45
+
+/** Most outcomes report one successful change. They have a binary form, which follows an empty JSON text. */
 export function encodeRequest ({ fingerprint, expiresAt, outcome }: StoredRequest): Buffer {
+  if (outcome.ok && outcome.branch === 'then' && outcome.written.length === 1) {
+    const { revision, timestamp, created, id } = outcome.written[0]!
+    if (revision === outcome.revision && id === undefined) {
+      const row = Buffer.allocUnsafe(shortRequestBytes)
+      new BinaryWriter(row).u64(expiresAt).raw(fingerprint).u32(0).u64(revision).u64(timestamp).u8(Number(created))
+      return row
+    }
+  }
+  const out = new BinaryWriter().u64(expiresAt).raw(fingerprint)
   const text = JSON.stringify(packOutcome(outcome))
-  return new BinaryWriter().u64(expiresAt).raw(fingerprint).u32(Buffer.byteLength(text)).rawText(text).finish()
+  return out.u32(Buffer.byteLength(text)).rawText(text).finish()
 }
 
 export function decodeRequest (row: Buffer): StoredRequest {
   const from = new BinaryReader(row)
   const expiresAt = from.u64()
   const fingerprint = from.raw(16)
-  return { expiresAt, fingerprint, outcome: unpackOutcome(JSON.parse(from.bytes().toString()) as PackedOutcome) }
+  const text = from.bytes().toString()
+  if (text !== '') return { expiresAt, fingerprint, outcome: unpackOutcome(JSON.parse(text) as PackedOutcome) }
+  const revision = from.u64()
+  const written = [{ revision, timestamp: from.u64(), created: from.u8() === 1 }]
+  return { expiresAt, fingerprint, outcome: { ok: true, branch: 'then', written, revision } }
 }
 
 /** The outcome of a write, to be stored for its receipt. */

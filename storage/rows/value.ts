@@ -1,3 +1,4 @@
+import { Buffer } from 'node:buffer'
 import { readU64, writeU64 } from '../../model/binary.ts'
 import type { StoredValue } from '../../model/types.ts'
 

@@ -27,7 +27,8 @@ function sizeOf (directory: string): number {
 async function filledStore (t: Test, directory: string): Promise<Store> {
   const store = await openRocksStore(directory)
   t.teardown(() => store.close())
-  const random = randomBytes(mebibyte)
+  // The highest bit of the first byte would mark a row as a block.
+  const random = Buffer.from(randomBytes(mebibyte).toString('base64'))
   for (let from = 0; from < rows; from += 1000) {
     const batch = store.batch()
     for (let at = from; at < from + 1000; at++) batch.put('changes', changeKey(at), random.subarray(at % 1000, at % 1000 + rowBytes))

@@ -28,7 +28,7 @@ const copied = ['model', 'storage', 'plugins/raft/core', 'plugins/raft/replica/d
  *
  * @throws Error when the text to replace does not occur exactly once
  */
-export async function plant ({ name, edits }: Mutant, folder: string): Promise<void> {
+export async function plant ({ name, edits }: Pick<Mutant, 'name' | 'edits'>, folder: string): Promise<void> {
   await mkdir(folder, { recursive: true })
   await writeFile(join(folder, 'package.json'), '{ "type": "module" }\n')
   for (const path of copied) await cp(join(project, path), join(folder, path), { recursive: true })
