@@ -1,7 +1,7 @@
 import { Type } from '../../model/schema-type.ts'
 import type { Static } from 'typebox'
 import { Problem } from '../../model/problem.ts'
-import { type RawJson, writtenText } from '../../model/json.ts'
+import { type RawJson, timestampText, writtenText } from '../../model/json.ts'
 import type { Operation } from '../../model/types.ts'
 import { batchLimits, changeLimits, keyLimits, referenceLimits, type Limits } from '../http/limits.ts'
 import { data, newMessage, newTags, written } from '../http/schemas.ts'
@@ -86,18 +86,24 @@ export function toWrite (content: Static<typeof line>, batchChangesMax: number):
 
 /** Returns the JSON text for the schema `reply`. */
 export function toReply ({ written: changes }: SuccessfulOutcome, isBatch: boolean): string {
-  return isBatch ? `{"changes":[${changes.map(writtenText).join()}]}` : writtenText(changes[0]!)
+  if (!isBatch) return writtenText(changes[0]!)
+  // All changes of a write have the same timestamp.
+  const end = `,"timestamp":"${timestampText(changes[0]!.timestamp)}"}`
+  return `{"changes":[{"revision":${changes.map(({ revision }) => revision).join(`${end},{"revision":`)}${end}]}`
 }
 
 /** Copies the members one by one, because spreading an object takes several times as long. */
 function operationOf ({ type = 'put', tenant, collection, key, tags, message, data: value }: Static<typeof single>): Operation {
-  const operation: Operation = { type }
+  const data = (value as RawJson | undefined)?.bytes
+  // An object needs less memory if it has all its members from the start.
+  const isComplete = tenant !== undefined && collection !== undefined && key !== undefined && data !== undefined
+  const operation: Operation = isComplete ? { type, tenant, collection, key, data } : { type }
   if (tenant !== undefined) operation.tenant = tenant
   if (collection !== undefined) operation.collection = collection
   if (key !== undefined) operation.key = key
   if (tags !== undefined) operation.tags = tags
   if (message !== undefined) operation.message = message
-  if (value !== undefined) operation.data = (value as RawJson).bytes
+  if (data !== undefined) operation.data = data
   return operation
 }
 

@@ -28,8 +28,11 @@ const eventEnd = Buffer.from('\n\n')
  * line breaks.
  */
 export function encodeChanges (changes: readonly Change[], framing: Framing): Buffer {
-  const parts = changes.flatMap(({ revision, text }) => (
-    framing === 'sse' ? [Buffer.from(`id: ${revision}\ndata: `), text, eventEnd] : [text, newline]))
+  const parts: Buffer[] = []
+  for (const { revision, text } of changes) {
+    if (framing === 'sse') parts.push(Buffer.from(`id: ${revision}\ndata: `), text, eventEnd)
+    else parts.push(text, newline)
+  }
   return escapeLineSeparators(Buffer.concat(parts))
 }
 

@@ -62,7 +62,8 @@ export class Uploads {
     reply.header('changewell-revision', database.revision)
     reply.hijack()
     reply.raw.writeHead(200, reply.getHeaders() as Record<string, string>)
-    reply.raw.flushHeaders()
+    // A client that streams its lines may wait for the headers. Other clients get them with the first outcomes.
+    if (request.headers['content-length'] === undefined) reply.raw.flushHeaders()
     onStalled(reply.raw, config.streamStallSeconds, () => {
       request.log.info('closing an upload, because the client does not read the response')
       reply.raw.destroy()

@@ -1,3 +1,4 @@
+import { performance } from 'node:perf_hooks'
 import { maxHeaderSize, STATUS_CODES, type IncomingMessage, type ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
 

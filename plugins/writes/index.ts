@@ -220,23 +220,24 @@ function checkOperations (operations: readonly Operation[], branch: Branch, plac
  */
 function checkOperation (operation: Operation, place: Place, limits: NameLimits): void {
   const { type, tenant, collection, key, name, tags, message } = operation
-  const check = (member: keyof Operation, reason: string | null): void => {
-    if (reason !== null) throw invalid(fieldOf(place, member), reason)
-  }
-  if (collection !== undefined && tenant === undefined) check('collection', 'requires a tenant')
-  if (key !== undefined && collection === undefined) check('key', 'requires a tenant and a collection')
-  if (type === 'delete' && key === undefined) check('key', 'is required, because a delete applies to one key')
-  if (type === 'delete' && operation.data !== undefined) check('data', 'is not allowed in a delete')
-  if (tenant !== undefined) check('tenant', (type === 'tenant-create' ? validateTenantName : validateReference)(tenant))
+  if (collection !== undefined && tenant === undefined) check(place, 'collection', 'requires a tenant')
+  if (key !== undefined && collection === undefined) check(place, 'key', 'requires a tenant and a collection')
+  if (type === 'delete' && key === undefined) check(place, 'key', 'is required, because a delete applies to one key')
+  if (type === 'delete' && operation.data !== undefined) check(place, 'data', 'is not allowed in a delete')
+  if (tenant !== undefined) check(place, 'tenant', (type === 'tenant-create' ? validateTenantName : validateReference)(tenant))
   if (collection !== undefined) {
-    check('collection', (type === 'collection-create' ? validateCollectionName : validateReference)(collection))
+    check(place, 'collection', (type === 'collection-create' ? validateCollectionName : validateReference)(collection))
   }
-  if (name !== undefined) check('name', validateTenantName(name))
-  if (key !== undefined) check('key', keyFault(key, limits.keyBytesMax))
-  if (message !== undefined) check('message', validateMessage(message))
+  if (name !== undefined) check(place, 'name', validateTenantName(name))
+  if (key !== undefined) check(place, 'key', keyFault(key, limits.keyBytesMax))
+  if (message !== undefined) check(place, 'message', validateMessage(message))
   if (tags === undefined) return
-  if (tags.length > limits.tagsMax) check('tags', `must have at most ${limits.tagsMax} tags (CHANGEWELL_TAGS_MAX)`)
-  tags.forEach((tag, at) => checkTag(tag, limits.tagBytesMax, `${fieldOf(place, 'tags')}/${at}`))
+  if (tags.length > limits.tagsMax) check(place, 'tags', `must have at most ${limits.tagsMax} tags (CHANGEWELL_TAGS_MAX)`)
+  for (const [at, tag] of tags.entries()) checkTag(tag, limits.tagBytesMax, `${fieldOf(place, 'tags')}/${at}`)
+}
+
+function check (place: Place, member: keyof Operation, reason: string | null): void {
+  if (reason !== null) throw invalid(fieldOf(place, member), reason)
 }
 
 function checkCompare ({ tenant, collection, key }: Compare, place: Place, limits: NameLimits): void {

@@ -1,3 +1,4 @@
+import { performance } from 'node:perf_hooks'
 import { Problem } from '../../../model/problem.ts'
 import type { Outcome, Proposal, WriteProposal } from '../../../model/types.ts'
 import type { Origin } from './consensus.ts'

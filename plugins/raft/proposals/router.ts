@@ -1,3 +1,4 @@
+import { performance } from 'node:perf_hooks'
 import type { Database } from '../../../storage/database.ts'
 import { Problem } from '../../../model/problem.ts'
 import { addReceipt } from '../../../model/command.ts'

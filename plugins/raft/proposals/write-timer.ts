@@ -1,3 +1,4 @@
+import { performance } from 'node:perf_hooks'
 import { writePhases, type WritePhase, type WriteTimes } from '../../../model/write-phases.ts'
 
 const places: Record<WritePhase, number> = { queue: 0, forward: 1, hooks: 2, locks: 3, disk: 4, quorum: 5, apply: 6 }
