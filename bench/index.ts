@@ -19,6 +19,7 @@ const suites: Record<string, () => Promise<(options: SuiteOptions) => Promise<vo
   'cold-start': async () => (await import('./suites/cold-start.ts')).coldStart,
   'fan-out': async () => (await import('./suites/fan-out.ts')).fanOut,
   scale: async () => (await import('./suites/scale.ts')).scale,
+  'long-history': async () => (await import('./suites/scale.ts')).longHistory,
   'raft-core': async () => (await import('./suites/raft-core.ts')).raftCore,
 }
 
@@ -28,7 +29,7 @@ Suites: ${Object.keys(suites).join(', ')} (default: single-node)
 
   --quick      run fewer and shorter rounds, and do not update bench/results
   --dist DIR   measure this build instead of building the project
-  --records N  number of records for the suites lifecycle, history, clients and scale (default: 100000)
+  --records N  number of records for the suites lifecycle, history, clients, scale and long-history (default: 100000)
   --help       print this help
 `
 

@@ -1,5 +1,8 @@
+import { once } from 'node:events'
 import { readFile, rm } from 'node:fs/promises'
+import { request, type IncomingMessage } from 'node:http'
 import { join } from 'node:path'
+import { text as textOf } from 'node:stream/consumers'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { runProgram } from '../children.ts'
 import { describeMachine } from '../measure/machine.ts'
@@ -14,18 +17,55 @@ const keysPerTenant = 100
 /** Number of changes for the measurements of the feed and of trimming, at every size. */
 const sampleChanges = 50_000
 
+/** The suite `long-history` writes the keys of this many tenants repeatedly. */
+const rewrittenTenants = 100
+
+/** With more changes, a new replica would need an hour, and would triple the disk usage. */
+const replicaChangesMax = 20_000_000
+
 /** Lets one node grow to `--records` keys, and measures it at three sizes. */
 export function scale (options: SuiteOptions): Promise<void> {
+  return grow(options, {
+    name: 'scale',
+    title: 'Scale',
+    about: `Each tenant has one collection with ${keysPerTenant} values of 200 bytes.`,
+    tenantsMax: Infinity,
+    data: value,
+  })
+}
+
+/** Lets the history of one node grow to `--records` changes, and measures the node at three sizes. */
+export function longHistory (options: SuiteOptions): Promise<void> {
+  return grow(options, {
+    name: 'long-history',
+    title: 'Long history',
+    about: `The same keys are written repeatedly, with values of 14 bytes. New replicas are measured only up to ${shown(replicaChangesMax)} changes.`,
+    tenantsMax: rewrittenTenants,
+    data: '{"replicas":3}',
+  })
+}
+
+interface Growth {
+  name: string
+  title: string
+  about: string
+  /** Each batch creates a tenant until this many exist. Later batches replace the values of a tenant. */
+  tenantsMax: number
+  data: string
+}
+
+function grow (options: SuiteOptions, growth: Growth): Promise<void> {
   const { dist, quick, records, print } = options
   return withDataFolder(async (folder) => {
     const dataDir = join(folder, 'node')
     let node = await startBuiltNode({ dist, dataDir })
     const columns: Array<Record<string, number>> = []
-    let tenants = 0
+    let batches = 0
     for (const share of [0.01, 0.1, 1]) {
       const wanted = Math.ceil(records * share / keysPerTenant / (quick ? 10 : 1))
-      const loadRate = (wanted - tenants) * keysPerTenant / await secondsOf(() => load(node, tenants, wanted))
-      tenants = wanted
+      const loadRate = (wanted - batches) * keysPerTenant / await secondsOf(() => load(node, batches, wanted, growth))
+      batches = wanted
+      const tenants = Math.min(batches, growth.tenantsMax)
       const loadedMiB = await memoryMiB(node)
       await node.stop()
       const startSeconds = await secondsOf(async () => {
@@ -39,7 +79,7 @@ export function scale (options: SuiteOptions): Promise<void> {
         keys: tenants * keysPerTenant,
         tenants,
         'changes in the history': changes,
-        'loading, keys/s': loadRate,
+        'loading, changes/s': loadRate,
         'memory after loading, MiB': loadedMiB,
         'start, s': startSeconds,
         'memory after the start, MiB': await memoryMiB(node),
@@ -48,17 +88,23 @@ export function scale (options: SuiteOptions): Promise<void> {
         'feed of one tenant, ms': await secondsOf(async () => {
           for (let at = 0; at < 100; at++) await call(node, `/tenants/t${at * 7919 % tenants}/changes?limit=1000`)
         }) * 10,
+        'earlier value of a key, ms': await secondsOf(async () => {
+          for (let at = 0; at < 100; at++) {
+            await call(node, `/tenants/t0/collections/values/keys/key-${at}?revision=${revision - Math.floor(changes * at / 1000)}`)
+          }
+        }) * 10,
         'trimming, changes/s': await trimRate(node, changes, sample),
-        ...await addReplica(node, { dist, dataDir: join(folder, 'replica') }, tenants),
+        ...changes > replicaChangesMax ? {} : await addReplica(node, { dist, dataDir: join(folder, 'replica') }, changes),
       })
       print(JSON.stringify(columns.at(-1)))
     }
-    const rows = Object.keys(columns[0]!).map((name) => [name, ...columns.map((column) => shown(column[name]!))])
-    await publish('scale', renderMarkdown({
-      title: 'Scale',
+    const rows = Object.keys(columns[0]!).map((name) => (
+      [name, ...columns.map((column) => column[name] === undefined ? 'not measured' : shown(column[name]))]))
+    await publish(growth.name, renderMarkdown({
+      title: growth.title,
       introduction: [
-        `Measured with \`npm run bench -- scale --records ${records}\` ([explanation](../../docs/operating/benchmarks.md#scale)). ` +
-        `Each tenant has one collection with ${keysPerTenant} values of 200 bytes. Each number is a single measurement.`,
+        `Measured with \`npm run bench -- ${growth.name} --records ${records}\` ([explanation](../../docs/operating/benchmarks.md#scale)). ` +
+        `${growth.about} Each number is a single measurement.`,
         renderTable(rows),
       ],
       machine: await describeMachine(folder),
@@ -67,15 +113,20 @@ export function scale (options: SuiteOptions): Promise<void> {
   })
 }
 
-async function load (node: NodeProcess, from: number, to: number): Promise<void> {
+async function load (node: NodeProcess, from: number, to: number, growth: Growth): Promise<void> {
+  const { tenantsMax, data } = growth
   let next = from
+  // All tenants must exist before their values are replaced.
+  if (from < tenantsMax && to > tenantsMax) await load(node, from, next = tenantsMax, growth)
   await Promise.all(Array.from({ length: 32 }, async () => {
     while (next < to) {
-      const tenant = `t${next++}`
-      await call(node, '/tenants', 'POST', `{"name":"${tenant}"}`)
-      await call(node, `/tenants/${tenant}/collections`, 'POST', '{"name":"values"}')
+      const tenant = `t${next % tenantsMax}`
+      if (next++ < tenantsMax) {
+        await call(node, '/tenants', 'POST', `{"name":"${tenant}"}`)
+        await call(node, `/tenants/${tenant}/collections`, 'POST', '{"name":"values"}')
+      }
       const changes = Array.from({ length: keysPerTenant }, (_, at) => (
-        `{"tenant":"${tenant}","collection":"values","key":"key-${at}","data":${value}}`))
+        `{"tenant":"${tenant}","collection":"values","key":"key-${at}","data":${data}}`))
       await call(node, '/changes', 'POST', `{"changes":[${changes.join()}]}`)
     }
   }))
@@ -99,17 +150,17 @@ async function trimRate (node: NodeProcess, changes: number, count: number): Pro
 
 /** Measures how long a new replica needs to get all data, and removes the replica again. */
 async function addReplica (
-  node: NodeProcess, place: { dist: string, dataDir: string }, tenants: number
+  node: NodeProcess, place: { dist: string, dataDir: string }, changes: number
 ): Promise<Record<string, number>> {
   const members = async (): Promise<Array<{ id: string, peerAddress: string }>> => JSON.parse(await call(node, '/cluster')).members
   const [leader] = await members()
   const replica = await startBuiltNode({ ...place, env: { CHANGEWELL_JOIN: leader!.peerAddress, CHANGEWELL_ROLE: 'replica' } })
-  const seconds = await secondsOf(() => until(() => hasTenant(replica, tenants - 1)))
+  const seconds = await secondsOf(() => until(() => hasTenant(replica, 0)))
   const memory = await memoryMiB(replica)
   await replica.stop()
   for (const { id } of await members()) if (id !== leader!.id) await call(node, `/cluster/members/${id}`, 'DELETE')
   await rm(place.dataDir, { recursive: true })
-  return { 'new replica, s': seconds, 'new replica, keys/s': tenants * keysPerTenant / seconds, 'memory of the replica, MiB': memory }
+  return { 'new replica, s': seconds, 'new replica, changes/s': changes / seconds, 'memory of the replica, MiB': memory }
 }
 
 async function historyOf (node: NodeProcess): Promise<{ firstRevision: number, revision: number }> {
@@ -124,9 +175,11 @@ async function hasTenant ({ port }: NodeProcess, number: number): Promise<boolea
 }
 
 async function call ({ port }: NodeProcess, path: string, method = 'GET', body: string | null = null): Promise<string> {
-  const response = await fetch(`http://127.0.0.1:${port}${path}`, { method, body, headers: { 'content-type': 'application/json' } })
-  const text = await response.text()
-  if (!response.ok) throw new Error(`${method} ${path} failed with status ${response.status}: ${text}`)
+  // `fetch` needs more CPU time, which would slow down the node.
+  const sent = request({ host: '127.0.0.1', port, path, method, headers: { 'content-type': 'application/json' } }).end(body)
+  const [response] = await once(sent, 'response') as [IncomingMessage]
+  const text = await textOf(response)
+  if (response.statusCode! >= 300) throw new Error(`${method} ${path} failed with status ${response.statusCode}: ${text}`)
   return text
 }
 
