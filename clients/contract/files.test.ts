@@ -1,4 +1,4 @@
-import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import type { Test } from 'tap'
 import { smallDisk } from '../../test/support/disks/small-disk.ts'
@@ -167,6 +167,18 @@ testClients('continues in memory and reports a problem if its folder is not writ
   await waitFor(async () => (await replica.status()).storageProblem !== null, 'the problem in the status')
   t.match(await replica.status(), { state: 'current', problem: null })
   await hasDataOf(t, replica, node.url, tenant.name)
+})
+
+testClients('stores the copy at close() if its folder has become writable', async (t, adapter) => {
+  const tenant = await Tenant.create(node)
+  const folder = join(tempDir(t), 'folder')
+  writeFileSync(folder, '')
+  const replica = await adapter.open(t, { urls: [node.url], tenant: tenant.name, folder })
+  await replica.reached(await tenant.put('second', 2))
+  await waitFor(async () => (await replica.status()).storageProblem !== null, 'the problem in the status')
+  rmSync(folder)
+  await replica.close()
+  t.same(await openOffline(t, adapter, tenant.name, folder), await entriesOf(node.url, tenant.name))
 })
 
 testClients('two tenants share one folder', async (t, adapter) => {

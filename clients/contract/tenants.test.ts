@@ -5,7 +5,7 @@ import { startNode } from '../../test/support/node.ts'
 import { tempDir } from '../../test/support/temp-dir.ts'
 import { waitFor } from '../../test/support/wait-for.ts'
 import { hasDataOf, startSharedNode, testClients } from './case.ts'
-import { FaultProxy, hangUp } from './fault-proxy.ts'
+import { FaultProxy, hangUp, problem, respond } from './fault-proxy.ts'
 import { Tenant } from './tenant.ts'
 
 const node = await startSharedNode()
@@ -19,6 +19,24 @@ testClients('follows a tenant that is renamed', async (t, adapter) => {
   await replica.reached(await new Tenant(node, name).put('after', 1))
   t.match(await replica.steps(), [{ changes: [{ type: 'put', key: 'after' }] }])
   await hasDataOf(t, replica, node.url, name)
+})
+
+testClients('reloads a renamed tenant by its id, but not from a node that is behind', async (t, adapter) => {
+  const tenant = await Tenant.create(node)
+  const proxy = await FaultProxy.open(t, node.url)
+  const replica = await adapter.open(t, { urls: [proxy.url], tenant: tenant.name })
+  const renamed = new Tenant(node, `${tenant.name}-renamed`)
+  await node.put(`/tenants/${tenant.name}`, { name: renamed.name })
+  await replica.reached(await renamed.put('second', 2))
+  await replica.steps()
+  const clusterId = node.app.database.clusterId!
+  proxy.nextFault = (exchange) => {
+    proxy.nextFault = respond(200, '{"progress":{"lastRevision":1,"atEnd":true}}\n', { 'changewell-cluster-id': clusterId })
+    problem(410, 'HISTORY_GONE', clusterId)(exchange)
+  }
+  proxy.disconnect()
+  await replica.reached(await renamed.put('third', 3))
+  t.same((await replica.steps()).flatMap(({ changes }) => changes.map(({ key }) => key)), ['third'])
 })
 
 testClients('removes old keys if their collection was replaced while the client was offline', async (t, adapter) => {

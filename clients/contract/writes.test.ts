@@ -1,6 +1,6 @@
 import { waitFor } from '../../test/support/wait-for.ts'
 import { hasDataOf, startSharedNode, testClients } from './case.ts'
-import { FaultProxy, hangUp, loseResponse, problem } from './fault-proxy.ts'
+import { FaultProxy, hangUp, loseResponse, problem, respond } from './fault-proxy.ts'
 import { Tenant } from './tenant.ts'
 
 const node = await startSharedNode()
@@ -41,17 +41,51 @@ testClients('reports an unknown outcome if the retry of an applied write is deni
   const proxy = await FaultProxy.open(t, node.url)
   const replica = await adapter.open(t, { urls: [proxy.url], tenant: tenant.name })
   await replica.reached(await tenant.put('second', 2))
-  const deny = problem(401, 'UNAUTHENTICATED', node.app.database.clusterId!)
+  const denials = [
+    ['UNAUTHENTICATED', problem(401, 'UNAUTHENTICATED', node.app.database.clusterId!)],
+    ['INVALID_RESPONSE', respond(308, '<html>moved</html>', { location: 'https://localhost/' })],
+    ['INVALID_RESPONSE', respond(404, '{"code":404}', { 'content-type': 'application/json' })],
+  ] as const
   const place = { collection: 'settings', key: 'key' }
   const calls = { put: { ...place, text: '1' }, transaction: { body: { compare: [], then: [{ tenant: tenant.name, ...place, data: 2 }] } } }
   for (const [name, parameters] of Object.entries(calls)) {
-    proxy.fault = (exchange) => {
-      if (exchange.request.method === 'POST') proxy.fault = deny
-      loseResponse(exchange)
+    for (const [code, deny] of denials) {
+      proxy.fault = (exchange) => {
+        if (exchange.request.method === 'POST') proxy.fault = deny
+        loseResponse(exchange)
+      }
+      await t.rejects(replica.call(name, parameters), { code: 'OUTCOME_UNKNOWN' }, name)
+      await t.rejects(replica.call(name, parameters), { code }, `${name} without an earlier attempt`)
     }
-    await t.rejects(replica.call(name, parameters), { code: 'OUTCOME_UNKNOWN' }, name)
-    await t.rejects(replica.call(name, parameters), { code: 'UNAUTHENTICATED' }, `${name} without an earlier attempt`)
   }
+})
+
+testClients('repeats a transaction if a proxy responds with a web page', async (t, adapter) => {
+  const tenant = await Tenant.create(node)
+  const proxy = await FaultProxy.open(t, node.url)
+  const replica = await adapter.open(t, { urls: [proxy.url], tenant: tenant.name })
+  proxy.fault = (exchange) => {
+    if (exchange.request.method === 'POST') proxy.fault = null
+    respond(200, '<html>maintenance</html>')(exchange)
+  }
+  const then = [{ tenant: tenant.name, collection: 'settings', key: 'key', data: 2 }]
+  t.match(await replica.call('transaction', { body: { compare: [], then } }), { succeeded: true })
+})
+
+testClients('repeats a write with the same idempotency key after the replica is disconnected', async (t, adapter) => {
+  const tenant = await Tenant.create(node)
+  const replica = await adapter.open(t, { urls: [node.url], tenant: tenant.name })
+  const write = { collection: 'settings', key: 'key', text: '1', idempotencyKey: tenant.name }
+  const first = await replica.call('put', write)
+  await replica.close()
+  t.same(await replica.call('put', write), first)
+})
+
+testClients('keeps unpaired surrogates in a value', async (t, adapter) => {
+  const tenant = await Tenant.create(node)
+  const replica = await adapter.open(t, { urls: [node.url], tenant: tenant.name })
+  await replica.call('put', { collection: 'settings', key: 'key', text: '"\ude00😀\ud83d"' })
+  t.same(await historyOf(tenant, 'key'), ['\ude00😀\ud83d'])
 })
 
 testClients('adds a message to a change', async (t, adapter) => {

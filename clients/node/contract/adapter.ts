@@ -26,6 +26,7 @@ interface Call {
   text: string
   ifRevision?: number
   message?: string
+  idempotencyKey?: string
   body: Transaction
 }
 
@@ -172,8 +173,13 @@ const calls: Record<string, (call: Call) => unknown> = {
   },
 }
 
-function optionsOf ({ ifRevision, message, timeoutMs }: Partial<Call>): WriteOptions {
-  return { timeoutMs, ...ifRevision !== undefined && { ifRevision }, ...message !== undefined && { message } }
+function optionsOf ({ ifRevision, message, idempotencyKey, timeoutMs }: Partial<Call>): WriteOptions {
+  return {
+    timeoutMs,
+    ...ifRevision !== undefined && { ifRevision },
+    ...message !== undefined && { message },
+    ...idempotencyKey !== undefined && { idempotencyKey },
+  }
 }
 
 /** Keys such as `__proto__` must be normal members. */

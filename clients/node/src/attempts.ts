@@ -1,6 +1,6 @@
 import { ChangewellError, isUncertain } from './error.ts'
 
-/** These errors say nothing about earlier attempts. */
+/** These errors, and all errors of proxies, say nothing about earlier attempts. */
 const deniedStatuses: ReadonlyArray<number | null> = [401, 403]
 
 /** The attempts to send one request. */
@@ -35,7 +35,8 @@ export class Attempts {
 
   /** Returns the error for the caller after a permanent error. */
   rejection (problem: ChangewellError): ChangewellError {
-    return this.#isUncertain && deniedStatuses.includes(problem.status) ? this.#unknownOutcome(problem) : problem
+    const isDenied = deniedStatuses.includes(problem.status) || problem.code === 'INVALID_RESPONSE'
+    return this.#isUncertain && isDenied ? this.#unknownOutcome(problem) : problem
   }
 
   /**

@@ -27,11 +27,11 @@ function newIdempotencyKey (): string {
 /** Reads and writes the keys of one tenant. Repeats failed requests on other nodes until the time limit. */
 export class TenantRequests {
   readonly #http: Http
-  readonly #tenant: () => string
+  readonly #tenant: (idempotencyKey?: string) => string
   readonly #writes: SharedWrites
 
-  /** @param tenant returns the name or id of the tenant */
-  constructor (http: Http, tenant: () => string) {
+  /** @param tenant returns the name or id of the tenant. Receives the idempotency key of the caller, if any. */
+  constructor (http: Http, tenant: (idempotencyKey?: string) => string) {
     this.#http = http
     this.#tenant = tenant
     this.#writes = new SharedWrites(http)
@@ -74,7 +74,7 @@ export class TenantRequests {
     const { changes, ...result } = JSON.parse(await this.#request('/transactions', {
       method: 'POST',
       headers: { 'content-type': 'application/json', 'idempotency-key': idempotencyKey },
-      body: transactionText(this.#tenant(), transaction),
+      body: transactionText(this.#tenant(options.idempotencyKey), transaction),
     }, timeoutMs))
     return { ...result, changes: changes.map(writtenOf) }
   }
@@ -104,7 +104,7 @@ export class TenantRequests {
   #write (collection: string, key: string, data: unknown, options?: WriteOptions): Promise<Written> {
     assertNames(collection, key)
     const name = `${collection}\n${key}`
-    const tenant = this.#tenant()
+    const tenant = this.#tenant(options?.idempotencyKey)
     const idempotencyKey = newIdempotencyKey()
     if (options === undefined && data !== undefined) {
       return this.#writes.send(name, putLine(tenant, collection, key, idempotencyKey, data), timeoutMsDefault)
@@ -129,6 +129,8 @@ export class TenantRequests {
         try {
           const response = await this.#http.send(node, path, { ...options, signal, onSend: () => attempts.sent() })
           const text = await bodyOf(response)
+          // A proxy can respond with a web page.
+          JSON.parse(text)
           backoff.succeeded()
           return text
         } catch (error) {

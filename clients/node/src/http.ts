@@ -80,7 +80,7 @@ export class Http {
     try {
       const [token, ...pem] = await Promise.all([this.token(), ...pemOptions.map((option) => this.#pem(option))])
       const response = await this.#exchange(new URL(node + path), options, token, pem)
-      if (response.statusCode! < 400) return response
+      if (response.statusCode! < 300) return response
       throw await errorOf(response)
     } catch (error) {
       throw ChangewellError.from(error)

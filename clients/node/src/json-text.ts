@@ -10,6 +10,8 @@ export class RawJson {
     JSON.parse(text)
     // Each write is one line. Line feeds in strings are escaped, so these are white space.
     this.text = text.replace(/[\r\n]/g, ' ')
+      // UTF-8 cannot encode unpaired surrogates.
+      .replace(/\p{Surrogate}/gu, (unit) => JSON.stringify(unit).slice(1, -1))
   }
 }
 

@@ -21,7 +21,7 @@ import type { Transaction, TransactionOptions, TransactionResult, WriteOptions, 
 export interface ReplicaOptions extends ConnectionOptions {
   /**
    * Name or id of the tenant. If the tenant is renamed later, the replica continues to follow it. Update this option
-   * then, because writes use this name while the replica is not connected.
+   * then, because writes use this name while the replica is not connected, or if you set `idempotencyKey`.
    */
   tenant: string
   /**
@@ -74,9 +74,10 @@ export class Replica extends EventEmitter<Events> {
       ? null
       : new CopyFile(options.folder, options.tenant, this.#copy, () => this.#notify('status', this.status))
     // The id remains valid if the tenant is renamed. But in another cluster, it can belong to a different tenant, so it
-    // is used only while the node of the copy is connected.
-    this.#requests = new TenantRequests(http, () => (
-      this.#state === 'current' ? this.#copy.tenant!.id : options.tenant))
+    // is used only while the node of the copy is connected. Writes with the caller's idempotency key always use the
+    // name, because the server accepts the key again only for an identical write.
+    this.#requests = new TenantRequests(http, (idempotencyKey) => (
+      this.#state === 'current' && idempotencyKey === undefined ? this.#copy.tenant!.id : options.tenant))
     this.#follower = new Follower({
       http,
       copy: this.#copy,

@@ -88,7 +88,7 @@ export class CopyFile {
   /** Finishes all writes. */
   async close (): Promise<void> {
     clearInterval(this.#timer)
-    if (this.#own !== null) this.#start()
+    if (this.#own !== null || (this.problem !== null && this.#isSaved)) this.#start()
     await this.#work
     await this.#own?.handle.close()
     this.#own = null

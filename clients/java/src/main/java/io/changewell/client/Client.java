@@ -1,5 +1,6 @@
 package io.changewell.client;
 
+import java.net.URI;
 import java.net.http.HttpRequest;
 import java.net.http.HttpRequest.BodyPublishers;
 import java.nio.file.Path;
@@ -209,14 +210,12 @@ public final class Client {
             try {
                 Retries.run(http.nodes, pending.result::isDone, node -> {
                     if (body != null && !pending.sending()) return;
-                    HttpRequest.Builder request = http.request(node, path);
-                    if (body != null) {
-                        request.header("Content-Type", "application/json").header("Idempotency-Key", idempotencyKey)
-                            .POST(BodyPublishers.ofString(body));
-                    }
-                    try (Response response = http.sendShort(request)) {
-                        if (response.status >= 400) throw response.problem();
-                        pending.result.complete(response.text().strip());
+                    try (Response response = http.sendShort(request(node, path, body, idempotencyKey))) {
+                        if (response.status >= 300) throw response.problem();
+                        String text = response.text().strip();
+                        // A proxy can respond with a web page.
+                        Json.check(text);
+                        pending.result.complete(text);
                     } catch (RuntimeException error) {
                         pending.failed(ChangewellException.of(error));
                         throw error;
@@ -227,5 +226,12 @@ public final class Client {
             }
         });
         return pending.result;
+    }
+
+    private HttpRequest.Builder request(URI node, String path, String body, String idempotencyKey) {
+        HttpRequest.Builder request = http.request(node, path);
+        if (body == null) return request;
+        return request.header("Content-Type", "application/json").header("Idempotency-Key", idempotencyKey)
+            .POST(BodyPublishers.ofByteArray(Json.encode(body)));
     }
 }

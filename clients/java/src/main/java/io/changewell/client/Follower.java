@@ -11,15 +11,15 @@ import java.util.concurrent.ThreadLocalRandom;
 /** Keeps the copy up to date until its thread is interrupted. No error ends it. */
 final class Follower implements Runnable {
     /** After these errors, the copy must be loaded again from the start. */
-    private static final Set<String> RELOAD_CODES =
-        Set.of("HISTORY_GONE", "REVISION_LOST", "RIGHTS_CHANGED", "TENANT_NOT_FOUND", "CLUSTER_CHANGED");
+    private static final Set<String> RELOAD_CODES = Set.of("HISTORY_GONE", "REVISION_LOST", "RIGHTS_CHANGED");
 
     private final Http http;
     private final String tenant;
     private final LiveCopy live;
     private final boolean clearIfForbidden;
     private final Backoff backoff;
-    private boolean mustReload;
+    /** The error that requires a reload, or null. */
+    private String reloadCode;
 
     Follower(Http http, String tenant, LiveCopy live, boolean clearIfForbidden) {
         this.http = http;
@@ -53,20 +53,35 @@ final class Follower implements Runnable {
         boolean mustClear = clearIfForbidden && problem.status() == 403
             && live.status().state() != Status.State.STARTING;
         if (mustClear) live.clear(Status.State.STALE, problem);
-        mustReload |= RELOAD_CODES.contains(problem.code());
+        if (RELOAD_CODES.contains(problem.code())) reloadCode = problem.code();
         live.fail(problem);
     }
 
     /** Follows the changes until the connection fails, which always ends with an exception. */
     private void follow(URI node) throws InterruptedException {
         Copy copy = live.view().copy;
-        boolean isReload = mustReload || copy.identity() == null;
-        if (isReload) copy = new Copy(findTenant(node), 0, null);
+        try {
+            if (copy.identity() != null) follow(node, reloadCode == null ? copy : new Copy(copy.identity(), 0, null));
+        } catch (ChangewellException error) {
+            if (!error.code().equals("TENANT_NOT_FOUND") && !error.code().equals("CLUSTER_CHANGED")) throw error;
+        }
+        // A tenant that was deleted and created again has a new id.
+        follow(node, new Copy(findTenant(node), 0, null));
+    }
+
+    private void follow(URI node, Copy copy) throws InterruptedException {
+        boolean isReload = copy.revision() == 0;
         String id = Http.escape(copy.identity().tenantId());
         // This feed is short and always complete, but its intermediate states can lack keys.
         copy = load(node, "/tenants/" + id + "/changes?since=", copy);
+        Copy old = live.view().copy;
+        // Only a restore can make the newest revision lower.
+        if (copy.revision() < old.revision() && copy.identity().equals(old.identity())
+                && !"REVISION_LOST".equals(reloadCode)) {
+            throw new ChangewellException("REVISION_AHEAD", "The node has older data than the copy.", null);
+        }
         live.publish(copy, isReload);
-        mustReload = false;
+        reloadCode = null;
         Mailbox.THREADS.execute(() -> findNodes(node));
         publishSteps(node, "/changes?tenant=" + id + "&since=", copy);
     }

@@ -1,12 +1,16 @@
 package io.changewell.client;
 
 import java.io.IOException;
+import java.net.ConnectException;
 import java.net.URI;
 import java.net.URLEncoder;
+import java.net.http.HttpConnectTimeoutException;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
 import java.net.http.HttpTimeoutException;
+import java.nio.channels.UnresolvedAddressException;
 import java.nio.charset.StandardCharsets;
+import java.security.cert.CertPathBuilderException;
 import java.time.Duration;
 import java.util.Base64;
 import java.util.Objects;
@@ -15,6 +19,8 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import javax.net.ssl.SSLException;
+import javax.net.ssl.SSLHandshakeException;
 
 /** Sends requests with the credentials of the caller. */
 final class Http {
@@ -81,9 +87,9 @@ final class Http {
             exchange.cancel(true);
             // The headers can arrive at this moment.
             exchange.thenAccept(late -> late.body().close());
-            throw ConnectionErrors.of(request.uri(), new HttpTimeoutException("no response within 20 seconds"));
+            throw explain(request.uri(), new HttpTimeoutException("no response within 20 seconds"));
         } catch (ExecutionException error) {
-            throw ConnectionErrors.of(request.uri(), error.getCause());
+            throw explain(request.uri(), error.getCause());
         } catch (InterruptedException closed) {
             exchange.cancel(true);
             throw closed;
@@ -99,7 +105,44 @@ final class Http {
         try {
             return tls.client().send(request, Response::new).body();
         } catch (IOException | IllegalArgumentException error) {
-            throw ConnectionErrors.of(request.uri(), Objects.requireNonNullElse(error.getCause(), error));
+            throw explain(request.uri(), Objects.requireNonNullElse(error.getCause(), error));
         }
+    }
+
+    /** Converts the error of a request without a response. The messages of HttpClient often lack the reason. */
+    static ChangewellException explain(URI url, Throwable error) {
+        String message = "The request to " + url.getAuthority() + " failed: " + reason(url, error);
+        boolean wasSent = !(error instanceof ConnectException || error instanceof HttpConnectTimeoutException
+            || error instanceof SSLHandshakeException || isPlainText(error));
+        return wasSent
+            ? new ChangewellException("UNREACHABLE", message, error) : ChangewellException.notSent(message, error);
+    }
+
+    private static String reason(URI url, Throwable error) {
+        String message = error.getMessage() == null ? "" : error.getMessage();
+        if (hasCause(error, UnresolvedAddressException.class)) return "unknown host name.";
+        // HttpClient connects twice, and then reports only that the channel is closed.
+        if (error instanceof ConnectException && (message.isEmpty() || message.contains("refused"))) {
+            return "connection refused, or host not reachable. Check the URL, and whether the node is running.";
+        }
+        if (isPlainText(error)) return "the node does not use TLS. Use http:// instead of https://.";
+        if (url.getScheme().equals("http") && message.contains("received no bytes")) {
+            return "the node closed the connection. If it uses TLS, use https:// instead of http://.";
+        }
+        if (hasCause(error, CertPathBuilderException.class)) {
+            return "no trusted CA has signed the certificate of the node. Set the CA of the node with ca(path).";
+        }
+        return message.isEmpty() ? error.getClass().getSimpleName() : message;
+    }
+
+    /** Returns true if the server has answered a TLS handshake without TLS. */
+    private static boolean isPlainText(Throwable error) {
+        // The message starts with "Unrecognized SSL message" or "Unsupported or unrecognized SSL message".
+        return error instanceof SSLException && String.valueOf(error.getMessage()).contains("nrecognized SSL message");
+    }
+
+    private static boolean hasCause(Throwable error, Class<? extends Throwable> type) {
+        for (Throwable cause = error; cause != null; cause = cause.getCause()) if (type.isInstance(cause)) return true;
+        return false;
     }
 }

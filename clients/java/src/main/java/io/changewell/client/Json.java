@@ -1,6 +1,7 @@
 package io.changewell.client;
 
 import java.math.BigDecimal;
+import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.LinkedHashMap;
@@ -62,6 +63,22 @@ public final class Json {
             else json.append(c);
         }
         return json.append('"').toString();
+    }
+
+    /** Encodes a JSON text as UTF-8. Escapes unpaired surrogates, which would otherwise become question marks. */
+    static byte[] encode(String text) {
+        StringBuilder json = new StringBuilder();
+        int copied = 0;
+        for (int i = 0; i < text.length(); i++) {
+            char c = text.charAt(i);
+            if (!Character.isSurrogate(c)) continue;
+            if (text.codePointAt(i) > 0xffff) i++;
+            else {
+                json.append(text, copied, i).append(String.format("\\u%04x", (int) c));
+                copied = i + 1;
+            }
+        }
+        return (copied == 0 ? text : json + text.substring(copied)).getBytes(StandardCharsets.UTF_8);
     }
 
     private Object document() {

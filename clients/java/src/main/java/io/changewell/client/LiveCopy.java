@@ -62,9 +62,8 @@ final class LiveCopy {
     /** Deletes all data, also on disk. */
     synchronized void clear(Status.State state, ChangewellException problem) {
         if (isClosed()) return;
-        Copy empty = new Copy(null, view().revision(), null);
-        if (disk != null) disk.save(empty, 0);
-        replace(empty, true);
+        if (disk != null) disk.save(Copy.NONE, 0);
+        replace(Copy.NONE, true);
         set(new Status(state, view().revision(), status.confirmedAt(), problem, status.storageProblem()));
     }
 

@@ -203,7 +203,7 @@ public final class Replica implements AutoCloseable {
      */
     public CompletableFuture<Long> put(String collection, String key, String json, WriteOptions options) {
         return client.writer.write(
-            tenant, tenantForWrites(), collection, key, Objects.requireNonNull(json), options);
+            tenant, tenantForWrites(options), collection, key, Objects.requireNonNull(json), options);
     }
 
     /**
@@ -226,7 +226,7 @@ public final class Replica implements AutoCloseable {
      * @return the revision of the write
      */
     public CompletableFuture<Long> delete(String collection, String key, WriteOptions options) {
-        return client.writer.write(tenant, tenantForWrites(), collection, key, null, options);
+        return client.writer.write(tenant, tenantForWrites(options), collection, key, null, options);
     }
 
     /**
@@ -242,7 +242,9 @@ public final class Replica implements AutoCloseable {
      * Returns the tenant for writes. The id stays the same when the tenant is renamed. However, while no node confirms
      * the copy, the URL can lead to another cluster, in which the id belongs to another tenant.
      */
-    private String tenantForWrites() {
+    private String tenantForWrites(WriteOptions options) {
+        // The server accepts an idempotency key again only for an identical write.
+        if (options.idempotencyKey() != null) return tenant;
         Edit.Identity identity = live.view().copy.identity();
         boolean isConfirmed = live.status().state() == Status.State.CURRENT && identity != null;
         return isConfirmed ? identity.tenantId() : tenant;

@@ -103,7 +103,7 @@ final class ReplicaFile {
             || !Objects.equals(copy.copy().identity(), stored.copy().identity());
         // Without an identity, there is nothing to store.
         if (!hasChanges && (copy.copy().identity() == null || !isLast && now - writtenAt < MINUTE_NANOS)) return;
-        if (failedAt != null && now - failedAt < MINUTE_NANOS) return;
+        if (!isLast && failedAt != null && now - failedAt < MINUTE_NANOS) return;
         try {
             if (copy.copy().identity() == null) delete();
             else if (file == null || fileBytes > rewriteBytes) create(copy);

@@ -6,7 +6,6 @@ import java.net.http.HttpResponse.BodySubscriber;
 import java.net.http.HttpResponse.ResponseInfo;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.BlockingQueue;
@@ -118,8 +117,9 @@ final class Response implements BodySubscriber<Response>, AutoCloseable {
             // Nodes send seconds, but a proxy can send a date.
         }
         try {
-            Map<String, Object> details = new HashMap<>(Json.readObject(text));
-            if (details.containsKey("code")) return ChangewellException.of(details, retryAfterMs);
+            boolean isProblem = headers.firstValue("Content-Type").orElse("").startsWith("application/problem+json");
+            Map<String, Object> details = Json.readObject(text);
+            if (isProblem && details.containsKey("code")) return ChangewellException.of(details, retryAfterMs);
         } catch (IllegalArgumentException notJson) {
             // A proxy can respond instead of the node.
         }

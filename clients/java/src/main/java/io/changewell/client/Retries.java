@@ -29,10 +29,10 @@ final class Retries {
 
         Pending(Duration timeout) {
             CompletableFuture<Void> timer = new CompletableFuture<>();
-            timer.orTimeout(timeout.toMillis(), TimeUnit.MILLISECONDS).exceptionally(error -> {
+            timer.orTimeout(timeout.toMillis(), TimeUnit.MILLISECONDS).exceptionallyAsync(error -> {
                 result.completeExceptionally(giveUp());
                 return null;
-            });
+            }, Mailbox.THREADS);
             result.whenComplete((value, error) -> timer.complete(null));
         }
 
@@ -45,13 +45,13 @@ final class Retries {
 
         /** Remembers why there is no result yet. Keeps an error with a receipt. */
         synchronized void failed(ChangewellException error) {
-            if (!error.isUncertain()) isUncertain = wasUncertain;
+            if (!error.isUncertain() || !error.isTemporary()) isUncertain = wasUncertain;
             if (problem == null || !problem.details().containsKey("receipt")) problem = error;
         }
 
-        /** Ends the call after a permanent error. Status 401 or 403 says nothing about earlier attempts. */
+        /** Ends the call. Denied access and the errors of proxies say nothing about earlier attempts. */
         void reject(ChangewellException error) {
-            boolean isDenied = error.status() == 401 || error.status() == 403;
+            boolean isDenied = error.status() == 401 || error.status() == 403 || error.code().equals("INVALID_RESPONSE");
             result.completeExceptionally(isDenied ? giveUp() : error);
         }
 

@@ -1,5 +1,6 @@
 package io.changewell.client;
 
+import java.io.ByteArrayOutputStream;
 import java.net.URI;
 import java.net.http.HttpRequest.BodyPublishers;
 import java.util.ArrayList;
@@ -9,7 +10,6 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.StringJoiner;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicLong;
@@ -22,19 +22,20 @@ import java.util.concurrent.atomic.AtomicLong;
 final class Writer {
     private static final int REQUESTS_MAX = 2;
     private static final int LINES_MAX = 1000;
-    private static final int CHARACTERS_MAX = 1024 * 1024;
+    /** By default, some proxies reject larger requests. */
+    private static final int BYTES_MAX = 1_000_000;
     private static final String KEY_PREFIX = UUID.randomUUID() + "-";
     private static final AtomicLong KEYS = new AtomicLong();
 
     private static final class Write extends Retries.Pending<Long> {
         /** Identifies the key. */
         final String key;
-        final String line;
+        final byte[] line;
 
         Write(String key, String line, WriteOptions options) {
             super(options.timeout());
             this.key = key;
-            this.line = line;
+            this.line = Json.encode(line);
         }
 
         boolean isDone() {
@@ -125,15 +126,15 @@ final class Writer {
     /** Selects the writes for the next request. Returns false if there are none, which ends the sender. */
     private synchronized boolean take(Set<String> keys, List<Write> writes) {
         writes.clear();
-        int characters = 0;
+        int bytes = 0;
         for (Iterator<String> next = keys.iterator(); next.hasNext() && (writes.isEmpty() || keys == waiting);) {
             String key = next.next();
             // The time limit of a write can end while it waits.
             boolean isRemoved = !hasUnfinished(key);
             if (isRemoved) next.remove();
             for (Write write : unfinished.getOrDefault(key, List.of())) {
-                characters += write.line.length();
-                boolean isFull = writes.size() == LINES_MAX || characters > CHARACTERS_MAX;
+                bytes += write.line.length;
+                boolean isFull = writes.size() == LINES_MAX || bytes > BYTES_MAX;
                 if (isFull && !writes.isEmpty()) return true;
                 if (!isRemoved) next.remove();
                 isRemoved = true;
@@ -175,18 +176,18 @@ final class Writer {
      */
     private void attempt(URI node, List<Write> writes) throws InterruptedException {
         List<Write> open = new ArrayList<>(writes.size());
-        StringJoiner body = new StringJoiner("");
+        ByteArrayOutputStream body = new ByteArrayOutputStream();
         for (Write write : writes) {
             if (!write.sending()) continue;
             open.add(write);
-            body.add(write.line);
+            body.writeBytes(write.line);
         }
         if (open.isEmpty()) return;
         int answered = 0;
         boolean hasOutcome = false;
         ChangewellException problem = null;
         try (Response response = http.sendShort(http.request(node, "/changes")
-                .header("Content-Type", "application/x-ndjson").POST(BodyPublishers.ofString(body.toString())))) {
+                .header("Content-Type", "application/x-ndjson").POST(BodyPublishers.ofByteArray(body.toByteArray())))) {
             if (response.status != 200) throw response.problem();
             while (answered < open.size()) {
                 String line = response.next();
@@ -207,6 +208,7 @@ final class Writer {
             response.next();
         } catch (RuntimeException error) {
             problem = ChangewellException.of(error);
+            if (problem.isTemporary()) http.nodes.skip(node);
             for (Write write : open.subList(answered, open.size())) {
                 write.failed(problem);
                 if (!problem.isTemporary()) write.reject(problem);
@@ -220,6 +222,6 @@ final class Writer {
         ChangewellException problem = ChangewellException.of(Json.members(outcome.get("problem")), 0);
         // A full quota or a receipt belongs to the previous write.
         boolean isOwn = problem.isTemporary() && !problem.details().containsKey("receipt");
-        return isOwn ? problem : ChangewellException.connectionClosed();
+        return isOwn ? problem : ChangewellException.notSent("The node closed the connection.", problem);
     }
 }

@@ -53,7 +53,7 @@ class ConnectionErrorsTest {
     @Test
     void reportsAnUnknownHostName() {
         Throwable error = new ConnectException().initCause(new UnresolvedAddressException());
-        assertReason("a:1 failed: unknown host name", false, ConnectionErrors.of(URI.create("http://a:1"), error));
+        assertReason("a:1 failed: unknown host name", false, Http.explain(URI.create("http://a:1"), error));
     }
 
     @Test

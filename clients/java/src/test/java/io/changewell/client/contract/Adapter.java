@@ -180,6 +180,7 @@ public final class Adapter {
     private static WriteOptions options(Call call) {
         WriteOptions options = WriteOptions.DEFAULT;
         if (call.has("ifRevision")) options = options.ifRevision(call.number("ifRevision"));
+        if (call.has("idempotencyKey")) options = options.idempotencyKey(call.text("idempotencyKey"));
         if (call.has("message")) options = options.message(call.text("message"));
         if (call.has("timeoutMs")) options = options.timeout(Duration.ofMillis(call.number("timeoutMs")));
         return options;
