@@ -51,7 +51,6 @@ async function run (): Promise<void> {
 }
 
 async function start (config: Config): Promise<void> {
-  const hasChannel = process.connected
   // Imports the server module only after the settings were checked, because the import is slow.
   const { buildServer } = await import('../server.ts')
   const log = await openLog(config)
@@ -86,7 +85,9 @@ async function start (config: Config): Promise<void> {
     // After the terminal is closed, the exit handlers of Node.js fail, and the process hangs at 100 % CPU.
     if (signal === 'SIGHUP' && process.stdout.isTTY) process.kill(process.pid, 'SIGKILL')
   })
-  if (hasChannel) closeWithParent(close)
+  // The IPC channel of `changewell cluster` closes when that process exits, which can happen before this line runs.
+  if (process.send !== undefined && !process.connected) return close()
+  process.once('disconnect', close)
   await listen(app, config, log)
 }
 
@@ -97,12 +98,6 @@ function shutdownMsMax ({ shutdownSeconds }: Config): number {
 function stopAtLimit (logger: Log['logger'], config: Config): void {
   logger.error({ seconds: shutdownMsMax(config) / 1000 }, 'shutdown takes too long, process killed')
   exitNow()
-}
-
-/** Stops the node when its parent process exits. The IPC channel of `changewell cluster` then closes. */
-function closeWithParent (close: () => void): void {
-  if (process.connected) process.once('disconnect', close)
-  else close()
 }
 
 /** Opens all listeners and starts joining the cluster. Prints a banner on a terminal. */

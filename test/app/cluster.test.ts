@@ -1,9 +1,11 @@
+import { spawn } from 'node:child_process'
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'tap'
 import { clusterCertificates } from '../../app/certificates/cluster-certificates.ts'
 import { CertificateStore } from '../../app/certificates/certificate-store.ts'
 import { issue } from '../../app/certificates/issue.ts'
+import { program } from '../support/build.ts'
 import { days } from '../support/certificates.ts'
 import { tempDir } from '../support/temp-dir.ts'
 import { waitFor } from '../support/wait-for.ts'
@@ -88,6 +90,15 @@ test('killing the command also stops a node that is still starting', async (t) =
   child.kill('SIGKILL')
   await ended
   await waitFor(() => !pids.some(isRunning), 'the node to stop', 120)
+})
+
+test('stops a node whose parent disconnects before the node has loaded its code', async (t) => {
+  const env = { CHANGEWELL_DATA_DIR: tempDir(t), CHANGEWELL_PORT: '0', CHANGEWELL_PEER_PORT: '0' }
+  const child = spawn(process.execPath, [program(), 'serve'], { env, stdio: ['ignore', 'ignore', 'inherit', 'ipc'] })
+  t.teardown(() => child.kill('SIGKILL'))
+  child.disconnect()
+  await waitFor(() => child.exitCode !== null, 'the node to stop', 60)
+  t.equal(child.exitCode, 0)
 })
 
 /** A zombie process counts as stopped. */
