@@ -65,6 +65,8 @@ t.test(`keeps all acknowledged writes in order, even if the node is killed ${kil
       const running = Promise.all([follow(url, ledger), ...clients.map((client) => client.run(url))])
       const extraMs = random.percent(20) ? cleanupMs : 0
       await Promise.race([delay(1 + extraMs + random.number() * loadMsMax), running])
+      // On a slow machine, the rounds can be too short for the history to exceed its limit.
+      if (kill >= kills / 2) await Promise.race([waitFor(() => hasTrimmed(url), 'the first trim', 120), running])
       await node.kill(kill === kills ? 'SIGTERM' : 'SIGKILL')
       await running
     }
@@ -128,6 +130,10 @@ async function verifyWrites (url: string, ledger: Ledger): Promise<void> {
   for (const write of ledger.repeatable(repeatMsMax)) await write.repeat!(url)
   while (!await readNextPage(url, ledger));
   ledger.settle()
+}
+
+async function hasTrimmed (url: string): Promise<boolean> {
+  return !/^changewell_first_revision 1$/m.test(await (await fetch(`${url}/metrics`)).text())
 }
 
 async function trimHistory (url: string): Promise<void> {

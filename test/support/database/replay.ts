@@ -42,6 +42,9 @@ export class Replay {
     tenant_changes: new Map(), entries: new Map(), catalog: new Map(), tags: new Map(), history: new Map(),
   }
 
+  /** Revisions of the changes that created something, and of events. */
+  readonly created = new Set<number>()
+
   readonly #tenants = new Map<string, Tenant>()
   readonly #collections = new Map<string, Collection>()
   /**
@@ -66,6 +69,7 @@ export class Replay {
     const tenants = tenant === undefined ? [] : pathOf(tenant).map((name) => this.#tenant(name).id)
     const collectionId = collection === undefined ? 0 : this.#collection(tenant!, collection).id
     if (change.key !== undefined) this.#setEntry(tenants.at(-1)!, collectionId, change, text)
+    else if (type === 'put' || type.endsWith('-create')) this.created.add(revision)
     if (tenant !== undefined) {
       this.rows.tenant_changes.set(hex(tenants.at(-1)!, revision), text)
       this.#listed.push({ change, tenants, collection: collectionId, text })
@@ -193,6 +197,7 @@ export class Replay {
     const before = this.rows.entries.get(key)
     if (before !== undefined) this.rows.tenant_changes.delete(hex(tenant, Number(before.split(' ')[1])))
     if (type === 'delete' && before?.startsWith('live') !== true) throw new Error(`change ${revision} deletes a key without a value`)
+    if (before?.startsWith('live') !== true) this.created.add(revision)
     const data = type === 'delete' ? '' : dataOf(text)
     const state = type === 'delete' ? 'deleted' : 'live'
     this.rows.entries.set(key, `${state} ${revision} ${Date.parse(timestamp)} ${data}`)

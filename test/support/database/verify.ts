@@ -95,7 +95,7 @@ export async function verifyStore (store: Store, known: readonly string[] = []):
   for (const family of Object.keys(replay.rows) as DerivedFamily[]) {
     await compareFamily(store, family, replay.rows[family], faults)
   }
-  const requests = await verifyRequests(store, revision, faults)
+  const requests = await verifyRequests(store, revision, replay, faults)
   await assertUsage(store)
   if (faults.length > 0) {
     throw new Error(`Inconsistent families at revision ${revision} (${faults.length} errors):\n` +
@@ -140,7 +140,7 @@ function shownIndexRow (key: Buffer, value: Buffer): string {
  * Verifies that each idempotency key is also indexed by expiry time. Verifies that no outcome has a future revision.
  * Returns the number of idempotency keys.
  */
-async function verifyRequests (store: Store, lastRevision: number, faults: string[]): Promise<number> {
+async function verifyRequests (store: Store, lastRevision: number, replay: Replay, faults: string[]): Promise<number> {
   const byKey: string[] = []
   const byTime: string[] = []
   for (const { key, value } of await rowsOf(store, 'requests')) {
@@ -154,7 +154,8 @@ async function verifyRequests (store: Store, lastRevision: number, faults: strin
     }
     const { expiresAt, outcome } = decodeRequest(value)
     byKey.push(`${key.toString('utf8', 1)} ${hex(expiresAt)}`)
-    for (const { revision } of outcome.ok ? outcome.written : []) {
+    for (const { revision, created } of outcome.ok ? outcome.written : []) {
+      if (created !== replay.created.has(revision)) faults.push(`a request has the wrong flag "created" for revision ${revision}`)
       if (revision > lastRevision) faults.push(`a request has the future revision ${revision}`)
     }
   }
