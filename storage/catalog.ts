@@ -36,10 +36,7 @@ interface TenantNode extends TenantRow {
 
 /** All tenants and collections. They are kept in memory, because every write needs them and their number is small. */
 export class Catalog {
-  readonly #root: TenantNode = {
-    id: 0, parent: 0, segment: '', name: '', revision: 0, trimmedRevision: 0, path: [], children: new Map(), collections: new Map(),
-  }
-
+  readonly #root = nodeOf({ id: 0, parent: 0, segment: '', revision: 0, trimmedRevision: 0 })
   readonly #byId = new Map<number, TenantNode>([[0, this.#root]])
   readonly #byName = new Map<string, TenantNode>()
 
@@ -115,14 +112,13 @@ export class Catalog {
       this.#byId.delete(id)
       return inverse
     }
-    const node = before ?? { ...row, name: '', path: [], children: new Map(), collections: new Map() }
-    Object.assign(node, row)
+    const node = before === undefined ? nodeOf(row) : Object.assign(before, row)
     const parent = this.#node(row.parent)
     const existing = parent.children.get(row.segment)
     if (existing !== undefined && existing !== node) {
       throw new Error(`the catalog has two tenants of the same name: ${existing.id} and ${id}`)
     }
-    node.path = [...parent.path, id]
+    node.path = parent.path.concat(id)
     parent.children.set(row.segment, node)
     this.#byId.set(id, node)
     this.#addNames(node, parent)
@@ -167,6 +163,13 @@ export function toCollection (row: CollectionRow, tenant: TenantNode): Collectio
 
 export function rowOf ({ id, parent, segment, revision, trimmedRevision }: TenantNode): TenantRow {
   return { id, parent, segment, revision, trimmedRevision }
+}
+
+/** Copies the members one by one. With a spread, each node would get its own hidden class in V8. */
+function nodeOf ({ id, parent, segment, revision, trimmedRevision }: TenantRow): TenantNode {
+  return {
+    id, parent, segment, revision, trimmedRevision, name: '', path: [], children: new Map(), collections: new Map(),
+  }
 }
 
 function sorted<Value> (map: Map<string, Value>): Value[] {

@@ -73,17 +73,22 @@ export function incompleteState (): DatabaseState {
   }
 }
 
-export async function readCatalog (store: Pick<View, 'scan'>): Promise<Catalog> {
+export async function readCatalog (store: Pick<View, 'scanChunks'>): Promise<Catalog> {
   const catalog = new Catalog()
   // Rows are ordered by id, and parents have smaller ids than their children.
-  for await (const { value } of store.scan('catalog', tenantRows)) {
-    // Earlier releases did not store all fields.
-    const row: TenantRow = { trimmedRevision: 0, ...JSON.parse(value.toString()) as Omit<TenantRow, 'trimmedRevision'> }
-    catalog.mutate({ kind: 'tenant', id: row.id, row })
+  for await (const rows of store.scanChunks('catalog', tenantRows)) {
+    for (const { value } of rows) {
+      const row = JSON.parse(value.toString()) as TenantRow
+      // Earlier releases did not store this field.
+      row.trimmedRevision ??= 0
+      catalog.mutate({ kind: 'tenant', id: row.id, row })
+    }
   }
-  for await (const { value } of store.scan('catalog', collectionRows)) {
-    const row = JSON.parse(value.toString()) as CollectionRow
-    catalog.mutate({ kind: 'collection', tenant: row.tenant, name: row.name, row })
+  for await (const rows of store.scanChunks('catalog', collectionRows)) {
+    for (const { value } of rows) {
+      const row = JSON.parse(value.toString()) as CollectionRow
+      catalog.mutate({ kind: 'collection', tenant: row.tenant, name: row.name, row })
+    }
   }
   return catalog
 }

@@ -7,10 +7,13 @@ import { encodePosition, type Position } from '../rows/meta.ts'
 import { decodeUsage, encodeUsage, type UsageRow } from '../rows/usage.ts'
 import { headerBytes, isLive } from '../rows/value.ts'
 
-export async function readUsage (store: Pick<View, 'scan'>): Promise<UsageRow[]> {
+export async function readUsage (store: Pick<View, 'scanChunks'>): Promise<UsageRow[]> {
   const rows: UsageRow[] = []
-  for await (const { key, value } of store.scan('catalog', usageRows)) {
-    rows.push({ ...decodeUsage(value), collection: readU64(key, key.length - 8) })
+  for await (const chunk of store.scanChunks('catalog', usageRows)) {
+    for (const { key, value } of chunk) {
+      const { tenants, usage } = decodeUsage(value)
+      rows.push({ tenants, usage, collection: readU64(key, key.length - 8) })
+    }
   }
   return rows
 }
