@@ -119,6 +119,7 @@ export class Database {
     this.#tenantLists = content.tenantLists
     this.#isIncomplete = content.isIncomplete
     if (content.isIncomplete) gate.block()
+    else this.cache.clear(this.revision)
   }
 
   /**
@@ -451,13 +452,14 @@ export class Database {
     const rows = await this.#prepareRestore(chunks)
     this.#gate.block()
     try {
-      this.cache.clear()
+      this.cache.clear(Infinity)
       await restoreRows(this.#gate.inner, rows)
       this.#setState(await readState(this.#gate.inner, this.#onUsageProgress))
     } catch (error) {
       this.#setState(incompleteState())
       throw error
     }
+    this.cache.clear(this.revision)
     this.#gate.unblock()
     for (const listener of this.#restoreListeners) listener()
   }

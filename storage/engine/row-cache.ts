@@ -1,4 +1,5 @@
 import { requestKey, valueKey } from '../rows/keys.ts'
+import { KeyFilter } from './key-filter.ts'
 import type { RowKey, Store } from './store.ts'
 
 /**
@@ -71,6 +72,9 @@ const rowOverheadBytes = 200
 /** Approximate memory for the map of a collection. */
 const collectionOverheadBytes = 500
 
+/** With this size, the filter saves nine of ten reads until it contains about ten million keys. */
+const filterBytesMax = 8 * 1024 * 1024
+
 /**
  * Cache of recently read and written rows. The cache also remembers which rows do not exist. `set` must be called for
  * every written row. If a row is written during a read, the result of the read is not cached.
@@ -82,6 +86,8 @@ export class RowCache {
   readonly #store: Store
   readonly #newer: NewerValues
   readonly #generationBytesMax: number
+  readonly #filterBytes: number
+  #filter = new KeyFilter(Infinity, 0)
   #young = new RowMap<Slot>()
   #old = new RowMap<Slot>()
   #youngBytes = 0
@@ -97,13 +103,19 @@ export class RowCache {
   constructor (store: Store, newer: NewerValues, bytesMax: number) {
     this.#store = store
     this.#newer = newer
-    this.#generationBytesMax = bytesMax / 2
+    this.#filterBytes = Math.min(bytesMax / 8, filterBytesMax)
+    this.#generationBytesMax = (bytesMax - this.#filterBytes) / 2
   }
 
-  /** Discards all rows. Call this after the content of the store was replaced. */
-  clear (): void {
+  /**
+   * Discards all rows. Call this before and after the content of the store is replaced.
+   *
+   * @param revision the revision of the store, or Infinity if it is unknown
+   */
+  clear (revision: number): void {
     this.#evict()
     this.#evict()
+    this.#filter = new KeyFilter(revision, this.#filterBytes)
   }
 
   get bytes (): number {
@@ -124,12 +136,13 @@ export class RowCache {
   peek (row: CachedKey): Buffer | null | undefined {
     const newer = this.#newer.get(row)
     if (newer !== undefined && newer.revision !== 0) return newer.encode()
-    return this.#slotOf(row).value
+    return this.#filter.isAbsent(row) ? null : this.#slotOf(row).value
   }
 
   /** Starts to load a row that will be needed soon. Returns a promise for the read, or null if the row is cached. */
   prefetch (row: CachedKey): Promise<void> | null {
-    return this.#newer.get(row) === undefined ? this.#fill(this.#slotOf(row), row) : null
+    if (this.#newer.get(row) !== undefined || this.#filter.isAbsent(row)) return null
+    return this.#fill(this.#slotOf(row), row)
   }
 
   /** Returns the row from the cache or the store. Concurrent callers share one read. */
@@ -143,6 +156,7 @@ export class RowCache {
 
   /** Sets the new value of a row. Null means that the row was deleted. */
   set (row: CachedKey, value: Buffer | null): void {
+    this.#filter.add(row)
     const slot = this.#slotOf(row)
     this.#youngBytes += (value?.length ?? 0) - (slot.value?.length ?? 0)
     slot.value = value

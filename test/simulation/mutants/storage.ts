@@ -38,4 +38,10 @@ export const storageMutants: readonly Mutant[] = [
     edits: [{ file: 'storage/apply/staging.ts', find: 'pending.staged ?? pending', replace: 'pending' }],
     seed: 3,
   },
+  {
+    name: 'the key filter covers collections from before a restart',
+    mistake: 22,
+    edits: [{ file: 'storage/database.ts', find: 'else this.cache.clear(this.revision)', replace: 'else this.cache.clear(0)' }],
+    seed: 3,
+  },
 ]
