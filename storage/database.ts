@@ -39,6 +39,9 @@ const pendingBytesMax = 16 * 1024 * 1024
 /** Number of pending values that one write stores. The store does not delay a write of this size. */
 const valuesPerStep = 512
 
+/** A batch counts as a bulk load if it has more values than this share of `pendingValuesMax`. */
+const bulkShare = 1 / 32
+
 /** Prefetching pauses after this many changes without a cache miss. */
 const prefetchChanges = 10_000
 
@@ -401,10 +404,13 @@ export class Database {
 
   #store ({ effects, outcomes, changes, values, droppedCollections }: Staging): void {
     for (const outcome of outcomes) this.#outcomes.add(outcome)
-    this.#tenantLists.add(new RowOperations(effects), changes)
+    const operations = new RowOperations(effects)
+    this.#tenantLists.add(operations, changes)
     this.usage.commit()
     this.#pending.publish(values, changes.reduce((bytes, { start, end }) => bytes + end - start, 0))
     for (const collection of droppedCollections) this.#pending.dropCollection(collection)
+    // A bulk load writes each key only once, so a delay would save no rows.
+    if (values.length > this.#pendingValuesMax * bulkShare) this.#pending.storeNewKeys(values, operations, this.cache)
     this.#write(effects, this.#valueReaders > 0 ? values.length + valuesPerStep : 0, this.revision)
   }
 

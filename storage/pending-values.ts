@@ -1,6 +1,6 @@
 import { decodeChangeText } from './backup/lines.ts'
 import type { Catalog } from './catalog.ts'
-import { RowMap, type CachedKey } from './engine/row-cache.ts'
+import { RowMap, type CachedKey, type RowCache } from './engine/row-cache.ts'
 import type { RowOperations, Store } from './engine/store.ts'
 import { decodeChange, timestampOf, type StoredChange } from './rows/change.ts'
 import { changeKey, changeRange, metaKeys, revisionOfKey, tenantChangeKey, valueKey } from './rows/keys.ts'
@@ -16,6 +16,8 @@ export interface StagedValue extends KeyState {
   /** The previous write of this key in the same batch. */
   replaced: StagedValue | null
 }
+
+type ValueCache = Pick<RowCache, 'set'>
 
 const noSlab: Buffer = Buffer.alloc(0)
 const nullData = Buffer.from('null')
@@ -141,8 +143,19 @@ export class PendingValues {
    *
    * @param cache receives the row for the family `entries`
    */
-  storeOldest (operations: RowOperations, cache: { set: (row: CachedKey, value: Buffer) => void }): void {
-    const value = this.#oldest!
+  storeOldest (operations: RowOperations, cache: ValueCache): void {
+    this.#store(this.#oldest!, operations, cache)
+  }
+
+  /** Like `storeOldest`, but for all keys of a published batch that have no row yet. */
+  storeNewKeys (staged: readonly StagedValue[], operations: RowOperations, cache: ValueCache): void {
+    for (const { pending } of staged) {
+      // The batch can write a key twice, or delete its collection.
+      if (pending.storedRevision === 0 && this.#values.get(pending) === pending) this.#store(pending, operations, cache)
+    }
+  }
+
+  #store (value: PendingValue, operations: RowOperations, cache: ValueCache): void {
     this.#unlink(value)
     this.#values.delete(value)
     const row = value.encode()

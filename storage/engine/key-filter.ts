@@ -16,10 +16,13 @@ export class KeyFilter {
     this.#words = new Int32Array(Math.max(1, Math.floor(bytes / 4)))
   }
 
-  add (row: CachedKey): void {
-    if (!this.#covers(row)) return
+  /** Adds a key. Returns the previous result of `isAbsent`. */
+  add (row: CachedKey): boolean {
+    if (!this.#covers(row)) return false
     const hash = hashOf(row)
-    this.#words[(hash >>> 1) % this.#words.length]! |= bitsOf(hash)
+    const at = (hash >>> 1) % this.#words.length
+    const before = this.#words[at]!
+    return (this.#words[at] = before | bitsOf(hash)) !== before
   }
 
   /** Returns true only if the key has no row. If the result is false, the caller must read the row. */

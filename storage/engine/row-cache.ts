@@ -94,9 +94,9 @@ export class RowCache {
   #oldBytes = 0
   /** The read that has not started yet. */
   #nextRead: Read | null = null
-  /** Number of discarded generations. */
+  /** Increases whenever written rows are discarded. */
   #evictions = 0
-  /** The store has written all rows of this many discarded generations. */
+  /** The store has written the rows of this many evictions. */
   #writtenEvictions = -1
   #isPinned = false
 
@@ -156,7 +156,11 @@ export class RowCache {
 
   /** Sets the new value of a row. Null means that the row was deleted. */
   set (row: CachedKey, value: Buffer | null): void {
-    this.#filter.add(row)
+    // A bulk load would replace all other rows. The filter proves that the cache has no older value of this row.
+    if (this.#filter.add(row)) {
+      this.#evictions++
+      return
+    }
     const slot = this.#slotOf(row)
     this.#youngBytes += (value?.length ?? 0) - (slot.value?.length ?? 0)
     slot.value = value

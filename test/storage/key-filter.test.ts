@@ -2,10 +2,12 @@ import { test } from 'tap'
 import type { Operation } from '../../model/types.ts'
 import { Database } from '../../storage/database.ts'
 import { KeyFilter } from '../../storage/engine/key-filter.ts'
+import { openRocksStore } from '../../storage/engine/rocksdb.ts'
 import type { RowKey } from '../../storage/engine/store.ts'
 import { readValue } from '../../storage/read/values.ts'
 import { createImage } from '../../storage/snapshots/image.ts'
 import { MemoryStore } from '../support/store/memory-store.ts'
+import { tempDir } from '../support/temp-dir.ts'
 
 const rowOf = (number: number) => ({ tenant: 1, collection: 10 + number % 3, key: `key-${number}` })
 const numbers = (from: number, count: number): number[] => Array.from({ length: count }, (_, at) => from + at)
@@ -45,6 +47,16 @@ test('writes keys to new collections without reading the store', async (t) => {
   await write(database, [{ type: 'tenant-create', tenant: 'a' }, ...numbers(0, 50).flatMap((at) => newCollection(`c${at}`))])
   await write(database, numbers(0, 100).map((at) => ({ type: 'put', tenant: 'a', collection: 'c0', key: `k${at}` })))
   t.same([database.revision, store.valueReads], [201, 0])
+})
+
+test('reads a new key before RocksDB has written its batch', async (t) => {
+  const database = await Database.open(await openRocksStore(tempDir(t)))
+  t.teardown(() => database.close())
+  await write(database, [{ type: 'tenant-create', tenant: 'a' }])
+  for (const at of numbers(0, 5)) {
+    await write(database, newCollection(`c${at}`))
+    t.equal((await readValue(database.cache, 1, database.revision - 1, 'k'))?.revision, database.revision)
+  }
 })
 
 test('finds stored keys after an eviction, a restart and a snapshot', async (t) => {

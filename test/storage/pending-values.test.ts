@@ -76,11 +76,23 @@ test('has the same outcomes, values and rows with and without pending values', a
 test('stores the oldest values when their number or size reaches the limit', async (t) => {
   const store = new MemoryStore()
   const database = await Database.open(store, { pendingValuesMax: 2 })
-  const stored = (): Promise<boolean[]> => Promise.all(keys.map(async (name) => await store.get('entries', valueKey(1, 2, name)) !== null))
-  await apply(database, [beginning, writeOf(keys.map((name) => put(name, '1')))])
+  const stored = (): Promise<boolean[]> => Promise.all(keys.map(async (name) => (
+    (await store.get('entries', valueKey(1, 2, name)))?.toString().endsWith('1') === true)))
+  await apply(database, [beginning, writeOf(keys.map((name) => put(name, '0')))])
+  await apply(database, [writeOf(keys.map((name) => put(name, '1')))])
   t.same(await stored(), [true, false, false])
   for (let count = 0; count < 17; count++) await apply(database, [writeOf([put('ключ', '1'.repeat(1024 * 1024))])])
   t.same(await stored(), [true, true, false])
+})
+
+test('stores the new keys of a large batch at once, and keeps other values pending', async (t) => {
+  const store = new MemoryStore()
+  const database = await Database.open(store, { pendingValuesMax: 64 })
+  await apply(database, [beginning])
+  await apply(database, [writeOf([put('small', '1')])])
+  await apply(database, [writeOf(keys.map((name) => put(name, '1')))])
+  const rows = await store.getMany(['small', ...keys].map((name) => ({ family: 'entries', key: valueKey(1, 2, name) })))
+  t.same(rows.map((row) => row !== null), [false, true, true, true])
 })
 
 test('lists all keys of one atomic write while other writes are applied', async (t) => {
