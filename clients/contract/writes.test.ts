@@ -36,6 +36,22 @@ testClients('applies each write once if the responses are lost', async (t, adapt
   await hasDataOf(t, replica, node.url, tenant.name)
 })
 
+testClients('sends concurrent writes in shared requests', async (t, adapter) => {
+  const tenant = await Tenant.create(node)
+  const proxy = await FaultProxy.open(t, node.url)
+  const replica = await adapter.open(t, { urls: [proxy.url], tenant: tenant.name })
+  await replica.reached(await tenant.put('second', 2))
+  const writeRequests = (): number => proxy.requests.filter(({ url }) => url === '/changes').length
+  // Until a request is repeated, no write can complete, so all of them wait at the same time.
+  proxy.fault = hangUp
+  const keys = Array.from({ length: 200 }, (_, at) => `key-${at}`)
+  const written = Promise.all(keys.map((key) => replica.call('put', { collection: 'settings', key, text: '1' })))
+  await waitFor(() => writeRequests() > 3, 'a repeated request')
+  proxy.fault = null
+  t.equal(new Set((await written).map(({ revision }: { revision: number }) => revision)).size, keys.length)
+  t.ok(writeRequests() < keys.length / 2, `${writeRequests()} requests`)
+})
+
 testClients('reports an unknown outcome if the retry of an applied write is denied', async (t, adapter) => {
   const tenant = await Tenant.create(node)
   const proxy = await FaultProxy.open(t, node.url)

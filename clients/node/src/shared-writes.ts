@@ -8,6 +8,12 @@ import { writtenOf, type Written } from './writes.ts'
 const linesMax = 1000
 const bytesMax = 1_000_000
 
+/**
+ * A request takes only half of the unfinished keys, so that the node works on one half while this process works on the
+ * other. However, a request can always take this many writes, because each request has a fixed cost.
+ */
+const shareMin = 16
+
 interface Write {
   key: Key
   line: string
@@ -137,7 +143,9 @@ export class SharedWrites {
   #take ({ keys, hasOneKey }: Sender): Write[] {
     const taken: Write[] = []
     let bytes = 0
+    const share = Math.max(shareMin, this.#keys.size / 2)
     for (const key of keys) {
+      if (taken.length >= share) break
       if (!key.writes.every(isOpen)) key.writes = key.writes.filter(isOpen)
       for (const write of key.writes) {
         bytes += write.bytes

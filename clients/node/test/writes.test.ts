@@ -1,5 +1,7 @@
+import { once } from 'node:events'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
+import { text } from 'node:stream/consumers'
 import t from 'tap'
 import { freePort } from '../../../test/support/free-port.ts'
 import { startNodeProcess } from '../../../test/support/node-process.ts'
@@ -25,6 +27,20 @@ t.test('applies each write once although the node is killed and restarted', asyn
   t.equal(new Set(revisions).size, count, 'each write has its own revision')
   const newest = await client.transaction({ then: [{ data: 'an event' }] })
   t.equal(newest.revision, 2 + count + 1, 'there are no other changes')
+})
+
+t.test('divides many concurrent writes between two requests', async (t) => {
+  const sizes: number[] = []
+  const server = createServer(async (request, response) => {
+    const count = (await text(request)).trimEnd().split('\n').length
+    sizes.push(count)
+    response.end('{"revision":1,"timestamp":"2026-01-01T00:00:00.000Z"}\n'.repeat(count))
+  }).listen(0, '127.0.0.1')
+  t.teardown(() => { server.close().closeAllConnections() })
+  await once(server, 'listening')
+  const client = new Client({ url: `http://127.0.0.1:${(server.address() as AddressInfo).port}`, tenant: 'acme' })
+  for (const length of [10, 100]) await Promise.all(Array.from({ length }, (_, at) => client.put('settings', `key-${at}`, at)))
+  t.same(sizes, [10, 50, 50])
 })
 
 t.test('rejects writes that the server rejects', async (t) => {
