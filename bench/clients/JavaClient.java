@@ -47,8 +47,12 @@ public class JavaClient {
         // A lookup with the key object of the map is unrealistically fast, so the reads use copies of the keys.
         // new String(key) would share its bytes with the key of the plain map.
         List<String> keys = new ArrayList<>(plain.keySet().stream().map(key -> new String(key.toCharArray())).toList());
+        // The first reads fill the cache of the client, which must not get the same key objects or order as later reads.
+        readRate(values, keys.stream().map(key -> new String(key.toCharArray())).toList());
         Collections.shuffle(keys);
-        // The first reads warm up the compiler.
+        // The plain map has also been compacted by a garbage collection.
+        System.gc();
+        // These reads warm up the compiler.
         for (int at = 0; at < 2 * READ_ROUNDS; at++) readRate(at % 2 == 0 ? values : plain, keys);
         // The measurements alternate, so that other load on the machine affects both maps.
         double[] reads = new double[READ_ROUNDS];

@@ -91,7 +91,10 @@ const values = replica.collection('values')
 // Copies the keys, because a map finds its own key objects faster than equal strings from a request.
 const keys = [...plain.keys()].map((key) => Buffer.from(key).toString()).sort(() => Math.random() - 0.5)
 const [readRate, plainReadRate] = [await readRateFor('client'), await readRateFor('plain')]
-// The first reads parse the values and warm up the compiler.
+// The first reads parse the values. With the order of the measurement, the values would be unrealistically close in memory.
+for (const key of plain.keys()) values.get(key)
+globalThis.gc!()
+// These reads warm up the compiler.
 readRate(values, keys)
 plainReadRate(plain, keys)
 // The measurements alternate, so that other load on the machine affects both maps.

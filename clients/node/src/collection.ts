@@ -45,7 +45,7 @@ export class Collection<Value = unknown> extends Values<Value> {
   /** Returns the value of the key, or undefined if the key does not exist. */
   override get (key: string): Value | undefined {
     // Replaces the inherited method, because V8 optimizes the access to a single type of map.
-    return this.#entries.get(key)?.value as Value | undefined
+    return this.#entries.value(key) as Value | undefined
   }
 
   /** Yields the selected keys with their values, sorted by key. Later changes do not affect the result. */

@@ -43,6 +43,8 @@ class EntryMap {
   /** Reads the entry at a position in the file. Null if the map contains no positions. */
   #read: ReadEntry | null = null
   #positions = 0
+  /** The values that were read. This map saves the access to the entry, which is usually not in the CPU cache. */
+  readonly #values = new Map<string, unknown>()
 
   constructor (entries: Map<string, Entry>) {
     this.#map = entries
@@ -60,8 +62,18 @@ class EntryMap {
     return entry
   }
 
+  value (key: string): unknown {
+    const known = this.#values.get(key)
+    if (known !== undefined) return known
+    const entry = this.get(key)
+    // The caller's key can be a slice that keeps a large string in memory.
+    if (entry !== undefined) this.#values.set(entry.key, entry.value)
+    return entry?.value
+  }
+
   /** @param entry null deletes the key */
   set (key: string, entry: Entry | null): void {
+    this.#values.delete(key)
     // The function keeps the whole file in memory.
     if (this.#read !== null && typeof this.#map.get(key) === 'number' && --this.#positions === 0) this.#read = null
     if (entry === null) this.#map.delete(key)

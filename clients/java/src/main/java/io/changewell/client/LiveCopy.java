@@ -16,18 +16,13 @@ final class LiveCopy {
     final CompletableFuture<Void> firstCopy = new CompletableFuture<>();
     /** The revisions that someone waits for. */
     private final SortedMap<Long, CompletableFuture<Void>> awaited = new TreeMap<>();
-    private final NewestView newest = new NewestView();
+    final NewestView newest = new NewestView();
     private volatile Status status = new Status(Status.State.STARTING, 0, null, null, null);
     /** Null if the data is only in memory. */
     private Disk disk;
 
     View view() {
         return newest.get();
-    }
-
-    /** Returns the newest row of a key, or null. */
-    Row row(String collection, String key) {
-        return newest.row(collection, key);
     }
 
     Status status() {

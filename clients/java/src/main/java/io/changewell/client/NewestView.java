@@ -3,14 +3,18 @@ package io.changewell.client;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Function;
 
 /**
- * The newest view of a replica. Its rows are also in hash maps, because a tree needs many comparisons to find a key.
- * Readers take no lock. While the hash maps change, they use the tree, so that they never see a part of a step.
+ * The newest view of a replica. Values that were read are also cached in hash maps, because a tree needs many
+ * comparisons to find a key. While a step changes the caches, readers use the tree, so they never see a part of a step.
  */
 final class NewestView {
-    private final Map<String, Map<String, Row>> hashed = new ConcurrentHashMap<>();
-    /** Odd while the hash maps change. */
+    /** The decoded values of each collection, by key. */
+    private final Map<String, Map<String, Object>> caches = new ConcurrentHashMap<>();
+    /** The decoder of each cache. A cache for every decoder could use unlimited memory. */
+    private final Map<String, Decoder<?>> decoders = new HashMap<>();
+    /** Odd while the caches change. */
     private volatile long version;
     private volatile View view = new View(Copy.NONE, new HashMap<>());
 
@@ -18,47 +22,45 @@ final class NewestView {
         return view;
     }
 
-    /** Returns the newest row of a key, or null. */
-    Row row(String collection, String key) {
-        long start = version;
-        if (start % 2 == 0) {
-            Map<String, Row> rows = hashed.get(collection);
-            Row row = rows == null ? null : rows.get(key);
+    /** Returns a function that finds the newest value of a key, or null if another decoder already has the cache. */
+    synchronized <V> Function<String, V> cachedValues(String collection, Decoder<V> decoder) {
+        if (decoders.putIfAbsent(collection, decoder) == null) caches.put(collection, new ConcurrentHashMap<>());
+        if (decoders.get(collection) != decoder) return null;
+        @SuppressWarnings("unchecked")
+        Map<String, V> cache = (Map<String, V>) caches.get(collection);
+        return key -> {
+            long start = version;
+            V known = cache.get(key);
             // A reader that sees a change of a ConcurrentHashMap also sees the version that was written before it.
-            if (version == start) return row;
-        }
-        return Tree.get(view.copy.rows(collection), key);
+            return known != null && (start & 1) == 0 && version == start ? known : load(collection, key, decoder, cache);
+        };
     }
 
-    /** Makes a view visible. The caller must hold a lock. */
+    private <V> V load(String collection, String key, Decoder<V> decoder, Map<String, V> cache) {
+        View seen = view;
+        Row row = Tree.get(seen.copy.rows(collection), key);
+        if (row == null) return null;
+        V value = row.decode(decoder);
+        // A step replaces the view before it removes values, and each removal waits for this function.
+        cache.computeIfAbsent(key, same -> view == seen ? value : null);
+        return value;
+    }
+
+    /** Makes a view visible. Calls must not overlap. */
     void set(View next) {
         Copy before = view.copy;
-        if (before.collections() != next.copy.collections()) {
-            long start = version;
-            if (start % 2 == 1) {
-                // An OutOfMemoryError has interrupted the last change.
-                hashed.clear();
-                before = Copy.NONE;
-            }
-            version = start | 1;
-            Tree.compare(before.collections(), next.copy.collections(), this::update);
-            view = next;
-            version = (start | 1) + 1;
-        } else {
-            view = next;
-        }
+        long start = version;
+        version = start | 1;
+        view = next;
+        // An odd version means that an OutOfMemoryError has interrupted the last step.
+        if ((start & 1) == 1) for (Map<String, Object> cache : caches.values()) cache.clear();
+        Tree.compare(before.collections(), next.copy.collections(), this::removeChanged);
+        version = (start | 1) + 1;
     }
 
-    private void update(String collection, Copy.Rows before, Copy.Rows after) {
-        if (after == null) {
-            hashed.remove(collection);
-            return;
-        }
-        if (before == null) hashed.put(collection, new ConcurrentHashMap<>(Tree.size(after.tree())));
-        Map<String, Row> rows = hashed.get(collection);
-        Tree.compare(before == null ? null : before.tree(), after.tree(), (key, old, row) -> {
-            if (row == null) rows.remove(key);
-            else rows.put(key, row);
-        });
+    private void removeChanged(String collection, Copy.Rows before, Copy.Rows after) {
+        Map<String, Object> cache = caches.get(collection);
+        if (cache == null || before == null) return;
+        Tree.compare(before.tree(), after == null ? null : after.tree(), (key, old, row) -> cache.remove(key));
     }
 }

@@ -84,7 +84,8 @@ public final class Replica implements AutoCloseable {
 
     /**
      * Returns a collection with decoded values. Keep the map, for example in a field: each value is decoded only once,
-     * but again if it is read through a map with another decoder.
+     * but again if it is read through a map with another decoder. For each collection, {@code get} is fastest with the
+     * decoder of the first call.
      *
      * @param name the name of the collection, which does not have to exist yet
      * @param decoder converts the JSON text of a value, for example
@@ -93,8 +94,8 @@ public final class Replica implements AutoCloseable {
      * @return a live map, which is empty while the collection does not exist
      */
     public <V> ReplicaMap<V> collection(String name, Decoder<V> decoder) {
-        return new ReplicaMap<>(
-            live::view, view -> view.copy.rows(name), key -> live.row(name, key), decoder, live::add, null, null);
+        return new ReplicaMap<>(live::view, view -> view.copy.rows(name), live.newest.cachedValues(name, decoder),
+            decoder, live::add, null, null);
     }
 
     /**

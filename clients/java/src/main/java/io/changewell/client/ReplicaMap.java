@@ -15,8 +15,8 @@ import java.util.function.Supplier;
 
 /**
  * A collection of a {@link Replica} as an unmodifiable map, sorted by key. The map is live: each call reads the newest
- * data, without a lock. An iteration sees the data of its start. To read several keys at the same revision, use
- * {@link #at(View)}.
+ * data. Only the first read of a value takes a lock. An iteration sees the data of its start. To read several keys
+ * at the same revision, use {@link #at(View)}.
  *
  * <p>Each value is decoded when it is first read. If the decoder throws an unchecked exception, the method that reads
  * the value throws the same exception. If the decoder throws a checked exception, the method throws an
@@ -27,8 +27,8 @@ import java.util.function.Supplier;
 public final class ReplicaMap<V> extends AbstractMap<String, V> implements SortedMap<String, V> {
     private final Supplier<View> views;
     private final Function<View, Tree<String, Row>> rows;
-    /** Finds the newest row of a key faster than the tree. Null for views and for the results of an index. */
-    private final Function<String, Row> newestRow;
+    /** Finds the newest value of a key faster than the tree. Null if this map has no cache. */
+    private final Function<String, V> cached;
     private final Decoder<V> decoder;
     /** Adds an index of the collection to the replica. Null if this map is the result of an index. */
     private final Consumer<Index<?, ?>> indexes;
@@ -37,11 +37,11 @@ public final class ReplicaMap<V> extends AbstractMap<String, V> implements Sorte
     /** The key after the last key, or null. */
     private final String to;
 
-    ReplicaMap(Supplier<View> views, Function<View, Tree<String, Row>> rows, Function<String, Row> newestRow,
+    ReplicaMap(Supplier<View> views, Function<View, Tree<String, Row>> rows, Function<String, V> cached,
             Decoder<V> decoder, Consumer<Index<?, ?>> indexes, String from, String to) {
         this.views = views;
         this.rows = rows;
-        this.newestRow = newestRow;
+        this.cached = cached;
         this.decoder = decoder;
         this.indexes = indexes;
         this.from = from;
@@ -63,11 +63,12 @@ public final class ReplicaMap<V> extends AbstractMap<String, V> implements Sorte
         return Math.max(start(tree), to == null ? Tree.size(tree) : Tree.rank(tree, to));
     }
 
+    private boolean isInRange(String key) {
+        return (from == null || key.compareTo(from) >= 0) && (to == null || key.compareTo(to) < 0);
+    }
+
     private Row row(Object key) {
-        String name = (String) key;
-        boolean isOutside = from != null && name.compareTo(from) < 0 || to != null && name.compareTo(to) >= 0;
-        if (isOutside) return null;
-        return newestRow == null ? Tree.get(tree(), name) : newestRow.apply(name);
+        return isInRange((String) key) ? Tree.get(tree(), (String) key) : null;
     }
 
     /**
@@ -78,6 +79,7 @@ public final class ReplicaMap<V> extends AbstractMap<String, V> implements Sorte
      */
     @Override
     public V get(Object key) {
+        if (cached != null && isInRange((String) key)) return cached.apply((String) key);
         Row row = row(key);
         return row == null ? null : row.decode(decoder);
     }
@@ -155,18 +157,7 @@ public final class ReplicaMap<V> extends AbstractMap<String, V> implements Sorte
             @Override
             public Iterator<Map.Entry<String, V>> iterator() {
                 Tree<String, Row> tree = tree();
-                Iterator<Map.Entry<String, Row>> entries = Tree.iterator(tree, start(tree), end(tree));
-                return new Iterator<>() {
-                    @Override
-                    public boolean hasNext() {
-                        return entries.hasNext();
-                    }
-
-                    @Override
-                    public Map.Entry<String, V> next() {
-                        return new LazyEntry(entries.next());
-                    }
-                };
+                return Tree.iterator(tree, start(tree), end(tree), LazyEntry::new);
             }
         };
     }
@@ -225,13 +216,13 @@ public final class ReplicaMap<V> extends AbstractMap<String, V> implements Sorte
     @Override
     public ReplicaMap<V> headMap(String toKey) {
         String end = to == null || toKey.compareTo(to) < 0 ? toKey : to;
-        return new ReplicaMap<>(views, rows, newestRow, decoder, indexes, from, end);
+        return new ReplicaMap<>(views, rows, cached, decoder, indexes, from, end);
     }
 
     @Override
     public ReplicaMap<V> tailMap(String fromKey) {
         String start = from == null || fromKey.compareTo(from) > 0 ? fromKey : from;
-        return new ReplicaMap<>(views, rows, newestRow, decoder, indexes, start, to);
+        return new ReplicaMap<>(views, rows, cached, decoder, indexes, start, to);
     }
 
     @Override

@@ -6,6 +6,7 @@ import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
 import java.util.NoSuchElementException;
+import java.util.function.Function;
 
 /**
  * An immutable sorted map. Each change returns a new tree that shares most nodes with the old one, so readers need no
@@ -156,8 +157,9 @@ final class Tree<K extends Comparable<? super K>, V> implements Map.Entry<K, V> 
         return new Tree<>(entry.key, entry.value, left, right);
     }
 
-    /** Iterates over the entries whose positions are from {@code from} (inclusive) to {@code to} (exclusive). */
-    static <K extends Comparable<? super K>, V> Iterator<Map.Entry<K, V>> iterator(Tree<K, V> tree, int from, int to) {
+    /** Converts the entries whose positions are from {@code from} (inclusive) to {@code to} (exclusive). */
+    static <K extends Comparable<? super K>, V, T> Iterator<T> iterator(
+            Tree<K, V> tree, int from, int to, Function<Map.Entry<K, V>, T> convert) {
         Deque<Tree<K, V>> path = new ArrayDeque<>();
         for (int skip = from; tree != null;) {
             int before = size(tree.left);
@@ -178,11 +180,11 @@ final class Tree<K extends Comparable<? super K>, V> implements Map.Entry<K, V> 
             }
 
             @Override
-            public Map.Entry<K, V> next() {
+            public T next() {
                 if (left-- <= 0) throw new NoSuchElementException();
                 Tree<K, V> entry = path.pop();
                 for (Tree<K, V> next = entry.right; next != null; next = next.left) path.push(next);
-                return entry;
+                return convert.apply(entry);
             }
         };
     }

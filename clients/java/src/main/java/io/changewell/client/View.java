@@ -35,8 +35,8 @@ public final class View {
      */
     public SortedSet<String> collections() {
         SortedSet<String> names = new TreeSet<>();
-        Tree.iterator(copy.collections(), 0, Tree.size(copy.collections())).forEachRemaining(
-            collection -> names.add(collection.getKey()));
+        Tree.iterator(copy.collections(), 0, Tree.size(copy.collections()), Map.Entry::getKey)
+            .forEachRemaining(names::add);
         return Collections.unmodifiableSortedSet(names);
     }
 

@@ -45,10 +45,10 @@ class BlocksTest {
 
     private static Map<String, Map<String, String>> dataOf(Copy copy) {
         Map<String, Map<String, String>> data = new TreeMap<>();
-        Tree.iterator(copy.collections(), 0, Tree.size(copy.collections())).forEachRemaining(collection -> {
+        Tree.iterator(copy.collections(), 0, Tree.size(copy.collections()), each -> each).forEachRemaining(collection -> {
             Map<String, String> rows = new TreeMap<>();
             Tree<String, Row> tree = collection.getValue().tree();
-            Tree.iterator(tree, 0, Tree.size(tree)).forEachRemaining(entry -> {
+            Tree.iterator(tree, 0, Tree.size(tree), each -> each).forEachRemaining(entry -> {
                 Row row = entry.getValue();
                 rows.put(entry.getKey(), row.text + " " + row.revision + " " + row.timestamp);
             });

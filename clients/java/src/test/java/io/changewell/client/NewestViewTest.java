@@ -1,13 +1,16 @@
 package io.changewell.client;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertNotNull;
 import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Function;
 import org.junit.jupiter.api.Test;
 
 class NewestViewTest {
@@ -21,14 +24,14 @@ class NewestViewTest {
 
     @Test
     void neverShowsAPartOfAStep() {
+        Function<String, Long> revisionOf = newest.cachedValues("s", Long::valueOf);
         AtomicBoolean isDone = new AtomicBoolean();
         // In each step, all keys get the same revision. Later reads must not return an older one.
         CompletableFuture<Long> reader = CompletableFuture.supplyAsync(() -> {
             long last = 0;
             while (!isDone.get()) {
                 for (int key = 0; key < KEYS; key++) {
-                    Row row = newest.row("s", "key " + key);
-                    long revision = row == null ? 0 : row.revision;
+                    long revision = Objects.requireNonNullElse(revisionOf.apply("key " + key), 0L);
                     assertTrue(revision >= last, revision + " after " + last);
                     last = revision;
                 }
@@ -37,7 +40,8 @@ class NewestViewTest {
         });
         for (long revision = 1; revision <= 20_000; revision++) {
             List<Edit> edits = new ArrayList<>();
-            for (int key = 0; key < KEYS; key++) edits.add(new Edit.Put("s", "key " + key, new Row("", revision, 0)));
+            Row row = new Row(Long.toString(revision), revision, 0);
+            for (int key = 0; key < KEYS; key++) edits.add(new Edit.Put("s", "key " + key, row));
             apply(revision, edits);
         }
         isDone.set(true);
@@ -45,14 +49,24 @@ class NewestViewTest {
     }
 
     @Test
-    void hasNoRowsOfDeletedKeysAndCollections() {
-        apply(1, List.of(new Edit.Put("s", "a", new Row("", 1, 0)), new Edit.Put("s", "b", new Row("", 1, 0)),
-            new Edit.Put("t", "a", new Row("", 1, 0))));
+    void hasNoValuesOfDeletedKeysAndCollections() {
+        Function<String, String> s = newest.cachedValues("s", Row.TEXT);
+        Function<String, String> t = newest.cachedValues("t", Row.TEXT);
+        Row row = new Row("1", 1, 0);
+        apply(1, List.of(new Edit.Put("s", "a", row), new Edit.Put("s", "b", row), new Edit.Put("t", "a", row)));
+        assertEquals("111", s.apply("a") + s.apply("b") + t.apply("a"));
         apply(2, List.of(new Edit.Put("s", "a", null), new Edit.Reset("t", false)));
-        assertNull(newest.row("s", "a"));
-        assertNull(newest.row("t", "a"));
-        assertEquals(1, newest.row("s", "b").revision);
+        assertNull(s.apply("a"));
+        assertNull(t.apply("a"));
+        assertEquals("1", s.apply("b"));
         apply(3, List.of(new Edit.Reset("t", true)));
-        assertNull(newest.row("t", "a"));
+        assertNull(t.apply("a"));
+    }
+
+    @Test
+    void cachesOnlyTheValuesOfTheFirstDecoder() {
+        assertNotNull(newest.cachedValues("s", Row.TEXT));
+        assertNull(newest.cachedValues("s", Long::valueOf));
+        assertNotNull(newest.cachedValues("s", Row.TEXT));
     }
 }

@@ -33,7 +33,7 @@ class ReplicaMapTest {
 
     private <V> ReplicaMap<V> map(Decoder<V> decoder) {
         return new ReplicaMap<>(
-            live::view, view -> view.copy.rows("s"), key -> live.row("s", key), decoder, live::add, null, null);
+            live::view, view -> view.copy.rows("s"), live.newest.cachedValues("s", decoder), decoder, live::add, null, null);
     }
 
     private void put(String key, String text) {

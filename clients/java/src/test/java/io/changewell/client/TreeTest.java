@@ -16,7 +16,7 @@ class TreeTest {
     private static <V> Map<Integer, V> mapOf(Tree<Integer, V> tree) {
         Map<Integer, V> map = new TreeMap<>();
         List<Integer> order = new ArrayList<>();
-        Tree.iterator(tree, 0, Tree.size(tree)).forEachRemaining(entry -> {
+        Tree.iterator(tree, 0, Tree.size(tree), each -> each).forEachRemaining(entry -> {
             map.put(entry.getKey(), entry.getValue());
             order.add(entry.getKey());
         });
@@ -91,7 +91,7 @@ class TreeTest {
         Tree<Integer, String> tree = Tree.of(new ArrayList<>(entries.entrySet()));
         for (int from = 0; from <= 50; from++) {
             List<Integer> keys = new ArrayList<>();
-            Tree.iterator(tree, from, 50).forEachRemaining(entry -> keys.add(entry.getKey()));
+            Tree.iterator(tree, from, 50, Map.Entry::getKey).forEachRemaining(keys::add);
             assertEquals(List.copyOf(entries.tailMap(from).keySet()), keys);
         }
     }
