@@ -28,13 +28,13 @@ t.test('demo services answer during a network failure, and receive all changes l
     await service.start()
     t.teardown(() => service.kill())
   }
-  const before = await serverDigest(node.url, 'shop')
+  const before = await serverDigest(node.url, 'demo')
 
   link.cut()
-  const { body } = await node.put(`/tenants/shop/collections/${first!.collection}/keys/${first!.key}`, { data: 'changed' })
+  const { body } = await node.put(`/tenants/demo/collections/${first!.collection}/keys/${first!.key}`, { data: 'changed' })
   for (const service of services) t.equal(await service.get(path), first!.data, `${service.name} returns the old value`)
   link.repair()
-  const after = await serverDigest(node.url, 'shop')
+  const after = await serverDigest(node.url, 'demo')
   t.not(after.digest, before.digest)
   for (const service of services) {
     await service.reached(body.revision)

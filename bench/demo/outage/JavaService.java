@@ -13,13 +13,13 @@ import java.util.Arrays;
 import java.util.HexFormat;
 import java.util.TreeSet;
 
-/** Serves the settings of the shop from a replica. Arguments: the folder for the copy, and the URLs of the nodes. */
+/** Serves the records from a replica. Arguments: the folder for the copy, and the URLs of the nodes. */
 public class JavaService {
-    private static Replica shop;
+    private static Replica replica;
 
     public static void main(String[] args) throws Exception {
         String[] urls = Arrays.copyOfRange(args, 1, args.length);
-        shop = Replica.at(urls).tenant("shop").folder(Path.of(args[0])).open(Duration.ofSeconds(60));
+        replica = Replica.at(urls).tenant("demo").folder(Path.of(args[0])).open(Duration.ofSeconds(60));
         HttpServer server = HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
         server.createContext("/", exchange -> {
             byte[] body = respond(exchange.getRequestURI().getPath().substring(1)).getBytes(StandardCharsets.UTF_8);
@@ -32,19 +32,19 @@ public class JavaService {
     }
 
     private static String respond(String path) {
-        if (path.equals("status")) return shop.status().state().name().toLowerCase() + " " + shop.status().revision();
+        if (path.equals("status")) return replica.status().state().name().toLowerCase() + " " + replica.status().revision();
         if (path.equals("digest")) return digest();
         String[] names = path.split("/", 2);
-        return shop.collection(names[0]).get(names[1]);
+        return replica.collection(names[0]).get(names[1]);
     }
 
     /** Returns a hash of all keys, revisions and JSON texts. */
     private static String digest() {
         try {
             MessageDigest hash = MessageDigest.getInstance("SHA-256");
-            View view = shop.view();
+            View view = replica.view();
             for (String name : new TreeSet<>(view.collections())) {
-                ReplicaMap<String> collection = shop.collection(name).at(view);
+                ReplicaMap<String> collection = replica.collection(name).at(view);
                 for (String key : collection.keySet()) {
                     Versioned<String> entry = collection.entry(key);
                     String line = name + "/" + key + " " + entry.revision() + " " + entry.text() + "\n";

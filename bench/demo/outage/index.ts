@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { loadRecords } from '../loader.ts'
 import { DemoCluster } from './cluster.ts'
-import { shopSettings } from './records.ts'
+import { demoRecords } from './records.ts'
 import { serverDigest } from './server-digest.ts'
 import type { Service } from './service.ts'
 import { demoServices } from './services.ts'
@@ -21,10 +21,10 @@ type Print = (what: string, text: string) => void
  */
 export async function outageDemo (dist: string, folder: string, print: Print): Promise<number> {
   const cluster = await DemoCluster.start(dist, folder)
-  const source = shopSettings()
+  const source = await demoRecords()
   const keys = source.records.map(({ collection, key }) => `${collection}/${key}`)
   await loadRecords(Number(new URL(cluster.urls[0]!).port), source, () => {})
-  print('cluster', `3 nodes with ${count(keys.length)} settings of ${source.name}`)
+  print('cluster', `3 nodes with ${count(keys.length)} records of ${source.name}`)
 
   const services = await demoServices(folder, cluster.linkedUrls, keys)
   await startAll('started', services, print)
@@ -39,7 +39,7 @@ export async function outageDemo (dist: string, folder: string, print: Print): P
       const { answers, slowestMs } = service.takeAnswers()
       print(what, `${service.name} answered all ${count(answers)} requests, the slowest in ${slowestMs.toFixed(0)} ms`)
     }
-    print(what, `${count(writes)} settings changed; both services received the last change within ${seconds} s`)
+    print(what, `${count(writes)} records changed; both services received the last change within ${seconds} s`)
   }
 
   writer.start()
@@ -66,7 +66,7 @@ export async function outageDemo (dist: string, folder: string, print: Print): P
   const server = await serverDigest(cluster.urls[0]!, source.tenant)
   const digests = await Promise.all(services.map((service) => service.get('digest')))
   const isEqual = digests.every((digest) => digest === server.digest)
-  print('compared', `${count(server.keys)} settings, ${count(server.bytes)} bytes: ` +
+  print('compared', `${count(server.keys)} records, ${count(server.bytes)} bytes: ` +
     (isEqual ? 'both services have the same data as the server, byte for byte' : 'DIFFERENT'))
   for (const service of services) await service.kill()
   cluster.close()

@@ -1,4 +1,7 @@
+import { readDebianPackages } from '../debian.ts'
 import type { Source } from '../record.ts'
+
+const recordCount = 50_000
 
 const shops = 5000
 const flags = 1000
@@ -7,6 +10,17 @@ const products = 22_000
 const cities = ['Berlin', 'Kraków', 'São Paulo', 'Zürich', 'Malmö', 'Győr', 'Plzeň', 'Cádiz', '東京', 'Αθήνα'] as const
 const items = ['Espresso cups', 'Wool blanket', 'Desk lamp', 'Hiking boots', 'Rain jacket', 'Bread knife', 'Crème brûlée torch'] as const
 const teams = ['checkout', 'search', 'payments', 'mobile', 'logistics'] as const
+
+/** Returns 50,000 packages from the index of a Debian system. On other systems, returns generated settings. */
+export async function demoRecords (): Promise<Source> {
+  // The index can contain several versions of a package.
+  const packages = new Map((await readDebianPackages(Infinity))?.records.map((record) => [record.key, record]))
+  if (packages.size < recordCount) return shopSettings()
+  // In the URLs of the services, the first slash ends the name of the collection.
+  const records = [...packages.values()].slice(0, recordCount)
+    .map((record) => ({ ...record, collection: record.collection.replaceAll('/', '-') }))
+  return { name: 'the package index', tenant: 'demo', records }
+}
 
 /** Returns 50,000 settings of an online shop, the same ones in each run. */
 export function shopSettings (): Source {
@@ -21,7 +35,7 @@ export function shopSettings (): Source {
     }))))
   return {
     name: 'an online shop',
-    tenant: 'shop',
+    tenant: 'demo',
     records: [
       ...prices,
       ...Array.from({ length: shops }, (_, at) => record('shops', `shop-${at}`, {

@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { Client } from '../../../clients/node/src/index.ts'
 import type { Source } from '../record.ts'
 
-/** Changes settings continuously, like the administrators of the shop. */
+/** Changes records continuously. */
 export class Writer {
   readonly #client: Client
   readonly #source: Source
@@ -35,7 +35,7 @@ export class Writer {
     const { records } = this.#source
     while (!this.#isStopped) {
       const { collection, key, data } = records[this.revision * 7919 % records.length]!
-      const value = { ...JSON.parse(data) as object, changedBy: 'ann@shop.example', version: this.revision }
+      const value = { ...JSON.parse(data) as object, changedBy: 'ann@example.com', version: this.revision }
       const { revision } = await this.#client.put(collection, key, value)
       this.revision = revision
       this.#writes++
