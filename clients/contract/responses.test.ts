@@ -1,5 +1,6 @@
 import { STATUS_CODES } from 'node:http'
 import type { Test } from 'tap'
+import { waitFor } from '../../test/support/wait-for.ts'
 import type { Adapter } from './adapter.ts'
 import { hasDataOf, startSharedNode, testClients } from './case.ts'
 import { cutAfter, FaultProxy, hangUp, problem, respond, type Fault } from './fault-proxy.ts'
@@ -39,6 +40,23 @@ testClients('recovers after each HTTP status without a problem document', async 
 testClients('recovers after HTTP errors with a problem document', async (t, adapter) => {
   const errors = [400, 401, 403, 404, 408, 409, 410, 413, 421, 422, 429, 500, 502, 503, 504]
   await recovers(t, adapter, Object.fromEntries(errors.map((status) => [status, problem(status, 'EXAMPLE', node.app.database.clusterId!)])))
+})
+
+testClients('clears the copy on request after a 403 of a node, but not of a proxy', async (t, adapter) => {
+  const tenant = await Tenant.create(node)
+  const proxy = await FaultProxy.open(t, node.url)
+  const replica = await adapter.open(t, { urls: [proxy.url], tenant: tenant.name, onForbidden: 'clear' })
+  const data = await replica.dump()
+  const failWith = async (code: string, fault: Fault): Promise<void> => {
+    proxy.fault = fault
+    proxy.disconnect()
+    await waitFor(async () => (await replica.status()).problem?.code === code, code, 60)
+  }
+  await failWith('INVALID_RESPONSE', respond(403, '<html>blocked</html>'))
+  t.same(await replica.dump(), data)
+  await failWith('FORBIDDEN', problem(403, 'FORBIDDEN', node.app.database.clusterId!))
+  t.notSame(data, [])
+  t.same(await replica.dump(), [])
 })
 
 testClients('recovers after responses that no node sends', async (t, adapter) => {

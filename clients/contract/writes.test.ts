@@ -11,6 +11,12 @@ async function historyOf (tenant: Tenant, key: string): Promise<unknown[]> {
   return body.changes.filter(({ type }: { type: string }) => type === 'put').map(({ data }: { data: unknown }) => data)
 }
 
+/** Returns the parameters of two calls that write the same key. */
+function writesOf ({ name }: Tenant) {
+  const place = { collection: 'settings', key: 'key' }
+  return { put: { ...place, text: '1' }, transaction: { body: { compare: [], then: [{ tenant: name, ...place, data: 2 }] } } }
+}
+
 testClients('applies each write once if the responses are lost', async (t, adapter) => {
   const tenant = await Tenant.create(node)
   const proxy = await FaultProxy.open(t, node.url)
@@ -62,9 +68,7 @@ testClients('reports an unknown outcome if the retry of an applied write is deni
     ['INVALID_RESPONSE', respond(308, '<html>moved</html>', { location: 'https://localhost/' })],
     ['INVALID_RESPONSE', respond(404, '{"code":404}', { 'content-type': 'application/json' })],
   ] as const
-  const place = { collection: 'settings', key: 'key' }
-  const calls = { put: { ...place, text: '1' }, transaction: { body: { compare: [], then: [{ tenant: tenant.name, ...place, data: 2 }] } } }
-  for (const [name, parameters] of Object.entries(calls)) {
+  for (const [name, parameters] of Object.entries(writesOf(tenant))) {
     for (const [code, deny] of denials) {
       proxy.fault = (exchange) => {
         if (exchange.request.method === 'POST') proxy.fault = deny
@@ -76,16 +80,47 @@ testClients('reports an unknown outcome if the retry of an applied write is deni
   }
 })
 
-testClients('repeats a transaction if a proxy responds with a web page', async (t, adapter) => {
+testClients('repeats a write if a proxy responds with status 200', async (t, adapter) => {
   const tenant = await Tenant.create(node)
   const proxy = await FaultProxy.open(t, node.url)
   const replica = await adapter.open(t, { urls: [proxy.url], tenant: tenant.name })
-  proxy.fault = (exchange) => {
-    if (exchange.request.method === 'POST') proxy.fault = null
-    respond(200, '<html>maintenance</html>')(exchange)
+  await replica.reached(await tenant.put('second', 2))
+  for (const body of ['<html>maintenance</html>\n', '{"status":"maintenance"}\n', '{"code":"BUSY","status":400}\n']) {
+    for (const [name, parameters] of Object.entries(writesOf(tenant))) {
+      proxy.fault = (exchange) => {
+        if (exchange.request.method === 'POST') proxy.fault = null
+        respond(200, body)(exchange)
+      }
+      await replica.call(name, parameters)
+    }
   }
-  const then = [{ tenant: tenant.name, collection: 'settings', key: 'key', data: 2 }]
-  t.match(await replica.call('transaction', { body: { compare: [], then } }), { succeeded: true })
+  t.same(await historyOf(tenant, 'key'), [1, 2, 1, 2, 1, 2])
+})
+
+testClients('reports an unknown outcome after the error document of a proxy', async (t, adapter) => {
+  const tenant = await Tenant.create(node)
+  const proxy = await FaultProxy.open(t, node.url)
+  const replica = await adapter.open(t, { urls: [proxy.url], tenant: tenant.name })
+  await replica.reached(await tenant.put('second', 2))
+  const deny = problem(401, 'UNAUTHENTICATED', node.app.database.clusterId!)
+  for (const body of ['{"title":"Gateway Timeout"}', '{"status":504,"code":"GATEWAY_TIMEOUT"}']) {
+    for (const [name, parameters] of Object.entries(writesOf(tenant))) {
+      proxy.fault = (exchange) => {
+        if (exchange.request.method === 'POST') proxy.fault = deny
+        respond(504, body, { 'content-type': 'application/problem+json' })(exchange)
+      }
+      await t.rejects(replica.call(name, parameters), { code: 'OUTCOME_UNKNOWN' }, `${name} ${body}`)
+    }
+  }
+})
+
+testClients('writes to its own tenant with an idempotency key after a rename', async (t, adapter) => {
+  const tenant = await Tenant.create(node)
+  const replica = await adapter.open(t, { urls: [node.url], tenant: tenant.name })
+  const renamed = new Tenant(node, `${tenant.name}-renamed`)
+  await node.put(`/tenants/${tenant.name}`, { name: renamed.name })
+  await replica.call('put', { collection: 'settings', key: 'key', text: '1', idempotencyKey: tenant.name })
+  t.same(await historyOf(renamed, 'key'), [1])
 })
 
 testClients('repeats a write with the same idempotency key after the replica is disconnected', async (t, adapter) => {

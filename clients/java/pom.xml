@@ -71,6 +71,9 @@
         <configuration>
           <archive>
             <addMavenDescriptor>false</addMavenDescriptor>
+            <manifest>
+              <addDefaultEntries>false</addDefaultEntries>
+            </manifest>
             <manifestEntries>
               <Automatic-Module-Name>io.changewell.client</Automatic-Module-Name>
             </manifestEntries>

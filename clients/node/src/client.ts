@@ -10,8 +10,8 @@ import { SharedWrites } from './shared-writes.ts'
 import { storedValueOf, type StoredValue } from './values.ts'
 import { keepAlive } from './wait.ts'
 import {
-  changeText, putLine, transactionText, writtenOf, type Transaction, type TransactionOptions, type TransactionResult,
-  type WriteOptions, type Written,
+  assertRevision, changeText, putLine, transactionText, writtenOf, type Transaction, type TransactionOptions,
+  type TransactionResult, type WriteOptions, type Written,
 } from './writes.ts'
 
 const timeoutMsDefault = 30_000
@@ -27,11 +27,11 @@ function newIdempotencyKey (): string {
 /** Reads and writes the keys of one tenant. Repeats failed requests on other nodes until the time limit. */
 export class TenantRequests {
   readonly #http: Http
-  readonly #tenant: (idempotencyKey?: string) => string
+  readonly #tenant: () => [string, (string | undefined)?]
   readonly #writes: SharedWrites
 
-  /** @param tenant returns the name or id of the tenant. Receives the idempotency key of the caller, if any. */
-  constructor (http: Http, tenant: (idempotencyKey?: string) => string) {
+  /** @param tenant returns the name or id for new requests, and then the other one if it is known */
+  constructor (http: Http, tenant: () => [string, (string | undefined)?]) {
     this.#http = http
     this.#tenant = tenant
     this.#writes = new SharedWrites(http)
@@ -71,11 +71,11 @@ export class TenantRequests {
   ): Promise<TransactionResult> {
     assertDefined(options)
     const { idempotencyKey = newIdempotencyKey() } = options
-    const { changes, ...result } = JSON.parse(await this.#request('/transactions', {
+    const { changes, ...result } = JSON.parse(await this.#withTenant((tenant) => this.#request('/transactions', {
       method: 'POST',
       headers: { 'content-type': 'application/json', 'idempotency-key': idempotencyKey },
-      body: transactionText(this.#tenant(options.idempotencyKey), transaction),
-    }, timeoutMs))
+      body: transactionText(tenant, transaction),
+    }, timeoutMs)))
     return { ...result, changes: changes.map(writtenOf) }
   }
 
@@ -89,7 +89,7 @@ export class TenantRequests {
     collection: string, key: string, { timeoutMs }: { timeoutMs?: number } = {}
   ): Promise<StoredValue<Value> | undefined> {
     assertNames(collection, key)
-    const [tenant, ...names] = [this.#tenant(), collection, key].map(encodeURIComponent)
+    const [tenant, ...names] = [this.#tenant()[0], collection, key].map(encodeURIComponent)
     try {
       const text = await this.#request(`/tenants/${tenant}/collections/${names[0]}/keys/${names[1]}`, {}, timeoutMs)
       const { head: { revision, timestamp }, text: data } = parseLine(Buffer.from(text))
@@ -104,17 +104,26 @@ export class TenantRequests {
   #write (collection: string, key: string, data: unknown, options?: WriteOptions): Promise<Written> {
     assertNames(collection, key)
     const name = `${collection}\n${key}`
-    const tenant = this.#tenant(options?.idempotencyKey)
     const idempotencyKey = newIdempotencyKey()
     if (options === undefined && data !== undefined) {
-      return this.#writes.send(name, putLine(tenant, collection, key, idempotencyKey, data), timeoutMsDefault)
+      return this.#writes.send(name, putLine(this.#tenant()[0], collection, key, idempotencyKey, data), timeoutMsDefault)
     }
     const { timeoutMs = timeoutMsDefault, ...members } = options ?? {}
     assertDefined(members)
     assertTimeout(timeoutMs)
     const type = data === undefined ? 'delete' : 'put'
-    const text = changeText({ tenant, type, collection, key, data, idempotencyKey, ...members })
-    return this.#writes.send(name, `${text}\n`, timeoutMs)
+    return this.#withTenant((tenant) => (
+      this.#writes.send(name, `${changeText({ tenant, type, collection, key, data, idempotencyKey, ...members })}\n`, timeoutMs)))
+  }
+
+  /**
+   * The server accepts a known idempotency key only with an identical write. An earlier call may have used the name
+   * of the tenant instead of its id, or the reverse. The second request writes nothing, because the key is known.
+   */
+  #withTenant<Result> (send: (tenant: string) => Promise<Result>): Promise<Result> {
+    const [tenant, other] = this.#tenant()
+    return send(tenant).catch((error: ChangewellError) => (
+      error.code === 'IDEMPOTENCY_KEY_REUSED' && other !== undefined ? send(other) : Promise.reject(error)))
   }
 
   async #request (path: string, options: RequestOptions, timeoutMs = timeoutMsDefault): Promise<string> {
@@ -129,8 +138,7 @@ export class TenantRequests {
         try {
           const response = await this.#http.send(node, path, { ...options, signal, onSend: () => attempts.sent() })
           const text = await bodyOf(response)
-          // A proxy can respond with a web page.
-          JSON.parse(text)
+          assertRevision(JSON.parse(text))
           backoff.succeeded()
           return text
         } catch (error) {
@@ -163,6 +171,6 @@ export class Client extends TenantRequests {
   /** @throws TypeError if an option is invalid */
   constructor (options: ClientOptions) {
     assertName('The option "tenant"', options.tenant)
-    super(new Http(options), () => options.tenant)
+    super(new Http(options), () => [options.tenant])
   }
 }

@@ -54,6 +54,11 @@ export class ChangewellError extends Error {
   }
 }
 
+/** Returns true for an error document of a node. Proxies can send similar documents, but with another `type`. */
+export function isProblem (details: { type?: unknown, code?: unknown } | null | undefined): boolean {
+  return String(details?.type).endsWith(`errors#${String(details?.code)}`)
+}
+
 /** Returns the error for a response that ends too early. */
 export function closedConnection (): ChangewellError {
   return new ChangewellError({ code: 'UNREACHABLE', message: 'The node closed the connection' })

@@ -1,7 +1,7 @@
 import http, { type IncomingMessage, type OutgoingHttpHeaders } from 'node:http'
 import https from 'node:https'
 import { connectionError } from './connection-error.ts'
-import { ChangewellError } from './error.ts'
+import { ChangewellError, isProblem } from './error.ts'
 import { Nodes } from './nodes.ts'
 import { assertPem } from './pem.ts'
 
@@ -141,8 +141,8 @@ async function errorOf (response: IncomingMessage): Promise<ChangewellError> {
   const text = await bodyOf(response)
   const retryAfterMs = Math.min(retryAfterMsMax, Number(headers['retry-after'] ?? 0) * 1000 || 0)
   if (headers['content-type']?.startsWith('application/problem+json') === true) {
-    const details = { ...JSON.parse(text) as object, clusterId: headers['changewell-cluster-id'] }
-    return ChangewellError.fromProblem(details, retryAfterMs)
+    const details = { ...JSON.parse(text), clusterId: headers['changewell-cluster-id'] }
+    if (isProblem(details)) return ChangewellError.fromProblem(details, retryAfterMs)
   }
   // A proxy can respond instead of the node.
   const message = `Unexpected response with status ${status}: ${text.slice(0, 200)}`

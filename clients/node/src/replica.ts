@@ -74,10 +74,9 @@ export class Replica extends EventEmitter<Events> {
       ? null
       : new CopyFile(options.folder, options.tenant, this.#copy, () => this.#notify('status', this.status))
     // The id remains valid if the tenant is renamed. But in another cluster, it can belong to a different tenant, so it
-    // is used only while the node of the copy is connected. Writes with the caller's idempotency key always use the
-    // name, because the server accepts the key again only for an identical write.
-    this.#requests = new TenantRequests(http, (idempotencyKey) => (
-      this.#state === 'current' && idempotencyKey === undefined ? this.#copy.tenant!.id : options.tenant))
+    // is used only while the node of the copy is connected.
+    this.#requests = new TenantRequests(http, () => (
+      this.#state === 'current' ? [this.#copy.tenant!.id, options.tenant] : [options.tenant, this.#copy.tenant?.id]))
     this.#follower = new Follower({
       http,
       copy: this.#copy,
@@ -236,7 +235,8 @@ export class Replica extends EventEmitter<Events> {
   }
 
   #handleProblem (problem: ChangewellError): void {
-    const changes = problem.status === 403 && this.#options.onForbidden === 'clear' ? this.#clear() : []
+    const isForbidden = problem.status === 403 && isRejection(problem)
+    const changes = isForbidden && this.#options.onForbidden === 'clear' ? this.#clear() : []
     this.#publish(this.#state === 'current' ? 'stale' : this.#state, problem, changes)
   }
 

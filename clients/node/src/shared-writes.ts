@@ -1,8 +1,8 @@
 import { Attempts } from './attempts.ts'
 import { Backoff } from './backoff.ts'
-import { ChangewellError, closedConnection, dependsOnNode, isTemporary } from './error.ts'
+import { ChangewellError, closedConnection, dependsOnNode, isProblem, isTemporary } from './error.ts'
 import { linesOf, type Http } from './http.ts'
-import { writtenOf, type Written } from './writes.ts'
+import { assertRevision, writtenOf, type Written } from './writes.ts'
 
 /** Limits of one request. A single write can be larger. By default, some proxies reject requests of more than 1 MB. */
 const linesMax = 1000
@@ -188,12 +188,12 @@ export class SharedWrites {
       for await (const lines of linesOf(response)) {
         for (const line of lines.toString().trimEnd().split('\n')) {
           const outcome = JSON.parse(line)
-          isRefused = outcome.problem !== undefined
+          isRefused = isProblem(outcome?.problem)
           if (isRefused) throw ChangewellError.fromProblem(outcome.problem)
-          const write = writes[answered++]!
-          if (outcome.code !== undefined) fail(write, ChangewellError.fromProblem(outcome))
+          if (isProblem(outcome)) fail(writes[answered++]!, ChangewellError.fromProblem(outcome))
           else {
-            settle(write, writtenOf(outcome))
+            assertRevision(outcome)
+            settle(writes[answered++]!, writtenOf(outcome))
             hasOutcome = true
           }
         }

@@ -27,6 +27,15 @@ export interface Written {
   readonly timestamp: number
 }
 
+/**
+ * Checks that a successful response is from a node. A proxy can also respond with status 200.
+ *
+ * @throws SyntaxError
+ */
+export function assertRevision (response: { revision?: unknown } | null): void {
+  if (typeof response?.revision !== 'number') throw new SyntaxError('The response has no revision')
+}
+
 /** Converts a successful response of the server. */
 export function writtenOf ({ revision, timestamp }: { revision: number, timestamp: string }): Written {
   return { revision, timestamp: parseTimestamp(timestamp) }

@@ -85,7 +85,7 @@ t.test('continues with other keys while a write fails temporarily', async (t) =>
     if (new Set(keys).size > 1) mixed++
     for (const key of keys) {
       if (key === 'bad') {
-        response.write('{"problem":{"code":"HOOK_FAILED","status":503,"detail":"The hook failed."}}\n')
+        response.write('{"problem":{"type":"/documentation/errors#HOOK_FAILED","code":"HOOK_FAILED","status":503,"detail":"The hook failed."}}\n')
         break
       }
       response.write(`{"revision":${++revision},"timestamp":"2026-12-22T17:00:00.000Z"}\n`)
@@ -112,7 +112,7 @@ t.test('reports an unknown outcome only if a node may have received the write', 
     request.resume()
     if (requests++ >= 2) return
     response.writeHead(503, { 'content-type': 'application/problem+json' })
-      .end('{"code":"DISK_FULL","status":503,"detail":"The disk is full."}')
+      .end('{"type":"/documentation/errors#DISK_FULL","code":"DISK_FULL","status":503,"detail":"The disk is full."}')
   })
   const silent = new Client({ url, tenant: 'acme' })
   const outcomes = await Promise.allSettled([

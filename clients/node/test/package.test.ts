@@ -28,7 +28,8 @@ settings.get('eu').owner
 t.test('the published package runs the first program of the README, and has types', async (t) => {
   const directory = tempDir(t)
   const { stdout } = await run('npm', ['pack', '--json', '--pack-destination', directory], { cwd: folder })
-  const [{ filename, size, files }] = JSON.parse(stdout.slice(stdout.indexOf('[\n')))
+  const [{ filename, size, files, version }] = JSON.parse(stdout.slice(stdout.indexOf('[\n')))
+  t.equal(version, JSON.parse(readFileSync(join(project, 'package.json'), 'utf8')).version, 'has the version of the server')
   t.ok(size < 100_000, `${size} bytes`)
   const paths = files.map(({ path }: { path: string }) => path)
   for (const path of ['README.md', 'LICENSE', 'dist/index.js', 'dist/index.d.ts', 'dist/fastify.d.ts']) t.ok(paths.includes(path), path)

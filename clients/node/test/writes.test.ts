@@ -91,7 +91,8 @@ t.test('ends with OUTCOME_UNKNOWN or the last error when the time limit ends', a
     const problem = isFull
       ? { code: 'DISK_FULL', status: 503, detail: 'The disk is full.' }
       : { code: 'NOT_READY', status: 503, detail: 'Not ready.' }
-    response.writeHead(503, { 'content-type': 'application/problem+json' }).end(JSON.stringify(problem))
+    response.writeHead(503, { 'content-type': 'application/problem+json' })
+      .end(JSON.stringify({ type: `/documentation/errors#${problem.code}`, ...problem }))
   }).listen(0, '127.0.0.1')
   t.teardown(() => {
     server.close()

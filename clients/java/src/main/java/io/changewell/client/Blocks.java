@@ -31,7 +31,15 @@ final class Blocks {
     private Blocks() {}
 
     /** A copy with the time in milliseconds since 1970 at which a node last confirmed it, or 0. */
-    record Saved(Copy copy, long confirmedAt) {}
+    static final class Saved {
+        final Copy copy;
+        final long confirmedAt;
+
+        Saved(Copy copy, long confirmedAt) {
+            this.copy = copy;
+            this.confirmedAt = confirmedAt;
+        }
+    }
 
     static void writeHeader(OutputStream file, byte[] writerId) throws IOException {
         file.write(MAGIC);

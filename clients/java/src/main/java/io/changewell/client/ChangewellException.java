@@ -41,6 +41,11 @@ public final class ChangewellException extends RuntimeException {
             String.valueOf(problem.get("detail")), problem, retryAfterMs, null);
     }
 
+    /** Returns true for an error document of a node. Proxies can send similar documents, but with another type. */
+    static boolean isProblem(Map<String, Object> document) {
+        return String.valueOf(document.get("type")).endsWith("errors#" + document.get("code"));
+    }
+
     /** Creates the error for a request that no node has received. */
     static ChangewellException notSent(String message, Throwable cause) {
         ChangewellException error = new ChangewellException("UNREACHABLE", message, cause);

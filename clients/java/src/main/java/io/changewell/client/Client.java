@@ -208,14 +208,13 @@ public final class Client {
         String idempotencyKey = Writer.idempotencyKey(options);
         Mailbox.THREADS.execute(() -> {
             try {
-                Retries.run(http.nodes, pending.result::isDone, node -> {
+                Retries.run(http.nodes, pending::isDone, node -> {
                     if (body != null && !pending.sending()) return;
                     try (Response response = http.sendShort(request(node, path, body, idempotencyKey))) {
                         if (response.status >= 300) throw response.problem();
                         String text = response.text().strip();
-                        // A proxy can respond with a web page.
-                        Json.check(text);
-                        pending.result.complete(text);
+                        Json.revisionOf(FeedLine.membersOf(text));
+                        pending.complete(text, null);
                     } catch (RuntimeException error) {
                         pending.failed(ChangewellException.of(error));
                         throw error;

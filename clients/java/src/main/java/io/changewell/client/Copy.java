@@ -15,7 +15,13 @@ import java.util.Objects;
  */
 record Copy(Edit.Identity identity, long revision, Tree<String, Rows> collections) {
     /** The rows of one collection. The tree is null if there are no keys. */
-    record Rows(Tree<String, Row> tree) {}
+    static final class Rows {
+        final Tree<String, Row> tree;
+
+        Rows(Tree<String, Row> tree) {
+            this.tree = tree;
+        }
+    }
 
     static final Rows EMPTY = new Rows(null);
     static final Copy NONE = new Copy(null, 0, null);

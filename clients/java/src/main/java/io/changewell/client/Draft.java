@@ -20,8 +20,8 @@ final class Draft {
 
     /** @param row null deletes the key, if it exists */
     void put(String key, Row row) {
-        if (rows != null && rows.tree() != null) {
-            rows = new Copy.Rows(row == null ? Tree.remove(rows.tree(), key) : Tree.put(rows.tree(), key, row));
+        if (rows != null && rows.tree != null) {
+            rows = new Copy.Rows(row == null ? Tree.remove(rows.tree, key) : Tree.put(rows.tree, key, row));
         } else if (row != null || !first.isEmpty()) {
             isSorted &= row != null && (first.isEmpty() || first.get(first.size() - 1).getKey().compareTo(key) < 0);
             first.add(new SimpleImmutableEntry<>(key, row));

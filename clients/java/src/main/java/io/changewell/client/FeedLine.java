@@ -3,16 +3,25 @@ package io.changewell.client;
 import java.time.LocalDate;
 import java.util.Map;
 
-/**
- * One line of a feed.
- *
- * @param edit the change, or null if the line does not change the copy
- * @param revision the feed has sent all changes up to this revision
- * @param isProgress true if the line contains no change, but only the position of the feed
- * @param atEnd true if there are no more changes, so the last write is complete
- */
-record FeedLine(Edit edit, long revision, boolean isProgress, boolean atEnd) {
+/** One line of a feed. */
+final class FeedLine {
     private static final String DATA = ",\"data\":";
+
+    /** The change, or null if the line does not change the copy. */
+    final Edit edit;
+    /** The feed has sent all changes up to this revision. */
+    final long revision;
+    /** True if the line contains no change, but only the position of the feed. */
+    final boolean isProgress;
+    /** True if there are no more changes, so the last write is complete. */
+    final boolean atEnd;
+
+    private FeedLine(Edit edit, long revision, boolean isProgress, boolean atEnd) {
+        this.edit = edit;
+        this.revision = revision;
+        this.isProgress = isProgress;
+        this.atEnd = atEnd;
+    }
 
     /** Returns all members except {@code data}, which is always the last one. */
     static Map<String, Object> membersOf(String line) {

@@ -50,7 +50,7 @@ final class Follower implements Runnable {
     }
 
     private void handle(ChangewellException problem) {
-        boolean mustClear = clearIfForbidden && problem.status() == 403
+        boolean mustClear = clearIfForbidden && problem.status() == 403 && problem.isRejection()
             && live.status().state() != Status.State.STARTING;
         if (mustClear) live.clear(Status.State.STALE, problem);
         if (RELOAD_CODES.contains(problem.code())) reloadCode = problem.code();
@@ -96,9 +96,9 @@ final class Follower implements Runnable {
             check(response, start);
             while (true) {
                 FeedLine line = next(response);
-                if (line.edit() != null) edits.add(line.edit());
-                if (!line.atEnd()) continue;
-                Copy copy = start.apply(edits, line.revision());
+                if (line.edit != null) edits.add(line.edit);
+                if (!line.atEnd) continue;
+                Copy copy = start.apply(edits, line.revision);
                 boolean hasCluster = copy.identity().clusterId() != null;
                 return hasCluster ? copy : copy.of(Objects.requireNonNullElse(response.clusterId(), ""));
             }
@@ -113,10 +113,10 @@ final class Follower implements Runnable {
             check(response, copy);
             while (true) {
                 FeedLine line = next(response);
-                if (line.edit() != null) edits.add(line.edit());
+                if (line.edit != null) edits.add(line.edit);
                 // Without `atEnd`, the last change can be in the middle of a batch.
-                if (!line.atEnd() && !(line.isProgress() && edits.isEmpty())) continue;
-                copy = copy.apply(edits, line.revision());
+                if (!line.atEnd && !(line.isProgress && edits.isEmpty())) continue;
+                copy = copy.apply(edits, line.revision);
                 edits.clear();
                 backoff.reset();
                 live.publish(copy, false);

@@ -65,6 +65,12 @@ public final class Json {
         return json.append('"').toString();
     }
 
+    /** Throws IllegalArgumentException if a successful response is not from a node, but for example from a proxy. */
+    static long revisionOf(Map<String, Object> response) {
+        if (response.get("revision") instanceof Long revision) return revision;
+        throw new IllegalArgumentException("The response has no revision.");
+    }
+
     /** Encodes a JSON text as UTF-8. Escapes unpaired surrogates, which would otherwise become question marks. */
     static byte[] encode(String text) {
         StringBuilder json = new StringBuilder();

@@ -35,8 +35,8 @@ final class LiveCopy {
         disk = newDisk;
         Blocks.Saved saved = disk.read();
         if (saved == null) return;
-        newest.set(view().advance(saved.copy()));
-        Instant confirmedAt = saved.confirmedAt() == 0 ? null : Instant.ofEpochMilli(saved.confirmedAt());
+        newest.set(view().advance(saved.copy));
+        Instant confirmedAt = saved.confirmedAt == 0 ? null : Instant.ofEpochMilli(saved.confirmedAt);
         set(new Status(Status.State.STALE, view().revision(), confirmedAt, null, status.storageProblem()));
     }
 

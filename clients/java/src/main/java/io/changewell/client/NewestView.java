@@ -10,6 +10,9 @@ import java.util.function.Function;
  * comparisons to find a key. While a step changes the caches, readers use the tree, so they never see a part of a step.
  */
 final class NewestView {
+    /** Limits the memory if a program reads collections with arbitrary names. */
+    private static final int CACHES_MAX = 10_000;
+
     /** The decoded values of each collection, by key. */
     private final Map<String, Map<String, Object>> caches = new ConcurrentHashMap<>();
     /** The decoder of each cache. A cache for every decoder could use unlimited memory. */
@@ -22,9 +25,11 @@ final class NewestView {
         return view;
     }
 
-    /** Returns a function that finds the newest value of a key, or null if another decoder already has the cache. */
+    /** Returns a function that finds the newest value of a key, or null if no cache is available for the decoder. */
     synchronized <V> Function<String, V> cachedValues(String collection, Decoder<V> decoder) {
-        if (decoders.putIfAbsent(collection, decoder) == null) caches.put(collection, new ConcurrentHashMap<>());
+        if (decoders.size() < CACHES_MAX && decoders.putIfAbsent(collection, decoder) == null) {
+            caches.put(collection, new ConcurrentHashMap<>());
+        }
         if (decoders.get(collection) != decoder) return null;
         @SuppressWarnings("unchecked")
         Map<String, V> cache = (Map<String, V>) caches.get(collection);
@@ -32,7 +37,8 @@ final class NewestView {
             long start = version;
             V known = cache.get(key);
             // A reader that sees a change of a ConcurrentHashMap also sees the version that was written before it.
-            return known != null && (start & 1) == 0 && version == start ? known : load(collection, key, decoder, cache);
+            boolean isValid = known != null && (start & 1) == 0 && version == start;
+            return isValid ? known : load(collection, key, decoder, cache);
         };
     }
 
@@ -61,6 +67,6 @@ final class NewestView {
     private void removeChanged(String collection, Copy.Rows before, Copy.Rows after) {
         Map<String, Object> cache = caches.get(collection);
         if (cache == null || before == null) return;
-        Tree.compare(before.tree(), after == null ? null : after.tree(), (key, old, row) -> cache.remove(key));
+        Tree.compare(before.tree, after == null ? null : after.tree, (key, old, row) -> cache.remove(key));
     }
 }

@@ -203,8 +203,7 @@ public final class Replica implements AutoCloseable {
      * @throws IllegalArgumentException if the text is not valid JSON
      */
     public CompletableFuture<Long> put(String collection, String key, String json, WriteOptions options) {
-        return client.writer.write(
-            tenant, tenantForWrites(options), collection, key, Objects.requireNonNull(json), options);
+        return write(collection, key, Objects.requireNonNull(json), options);
     }
 
     /**
@@ -227,7 +226,7 @@ public final class Replica implements AutoCloseable {
      * @return the revision of the write
      */
     public CompletableFuture<Long> delete(String collection, String key, WriteOptions options) {
-        return client.writer.write(tenant, tenantForWrites(options), collection, key, null, options);
+        return write(collection, key, null, options);
     }
 
     /**
@@ -239,16 +238,19 @@ public final class Replica implements AutoCloseable {
         return client;
     }
 
-    /**
-     * Returns the tenant for writes. The id stays the same when the tenant is renamed. However, while no node confirms
-     * the copy, the URL can lead to another cluster, in which the id belongs to another tenant.
-     */
-    private String tenantForWrites(WriteOptions options) {
-        // The server accepts an idempotency key again only for an identical write.
-        if (options.idempotencyKey() != null) return tenant;
+    private CompletableFuture<Long> write(String collection, String key, String json, WriteOptions options) {
         Edit.Identity identity = live.view().copy.identity();
-        boolean isConfirmed = live.status().state() == Status.State.CURRENT && identity != null;
-        return isConfirmed ? identity.tenantId() : tenant;
+        String id = identity == null ? tenant : identity.tenantId();
+        // The id stays the same when the tenant is renamed. However, while no node confirms the copy, the URL can lead
+        // to another cluster, in which the id belongs to another tenant.
+        boolean usesId = live.status().state() == Status.State.CURRENT;
+        CompletableFuture<Long> first =
+            client.writer.write(tenant, usesId ? id : tenant, collection, key, json, options);
+        if (options.idempotencyKey() == null) return first;
+        // The server accepts a known idempotency key only with an identical write. An earlier call may have used the
+        // name instead of the id, or the reverse. The second request writes nothing, because the key is known.
+        return first.exceptionallyCompose(error -> ChangewellException.of(error).code().equals("IDEMPOTENCY_KEY_REUSED")
+            ? client.writer.write(tenant, usesId ? tenant : id, collection, key, json, options) : first);
     }
 
     /**

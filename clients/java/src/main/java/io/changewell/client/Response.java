@@ -117,9 +117,8 @@ final class Response implements BodySubscriber<Response>, AutoCloseable {
             // Nodes send seconds, but a proxy can send a date.
         }
         try {
-            boolean isProblem = headers.firstValue("Content-Type").orElse("").startsWith("application/problem+json");
             Map<String, Object> details = Json.readObject(text);
-            if (isProblem && details.containsKey("code")) return ChangewellException.of(details, retryAfterMs);
+            if (ChangewellException.isProblem(details)) return ChangewellException.of(details, retryAfterMs);
         } catch (IllegalArgumentException notJson) {
             // A proxy can respond instead of the node.
         }

@@ -4,6 +4,8 @@ import java.net.URI;
 import java.time.Duration;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
+import java.util.concurrent.ForkJoinPool;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
@@ -12,6 +14,13 @@ import java.util.function.BooleanSupplier;
 final class Retries {
     private static final long PAUSE_MS_MIN = 200;
     private static final long PAUSE_MS_MAX = 5_000;
+
+    /**
+     * Completes the results, because a callback that waits for another write would block the thread that must send it.
+     * This pool adds a thread whenever a callback waits for a future.
+     */
+    private static final Executor CALLBACKS =
+        new ForkJoinPool(4, ForkJoinPool.defaultForkJoinWorkerThreadFactory, null, true);
 
     interface Attempt {
         /** Throws ChangewellException if the request failed. */
@@ -26,14 +35,30 @@ final class Retries {
         private boolean isUncertain;
         private boolean wasUncertain;
         private boolean hasExpired;
+        /** True as soon as the result is known. */
+        private volatile boolean hasResult;
 
         Pending(Duration timeout) {
             CompletableFuture<Void> timer = new CompletableFuture<>();
             timer.orTimeout(timeout.toMillis(), TimeUnit.MILLISECONDS).exceptionallyAsync(error -> {
-                result.completeExceptionally(giveUp());
+                if (!hasResult) result.completeExceptionally(giveUp());
                 return null;
             }, Mailbox.THREADS);
             result.whenComplete((value, error) -> timer.complete(null));
+        }
+
+        boolean isDone() {
+            return hasResult || result.isDone();
+        }
+
+        /** @param error null if the call has succeeded */
+        void complete(T value, ChangewellException error) {
+            if (isDone()) return;
+            hasResult = true;
+            CALLBACKS.execute(() -> {
+                if (error == null) result.complete(value);
+                else result.completeExceptionally(error);
+            });
         }
 
         /** Must be called before each attempt to write. Returns false if the time limit has ended. */
@@ -51,8 +76,9 @@ final class Retries {
 
         /** Ends the call. Denied access and the errors of proxies say nothing about earlier attempts. */
         void reject(ChangewellException error) {
-            boolean isDenied = error.status() == 401 || error.status() == 403 || error.code().equals("INVALID_RESPONSE");
-            result.completeExceptionally(isDenied ? giveUp() : error);
+            boolean isDenied =
+                error.status() == 401 || error.status() == 403 || error.code().equals("INVALID_RESPONSE");
+            complete(null, isDenied ? giveUp() : error);
         }
 
         /** Returns the error for the caller if no more attempts follow. */

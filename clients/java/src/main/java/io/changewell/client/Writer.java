@@ -37,10 +37,6 @@ final class Writer {
             this.key = key;
             this.line = Json.encode(line);
         }
-
-        boolean isDone() {
-            return result.isDone();
-        }
     }
 
     private final Http http;
@@ -194,14 +190,15 @@ final class Writer {
                 if (line == null) throw ChangewellException.connectionClosed();
                 Map<String, Object> outcome = Json.readObject(line);
                 if (outcome.containsKey("problem")) throw endOf(outcome);
-                Write write = open.get(answered++);
-                if (outcome.containsKey("timestamp")) write.result.complete((Long) outcome.get("revision"));
+                Write write = open.get(answered);
+                if (!ChangewellException.isProblem(outcome)) write.complete(Json.revisionOf(outcome), null);
                 else {
                     ChangewellException error = ChangewellException.of(outcome, 0);
                     write.failed(error);
                     if (error.isTemporary()) problem = error;
                     else write.reject(error);
                 }
+                answered++;
                 hasOutcome |= write.isDone();
             }
             // The connection can be used again only after the end of the response.

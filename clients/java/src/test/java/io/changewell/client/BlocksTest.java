@@ -29,7 +29,7 @@ class BlocksTest {
         }
 
         void write(long revision, Edit... edits) throws IOException {
-            Copy before = steps.isEmpty() ? Copy.NONE : steps.get(steps.size() - 1).copy();
+            Copy before = steps.isEmpty() ? Copy.NONE : steps.get(steps.size() - 1).copy;
             Blocks.Saved after = new Blocks.Saved(before.apply(List.of(edits), revision), revision * 1000);
             int size = file.size();
             long bytes = Blocks.write(file, before, after);
@@ -47,7 +47,7 @@ class BlocksTest {
         Map<String, Map<String, String>> data = new TreeMap<>();
         Tree.iterator(copy.collections(), 0, Tree.size(copy.collections()), each -> each).forEachRemaining(collection -> {
             Map<String, String> rows = new TreeMap<>();
-            Tree<String, Row> tree = collection.getValue().tree();
+            Tree<String, Row> tree = collection.getValue().tree;
             Tree.iterator(tree, 0, Tree.size(tree), each -> each).forEachRemaining(entry -> {
                 Row row = entry.getValue();
                 rows.put(entry.getKey(), row.text + " " + row.revision + " " + row.timestamp);
@@ -58,10 +58,10 @@ class BlocksTest {
     }
 
     private static void assertSameCopy(Blocks.Saved expected, Blocks.Saved actual) {
-        assertEquals(expected.confirmedAt(), actual.confirmedAt());
-        assertEquals(expected.copy().revision(), actual.copy().revision());
-        assertEquals(expected.copy().identity(), actual.copy().identity());
-        assertEquals(dataOf(expected.copy()), dataOf(actual.copy()));
+        assertEquals(expected.confirmedAt, actual.confirmedAt);
+        assertEquals(expected.copy.revision(), actual.copy.revision());
+        assertEquals(expected.copy.identity(), actual.copy.identity());
+        assertEquals(dataOf(expected.copy), dataOf(actual.copy));
     }
 
     private static Edit put(String collection, String key, String text) {

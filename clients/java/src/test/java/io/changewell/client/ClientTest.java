@@ -32,7 +32,8 @@ import org.junit.jupiter.api.Timeout;
 /** Tests writes against a node that loses responses. */
 @Timeout(60)
 class ClientTest {
-    private static final String PROBLEM = "{\"status\":%d,\"code\":\"%s\",\"detail\":\"Text\",\"receipt\":\"r1\"}";
+    private static final String PROBLEM =
+        "{\"status\":%d,\"code\":\"%s\",\"type\":\"errors#%<s\",\"detail\":\"Text\",\"receipt\":\"r1\"}";
 
     /** Writes a response, or closes the connection. */
     private interface Fault {
@@ -66,6 +67,17 @@ class ClientTest {
     void stop() {
         server.stop(0);
         threads.shutdown();
+    }
+
+    @Test
+    void sendsWritesWhileCallbacksWaitForThem() {
+        List<CompletableFuture<Long>> chains = new ArrayList<>();
+        for (int at = 0; at < 50; at++) {
+            String key = "key " + at;
+            chains.add(client.put("acme", "s", key, "1").thenApply(first -> client.put("acme", "s", key, "2").join()));
+        }
+        chains.forEach(CompletableFuture::join);
+        assertEquals(List.of(1L, 2L), applied.get("key 49"));
     }
 
     private void handle(HttpExchange exchange) throws IOException {

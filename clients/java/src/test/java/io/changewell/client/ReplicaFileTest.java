@@ -46,7 +46,7 @@ class ReplicaFileTest {
     }
 
     private long storedRevision() {
-        return open().read().copy().revision();
+        return open().read().copy.revision();
     }
 
     private void changeModificationTime(Path file, Duration age) throws IOException {
@@ -61,7 +61,7 @@ class ReplicaFileTest {
         Copy otherCopy = Copy.NONE.apply(List.of(new Edit.Identity("c", "2", other)), 7);
         open(other).write(new Blocks.Saved(otherCopy, 0), false);
         assertEquals(copy.revision(), storedRevision());
-        assertEquals(7, open(other).read().copy().revision());
+        assertEquals(7, open(other).read().copy.revision());
         assertEquals(List.of(), problems);
         // The Node.js library uses the same name.
         assertEquals("replica-822b33ad87c148a0", ReplicaFile.nameOf("acme"));
