@@ -80,7 +80,7 @@ export async function etcdGrpc (options: SuiteOptions): Promise<void> {
       etcd: withGo('put').etcd,
     }, {
       title: 'Single writes of new keys',
-      about: 'Each put creates a key. Changewell must look for the key on disk, and must store all rows of each change.',
+      about: 'Each put creates a key. Changewell must store all rows of each change. The collection is new, so few writes need a read.',
       unit: 'writes per second',
       callers: [64],
       ...withGo('put', true),

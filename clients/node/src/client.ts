@@ -106,14 +106,17 @@ export class TenantRequests {
     const name = `${collection}\n${key}`
     const idempotencyKey = newIdempotencyKey()
     if (options === undefined && data !== undefined) {
-      return this.#writes.send(name, putLine(this.#tenant()[0], collection, key, idempotencyKey, data), timeoutMsDefault)
+      const [tenant] = this.#tenant()
+      return this.#writes.send(name, putLine(tenant, collection, key, idempotencyKey, data), timeoutMsDefault)
     }
     const { timeoutMs = timeoutMsDefault, ...members } = options ?? {}
     assertDefined(members)
     assertTimeout(timeoutMs)
     const type = data === undefined ? 'delete' : 'put'
-    return this.#withTenant((tenant) => (
-      this.#writes.send(name, `${changeText({ tenant, type, collection, key, data, idempotencyKey, ...members })}\n`, timeoutMs)))
+    return this.#withTenant((tenant) => {
+      const text = changeText({ tenant, type, collection, key, data, idempotencyKey, ...members })
+      return this.#writes.send(name, `${text}\n`, timeoutMs)
+    })
   }
 
   /**
