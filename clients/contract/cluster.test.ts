@@ -1,7 +1,9 @@
 import t from 'tap'
 import { createCollection } from '../../test/support/cluster/clients.ts'
 import { Cluster } from '../../test/support/cluster/cluster.ts'
+import { waitFor } from '../../test/support/wait-for.ts'
 import { hasDataOf, testClients } from './case.ts'
+import { FaultProxy, hangUp } from './fault-proxy.ts'
 
 // All cases use one cluster and kill its leader, so they cannot run at the same time.
 t.jobs = 1
@@ -29,4 +31,15 @@ testClients('loses no write and no change if the leader is killed', async (t, ad
   await write()
   await hasDataOf(t, replica, leader.url, 't')
   t.same(new Map((await replica.dump()).map(({ key, text }) => [key, text])), texts)
+})
+
+testClients('uses the addresses of the members if the configured URL fails', async (t, adapter) => {
+  const { url } = await cluster.leader()
+  const proxy = await FaultProxy.open(t, url)
+  const replica = await adapter.open(t, { urls: [proxy.url], tenant: 't' })
+  await waitFor(() => proxy.requests.some(({ url }) => url.startsWith('/cluster')), 'the request for the members')
+  proxy.fault = hangUp
+  await replica.call('put', { collection: 'c', key: 'key-0', text: '"direct"' })
+  proxy.disconnect()
+  await hasDataOf(t, replica, url, 't')
 })

@@ -162,11 +162,12 @@ final class Follower implements Runnable {
 
     /** Learns the addresses of the other nodes, for the case that the configured ones fail. */
     private void findNodes(URI node) {
-        try (Response response = get(node, "/cluster?consistency=local")) {
+        try (Response response = get(node, "/cluster")) {
             if (response.status != 200) return;
             List<String> addresses = new ArrayList<>();
             for (Object member : (List<?>) Json.readObject(response.text()).get("members")) {
-                if (((Map<?, ?>) member).get("apiAddress") instanceof String address) addresses.add(address);
+                String address = (String) ((Map<?, ?>) member).get("apiAddress");
+                if (!address.isEmpty()) addresses.add(address);
             }
             http.nodes.learn(node, addresses);
         } catch (RuntimeException | InterruptedException error) {
