@@ -40,6 +40,7 @@ export class ElectionCluster {
   static async start (dist: string, folder: string): Promise<ElectionCluster> {
     const cluster = new ElectionCluster(dist)
     const first = await cluster.#add(`${folder}/1`)
+    await waitUntil(async () => Boolean((await viewOf(first)).members[0]?.peerAddress))
     const [own] = (await viewOf(first)).members
     for (const name of [2, 3]) await cluster.#add(`${folder}/${name}`, { CHANGEWELL_JOIN: own!.peerAddress })
     await waitUntil(async () => (await viewOf(first)).members.filter(({ state }) => state === 'voter').length === 3)

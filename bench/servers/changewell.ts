@@ -67,8 +67,10 @@ export async function startChangewellCluster (
   const nodes = [first]
   const { port } = first
   const view = async <View>(): Promise<View> => JSON.parse(await sendRequest({ ...target, port }, 'GET', '/cluster')) as View
-  const { members: [own] } = await view<{ members: { peerAddress: string }[] }>()
-  for (let n = 2; n <= nodesInCluster; n++) nodes.push(await start(n, { CHANGEWELL_JOIN: own!.peerAddress }))
+  let peerAddress = ''
+  // The node accepts requests before it has added its address to the member list.
+  while (peerAddress === '') peerAddress = (await view<{ members: { peerAddress: string }[] }>()).members[0]?.peerAddress ?? ''
+  for (let n = 2; n <= nodesInCluster; n++) nodes.push(await start(n, { CHANGEWELL_JOIN: peerAddress }))
   for (let voters = 0; voters < nodesInCluster;) {
     const { members } = await view<{ members: { state: string }[] }>()
     voters = members.filter(({ state }) => state === 'voter').length
