@@ -47,7 +47,7 @@ public class JavaClient {
         // A lookup with the key object of the map is unrealistically fast, so the reads use copies of the keys.
         // new String(key) would share its bytes with the key of the plain map.
         List<String> keys = new ArrayList<>(plain.keySet().stream().map(key -> new String(key.toCharArray())).toList());
-        // The first reads fill the cache of the client, which must not get the same key objects or order as later reads.
+        // Fills the client's cache with other key objects in another order, so that the measurement is fair.
         readRate(values, keys.stream().map(key -> new String(key.toCharArray())).toList());
         Collections.shuffle(keys);
         // The plain map has also been compacted by a garbage collection.

@@ -91,7 +91,7 @@ const values = replica.collection('values')
 // Copies the keys, because a map finds its own key objects faster than equal strings from a request.
 const keys = [...plain.keys()].map((key) => Buffer.from(key).toString()).sort(() => Math.random() - 0.5)
 const [readRate, plainReadRate] = [await readRateFor('client'), await readRateFor('plain')]
-// The first reads parse the values. In the order of the measurement, they would be unrealistically close in memory.
+// Parses the values. Parsing them in the measured order would make the memory access unrealistically sequential.
 for (const key of plain.keys()) values.get(key)
 globalThis.gc!()
 // These reads warm up the compiler.

@@ -42,7 +42,7 @@ testClients('recovers after HTTP errors with a problem document', async (t, adap
   await recovers(t, adapter, Object.fromEntries(errors.map((status) => [status, problem(status, 'EXAMPLE', node.app.database.clusterId!)])))
 })
 
-testClients('clears the copy on request after a 403 of a node, but not of a proxy', async (t, adapter) => {
+testClients('onForbidden clears the copy after a 403 from a node, but not from a proxy', async (t, adapter) => {
   const tenant = await Tenant.create(node)
   const proxy = await FaultProxy.open(t, node.url)
   const replica = await adapter.open(t, { urls: [proxy.url], tenant: tenant.name, onForbidden: 'clear' })

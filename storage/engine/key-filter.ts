@@ -4,7 +4,7 @@ import type { CachedKey } from './row-cache.ts'
  * Knows which keys of new collections have no row, so that loading data into a new collection needs almost no reads.
  *
  * This is a Bloom filter in which all bits of a key are in one word (Putze et al. 2007, "Cache-, hash- and
- * space-efficient Bloom filters"). If it is too full, it only saves fewer reads.
+ * space-efficient Bloom filters"). A full filter stays correct, but avoids fewer reads.
  */
 export class KeyFilter {
   readonly #revision: number

@@ -72,7 +72,7 @@ const rowOverheadBytes = 200
 /** Approximate memory for the map of a collection. */
 const collectionOverheadBytes = 500
 
-/** With this size, the filter saves nine of ten reads until it contains about ten million keys. */
+/** The default cache gets a filter of 4 MiB, which avoids 90% of the reads for up to four million keys. */
 const filterBytesMax = 8 * 1024 * 1024
 
 /**
@@ -96,7 +96,7 @@ export class RowCache {
   #nextRead: Read | null = null
   /** Increases whenever written rows are discarded. */
   #evictions = 0
-  /** The store has written the rows of this many evictions. */
+  /** Value of `#evictions` at the last read that waited for all writes. */
   #writtenEvictions = -1
   #isPinned = false
 
@@ -156,7 +156,8 @@ export class RowCache {
 
   /** Sets the new value of a row. Null means that the row was deleted. */
   set (row: CachedKey, value: Buffer | null): void {
-    // A bulk load would replace all other rows. The filter proves that the cache has no older value of this row.
+    // New keys skip the cache, or a bulk load would evict all other rows. The cache has no older value for such a key.
+    // Counting an eviction makes later reads wait for the write.
     if (this.#filter.add(row)) {
       this.#evictions++
       return

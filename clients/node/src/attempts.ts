@@ -1,6 +1,6 @@
 import { ChangewellError, isUncertain } from './error.ts'
 
-/** These errors, and all errors of proxies, say nothing about earlier attempts. */
+/** After a 401, a 403 or a proxy error, an earlier attempt may still have been applied. */
 const deniedStatuses: ReadonlyArray<number | null> = [401, 403]
 
 /** The attempts to send one request. */

@@ -30,7 +30,7 @@ export class TenantRequests {
   readonly #tenant: () => [string, (string | undefined)?]
   readonly #writes: SharedWrites
 
-  /** @param tenant returns the name or id for new requests, and then the other one if it is known */
+  /** @param tenant returns the name and the id of the tenant, the preferred one first. The second can be missing. */
   constructor (http: Http, tenant: () => [string, (string | undefined)?]) {
     this.#http = http
     this.#tenant = tenant

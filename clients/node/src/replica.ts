@@ -21,7 +21,7 @@ import type { Transaction, TransactionOptions, TransactionResult, WriteOptions, 
 export interface ReplicaOptions extends ConnectionOptions {
   /**
    * Name or id of the tenant. If the tenant is renamed later, the replica continues to follow it. Update this option
-   * then, because writes use this name while the replica is not connected, or if you set `idempotencyKey`.
+   * then, because writes use this name while the replica is not connected.
    */
   tenant: string
   /**

@@ -9,8 +9,8 @@ const linesMax = 1000
 const bytesMax = 1_000_000
 
 /**
- * A request takes only half of the unfinished keys, so that the node works on one half while this process works on the
- * other. However, a request can always take this many writes, because each request has a fixed cost.
+ * Up to this many writes are not split, because each request has a fixed cost. Above it, a request takes half of the
+ * unfinished keys, so that the node works on one half while this process works on the other.
  */
 const shareMin = 16
 

@@ -25,7 +25,7 @@ final class NewestView {
         return view;
     }
 
-    /** Returns a function that finds the newest value of a key, or null if no cache is available for the decoder. */
+    /** Returns a lookup function for the newest values. Returns null if this decoder has no cache. */
     synchronized <V> Function<String, V> cachedValues(String collection, Decoder<V> decoder) {
         if (decoders.size() < CACHES_MAX && decoders.putIfAbsent(collection, decoder) == null) {
             caches.put(collection, new ConcurrentHashMap<>());

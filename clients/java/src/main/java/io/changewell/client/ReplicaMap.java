@@ -15,7 +15,7 @@ import java.util.function.Supplier;
 
 /**
  * A collection of a {@link Replica} as an unmodifiable map, sorted by key. The map is live: each call reads the newest
- * data. Only the first read of a value takes a lock. An iteration sees the data of its start. To read several keys
+ * data. Repeated reads of a value take no lock. An iteration sees the data of its start. To read several keys
  * at the same revision, use {@link #at(View)}.
  *
  * <p>Each value is decoded when it is first read. If the decoder throws an unchecked exception, the method that reads

@@ -16,7 +16,7 @@ final class Retries {
     private static final long PAUSE_MS_MAX = 5_000;
 
     /**
-     * Completes the results, because a callback that waits for another write would block the thread that must send it.
+     * Runs the callbacks of results. On the sending thread, a callback that waits for another write would deadlock.
      * This pool adds a thread whenever a callback waits for a future.
      */
     private static final Executor CALLBACKS =
@@ -74,7 +74,7 @@ final class Retries {
             if (problem == null || !problem.details().containsKey("receipt")) problem = error;
         }
 
-        /** Ends the call. Denied access and the errors of proxies say nothing about earlier attempts. */
+        /** Ends the call. After a 401, a 403 or a proxy error, an earlier attempt may still have been applied. */
         void reject(ChangewellException error) {
             boolean isDenied =
                 error.status() == 401 || error.status() == 403 || error.code().equals("INVALID_RESPONSE");
