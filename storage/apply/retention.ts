@@ -48,8 +48,9 @@ export function trim (staging: Staging, wanted: number): void {
   staging.deleteRange('changes', changeRange(position.firstRevision, firstRevision))
   staging.deleteRange('history', catalogRevisionRange(position.firstRevision, firstRevision))
   position.firstRevision = firstRevision
-  for (const [tenant, { until }] of staging.gaps) {
-    if (until >= firstRevision) continue
+  const obsolete = [...staging.gaps].filter(([, { until }]) => until < firstRevision).map(([tenant]) => tenant)
+  // The checksum depends on the order of the deletions, and a restart changes the order of the map.
+  for (const tenant of obsolete.sort((a, b) => a - b)) {
     staging.delete('catalog', gapKey(tenant))
     staging.gaps.delete(tenant)
   }

@@ -73,6 +73,20 @@ test('has the same outcomes, values and rows with and without pending values', a
   }), { numRuns: 400 })
 })
 
+test('has the same checksum with and without a restart before a trim removes gaps', async (t) => {
+  const checksums = []
+  for (const restarts of [false, true]) {
+    const store = new MemoryStore()
+    let database = await Database.open(store)
+    await apply(database, [beginning, writeOf([{ type: 'tenant-create', tenant: 'b' }])])
+    for (const revision of [3, 1]) await apply(database, [{ kind: 'trim-tenants', timestamp: 1, revisions: [revision] }])
+    if (restarts) database = await Database.open(store)
+    await apply(database, [{ kind: 'trim', timestamp: 1, firstRevision: 4 }])
+    checksums.push(database.checksum)
+  }
+  t.same(checksums[0], checksums[1])
+})
+
 test('stores the oldest values when their number or size reaches the limit', async (t) => {
   const store = new MemoryStore()
   const database = await Database.open(store, { pendingValuesMax: 2 })
