@@ -72,7 +72,7 @@ const rowOverheadBytes = 200
 /** Approximate memory for the map of a collection. */
 const collectionOverheadBytes = 500
 
-/** The default cache gets a filter of 4 MiB, which avoids 90% of the reads for up to four million keys. */
+/** The key filter gets an eighth of the cache, up to this size. Each MiB is enough for about a million keys. */
 const filterBytesMax = 8 * 1024 * 1024
 
 /**

@@ -56,7 +56,7 @@ export class ChangewellError extends Error {
 
 /** Returns true for an error document of a node. Proxies can send similar documents, but with another `type`. */
 export function isProblem (details: { type?: unknown, code?: unknown } | null | undefined): boolean {
-  return String(details?.type).endsWith(`errors#${String(details?.code)}`)
+  return typeof details?.type === 'string' && details.type.endsWith(`errors#${String(details.code)}`)
 }
 
 /** Returns the error for a response that ends too early. */

@@ -9,8 +9,8 @@ const linesMax = 1000
 const bytesMax = 1_000_000
 
 /**
- * Up to this many writes are not split, because each request has a fixed cost. Above it, a request takes half of the
- * unfinished keys, so that the node works on one half while this process works on the other.
+ * Up to this many writes are not split, because each request has a fixed cost. With more writes, a request takes half
+ * of the unfinished keys, so that the node works on one half while this process works on the other.
  */
 const shareMin = 16
 
