@@ -40,11 +40,16 @@ final class Retries {
 
         Pending(Duration timeout) {
             CompletableFuture<Void> timer = new CompletableFuture<>();
-            timer.orTimeout(timeout.toMillis(), TimeUnit.MILLISECONDS).exceptionallyAsync(error -> {
-                if (!hasResult) result.completeExceptionally(giveUp());
+            // `exceptionallyAsync` would wake a thread for every call, even without a timeout.
+            timer.orTimeout(timeout.toMillis(), TimeUnit.MILLISECONDS).exceptionally(error -> {
+                Mailbox.THREADS.execute(this::expire);
                 return null;
-            }, Mailbox.THREADS);
+            });
             result.whenComplete((value, error) -> timer.complete(null));
+        }
+
+        private void expire() {
+            if (!hasResult) result.completeExceptionally(giveUp());
         }
 
         boolean isDone() {

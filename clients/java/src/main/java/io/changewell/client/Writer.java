@@ -21,6 +21,8 @@ import java.util.concurrent.atomic.AtomicLong;
  */
 final class Writer {
     private static final int REQUESTS_MAX = 2;
+    /** Up to this many writes are not split, because each request has a fixed cost. */
+    private static final int SHARE_MIN = 16;
     private static final int LINES_MAX = 1000;
     /** By default, some proxies reject larger requests. */
     private static final int BYTES_MAX = 1_000_000;
@@ -123,7 +125,9 @@ final class Writer {
     private synchronized boolean take(Set<String> keys, List<Write> writes) {
         writes.clear();
         int bytes = 0;
-        for (Iterator<String> next = keys.iterator(); next.hasNext() && (writes.isEmpty() || keys == waiting);) {
+        // The node works on one half of the keys while this process works on the other.
+        int share = keys == waiting ? Math.max(SHARE_MIN, unfinished.size() / 2) : 1;
+        for (Iterator<String> next = keys.iterator(); next.hasNext() && writes.size() < share;) {
             String key = next.next();
             // The time limit of a write can end while it waits.
             boolean isRemoved = !hasUnfinished(key);
