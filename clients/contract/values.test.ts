@@ -114,3 +114,29 @@ testClients('reads changes with any combination of optional members', async (t, 
   await following.reached(body.changes.at(-1).revision)
   for (const replica of [following, await adapter.open(t, options)]) await hasDataOf(t, replica, node.url, tenant.name)
 })
+
+testClients('reads changes with any names and notes, in the first copy and afterwards', async (t, adapter) => {
+  const tenant = await Tenant.create(node)
+  const names = ['plain', 'longer-than-13-characters', 'ü', '🙂', 'a"b', 'a\\', '","key":"x', ',"data":1', 'a\u2028b']
+  await node.post(`/tenants/${tenant.name}/collections`, { name: 'größe' })
+  const write = async (round: number): Promise<number> => {
+    const changes = ['settings', 'größe'].flatMap((collection) => names.flatMap((name) => {
+      const place = { tenant: tenant.name, collection }
+      return [
+        { ...place, key: name, data: { round, data: name } },
+        { ...place, key: `${name} with notes`, tags: ['a', 'data'], message: name, data: round },
+        { ...place, key: `${name} without data` },
+        { ...place, data: { key: name } },
+        // The characters of this value are split between chunks of the response.
+        { ...place, key: `${name} large`, data: `${round}${'🙂€'.repeat(10_000)}` },
+      ]
+    }))
+    return (await node.post('/changes', { changes })).body.changes.at(-1).revision
+  }
+  await write(1)
+  const replica = await adapter.open(t, { urls: [node.url], tenant: tenant.name })
+  await hasDataOf(t, replica, node.url, tenant.name)
+  await replica.reached(await write(2))
+  await hasDataOf(t, replica, node.url, tenant.name)
+  t.equal((await replica.dump()).length, 1 + 2 * 4 * names.length)
+})

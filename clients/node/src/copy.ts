@@ -1,6 +1,6 @@
 import type { Entry } from './entry.ts'
 import { Change } from './step.ts'
-import { Table } from './table.ts'
+import { EntryMap, Table } from './table.ts'
 import type { Update } from './update.ts'
 
 export interface Tenant {
@@ -28,15 +28,15 @@ export class Copy {
   }
 
   /**
-   * Fills an empty copy. The copy takes over the maps of the update, because copying 100,000 keys would block the event
-   * loop for 50 ms. The update must not be used afterwards.
+   * Fills an empty copy with a complete copy from the feed. The copy takes over the maps of the update, because copying
+   * 100,000 keys would block the event loop for 50 ms. The update must not be used afterwards.
    */
-  load ({ tenant, collections }: Update, revision: number): void {
+  load ({ tenant, collections, list }: Update, revision: number): void {
     this.revision = revision
     this.tenant = tenant
     for (const [name, { exists, entries }] of collections) {
       entries.forEach((entry, key) => { if (entry === null) entries.delete(key) })
-      this.tables.set(name, new Table(exists, entries as Map<string, Entry>))
+      this.tables.set(name, new Table(exists, new EntryMap(entries as Map<string, number>, list?.read)))
     }
   }
 
@@ -67,7 +67,7 @@ export class Copy {
           if (!entries.has(key)) set(key, null)
         }
       }
-      for (const [key, entry] of entries) set(key, entry)
+      for (const [key, found] of entries) set(key, update.entryOf(key, found))
     }
     return changes
   }

@@ -49,6 +49,48 @@ export class Entry {
   }
 }
 
+/** Number of members of an entry in `EntryList`. */
+const numbersEach = 5
+
+/**
+ * Stores entries as numbers until they are read. With an object for each key of a large copy, garbage collections would
+ * block the event loop twice as long.
+ */
+export class EntryList {
+  readonly #buffers: Buffer[] = []
+  #numbers = new Float64Array(numbersEach)
+  #length = 0
+
+  /** Returns the position of the entry. */
+  add ({ bytes, start, end }: TextSlice, revision: number, timestamp: number): number {
+    if (this.#buffers.at(-1) !== bytes) this.#buffers.push(bytes)
+    const position = this.#length
+    if (position === this.#numbers.length) {
+      const larger = new Float64Array(2 * position)
+      larger.set(this.#numbers)
+      this.#numbers = larger
+    }
+    const numbers = this.#numbers
+    numbers[position] = this.#buffers.length - 1
+    numbers[position + 1] = start
+    numbers[position + 2] = end
+    numbers[position + 3] = revision
+    numbers[position + 4] = timestamp
+    this.#length += numbersEach
+    return position
+  }
+
+  readonly read: ReadEntry = (position, key) => {
+    const numbers = this.#numbers
+    const bytes = this.#buffers[numbers[position]!]!
+    const text = { bytes, start: numbers[position + 1]!, end: numbers[position + 2]! }
+    return new Entry(key, text, numbers[position + 3]!, numbers[position + 4]!)
+  }
+}
+
+/** Creates the entry at a position in a file or in an `EntryList`. */
+export type ReadEntry = (position: number, key: string) => Entry
+
 /** Freezes a JSON value and everything in it, because all readers share it. */
 function freeze (value: unknown): unknown {
   if (typeof value !== 'object' || value === null) return value

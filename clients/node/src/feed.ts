@@ -1,8 +1,8 @@
 import type { IncomingMessage } from 'node:http'
 import type { Tenant } from './copy.ts'
-import { decodeText, type TextSlice } from './entry.ts'
+import type { TextSlice } from './entry.ts'
 import { ChangewellError, closedConnection } from './error.ts'
-import { lineFeed, linesOf } from './http.ts'
+import { linesOf } from './http.ts'
 import { TimeSlice } from './time-slice.ts'
 import { Update, type ChangeHead } from './update.ts'
 
@@ -30,11 +30,11 @@ export async function * readFeed (response: IncomingMessage, tenant: Tenant | nu
   let update = new Update(tenant)
   const slice = new TimeSlice()
   for await (const lines of linesOf(response)) {
+    const characters = lines.toString('latin1')
     for (let start = 0, end; start < lines.length; start = end + 1) {
-      end = lines.indexOf(lineFeed, start)
-      const { head, text } = parseLine(lines, start, end)
-      // A lazy text keeps its whole buffer in memory. Only the buffers of a complete copy have a limited total size.
-      if (head.progress === undefined) update.add(head, update.tenant === null ? decodeText(text) : text)
+      end = characters.indexOf('\n', start)
+      const { head, text } = parsePlainPut(lines, characters, start, end) ?? parseLine(lines, start, end)
+      if (head.progress === undefined) update.add(head, text)
       else if (head.progress.atEnd || update.isEmpty) {
         yield { update, revision: head.progress.lastRevision, atEnd: head.progress.atEnd }
         update = new Update()
@@ -51,13 +51,41 @@ interface LineHead extends ChangeHead {
   problem?: Record<string, unknown>
 }
 
+interface Line {
+  head: LineHead
+  text: TextSlice
+}
+
+/** The content of a string with only ASCII characters and no escapes. */
+const plain = '[ !#-[\\]-~]*'
+const plainPut = new RegExp(`{"revision":(\\d+),"timestamp":"(${plain})","type":"put","tenant":"${plain}",` +
+  `"collection":"(${plain})","key":"(${plain})("(?:,"author":"${plain}")?,"data":)`, 'y')
+
+/**
+ * Like `parseLine`, but three times as fast. Returns null unless the line is a put with simple names.
+ *
+ * @param characters one character for each byte
+ */
+function parsePlainPut (bytes: Buffer, characters: string, start: number, end: number): Line | null {
+  plainPut.lastIndex = start
+  const match = plainPut.exec(characters)
+  if (match === null || bytes[end - 1] !== closingBrace) return null
+  const keyEnd = plainPut.lastIndex - match[5]!.length
+  // A part of the match would keep all characters in memory.
+  const key = bytes.toString('latin1', keyEnd - match[4]!.length, keyEnd)
+  return {
+    head: { revision: Number(match[1]), timestamp: match[2]!, type: 'put', collection: match[3]!, key },
+    text: { bytes, start: plainPut.lastIndex, end: end - 1 },
+  }
+}
+
 /**
  * Parses a change or a value, but not its data. `data` is always the last member. Quotes in strings are escaped, so the
  * first `,"data":` cannot be part of a string.
  *
  * @param bytes contains the JSON text from `start` to `end`
  */
-export function parseLine (bytes: Buffer, start = 0, end = bytes.length): { head: LineHead, text: TextSlice } {
+export function parseLine (bytes: Buffer, start = 0, end = bytes.length): Line {
   if (bytes[end - 1] !== closingBrace) throw new SyntaxError('A change is incomplete')
   const dataAt = bytes.indexOf(dataMember, start)
   const hasData = dataAt !== -1 && dataAt < end

@@ -156,7 +156,7 @@ export async function bodyOf (response: IncomingMessage): Promise<string> {
   return Buffer.concat(chunks).toString()
 }
 
-export const lineFeed = 0x0a
+const lineFeed = 0x0a
 
 /**
  * Yields the received lines whenever at least one line is complete. Each buffer ends with a line feed. Ignores an
@@ -170,7 +170,10 @@ export async function * linesOf (response: IncomingMessage): AsyncGenerator<Buff
     for await (const chunk of response as AsyncIterable<Buffer>) {
       const end = chunk.lastIndexOf(lineFeed) + 1
       if (end > 0) {
-        yield rest.length === 0 ? chunk.subarray(0, end) : Buffer.concat([...rest, chunk.subarray(0, end)])
+        // Copies only the line that began in an earlier chunk.
+        const start = rest.length === 0 ? 0 : chunk.indexOf(lineFeed) + 1
+        if (start > 0) yield Buffer.concat([...rest, chunk.subarray(0, start)])
+        if (start < end) yield chunk.subarray(start, end)
         rest = []
       }
       if (end < chunk.length) rest.push(chunk.subarray(end))

@@ -1,4 +1,4 @@
-import type { Entry } from './entry.ts'
+import type { Entry, ReadEntry } from './entry.ts'
 import { SortedEntries } from './sorted-entries.ts'
 
 /** The current entries of one collection, and all structures that must change together with them. */
@@ -9,9 +9,9 @@ export class Table {
   readonly indexers: Array<(key: string, entry: Entry | null) => void> = []
   #sorted: SortedEntries | null = null
 
-  constructor (exists = false, entries = new Map<string, Entry>()) {
+  constructor (exists = false, entries = new EntryMap()) {
     this.exists = exists
-    this.entries = new EntryMap(entries)
+    this.entries = entries
   }
 
   /** The entries in the order of their keys. The first call sorts them. */
@@ -35,19 +35,21 @@ export class Table {
 }
 
 /**
- * A map of entries. Until a key from the file is read, the map contains only its position in the file. With an object
- * for each key, garbage collections during the start would block the event loop twice as long.
+ * A map of entries. Until a key of the first copy is read, the map contains only its position in the file or in an
+ * `EntryList`.
  */
-class EntryMap {
+export class EntryMap {
   readonly #map: Map<string, Entry | number>
-  /** Reads the entry at a position in the file. Null if the map contains no positions. */
-  #read: ReadEntry | null = null
-  #positions = 0
+  /** Null if the map contains no positions. */
+  #read: ReadEntry | null
+  #positions: number
   /** The values that were read. This map saves the access to the entry, which is usually not in the CPU cache. */
   readonly #values = new Map<string, unknown>()
 
-  constructor (entries: Map<string, Entry>) {
-    this.#map = entries
+  constructor (positions = new Map<string, number>(), read: ReadEntry | null = null) {
+    this.#map = positions
+    this.#positions = positions.size
+    this.#read = positions.size === 0 ? null : read
   }
 
   get size (): number {
@@ -57,7 +59,7 @@ class EntryMap {
   get (key: string): Entry | undefined {
     const found = this.#map.get(key)
     if (typeof found !== 'number') return found
-    const entry = this.#read!(found)
+    const entry = this.#read!(found, copyOf(key))
     this.set(key, entry)
     return entry
   }
@@ -66,7 +68,6 @@ class EntryMap {
     const known = this.#values.get(key)
     if (known !== undefined) return known
     const entry = this.get(key)
-    // The caller's key can be a slice that keeps a large string in memory.
     if (entry !== undefined) this.#values.set(entry.key, entry.value)
     return entry?.value
   }
@@ -74,7 +75,7 @@ class EntryMap {
   /** @param entry null deletes the key */
   set (key: string, entry: Entry | null): void {
     this.#values.delete(key)
-    // The function keeps the whole file in memory.
+    // The function keeps the whole file or response in memory.
     if (this.#read !== null && typeof this.#map.get(key) === 'number' && --this.#positions === 0) this.#read = null
     if (entry === null) this.#map.delete(key)
     else this.#map.set(key, entry)
@@ -94,10 +95,13 @@ class EntryMap {
     for (const [key, found] of this.#map) yield typeof found === 'number' ? this.get(key)! : found
   }
 
-  /** Like `values`, but does not keep the entries from the file in memory. */
+  /** Like `values`, but does not keep new entries in memory. */
   * peekValues (): Generator<Entry> {
-    for (const found of this.#map.values()) yield typeof found === 'number' ? this.#read!(found) : found
+    for (const [key, found] of this.#map) yield typeof found === 'number' ? this.#read!(found, key) : found
   }
 }
 
-export type ReadEntry = (position: number) => Entry
+/** The caller's key can be a slice that keeps a large string in memory. */
+function copyOf (key: string): string {
+  return Buffer.from(key).toString()
+}

@@ -1,5 +1,5 @@
 import type { Tenant } from './copy.ts'
-import { Entry, type TextSlice } from './entry.ts'
+import { decodeText, Entry, EntryList, type TextSlice } from './entry.ts'
 import { parseTimestamp } from './timestamp.ts'
 
 /** A line of the feed without its `data`. */
@@ -16,8 +16,8 @@ export interface CollectionUpdate {
   exists: boolean
   /** True if the update contains all keys of the collection. All other keys are deleted. */
   isWhole: boolean
-  /** The new value of each changed key, or null for deleted keys. */
-  entries: Map<string, Entry | null>
+  /** The new value of each changed key, or null for deleted keys. A number is a position in `Update.list`. */
+  entries: Map<string, Entry | number | null>
 }
 
 /** Changes that become visible together. Contains only the newest change of each key. */
@@ -25,9 +25,12 @@ export class Update {
   readonly collections = new Map<string, CollectionUpdate>()
   /** The tenant to which the data belongs, if the update replaces the complete copy. Otherwise null. */
   tenant: Tenant | null
+  /** The values of a complete copy. Other updates have no list, because it keeps all received buffers in memory. */
+  readonly list: EntryList | null
 
   constructor (tenant: Tenant | null = null) {
     this.tenant = tenant
+    this.list = tenant === null ? null : new EntryList()
   }
 
   get isEmpty (): boolean {
@@ -39,13 +42,21 @@ export class Update {
    *
    * @param text the JSON text of `data`
    */
-  add ({ revision, timestamp, type, collection, key }: ChangeHead, text: string | TextSlice): void {
+  add ({ revision, timestamp, type, collection, key }: ChangeHead, text: TextSlice): void {
     if (collection === undefined) return
     if (type === 'collection-create') this.reset(collection, true)
     else if (type === 'collection-delete') this.reset(collection, false)
+    else if (key !== undefined && type !== 'put') this.set(collection, key, null)
     else if (key !== undefined) {
-      this.set(collection, key, type === 'put' ? new Entry(key, text, revision, parseTimestamp(timestamp)) : null)
+      const time = parseTimestamp(timestamp)
+      const entry = this.list?.add(text, revision, time) ?? new Entry(key, decodeText(text), revision, time)
+      this.set(collection, key, entry)
     }
+  }
+
+  /** @param found a value of `CollectionUpdate.entries` */
+  entryOf (key: string, found: Entry | number | null): Entry | null {
+    return typeof found === 'number' ? this.list!.read(found, key) : found
   }
 
   /** Deletes all keys of the collection. */
@@ -54,7 +65,7 @@ export class Update {
   }
 
   /** @param entry null deletes the key */
-  set (collection: string, key: string, entry: Entry | null): void {
+  set (collection: string, key: string, entry: Entry | number | null): void {
     let update = this.collections.get(collection)
     if (update === undefined) {
       update = { exists: true, isWhole: false, entries: new Map() }
@@ -68,7 +79,7 @@ export class Update {
     this.tenant = later.tenant ?? this.tenant
     for (const [name, { exists, isWhole, entries }] of later.collections) {
       if (isWhole) this.reset(name, exists)
-      for (const [key, entry] of entries) this.set(name, key, entry)
+      for (const [key, found] of entries) this.set(name, key, later.entryOf(key, found))
     }
   }
 }

@@ -29,7 +29,9 @@ class Saved {
   change (type: string, collection: string, key?: string, data: unknown = null): void {
     const update = new Update()
     const revision = this.copy.revision + 1
-    update.add({ revision, timestamp, type, collection, ...key === undefined ? {} : { key } }, JSON.stringify(data))
+    const bytes = Buffer.from(JSON.stringify(data))
+    const text = { bytes, start: 0, end: bytes.length }
+    update.add({ revision, timestamp, type, collection, ...key === undefined ? {} : { key } }, text)
     this.apply(update)
   }
 

@@ -117,3 +117,16 @@ t.test('escapes names in the same way for a put with and without options', async
     t.equal(putLine(key, key, key, 'id-1', [key]), `${text}\n`)
   }
 })
+
+t.test('reports the receipt of a write with an unknown outcome', async (t) => {
+  const problem = { type: '/documentation/errors#WRITE_TIMEOUT', code: 'WRITE_TIMEOUT', status: 504, detail: 'Text', receipt: 'r1' }
+  let requests = 0
+  const server = createServer((_request, response) => {
+    if (++requests === 1) response.end(`${JSON.stringify(problem)}\n`)
+    else response.writeHead(401).end()
+  }).listen(0, '127.0.0.1')
+  t.teardown(() => { server.close().closeAllConnections() })
+  await once(server, 'listening')
+  const client = new Client({ url: `http://127.0.0.1:${(server.address() as AddressInfo).port}`, tenant: 'acme' })
+  await t.rejects(client.put('settings', 'key', 1), { code: 'OUTCOME_UNKNOWN', details: { receipt: 'r1' } })
+})

@@ -1,7 +1,6 @@
 import { crc32 } from 'node:zlib'
 import type { Copy, Tenant } from '../copy.ts'
-import { Entry } from '../entry.ts'
-import type { ReadEntry } from '../table.ts'
+import { Entry, type ReadEntry } from '../entry.ts'
 import { TimeSlice } from '../time-slice.ts'
 import type { Update } from '../update.ts'
 import { ByteReader, ByteWriter } from './bytes.ts'
@@ -54,11 +53,12 @@ export function keyRecord (collection: string, key: string, entry: Entry | null)
   }
 }
 
-export function * updateRecords ({ tenant, collections }: Update): Generator<WriteRecord> {
+export function * updateRecords (update: Update): Generator<WriteRecord> {
+  const { tenant, collections } = update
   if (tenant !== null) yield tenantRecord(tenant)
   for (const [name, { exists, isWhole, entries }] of collections) {
     if (isWhole) yield collectionRecord(name, exists)
-    for (const [key, entry] of entries) yield keyRecord(name, key, entry)
+    for (const [key, found] of entries) yield keyRecord(name, key, update.entryOf(key, found))
   }
 }
 

@@ -6,14 +6,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 
-/**
- * All data of the tenant at one revision. Immutable.
- *
- * @param identity the tenant, or null if no data has been received yet
- * @param revision the copy contains all changes up to this revision
- * @param collections the rows of each collection by key; a collection without keys has the value {@link #EMPTY}
- */
-record Copy(Edit.Identity identity, long revision, Tree<String, Rows> collections) {
+/** All data of the tenant at one revision. Immutable. */
+final class Copy {
     /** The rows of one collection. The tree is null if there are no keys. */
     static final class Rows {
         final Tree<String, Row> tree;
@@ -25,6 +19,19 @@ record Copy(Edit.Identity identity, long revision, Tree<String, Rows> collection
 
     static final Rows EMPTY = new Rows(null);
     static final Copy NONE = new Copy(null, 0, null);
+
+    /** The tenant, or null if no data has been received yet. */
+    final Edit.Identity identity;
+    /** The copy contains all changes up to this revision. */
+    final long revision;
+    /** The rows of each collection by key. A collection without keys has the value {@link #EMPTY}. */
+    final Tree<String, Rows> collections;
+
+    Copy(Edit.Identity identity, long revision, Tree<String, Rows> collections) {
+        this.identity = identity;
+        this.revision = revision;
+        this.collections = collections;
+    }
 
     Tree<String, Row> rows(String collection) {
         Rows rows = Tree.get(collections, collection);
@@ -42,9 +49,9 @@ record Copy(Edit.Identity identity, long revision, Tree<String, Rows> collection
         Tree<String, Rows> all = collections;
         Map<String, Draft> drafts = new HashMap<>();
         for (Edit edit : edits) {
-            if (edit instanceof Edit.Put put) draft(drafts, put.collection()).put(put.key(), put.row());
+            if (edit instanceof Edit.Put put) draft(drafts, put.collection).put(put.key, put.row);
             else if (edit instanceof Edit.Reset reset) {
-                drafts.put(reset.collection(), new Draft(reset.exists() ? EMPTY : null));
+                drafts.put(reset.collection, new Draft(reset.exists ? EMPTY : null));
             } else if (edit instanceof Edit.Identity changed) newIdentity = changed;
         }
         for (Map.Entry<String, Draft> draft : drafts.entrySet()) {

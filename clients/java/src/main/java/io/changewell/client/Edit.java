@@ -1,13 +1,31 @@
 package io.changewell.client;
 
-/** A change to a copy, as it is read from the feed and stored in the file. */
+/** A change to a copy, as it is read from the feed and stored in the file. Records would make the jar larger. */
 sealed interface Edit {
     /** Tells which tenant of which cluster the copy belongs to. */
     record Identity(String clusterId, String tenantId, String tenant) implements Edit {}
 
     /** Sets a key, or deletes it if the row is null. */
-    record Put(String collection, String key, Row row) implements Edit {}
+    final class Put implements Edit {
+        final String collection;
+        final String key;
+        final Row row;
+
+        Put(String collection, String key, Row row) {
+            this.collection = collection;
+            this.key = key;
+            this.row = row;
+        }
+    }
 
     /** Deletes all keys of a collection. The collection then exists without keys, or does not exist. */
-    record Reset(String collection, boolean exists) implements Edit {}
+    final class Reset implements Edit {
+        final String collection;
+        final boolean exists;
+
+        Reset(String collection, boolean exists) {
+            this.collection = collection;
+            this.exists = exists;
+        }
+    }
 }

@@ -5,6 +5,12 @@ import java.util.Map;
 
 /** One line of a feed. */
 final class FeedLine {
+    private static final String REVISION = "{\"revision\":";
+    private static final String TIME = ",\"timestamp\":\"";
+    private static final int TIME_LENGTH = 24;
+    private static final String PUT = "\",\"type\":\"put\",\"tenant\":\"";
+    private static final String COLLECTION = "\",\"collection\":\"";
+    private static final String KEY = "\",\"key\":\"";
     private static final String DATA = ",\"data\":";
 
     /** The change, or null if the line does not change the copy. */
@@ -50,12 +56,36 @@ final class FeedLine {
      * @throws IllegalArgumentException if the line is invalid
      */
     static FeedLine parse(String line) {
+        FeedLine put = parsePlainPut(line);
+        if (put != null) return put;
         Map<String, Object> members = membersOf(line);
         if (members.get("progress") instanceof Map<?, ?> progress) {
             return new FeedLine(null, (Long) progress.get("lastRevision"), true, (Boolean) progress.get("atEnd"));
         }
         if (members.containsKey("problem")) throw ChangewellException.of(Json.members(members.get("problem")), 0);
         return new FeedLine(edit(members, line), (Long) members.get("revision"), false, false);
+    }
+
+    /** Returns null unless the line is a put without escapes in its names. Much faster than the JSON reader. */
+    private static FeedLine parsePlainPut(String line) {
+        int time = line.indexOf(',') + TIME.length();
+        boolean isPut = line.startsWith(REVISION) && line.startsWith(TIME, time - TIME.length())
+            && line.startsWith(PUT, time + TIME_LENGTH);
+        if (!isPut) return null;
+        int collection = line.indexOf('"', time + TIME_LENGTH + PUT.length()) + COLLECTION.length();
+        int key = line.indexOf('"', collection) + KEY.length();
+        int keyEnd = line.indexOf('"', key);
+        int data = line.indexOf(DATA, keyEnd);
+        int escape = line.indexOf('\\');
+        boolean isPlain = line.startsWith(COLLECTION, collection - COLLECTION.length())
+            && line.startsWith(KEY, key - KEY.length()) && keyEnd > 0 && data > 0 && (escape < 0 || escape > keyEnd)
+            && line.endsWith("}");
+        if (!isPlain) return null;
+        long revision = digits(line, REVISION.length(), time - TIME.length());
+        Row row = new Row(line.substring(data + DATA.length(), line.length() - 1), revision,
+            milliseconds(line.substring(time, time + TIME_LENGTH)));
+        Edit put = new Edit.Put(line.substring(collection, key - KEY.length()), line.substring(key, keyEnd), row);
+        return new FeedLine(put, revision, false, false);
     }
 
     private static Edit edit(Map<String, Object> members, String line) {
@@ -75,12 +105,20 @@ final class FeedLine {
 
     /** Parses a time such as 2026-12-22T17:12:53.928Z. Instant.parse would take half of the time of a first copy. */
     private static long milliseconds(String time) {
-        long days = LocalDate.of(digits(time, 0, 4), digits(time, 5, 7), digits(time, 8, 10)).toEpochDay();
+        long days =
+            LocalDate.of((int) digits(time, 0, 4), (int) digits(time, 5, 7), (int) digits(time, 8, 10)).toEpochDay();
         long minutes = (days * 24 + digits(time, 11, 13)) * 60 + digits(time, 14, 16);
         return (minutes * 60 + digits(time, 17, 19)) * 1000 + digits(time, 20, 23);
     }
 
-    private static int digits(String text, int from, int to) {
-        return Integer.parseInt(text, from, to, 10);
+    /** A new JVM needs much longer to compile Long.parseLong. */
+    private static long digits(String text, int from, int to) {
+        long number = 0;
+        for (int at = from; at < to; at++) {
+            int digit = text.charAt(at) - '0';
+            if (digit < 0 || digit > 9) throw new IllegalArgumentException("Invalid JSON: expected a digit.");
+            number = number * 10 + digit;
+        }
+        return number;
     }
 }

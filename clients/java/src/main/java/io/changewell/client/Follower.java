@@ -61,7 +61,7 @@ final class Follower implements Runnable {
     private void follow(URI node) throws InterruptedException {
         Copy copy = live.view().copy;
         try {
-            if (copy.identity() != null) follow(node, reloadCode == null ? copy : new Copy(copy.identity(), 0, null));
+            if (copy.identity != null) follow(node, reloadCode == null ? copy : new Copy(copy.identity, 0, null));
         } catch (ChangewellException error) {
             if (!error.code().equals("TENANT_NOT_FOUND") && !error.code().equals("CLUSTER_CHANGED")) throw error;
         }
@@ -70,13 +70,13 @@ final class Follower implements Runnable {
     }
 
     private void follow(URI node, Copy copy) throws InterruptedException {
-        boolean isReload = copy.revision() == 0;
-        String id = Http.escape(copy.identity().tenantId());
+        boolean isReload = copy.revision == 0;
+        String id = Http.escape(copy.identity.tenantId());
         // This feed is short and always complete, but its intermediate states can lack keys.
         copy = load(node, "/tenants/" + id + "/changes?since=", copy);
         Copy old = live.view().copy;
         // Only a restore can make the newest revision lower.
-        if (copy.revision() < old.revision() && copy.identity().equals(old.identity())
+        if (copy.revision < old.revision && copy.identity.equals(old.identity)
                 && !"REVISION_LOST".equals(reloadCode)) {
             throw new ChangewellException("REVISION_AHEAD", "The node has older data than the copy.", null);
         }
@@ -92,14 +92,14 @@ final class Follower implements Runnable {
      */
     private Copy load(URI node, String path, Copy start) throws InterruptedException {
         List<Edit> edits = new ArrayList<>();
-        try (Response response = get(node, path + start.revision())) {
+        try (Response response = get(node, path + start.revision)) {
             check(response, start);
             while (true) {
                 FeedLine line = next(response);
                 if (line.edit != null) edits.add(line.edit);
                 if (!line.atEnd) continue;
                 Copy copy = start.apply(edits, line.revision);
-                boolean hasCluster = copy.identity().clusterId() != null;
+                boolean hasCluster = copy.identity.clusterId() != null;
                 return hasCluster ? copy : copy.of(Objects.requireNonNullElse(response.clusterId(), ""));
             }
         }
@@ -109,7 +109,7 @@ final class Follower implements Runnable {
     private void publishSteps(URI node, String path, Copy start) throws InterruptedException {
         Copy copy = start;
         List<Edit> edits = new ArrayList<>();
-        try (Response response = get(node, path + copy.revision())) {
+        try (Response response = get(node, path + copy.revision)) {
             check(response, copy);
             while (true) {
                 FeedLine line = next(response);
@@ -127,7 +127,7 @@ final class Follower implements Runnable {
     /** Throws ChangewellException if the feed does not continue the copy. */
     private static void check(Response feed, Copy copy) throws InterruptedException {
         String clusterId = feed.clusterId();
-        String expected = copy.identity().clusterId();
+        String expected = copy.identity.clusterId();
         if (clusterId != null && expected != null && !clusterId.equals(expected)) {
             throw new ChangewellException("CLUSTER_CHANGED",
                 "The node belongs to cluster " + clusterId + ", but the copy is from another cluster.", null);
@@ -153,7 +153,7 @@ final class Follower implements Runnable {
                 return new Edit.Identity(null, id.toString(), tenant);
             }
             ChangewellException problem = response.problem();
-            Edit.Identity known = live.view().copy.identity();
+            Edit.Identity known = live.view().copy.identity;
             boolean isSameCluster = known != null && known.clusterId().equals(response.clusterId());
             if (isSameCluster && problem.code().equals("TENANT_NOT_FOUND")) live.clear(Status.State.GONE, problem);
             throw problem;

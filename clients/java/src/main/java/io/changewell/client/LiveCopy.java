@@ -51,7 +51,7 @@ final class LiveCopy {
         // The program can end as soon as it sees the copy, so the copy must be queued for the disk first.
         if (disk != null) disk.save(copy, now.toEpochMilli());
         replace(copy, isReload);
-        set(new Status(Status.State.CURRENT, copy.revision(), now, null, status.storageProblem()));
+        set(new Status(Status.State.CURRENT, copy.revision, now, null, status.storageProblem()));
     }
 
     /** Deletes all data, also on disk. */
@@ -78,10 +78,10 @@ final class LiveCopy {
         List<Change> changes = stepReceivers.isEmpty() ? List.of() : view().copy.changesTo(copy, isReload);
         newest.set(view().advance(copy));
         if (!changes.isEmpty()) {
-            Step step = new Step(copy.revision(), changes);
+            Step step = new Step(copy.revision, changes);
             for (Mailbox<Step> receiver : stepReceivers) receiver.add(step);
         }
-        SortedMap<Long, CompletableFuture<Void>> reached = awaited.headMap(copy.revision() + 1);
+        SortedMap<Long, CompletableFuture<Void>> reached = awaited.headMap(copy.revision + 1);
         // On another thread, because the application can add slow actions to the future.
         for (CompletableFuture<Void> future : reached.values()) future.completeAsync(() -> null, Mailbox.THREADS);
         reached.clear();

@@ -60,7 +60,7 @@ final class NewestView {
         view = next;
         // An odd version means that an OutOfMemoryError has interrupted the last step.
         if ((start & 1) == 1) for (Map<String, Object> cache : caches.values()) cache.clear();
-        Tree.compare(before.collections(), next.copy.collections(), this::removeChanged);
+        Tree.compare(before.collections, next.copy.collections, this::removeChanged);
         version = (start | 1) + 1;
     }
 

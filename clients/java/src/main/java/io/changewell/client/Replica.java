@@ -239,7 +239,7 @@ public final class Replica implements AutoCloseable {
     }
 
     private CompletableFuture<Long> write(String collection, String key, String json, WriteOptions options) {
-        Edit.Identity identity = live.view().copy.identity();
+        Edit.Identity identity = live.view().copy.identity;
         String id = identity == null ? tenant : identity.tenantId();
         // The id stays the same when the tenant is renamed. However, while no node confirms the copy, the URL can lead
         // to another cluster, in which the id belongs to another tenant.

@@ -79,7 +79,7 @@ final class ReplicaFile {
     Blocks.Saved read() {
         try (InputStream in = Files.newInputStream(path)) {
             Blocks.Saved saved = Blocks.read(in);
-            Edit.Identity identity = saved == null ? null : saved.copy.identity();
+            Edit.Identity identity = saved == null ? null : saved.copy.identity;
             if (identity == null || !identity.tenant().equals(tenant)) return null;
             stored = saved;
             return saved;
@@ -99,13 +99,13 @@ final class ReplicaFile {
     void write(Blocks.Saved copy, boolean isLast) {
         if (copy == stored) return;
         long now = nanoTime.getAsLong();
-        boolean hasChanges = copy.copy.collections() != stored.copy.collections()
-            || !Objects.equals(copy.copy.identity(), stored.copy.identity());
+        boolean hasChanges = copy.copy.collections != stored.copy.collections
+            || !Objects.equals(copy.copy.identity, stored.copy.identity);
         // Without an identity, there is nothing to store.
-        if (!hasChanges && (copy.copy.identity() == null || !isLast && now - writtenAt < MINUTE_NANOS)) return;
+        if (!hasChanges && (copy.copy.identity == null || !isLast && now - writtenAt < MINUTE_NANOS)) return;
         if (!isLast && failedAt != null && now - failedAt < MINUTE_NANOS) return;
         try {
-            if (copy.copy.identity() == null) delete();
+            if (copy.copy.identity == null) delete();
             else if (file == null || fileBytes > rewriteBytes) create(copy);
             else if (isOwner(now)) fileBytes += Blocks.write(file, stored.copy, copy);
             else return;

@@ -29,8 +29,11 @@ final class Response implements BodySubscriber<Response>, AutoCloseable {
     private final CompletableFuture<Flow.Subscription> subscription = new CompletableFuture<>();
     /** Lists of buffers, then {@link #END} or the error that ended the response. */
     private final BlockingQueue<Object> received = new LinkedBlockingQueue<>();
-    private List<ByteBuffer> buffers = List.of();
+    /** Complete lines. The next line starts at {@link #position}. */
+    private String lines = "";
     private int position;
+    /** The start of an incomplete line. */
+    private final ByteArrayOutputStream rest = new ByteArrayOutputStream();
 
     Response(ResponseInfo head) {
         status = head.statusCode();
@@ -49,30 +52,31 @@ final class Response implements BodySubscriber<Response>, AutoCloseable {
      * @throws ChangewellException if the connection fails, or if nothing arrives for longer than the heartbeat interval
      */
     String next() throws InterruptedException {
-        ByteArrayOutputStream start = null;
-        while (true) {
-            while (position < buffers.size()) {
-                ByteBuffer buffer = buffers.get(position);
-                byte[] bytes = new byte[lineLength(buffer)];
-                buffer.get(bytes);
-                boolean isComplete = buffer.hasRemaining();
-                if (isComplete) buffer.get();
-                else position++;
-                if (isComplete && start == null) return new String(bytes, StandardCharsets.UTF_8);
-                if (start == null) start = new ByteArrayOutputStream();
-                start.writeBytes(bytes);
-                if (isComplete) return start.toString(StandardCharsets.UTF_8);
-            }
-            if (!receive()) return start == null || start.size() == 0 ? null : start.toString(StandardCharsets.UTF_8);
+        int end;
+        while ((end = lines.indexOf('\n', position)) < 0) {
+            if (receive()) continue;
+            String last = rest.size() == 0 ? null : rest.toString(StandardCharsets.UTF_8);
+            rest.reset();
+            return last;
         }
+        String line = lines.substring(position, end);
+        position = end + 1;
+        return line;
     }
 
-    /** Returns the number of bytes before the next line feed, or before the end of the buffer. */
-    private static int lineLength(ByteBuffer buffer) {
-        for (int i = buffer.position(); i < buffer.limit(); i++) {
-            if (buffer.get(i) == '\n') return i - buffer.position();
+    /** Adds the complete lines of a buffer. Decoding all of them at once is several times faster in a new JVM. */
+    private void add(ByteBuffer buffer) {
+        byte[] bytes = new byte[buffer.remaining()];
+        buffer.get(bytes);
+        int end = bytes.length;
+        while (end > 0 && bytes[end - 1] != '\n') end--;
+        if (end > 0) {
+            rest.write(bytes, 0, end);
+            lines = lines.substring(position).concat(rest.toString(StandardCharsets.UTF_8));
+            position = 0;
+            rest.reset();
         }
-        return buffer.remaining();
+        rest.write(bytes, end, bytes.length - end);
     }
 
     @SuppressWarnings("unchecked")
@@ -94,8 +98,7 @@ final class Response implements BodySubscriber<Response>, AutoCloseable {
             received.add(END);
             return false;
         }
-        buffers = (List<ByteBuffer>) next;
-        position = 0;
+        for (ByteBuffer buffer : (List<ByteBuffer>) next) add(buffer);
         return true;
     }
 

@@ -25,7 +25,7 @@ public final class View {
      * @return the view contains exactly the changes up to this revision
      */
     public long revision() {
-        return copy.revision();
+        return copy.revision;
     }
 
     /**
@@ -35,7 +35,7 @@ public final class View {
      */
     public SortedSet<String> collections() {
         SortedSet<String> names = new TreeSet<>();
-        Tree.iterator(copy.collections(), 0, Tree.size(copy.collections()), Map.Entry::getKey)
+        Tree.iterator(copy.collections, 0, Tree.size(copy.collections), Map.Entry::getKey)
             .forEachRemaining(names::add);
         return Collections.unmodifiableSortedSet(names);
     }

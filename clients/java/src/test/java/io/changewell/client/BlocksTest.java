@@ -45,7 +45,7 @@ class BlocksTest {
 
     private static Map<String, Map<String, String>> dataOf(Copy copy) {
         Map<String, Map<String, String>> data = new TreeMap<>();
-        Tree.iterator(copy.collections(), 0, Tree.size(copy.collections()), each -> each).forEachRemaining(collection -> {
+        Tree.iterator(copy.collections, 0, Tree.size(copy.collections), each -> each).forEachRemaining(collection -> {
             Map<String, String> rows = new TreeMap<>();
             Tree<String, Row> tree = collection.getValue().tree;
             Tree.iterator(tree, 0, Tree.size(tree), each -> each).forEachRemaining(entry -> {
@@ -59,8 +59,8 @@ class BlocksTest {
 
     private static void assertSameCopy(Blocks.Saved expected, Blocks.Saved actual) {
         assertEquals(expected.confirmedAt, actual.confirmedAt);
-        assertEquals(expected.copy.revision(), actual.copy.revision());
-        assertEquals(expected.copy.identity(), actual.copy.identity());
+        assertEquals(expected.copy.revision, actual.copy.revision);
+        assertEquals(expected.copy.identity, actual.copy.identity);
         assertEquals(dataOf(expected.copy), dataOf(actual.copy));
     }
 

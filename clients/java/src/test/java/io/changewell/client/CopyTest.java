@@ -36,7 +36,7 @@ class CopyTest {
 
     @Test
     void ignoresADeletionInACollectionThatDoesNotExist() {
-        assertNull(after(Copy.NONE, new Edit.Put("s", "a", null)).collections());
+        assertNull(after(Copy.NONE, new Edit.Put("s", "a", null)).collections);
     }
 
     @Test

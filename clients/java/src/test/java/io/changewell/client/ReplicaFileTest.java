@@ -40,13 +40,13 @@ class ReplicaFileTest {
     }
 
     private void put(ReplicaFile file, String key, String text) {
-        long revision = copy.revision() + 1;
+        long revision = copy.revision + 1;
         copy = copy.apply(List.of(new Edit.Put("s", key, new Row(text, revision, 0))), revision);
         file.write(new Blocks.Saved(copy, 0), false);
     }
 
     private long storedRevision() {
-        return open().read().copy.revision();
+        return open().read().copy.revision;
     }
 
     private void changeModificationTime(Path file, Duration age) throws IOException {
@@ -60,8 +60,8 @@ class ReplicaFileTest {
         assertNull(open(other).read());
         Copy otherCopy = Copy.NONE.apply(List.of(new Edit.Identity("c", "2", other)), 7);
         open(other).write(new Blocks.Saved(otherCopy, 0), false);
-        assertEquals(copy.revision(), storedRevision());
-        assertEquals(7, open(other).read().copy.revision());
+        assertEquals(copy.revision, storedRevision());
+        assertEquals(7, open(other).read().copy.revision);
         assertEquals(List.of(), problems);
         // The Node.js library uses the same name.
         assertEquals("replica-822b33ad87c148a0", ReplicaFile.nameOf("acme"));
@@ -84,7 +84,7 @@ class ReplicaFileTest {
         String text = "\"" + "x".repeat(100_000) + "\"";
         for (int i = 0; i < 100; i++) put(file, "b", text);
         assertTrue(Files.size(file()) < 1_500_000);
-        assertEquals(copy.revision(), storedRevision());
+        assertEquals(copy.revision, storedRevision());
         assertEquals(1, Files.list(folder).count());
     }
 
@@ -130,7 +130,7 @@ class ReplicaFileTest {
         assertFalse(Files.exists(folder));
         sleep(Duration.ofSeconds(61));
         put(file, "a", "3");
-        assertEquals(copy.revision(), storedRevision());
+        assertEquals(copy.revision, storedRevision());
         assertNull(problems.get(1));
         assertEquals(2, problems.size());
     }
@@ -142,7 +142,7 @@ class ReplicaFileTest {
         file.write(new Blocks.Saved(new Copy(null, 9, null), 0), false);
         assertFalse(Files.exists(file()));
         put(file, "a", "2");
-        assertEquals(copy.revision(), storedRevision());
+        assertEquals(copy.revision, storedRevision());
     }
 
     @Test
