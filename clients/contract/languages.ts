@@ -15,15 +15,15 @@ export interface Language {
 /** All client libraries. A new library needs only an entry in this list. */
 export const languages: Language[] = [
   { name: 'Node', command: () => [process.execPath, nodeAdapter()], missing: false },
-  {
-    name: 'Java',
-    // These options reduce the CPU time of a short process.
-    command: () => [
-      'java', '-XX:TieredStopAtLevel=1', '-XX:+UseSerialGC', '-cp', javaClasspath(), 'io.changewell.client.contract.Adapter',
-    ],
-    missing: withoutJdk,
-  },
+  { name: 'Java', command: javaAdapter, missing: withoutJdk },
 ]
+
+/** `clients/java/test/native-image.sh` sets `JAVA_ADAPTER` to the path of a native image. */
+function javaAdapter (): string[] {
+  if (process.env.JAVA_ADAPTER !== undefined) return [process.env.JAVA_ADAPTER]
+  // These options reduce the CPU time of a short process.
+  return ['java', '-XX:TieredStopAtLevel=1', '-XX:+UseSerialGC', '-cp', javaClasspath(), 'io.changewell.client.contract.Adapter']
+}
 
 /** Bundles the adapter, because starting it from TypeScript takes several times longer. */
 function nodeAdapter (): string {

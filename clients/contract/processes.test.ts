@@ -64,7 +64,7 @@ testClients('the process can end without close()', async (t, _adapter, language)
   t.equal(adapter.process.exitCode, 0)
 })
 
-const count = 200
+const count = 500
 
 testClients(`${count} replicas do not reconnect at the same time after a restart`, async (t, _adapter, language) => {
   const tenant = await Tenant.create(node)

@@ -25,7 +25,7 @@ export interface Step {
   changes: { type: 'put' | 'delete', collection: string, key: string, text?: string }[]
 }
 
-/** Long enough for 200 replicas on a busy machine. */
+/** Long enough for 500 replicas on a busy machine. */
 const timeoutMs = 120_000
 
 /** A replica in an adapter process. */
