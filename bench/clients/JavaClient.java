@@ -17,8 +17,8 @@ import java.util.Map;
 import java.util.concurrent.Callable;
 
 /**
- * Compares the Java client with a plain map, and prints the results as JSON. Arguments: the URL of a node, and an
- * empty folder.
+ * Compares the Java client with a plain map, and prints the results as JSON. Arguments: an empty folder, the URL of a
+ * node, and optionally {@code first-copy} to measure nothing else.
  */
 public class JavaClient {
     private static final int WRITES = 200;
@@ -27,14 +27,18 @@ public class JavaClient {
     private static double ms;
 
     public static void main(String[] args) throws Exception {
-        String url = args[0];
-        Path folder = Path.of(args[1]);
+        Path folder = Path.of(args[0]);
+        String url = args[1];
         Callable<Replica> open = () -> Replica.at(url).tenant("bench").folder(folder).open(Duration.ofMinutes(1));
 
         Map<String, String> plain = timed(() -> download(url));
         double plainCopyMs = ms;
         timed(open).close();
-        double firstCopyMs = ms;
+        System.out.printf("{\"firstCopy\":[%f,%f]", plain.size() / ms * 1000, plain.size() / plainCopyMs * 1000);
+        if (args.length > 2) {
+            System.out.println("}");
+            return;
+        }
 
         Path file = folder.resolve("plain");
         Files.write(file, plain.entrySet().stream().map(entry -> entry.getKey() + "\t" + entry.getValue()).toList());
@@ -73,8 +77,8 @@ public class JavaClient {
             readable[at] = (System.nanoTime() - startedAt) / 1e6;
         }
         replica.close();
-        System.out.printf("{\"firstCopy\":[%f,%f],\"copyOnDisk\":[%f,%f],\"reads\":[%f,%f],\"write\":[%f,%f]}%n",
-            plain.size() / firstCopyMs * 1000, plain.size() / plainCopyMs * 1000, copyOnDiskMs, plainFileMs,
+        System.out.printf(",\"copyOnDisk\":[%f,%f],\"reads\":[%f,%f],\"write\":[%f,%f]}%n",
+            copyOnDiskMs, plainFileMs,
             median(reads), median(plainReads), median(readable), median(confirmed));
     }
 

@@ -9,9 +9,9 @@ import { quantile } from '../measure/quantile.ts'
 import type { Pair } from './pair.ts'
 import type * as ReadRate from './read-rate.ts'
 
-// Measures the Node.js client beside a plain map, and prints the results as JSON. Arguments: the URL of a node, and an
-// empty folder.
-const [url = '', folder = ''] = process.argv.slice(2)
+// Measures the Node.js client beside a plain map, and prints the results as JSON. Arguments: an empty folder, the URL
+// of a node, and optionally `first-copy` to measure nothing else.
+const [folder = '', url = '', only] = process.argv.slice(2)
 const options = { url, tenant: 'bench', folder }
 const writes = 200
 const warmupWrites = 2000
@@ -80,6 +80,14 @@ const plainCopy = await timed(download)
 const firstCopy = await timed(() => openReplica(options))
 await firstCopy.result.close()
 const plain: Map<string, unknown> = plainCopy.result
+const copyResults: Record<string, Pair> = {
+  firstCopy: [plain.size / firstCopy.ms * 1000, plain.size / plainCopy.ms * 1000],
+  firstCopyPause: [firstCopy.pauseMs, plainCopy.pauseMs],
+}
+if (only !== undefined) {
+  process.stdout.write(`${JSON.stringify(copyResults)}\n`)
+  process.exit()
+}
 
 const file = join(folder, 'plain.json')
 await writeFile(file, JSON.stringify([...plain]))
@@ -106,8 +114,7 @@ const write = await writeMs()
 await replica.close()
 
 const results: Record<string, Pair> = {
-  firstCopy: [plain.size / firstCopy.ms * 1000, plain.size / plainCopy.ms * 1000],
-  firstCopyPause: [firstCopy.pauseMs, plainCopy.pauseMs],
+  ...copyResults,
   copyOnDisk: [copyOnDisk.ms, plainFile.ms],
   copyOnDiskPause: [copyOnDisk.pauseMs, plainFile.pauseMs],
   reads,

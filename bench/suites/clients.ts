@@ -1,6 +1,7 @@
 import { mkdir, rm, writeFile } from 'node:fs/promises'
 import { loadavg } from 'node:os'
 import { join } from 'node:path'
+import { replayFeed } from '../clients/feed-replay.ts'
 import type { Pair } from '../clients/pair.ts'
 import { endChildren, runProgram } from '../children.ts'
 import { changewellLifecycle } from '../lifecycle/changewell.ts'
@@ -18,6 +19,8 @@ type Results = Record<string, Pair>
 const figures: Array<Pick<Figure, 'title' | 'unit' | 'better'> & { name: string }> = [
   { name: 'firstCopy', title: 'first copy from a node', unit: 'keys/s', better: 'higher' },
   { name: 'firstCopyPause', title: 'longest pause of the event loop meanwhile', unit: 'ms', better: 'lower' },
+  { name: 'replay', title: 'first copy from a recording', unit: 'keys/s', better: 'higher' },
+  { name: 'replayPause', title: 'longest pause of the event loop meanwhile', unit: 'ms', better: 'lower' },
   { name: 'copyOnDisk', title: 'start with a copy on disk', unit: 'ms', better: 'lower' },
   { name: 'copyOnDiskPause', title: 'longest pause of the event loop meanwhile', unit: 'ms', better: 'lower' },
   { name: 'reads', title: '`get` of a random key', unit: 'calls/s', better: 'higher' },
@@ -33,6 +36,8 @@ export async function clients ({ dist, quick, print, records: wanted }: SuiteOpt
     const system = changewellLifecycle(dist)
     const server = await system.start(join(folder, 'data'))
     await system.write(server, records(count))
+    const url = `http://127.0.0.1:${server.port}`
+    const replayUrl = await replayFeed(url, 'bench')
     const classes = join(folder, 'classes')
     await mkdir(classes)
     await runProgram(['javac', '-d', classes, '-sourcepath', 'clients/java/src/main/java', 'bench/clients/JavaClient.java'])
@@ -41,12 +46,17 @@ export async function clients ({ dist, quick, print, records: wanted }: SuiteOpt
       Java: ['java', '-cp', classes, 'JavaClient'],
     }
     let runs = 0
+    const run = async (command: [string, ...string[]], ...args: string[]): Promise<Results> => {
+      const copy = join(folder, `copy-${++runs}`)
+      await mkdir(copy)
+      return JSON.parse(await runProgram([...command, copy, ...args])) as Results
+    }
     const measurements = Object.entries(commands).map(([name, command]) => ({
       name,
-      async measure () {
-        const copy = join(folder, `copy-${++runs}`)
-        await mkdir(copy)
-        return JSON.parse(await runProgram([...command, `http://127.0.0.1:${server.port}`, copy])) as Results
+      async measure (): Promise<Results> {
+        const { firstCopy, firstCopyPause } = await run(command, replayUrl, 'first-copy')
+        const pause = firstCopyPause === undefined ? {} : { replayPause: firstCopyPause }
+        return { ...await run(command, url), replay: firstCopy!, ...pause }
       },
     }))
     const samples = await inRounds(measurements, rounds)
@@ -77,7 +87,8 @@ function sectionOf (name: string, results: Results[]): Section {
     title: name,
     subject: 'client',
     about: 'The plain program reads the same feed or a file with the same data, and fills a map. For writes, it only waits for the ' +
-      'response of the node. Copies are measured in a new process, and writes after 2,000 earlier writes.',
+      'response of the node. Copies are measured in a new process, and writes after 2,000 earlier writes. The node needs ' +
+      'more than one core to send a copy. With a recording of its response, the client can use both cores.',
     figures: measured.map(({ name, ...figure }) => ({
       ...figure,
       subject: results.map((result) => result[name]![0]),
