@@ -13,8 +13,8 @@ export interface CallerLoad {
 
 export interface GoJob extends CallerLoad {
   server: 'changewell' | 'etcd'
-  /** `batch` writes 100 keys in one request. */
-  operation: 'put' | 'batch' | 'get'
+  /** `batch` writes 100 keys atomically. `bulk` sends 16 independent writes in one request, and only to Changewell. */
+  operation: 'put' | 'batch' | 'bulk' | 'get'
   /** If true, each write creates a key. By default, the requests use the same 10,000 keys. */
   hasNewKeys?: boolean
 }

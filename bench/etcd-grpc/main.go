@@ -17,7 +17,7 @@ import (
 
 type job struct {
 	Server        string  `json:"server"`    // "changewell" or "etcd"
-	Operation     string  `json:"operation"` // "put", "batch" or "get"
+	Operation     string  `json:"operation"` // "put", "batch", "bulk" or "get"
 	HasNewKeys    bool    `json:"hasNewKeys"`
 	Callers       int     `json:"callers"`
 	WarmupSeconds float64 `json:"warmupSeconds"`

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"io"
@@ -16,10 +17,11 @@ import (
 const (
 	keyCount  = 10_000
 	batchSize = 100
+	bulkSize  = 16
 )
 
-// operations has the same names for each server. An operation sends one request, and n selects its keys. The program
-// exits if a request fails.
+// operations has the same names for each server, but etcd has no "bulk". An operation sends one request, and n selects
+// its keys. The program exits if a request fails.
 type operations map[string]func(n int)
 
 func etcd(port, value string) operations {
@@ -55,10 +57,10 @@ func changewell(port, value string) operations {
 		MaxIdleConnsPerHost: 1000,
 		IdleConnTimeout:     30 * time.Second,
 	}}
-	send := func(method, path, body string) {
+	sendAs := func(contentType, method, path, body string) []byte {
 		request, err := http.NewRequest(method, "http://127.0.0.1:"+port+path, strings.NewReader(body))
 		check(err)
-		request.Header.Set("content-type", "application/json")
+		request.Header.Set("content-type", contentType)
 		response, err := client.Do(request)
 		check(err)
 		defer response.Body.Close()
@@ -67,16 +69,27 @@ func changewell(port, value string) operations {
 		if response.StatusCode > 299 {
 			log.Fatalf("%s %s failed with status %d: %s", method, path, response.StatusCode, text)
 		}
+		return text
+	}
+	send := func(method, path, body string) { sendAs("application/json", method, path, body) }
+	changes := func(n, count int) []string {
+		all := make([]string, count)
+		for i := range all {
+			all[i] = fmt.Sprintf(`{"tenant":"bench","collection":"values","key":"%s","data":%s}`, key(n*count+i), value)
+		}
+		return all
 	}
 	keys := "/tenants/bench/collections/values/keys/"
 	return operations{
 		"put": func(n int) { send("PUT", keys+key(n), `{"data":`+value+`}`) },
 		"batch": func(n int) {
-			changes := make([]string, batchSize)
-			for i := range changes {
-				changes[i] = fmt.Sprintf(`{"tenant":"bench","collection":"values","key":"%s","data":%s}`, key(n*batchSize+i), value)
+			send("POST", "/changes", `{"changes":[`+strings.Join(changes(n, batchSize), ",")+`]}`)
+		},
+		"bulk": func(n int) {
+			outcomes := sendAs("application/x-ndjson", "POST", "/changes", strings.Join(changes(n, bulkSize), "\n")+"\n")
+			if bytes.Count(outcomes, []byte(`{"revision":`)) != bulkSize {
+				log.Fatalf("a bulk write failed: %s", outcomes)
 			}
-			send("POST", "/changes", `{"changes":[`+strings.Join(changes, ",")+`]}`)
 		},
 		"get": func(n int) { send("GET", keys+key(n), "") },
 	}

@@ -58,6 +58,14 @@ export async function etcdGrpc (options: SuiteOptions): Promise<void> {
       keysEach: 100,
       ...withGo('batch'),
     }, {
+      title: 'Bulk writes',
+      about: `Each request to Changewell has ${bulkLines} independent writes as NDJSON. etcd has no such request, so its callers send one put ` +
+        'at a time. The CPU time is per write.',
+      unit: 'writes per second',
+      callers: [64, 256],
+      changewell: { server: changewell, load: (plan) => withGo('bulk').changewell.load(plan).then(perLine) },
+      etcd: withGo('put').etcd,
+    }, {
       title: 'Linearizable reads',
       about: 'Each request reads one key.',
       unit: 'reads per second',
@@ -111,7 +119,8 @@ export async function etcdGrpc (options: SuiteOptions): Promise<void> {
         'Measured with `npm run bench -- etcd-grpc` ([how to read the results](../../docs/operating/benchmarks.md)). A Go program sends the ' +
         'requests: to etcd with its official client, which uses gRPC, and to Changewell over HTTP/1.1. Each caller waits for its response ' +
         'before it sends the next request. All callers of etcd share one connection, as is usual for gRPC.',
-        `Each server first gets ${firstSeconds} seconds of load. Then, the servers take turns in ${schedule.rounds} rounds of ${schedule.seconds} ` +
+        `Each server first gets ${firstSeconds} seconds of load from 64 callers. Before measurements with one caller, it also gets ` +
+        `${Math.ceil(firstSeconds / 3)} seconds of that load. Then, the servers take turns in ${schedule.rounds} rounds of ${schedule.seconds} ` +
         'seconds. Values are medians of the rounds. A ratio is the median of the ratios of all rounds, with the minimum and the maximum in ' +
         'parentheses. Above 1×, Changewell is better. CPU time is the time of the server, without the client.',
       ],
@@ -120,6 +129,13 @@ export async function etcdGrpc (options: SuiteOptions): Promise<void> {
     })
     await publish('etcd-grpc', page, options)
   })
+}
+
+/** Must equal `bulkSize` in the Go client. */
+const bulkLines = 16
+
+function perLine (result: LoadResult): LoadResult {
+  return { ...result, perSecond: result.perSecond * bulkLines, responses: result.responses * bulkLines }
 }
 
 function goClientOf (program: string, changewell: BenchServer, etcd: BenchServer) {
@@ -139,6 +155,8 @@ async function compare (
   const ofFollowers = etcd.server.pids.length > 1 ? [followerCpuTime] : []
   const figures = []
   for (const callers of counts) {
+    // A single caller uses other code paths, which the JIT compiler has not seen yet.
+    if (callers === 1) for (const [, { load }] of servers) await load({ callers, warmupSeconds: 0, seconds: firstSeconds / 3 })
     const samples = await inRounds(servers.map(([name, { server, load }]) => (
       { name, measure: () => withCpuTime(server, () => load({ callers, ...schedule })) })), rounds)
     const title = `${callers} caller${callers === 1 ? '' : 's'}`

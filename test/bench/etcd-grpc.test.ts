@@ -56,6 +56,9 @@ t.test('counts each request from Go to Changewell and etcd', {
       t.equal(await revisionOf[server](), before + responses * revisions, `${operation} in ${server}`)
     }
   }
+  const before = await node.revision()
+  const { responses } = await client.load({ server: 'changewell', operation: 'bulk', ...plan })
+  t.equal(await node.revision(), before + responses * 16, 'bulk in changewell')
   const { body } = await node.get('/tenants/bench/collections/values/keys/key-009999')
   t.same(body.data, JSON.parse(value))
 })
