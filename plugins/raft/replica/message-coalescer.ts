@@ -39,6 +39,8 @@ export class MessageCoalescer {
     this.#sendResponse(to)
     if (type === 'append' && message.entries.length === 0) this.#holdCommit(message)
     else this.#send(message)
+    // The timer of a dropped append would send the next one too early.
+    if (this.#commits.size === 0) this.#stopTimer()
   }
 
   /** Sends the responses of this event loop turn. */
@@ -57,8 +59,13 @@ export class MessageCoalescer {
   }
 
   close (): void {
-    if (this.#timer !== null) clearTimeout(this.#timer)
+    this.#stopTimer()
     this.#commits.clear()
+  }
+
+  #stopTimer (): void {
+    if (this.#timer !== null) clearTimeout(this.#timer)
+    this.#timer = null
   }
 
   #holdResponse (message: AppendResponse): void {

@@ -1,3 +1,4 @@
+import { mock } from 'node:test'
 import t, { type Test } from 'tap'
 import fc from 'fast-check'
 import type { Append, AppendResponse, Entry, Message } from '../../../plugins/raft/core/index.ts'
@@ -124,3 +125,20 @@ function supersedes (later: Message, missing: Message): boolean {
   }
   return later.type === 'append-response' && missing.type === 'append-response' && later.index >= missing.index
 }
+
+t.test('delays an empty append for the whole time after an earlier one was dropped', async (t) => {
+  mock.timers.enable({ apis: ['setTimeout'] })
+  try {
+    const { coalescer, sent } = build(t)
+    coalescer.send(append('2', 5, 5))
+    coalescer.send(append('2', 5, 5, 1))
+    mock.timers.tick(1)
+    coalescer.send(append('2', 6, 6))
+    mock.timers.tick(1)
+    t.same(sent, [append('2', 5, 5, 1)])
+    mock.timers.tick(1)
+    t.same(sent.slice(1), [append('2', 6, 6)])
+  } finally {
+    mock.timers.reset()
+  }
+})
