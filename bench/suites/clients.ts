@@ -87,8 +87,8 @@ function sectionOf (name: string, results: Results[]): Section {
     title: name,
     subject: 'client',
     about: 'The plain program reads the same feed or a file with the same data, and fills a map. For writes, it only waits for the ' +
-      'response of the node. Copies are measured in a new process, and writes after 2,000 earlier writes. The node needs ' +
-      'more than one core to send a copy. With a recording of its response, the client can use both cores.',
+      'response of the node. Copies are measured in a new process, and writes after 2,000 earlier writes. While the node ' +
+      'sends a copy, it uses more than one core. Replaying a recorded response leaves all cores to the client.',
     figures: measured.map(({ name, ...figure }) => ({
       ...figure,
       subject: results.map((result) => result[name]![0]),

@@ -60,7 +60,7 @@ export async function etcdGrpc (options: SuiteOptions): Promise<void> {
     }, {
       title: 'Bulk writes',
       about: `Each request to Changewell has ${bulkLines} independent writes as NDJSON. etcd has no such request, so its callers send one put ` +
-        'at a time. The CPU time is per write.',
+        'at a time. The CPU time is per write, but the latency is per request.',
       unit: 'writes per second',
       callers: [64, 256],
       changewell: { server: changewell, load: (plan) => withGo('bulk').changewell.load(plan).then(perLine) },
@@ -120,7 +120,7 @@ export async function etcdGrpc (options: SuiteOptions): Promise<void> {
         'requests: to etcd with its official client, which uses gRPC, and to Changewell over HTTP/1.1. Each caller waits for its response ' +
         'before it sends the next request. All callers of etcd share one connection, as is usual for gRPC.',
         `Each server first gets ${firstSeconds} seconds of load from 64 callers. Before measurements with one caller, it also gets ` +
-        `${Math.ceil(firstSeconds / 3)} seconds of that load. Then, the servers take turns in ${schedule.rounds} rounds of ${schedule.seconds} ` +
+        `${Math.ceil(firstSeconds / 3)} seconds of load from one caller. Then, the servers take turns in ${schedule.rounds} rounds of ${schedule.seconds} ` +
         'seconds. Values are medians of the rounds. A ratio is the median of the ratios of all rounds, with the minimum and the maximum in ' +
         'parentheses. Above 1×, Changewell is better. CPU time is the time of the server, without the client.',
       ],

@@ -115,7 +115,7 @@ testClients('reads changes with any combination of optional members', async (t, 
   for (const replica of [following, await adapter.open(t, options)]) await hasDataOf(t, replica, node.url, tenant.name)
 })
 
-testClients('reads changes with any names and notes, in the first copy and afterwards', async (t, adapter) => {
+testClients('reads unusual names, tags and messages in the first copy and in later changes', async (t, adapter) => {
   const tenant = await Tenant.create(node)
   const names = ['plain', 'longer-than-13-characters', 'ü', '🙂', 'a"b', 'a\\', '","key":"x', ',"data":1', 'a\u2028b']
   await node.post(`/tenants/${tenant.name}/collections`, { name: 'größe' })
@@ -127,7 +127,7 @@ testClients('reads changes with any names and notes, in the first copy and after
         { ...place, key: `${name} with notes`, tags: ['a', 'data'], message: name, data: round },
         { ...place, key: `${name} without data` },
         { ...place, data: { key: name } },
-        // The characters of this value are split between chunks of the response.
+        // This value is so large that chunk boundaries split multi-byte characters.
         { ...place, key: `${name} large`, data: `${round}${'🙂€'.repeat(10_000)}` },
       ]
     }))

@@ -2,7 +2,7 @@ import { spawnSync } from 'node:child_process'
 import t from 'tap'
 import { project } from '../support/project.ts'
 
-// The version tag contains a hash of all V8 flags.
+// `cachedDataVersionTag()` changes when a V8 flag changes.
 const program = `
   import { mock } from 'node:test'
   import { cachedDataVersionTag } from 'node:v8'

@@ -28,8 +28,8 @@ export class Copy {
   }
 
   /**
-   * Fills an empty copy with a complete copy from the feed. The copy takes over the maps of the update, because copying
-   * 100,000 keys would block the event loop for 50 ms. The update must not be used afterwards.
+   * Fills this empty copy from an update that contains all keys. The copy takes over the maps of the update, because
+   * copying 100,000 keys would block the event loop for 50 ms. The update must not be used afterwards.
    */
   load ({ tenant, collections, list }: Update, revision: number): void {
     this.revision = revision

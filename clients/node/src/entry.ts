@@ -49,7 +49,7 @@ export class Entry {
   }
 }
 
-/** Number of members of an entry in `EntryList`. */
+/** `EntryList` stores five numbers per entry: buffer index, start, end, revision and timestamp. */
 const numbersEach = 5
 
 /**

@@ -62,16 +62,16 @@ const plainPut = new RegExp(`{"revision":(\\d+),"timestamp":"(${plain})","type":
   `"collection":"(${plain})","key":"(${plain})("(?:,"author":"${plain}")?,"data":)`, 'y')
 
 /**
- * Like `parseLine`, but three times as fast. Returns null unless the line is a put with simple names.
+ * Like `parseLine`, but faster. Returns null unless the line is a put whose names are ASCII without escapes.
  *
- * @param characters one character for each byte
+ * @param characters `bytes` decoded as Latin-1, so both have the same offsets
  */
 function parsePlainPut (bytes: Buffer, characters: string, start: number, end: number): Line | null {
   plainPut.lastIndex = start
   const match = plainPut.exec(characters)
   if (match === null || bytes[end - 1] !== closingBrace) return null
   const keyEnd = plainPut.lastIndex - match[5]!.length
-  // A part of the match would keep all characters in memory.
+  // Copies the key, because a substring would keep the whole chunk in memory.
   const key = bytes.toString('latin1', keyEnd - match[4]!.length, keyEnd)
   return {
     head: { revision: Number(match[1]), timestamp: match[2]!, type: 'put', collection: match[3]!, key },

@@ -75,7 +75,7 @@ export class EntryMap {
   /** @param entry null deletes the key */
   set (key: string, entry: Entry | null): void {
     this.#values.delete(key)
-    // The function keeps the whole file or response in memory.
+    // Releases `#read` when no positions remain, because it keeps the whole file or response in memory.
     if (this.#read !== null && typeof this.#map.get(key) === 'number' && --this.#positions === 0) this.#read = null
     if (entry === null) this.#map.delete(key)
     else this.#map.set(key, entry)
@@ -95,7 +95,7 @@ export class EntryMap {
     for (const [key, found] of this.#map) yield typeof found === 'number' ? this.get(key)! : found
   }
 
-  /** Like `values`, but does not keep new entries in memory. */
+  /** Like `values`, but does not cache the entries that it creates. */
   * peekValues (): Generator<Entry> {
     for (const [key, found] of this.#map) yield typeof found === 'number' ? this.#read!(found, key) : found
   }

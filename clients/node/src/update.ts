@@ -25,7 +25,7 @@ export class Update {
   readonly collections = new Map<string, CollectionUpdate>()
   /** The tenant to which the data belongs, if the update replaces the complete copy. Otherwise null. */
   tenant: Tenant | null
-  /** The values of a complete copy. Other updates have no list, because it keeps all received buffers in memory. */
+  /** The values of a complete copy. Null for other updates, because the list keeps all received buffers in memory. */
   readonly list: EntryList | null
 
   constructor (tenant: Tenant | null = null) {

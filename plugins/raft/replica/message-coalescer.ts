@@ -39,7 +39,7 @@ export class MessageCoalescer {
     this.#sendResponse(to)
     if (type === 'append' && message.entries.length === 0) this.#holdCommit(message)
     else this.#send(message)
-    // The timer of a dropped append would send the next one too early.
+    // If the timer kept running, it would send the next empty append too early.
     if (this.#commits.size === 0) this.#stopTimer()
   }
 

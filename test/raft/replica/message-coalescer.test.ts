@@ -126,7 +126,7 @@ function supersedes (later: Message, missing: Message): boolean {
   return later.type === 'append-response' && missing.type === 'append-response' && later.index >= missing.index
 }
 
-t.test('delays an empty append for the whole time after an earlier one was dropped', async (t) => {
+t.test('restarts the delay after an empty append is dropped', async (t) => {
   mock.timers.enable({ apis: ['setTimeout'] })
   try {
     const { coalescer, sent } = build(t)

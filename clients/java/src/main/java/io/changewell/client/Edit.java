@@ -1,6 +1,9 @@
 package io.changewell.client;
 
-/** A change to a copy, as it is read from the feed and stored in the file. Records would make the jar larger. */
+/**
+ * A change to a copy, as it is read from the feed and stored in the file. {@link Put} and {@link Reset} are classes,
+ * because Java records would make the jar larger.
+ */
 sealed interface Edit {
     /** Tells which tenant of which cluster the copy belongs to. */
     record Identity(String clusterId, String tenantId, String tenant) implements Edit {}

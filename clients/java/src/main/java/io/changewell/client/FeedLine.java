@@ -111,7 +111,7 @@ final class FeedLine {
         return (minutes * 60 + digits(time, 17, 19)) * 1000 + digits(time, 20, 23);
     }
 
-    /** A new JVM needs much longer to compile Long.parseLong. */
+    /** Replaces Long.parseLong, which takes the JIT compiler longer to optimize. */
     private static long digits(String text, int from, int to) {
         long number = 0;
         for (int at = from; at < to; at++) {

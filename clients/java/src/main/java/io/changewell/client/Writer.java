@@ -21,7 +21,7 @@ import java.util.concurrent.atomic.AtomicLong;
  */
 final class Writer {
     private static final int REQUESTS_MAX = 2;
-    /** Up to this many writes are not split, because each request has a fixed cost. */
+    /** Writes are split between requests only above this count, because each request has a fixed cost. */
     private static final int SHARE_MIN = 16;
     private static final int LINES_MAX = 1000;
     /** By default, some proxies reject larger requests. */
@@ -125,7 +125,7 @@ final class Writer {
     private synchronized boolean take(Set<String> keys, List<Write> writes) {
         writes.clear();
         int bytes = 0;
-        // The node works on one half of the keys while this process works on the other.
+        // Takes half of the unfinished keys, so that the client can prepare one request while the node handles another.
         int share = keys == waiting ? Math.max(SHARE_MIN, unfinished.size() / 2) : 1;
         for (Iterator<String> next = keys.iterator(); next.hasNext() && writes.size() < share;) {
             String key = next.next();
