@@ -151,12 +151,15 @@ async function compare (
   { rounds, ...schedule }: Schedule, firstSeconds: number
 ): Promise<Section> {
   const servers = Object.entries({ Changewell: changewell, etcd })
-  for (const [, { load }] of servers) await load({ callers: 64, warmupSeconds: 0, seconds: firstSeconds })
+  const warmUp = async (callers: number, seconds: number): Promise<void> => {
+    for (const [, { load }] of servers) await load({ callers, warmupSeconds: 0, seconds })
+  }
+  await warmUp(64, firstSeconds)
   const ofFollowers = etcd.server.pids.length > 1 ? [followerCpuTime] : []
   const figures = []
   for (const callers of counts) {
     // A single caller uses other code paths, which the JIT compiler has not seen yet.
-    if (callers === 1) for (const [, { load }] of servers) await load({ callers, warmupSeconds: 0, seconds: firstSeconds / 3 })
+    if (callers === 1) await warmUp(callers, firstSeconds / 3)
     const samples = await inRounds(servers.map(([name, { server, load }]) => (
       { name, measure: () => withCpuTime(server, () => load({ callers, ...schedule })) })), rounds)
     const title = `${callers} caller${callers === 1 ? '' : 's'}`
