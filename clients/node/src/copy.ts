@@ -36,7 +36,7 @@ export class Copy {
     this.tenant = tenant
     for (const [name, { exists, entries }] of collections) {
       entries.forEach((entry, key) => { if (entry === null) entries.delete(key) })
-      this.tables.set(name, new Table(exists, new EntryMap(entries as Map<string, number>, list?.read)))
+      this.tables.set(name, new Table(exists, new EntryMap(entries as Map<string, number>, list)))
     }
   }
 

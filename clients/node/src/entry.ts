@@ -56,14 +56,16 @@ const numbersEach = 5
  * Stores entries as numbers until they are read. With an object for each key of a large copy, garbage collections would
  * block the event loop twice as long.
  */
-export class EntryList {
-  readonly #buffers: Buffer[] = []
+export class EntryList implements EntrySource {
+  /** Each buffer with its number of entries that were not released. */
+  readonly #buffers: Array<{ bytes: Buffer, entries: number } | null> = []
   #numbers = new Float64Array(numbersEach)
   #length = 0
 
   /** Returns the position of the entry. */
   add ({ bytes, start, end }: TextSlice, revision: number, timestamp: number): number {
-    if (this.#buffers.at(-1) !== bytes) this.#buffers.push(bytes)
+    if (this.#buffers.at(-1)?.bytes !== bytes) this.#buffers.push({ bytes, entries: 0 })
+    this.#buffers.at(-1)!.entries++
     const position = this.#length
     if (position === this.#numbers.length) {
       const larger = new Float64Array(2 * position)
@@ -80,16 +82,26 @@ export class EntryList {
     return position
   }
 
-  readonly read: ReadEntry = (position, key) => {
+  read (position: number, key: string): Entry {
     const numbers = this.#numbers
-    const bytes = this.#buffers[numbers[position]!]!
+    const { bytes } = this.#buffers[numbers[position]!]!
     const text = { bytes, start: numbers[position + 1]!, end: numbers[position + 2]! }
     return new Entry(key, text, numbers[position + 3]!, numbers[position + 4]!)
   }
+
+  release (position: number): void {
+    const buffer = this.#numbers[position]!
+    if (--this.#buffers[buffer]!.entries === 0) this.#buffers[buffer] = null
+  }
 }
 
-/** Creates the entry at a position in a file or in an `EntryList`. */
-export type ReadEntry = (position: number, key: string) => Entry
+/** A file or an `EntryList`. */
+export interface EntrySource {
+  /** Creates the entry at a position. */
+  read (position: number, key: string): Entry
+  /** Called once for a position that will not be read again. */
+  release? (position: number): void
+}
 
 /** Freezes a JSON value and everything in it, because all readers share it. */
 function freeze (value: unknown): unknown {

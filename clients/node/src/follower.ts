@@ -90,9 +90,19 @@ export class Follower {
   /** @param since the revision of the copy, or 0 to replace the copy */
   async #follow (node: string, tenant: Tenant, since: number): Promise<void> {
     const { copy } = this.#options
-    const { id } = tenant
+    const clusterId = await this.#catchUp(node, tenant, since)
+    void this.#learnNodes(node)
+    const changes = await this.#open(node, `/changes?tenant=${tenant.id}&since=${copy.revision}`, clusterId)
+    for await (const { update, revision } of readFeed(changes, null)) this.#report(revision, update)
+  }
+
+  /**
+   * Reads the feed of the tenant to its end, and returns the id of the cluster. In `#follow`, this code would keep the
+   * received data in memory until the connection ends.
+   */
+  async #catchUp (node: string, tenant: Tenant, since: number): Promise<string> {
     // This feed is complete even if old history was deleted. Only its end is a consistent state.
-    const feed = await this.#open(node, `/tenants/${id}/changes?since=${since}`, tenant.clusterId)
+    const feed = await this.#open(node, `/tenants/${tenant.id}/changes?since=${since}`, tenant.clusterId)
     const clusterId = clusterOf(feed)
     for await (const { update, revision, atEnd } of readFeed(feed, since === 0 ? { ...tenant, clusterId } : null)) {
       if (!atEnd) continue
@@ -101,9 +111,7 @@ export class Follower {
       this.#report(revision, update)
       break
     }
-    void this.#learnNodes(node)
-    const changes = await this.#open(node, `/changes?tenant=${id}&since=${copy.revision}`, clusterId)
-    for await (const { update, revision } of readFeed(changes, null)) this.#report(revision, update)
+    return clusterId
   }
 
   /** Opens a stream. Fails if the node belongs to another cluster. An empty id matches all clusters. */

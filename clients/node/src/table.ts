@@ -1,4 +1,4 @@
-import type { Entry, ReadEntry } from './entry.ts'
+import type { Entry, EntrySource } from './entry.ts'
 import { SortedEntries } from './sorted-entries.ts'
 
 /** The current entries of one collection, and all structures that must change together with them. */
@@ -41,15 +41,15 @@ export class Table {
 export class EntryMap {
   readonly #map: Map<string, Entry | number>
   /** Null if the map contains no positions. */
-  #read: ReadEntry | null
+  #source: EntrySource | null
   #positions: number
   /** The values that were read. This map saves the access to the entry, which is usually not in the CPU cache. */
   readonly #values = new Map<string, unknown>()
 
-  constructor (positions = new Map<string, number>(), read: ReadEntry | null = null) {
+  constructor (positions = new Map<string, number>(), source: EntrySource | null = null) {
     this.#map = positions
     this.#positions = positions.size
-    this.#read = positions.size === 0 ? null : read
+    this.#source = positions.size === 0 ? null : source
   }
 
   get size (): number {
@@ -59,7 +59,7 @@ export class EntryMap {
   get (key: string): Entry | undefined {
     const found = this.#map.get(key)
     if (typeof found !== 'number') return found
-    const entry = this.#read!(found, copyOf(key))
+    const entry = this.#source!.read(found, copyOf(key))
     this.set(key, entry)
     return entry
   }
@@ -75,16 +75,20 @@ export class EntryMap {
   /** @param entry null deletes the key */
   set (key: string, entry: Entry | null): void {
     this.#values.delete(key)
-    // Releases `#read` when no positions remain, because it keeps the whole file or response in memory.
-    if (this.#read !== null && typeof this.#map.get(key) === 'number' && --this.#positions === 0) this.#read = null
+    const before = this.#source === null ? undefined : this.#map.get(key)
+    if (typeof before === 'number') {
+      this.#source!.release?.(before)
+      // The source can keep a whole file in memory.
+      if (--this.#positions === 0) this.#source = null
+    }
     if (entry === null) this.#map.delete(key)
     else this.#map.set(key, entry)
   }
 
   /** Sets a key while the file is loaded. At this time, the map must contain only positions. */
-  setPosition (key: string, position: number, read: ReadEntry): void {
+  setPosition (key: string, position: number, source: EntrySource): void {
     this.#positions = this.#map.set(key, position).size
-    this.#read = read
+    this.#source = source
   }
 
   keys (): Iterable<string> {
@@ -97,7 +101,7 @@ export class EntryMap {
 
   /** Like `values`, but does not cache the entries that it creates. */
   * peekValues (): Generator<Entry> {
-    for (const [key, found] of this.#map) yield typeof found === 'number' ? this.#read!(found, key) : found
+    for (const [key, found] of this.#map) yield typeof found === 'number' ? this.#source!.read(found, key) : found
   }
 }
 

@@ -1,6 +1,6 @@
 import { crc32 } from 'node:zlib'
 import type { Copy, Tenant } from '../copy.ts'
-import { Entry, type ReadEntry } from '../entry.ts'
+import { Entry, type EntrySource } from '../entry.ts'
 import { TimeSlice } from '../time-slice.ts'
 import type { Update } from '../update.ts'
 import { ByteReader, ByteWriter } from './bytes.ts'
@@ -95,14 +95,14 @@ export async function decode (file: Buffer, copy: Copy): Promise<void> {
   const slice = new TimeSlice()
   const end = await endOfSteps(file, slice)
   const reader = new ByteReader(file, headerBytes)
-  const readEntry = entryReaderOf(file)
+  const source = entriesOf(file)
   while (reader.position < end) {
     const blockEnd = reader.u32() + reader.position + 4
     reader.u32()
     if ((reader.u8() & flags.isWhole) !== 0) copy.clear()
     copy.revision = reader.u64()
     copy.confirmedAt = reader.u64()
-    while (reader.position < blockEnd) readRecord(reader, copy, readEntry)
+    while (reader.position < blockEnd) readRecord(reader, copy, source)
     if (slice.isOver) await slice.next()
   }
 }
@@ -125,16 +125,18 @@ async function endOfSteps (file: Buffer, slice: TimeSlice): Promise<number> {
   return end
 }
 
-function entryReaderOf (file: Buffer): ReadEntry {
+function entriesOf (file: Buffer): EntrySource {
   const reader = new ByteReader(file)
-  return (position) => {
-    reader.position = position
-    const [key, revision, timestamp] = [reader.name(), reader.u64(), reader.u64()]
-    return new Entry(key, reader.text(), revision, timestamp)
+  return {
+    read (position) {
+      reader.position = position
+      const [key, revision, timestamp] = [reader.name(), reader.u64(), reader.u64()]
+      return new Entry(key, reader.text(), revision, timestamp)
+    },
   }
 }
 
-function readRecord (reader: ByteReader, copy: Copy, readEntry: ReadEntry): void {
+function readRecord (reader: ByteReader, copy: Copy, source: EntrySource): void {
   const kind = reader.u8()
   if (kind === kinds.tenant) {
     copy.tenant = { clusterId: reader.name(), id: reader.name(), name: reader.name() }
@@ -143,7 +145,7 @@ function readRecord (reader: ByteReader, copy: Copy, readEntry: ReadEntry): void
   const table = copy.table(reader.repeatedName())
   if (kind === kinds.put) {
     const { position } = reader
-    table.entries.setPosition(reader.name(), position, readEntry)
+    table.entries.setPosition(reader.name(), position, source)
     // Skips the revision, the timestamp and the text.
     reader.position += 16
     reader.text()
