@@ -97,8 +97,8 @@ export class Follower {
   }
 
   /**
-   * Reads the feed of the tenant to its end, and returns the id of the cluster. In `#follow`, this code would keep the
-   * received data in memory until the connection ends.
+   * Reads the feed of the tenant to its end, and returns the id of the cluster. This is a separate method, because
+   * the variables of `#follow` stay in memory as long as its connection is open.
    */
   async #catchUp (node: string, tenant: Tenant, since: number): Promise<string> {
     // This feed is complete even if old history was deleted. Only its end is a consistent state.

@@ -75,15 +75,13 @@ final class FeedLine {
         int collection = line.indexOf('"', time + TIME_LENGTH + PUT.length()) + COLLECTION.length();
         int key = line.indexOf('"', collection) + KEY.length();
         int keyEnd = line.indexOf('"', key);
-        int data = line.indexOf(DATA, keyEnd);
         int escape = line.indexOf('\\');
         boolean isPlain = line.startsWith(COLLECTION, collection - COLLECTION.length())
-            && line.startsWith(KEY, key - KEY.length()) && keyEnd > 0 && data > 0 && (escape < 0 || escape > keyEnd)
-            && line.endsWith("}");
+            && line.startsWith(KEY, key - KEY.length()) && keyEnd > 0 && (escape < 0 || escape > keyEnd)
+            && line.indexOf(DATA, keyEnd) > 0;
         if (!isPlain) return null;
         long revision = digits(line, REVISION.length(), time - TIME.length());
-        Row row = new Row(line.substring(data + DATA.length(), line.length() - 1), revision,
-            milliseconds(line.substring(time, time + TIME_LENGTH)));
+        Row row = new Row(dataOf(line), revision, milliseconds(line.substring(time, time + TIME_LENGTH)));
         Edit put = new Edit.Put(line.substring(collection, key - KEY.length()), line.substring(key, keyEnd), row);
         return new FeedLine(put, revision, false, false);
     }
