@@ -1,16 +1,16 @@
-import { cpSync, existsSync, mkdtempSync, readdirSync, rmSync, statSync, truncateSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { cpSync, readdirSync, rmSync, statSync, truncateSync } from 'node:fs'
 import { join } from 'node:path'
-import t, { type Test } from 'tap'
+import t from 'tap'
 import { Database } from '../../storage/database.ts'
 import { openRocksStore } from '../../storage/engine/rocksdb.ts'
 import { families, type Store } from '../../storage/engine/store.ts'
 import type { Operation } from '../../model/types.ts'
 import { write } from '../support/store/helpers.ts'
 import { verifyStore } from '../support/database/verify.ts'
+import { tempDir } from '../support/temp-dir.ts'
 
 t.test('a batch stays atomic across column families wherever the RocksDB log is truncated', async (t) => {
-  const directory = memoryDirectory(t)
+  const directory = tempDir(t, 'memory')
   const store = await openRocksStore(directory)
   t.teardown(() => store.close())
   await write(store, (batch) => families.forEach((family) => batch.put(family, Buffer.from('k'), Buffer.from('1'))))
@@ -32,7 +32,7 @@ t.test('a batch stays atomic across column families wherever the RocksDB log is 
 })
 
 t.test('all column families stay consistent wherever the RocksDB log is truncated', async (t) => {
-  const directory = memoryDirectory(t)
+  const directory = tempDir(t, 'memory')
   const store = await openRocksStore(directory)
   t.teardown(() => store.close())
   const database = await Database.open(store)
@@ -62,13 +62,6 @@ t.test('all column families stay consistent wherever the RocksDB log is truncate
     })
   }
 })
-
-/** Creates the directory on a RAM disk if possible, because these tests open hundreds of databases. */
-function memoryDirectory (t: Test): string {
-  const path = mkdtempSync(join(existsSync('/dev/shm') ? '/dev/shm' : tmpdir(), 'changewell-families-'))
-  t.teardown(() => { rmSync(path, { recursive: true, force: true }) })
-  return path
-}
 
 /** The newest log file of RocksDB. */
 function logOf (directory: string): { name: string, bytes: number } {
