@@ -32,10 +32,12 @@ export async function useTempDirectory (use: (directory: string) => Promise<void
 }
 
 /**
- * RocksDB may create files while the directory is being deleted. The deletion then fails and must be repeated.
+ * Deletes a directory, even if another thread or process creates files in it at the same time, as RocksDB can.
  * `maxRetries` does not help: it repeats only the deletion of the directory itself, not of the new files.
+ *
+ * @throws the error of the file system after 100 attempts
  */
-function removeDirectory (path: string): void {
+export function removeDirectory (path: string): void {
   for (let attempt = 1; ; attempt++) {
     try {
       return rmSync(path, { recursive: true, force: true })

@@ -2,6 +2,7 @@ import { spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
 import { createServer, request as sendRequest, type IncomingMessage, type ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'
+import { text as readText } from 'node:stream/consumers'
 import type { Test } from 'tap'
 import { tempDir } from './temp-dir.ts'
 
@@ -35,10 +36,12 @@ export async function runInPage (
     // Chromium does not start as root if its sandbox is enabled.
     ...process.getuid?.() === 0 ? ['--no-sandbox'] : [],
     '--host-resolver-rules=MAP * 127.0.0.1', `http://${host}:${(server.address() as AddressInfo).port}/`,
-  ], { stdio: 'ignore' })
-  const ended = once(browser, 'close')
+  ], { stdio: ['ignore', 'ignore', 'pipe'] })
+  // Chromium's child processes write to the profile after the main process has exited. They inherit this pipe, so it
+  // closes only after all of them have exited.
+  const ended = readText(browser.stderr)
   try {
-    const [text] = await Promise.race([result, ended.then(() => { throw new Error('Chromium has exited') })])
+    const [text] = await Promise.race([result, ended.then((log) => { throw new Error(`Chromium has exited:\n${log}`) })])
     return JSON.parse(text)
   } finally {
     browser.kill()
@@ -53,10 +56,6 @@ function pageOf (script: string): string {
     const result = await (async () => { ${script} })().catch(String)
     await fetch('/result', { method: 'POST', body: JSON.stringify(result) })
   </script>`
-}
-
-async function readText (request: IncomingMessage): Promise<string> {
-  return Buffer.concat(await request.toArray()).toString()
 }
 
 function forward (request: IncomingMessage, response: ServerResponse, nodeUrl: string): void {

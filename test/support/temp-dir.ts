@@ -1,7 +1,8 @@
-import { existsSync, mkdtempSync, rmSync } from 'node:fs'
+import { existsSync, mkdtempSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { Test } from 'tap'
+import { removeDirectory } from '../../app/transfer/temp-directory.ts'
 
 /** A RAM disk if the system has one, for tests that open a Raft log thousands of times. */
 const memoryDir = existsSync('/dev/shm') ? '/dev/shm' : tmpdir()
@@ -11,7 +12,7 @@ const memoryDir = existsSync('/dev/shm') ? '/dev/shm' : tmpdir()
  */
 export function tempDir (t: Test, where: 'disk' | 'memory' = 'disk'): string {
   const path = mkdtempSync(join(where === 'memory' ? memoryDir : tmpdir(), 'changewell-test-'))
-  // Retries, because child processes of a killed program can still create files.
-  t.teardown(() => { rmSync(path, { recursive: true, force: true, maxRetries: 20, retryDelay: 100 }) })
+  // Child processes of a killed program can still create files.
+  t.teardown(() => removeDirectory(path))
   return path
 }
