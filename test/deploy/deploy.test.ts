@@ -252,7 +252,7 @@ test('the kustomize output is up to date, with the configured image and namespac
   t.equal(text, manifestsFingerprint(), 'outdated: run test/kubernetes/render-manifests.sh')
   const objects = kustomized('everything')
   const [set] = ofKind(objects, 'StatefulSet') as [KubernetesObject]
-  t.equal(set.spec.template.spec.containers[0].image, 'registry.example.org/changewell:0.1.0')
+  t.equal(set.spec.template.spec.containers[0].image, 'registry.example.org/changewell:0.2.0')
   for (const { kind, metadata } of objects) t.equal(metadata.namespace, 'kustomized', `${kind} ${metadata.name}`)
   t.equal(ofKind(objects, 'RoleBinding')[0]!.subjects[0].namespace, 'kustomized')
   for (const kind of ['Certificate', 'Issuer', 'ServiceMonitor']) t.ok(ofKind(objects, kind).length > 0, kind)

@@ -8,9 +8,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "changewell"
     app.kubernetes.io/instance: "123"
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: changewell-0.1.0
+    helm.sh/chart: changewell-0.2.0
 spec:
   podSelector:
     matchLabels:
@@ -36,9 +36,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "changewell"
     app.kubernetes.io/instance: "123"
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: changewell-0.1.0
+    helm.sh/chart: changewell-0.2.0
 spec:
   maxUnavailable: 1
   selector:
@@ -54,9 +54,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "changewell"
     app.kubernetes.io/instance: "123"
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: changewell-0.1.0
+    helm.sh/chart: changewell-0.2.0
   annotations:
     example.org/role: "7"
 ---
@@ -69,9 +69,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "changewell"
     app.kubernetes.io/instance: "123"
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: changewell-0.1.0
+    helm.sh/chart: changewell-0.2.0
 rules:
   - apiGroups: [""]
     resources: ["pods"]
@@ -88,9 +88,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "changewell"
     app.kubernetes.io/instance: "123"
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: changewell-0.1.0
+    helm.sh/chart: changewell-0.2.0
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: Role
@@ -110,9 +110,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "changewell"
     app.kubernetes.io/instance: "123"
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: changewell-0.1.0
+    helm.sh/chart: changewell-0.2.0
     app.kubernetes.io/component: peers
 spec:
   clusterIP: None
@@ -138,9 +138,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "changewell"
     app.kubernetes.io/instance: "123"
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: changewell-0.1.0
+    helm.sh/chart: changewell-0.2.0
     app.kubernetes.io/component: api
   annotations:
     example.org/internal: "true"
@@ -163,9 +163,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "changewell"
     app.kubernetes.io/instance: "123"
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: changewell-0.1.0
+    helm.sh/chart: changewell-0.2.0
 spec:
   replicas: 3
   serviceName: awkward-peers
@@ -323,9 +323,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "changewell"
     app.kubernetes.io/instance: "123"
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: changewell-0.1.0
+    helm.sh/chart: changewell-0.2.0
 spec:
   schedule: "0 * * * *"
   concurrencyPolicy: Forbid
@@ -391,8 +391,8 @@ metadata:
     app.kubernetes.io/instance: "123"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: changewell
-    app.kubernetes.io/version: 0.1.0
-    helm.sh/chart: changewell-0.1.0
+    app.kubernetes.io/version: 0.2.0
+    helm.sh/chart: changewell-0.2.0
     prometheus: "1"
 spec:
   # The headless Service includes nodes that are not ready.

@@ -8,9 +8,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "changewell"
     app.kubernetes.io/instance: "changewell"
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: changewell-0.1.0
+    helm.sh/chart: changewell-0.2.0
 spec:
   podSelector:
     matchLabels:
@@ -36,9 +36,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "changewell"
     app.kubernetes.io/instance: "changewell"
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: changewell-0.1.0
+    helm.sh/chart: changewell-0.2.0
 spec:
   maxUnavailable: 1
   selector:
@@ -54,9 +54,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "changewell"
     app.kubernetes.io/instance: "changewell"
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: changewell-0.1.0
+    helm.sh/chart: changewell-0.2.0
 ---
 # Source: changewell/templates/role.yaml
 # Permissions of a node in its own namespace.
@@ -67,9 +67,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "changewell"
     app.kubernetes.io/instance: "changewell"
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: changewell-0.1.0
+    helm.sh/chart: changewell-0.2.0
 rules:
   - apiGroups: [""]
     resources: ["pods"]
@@ -86,9 +86,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "changewell"
     app.kubernetes.io/instance: "changewell"
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: changewell-0.1.0
+    helm.sh/chart: changewell-0.2.0
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: Role
@@ -108,9 +108,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "changewell"
     app.kubernetes.io/instance: "changewell"
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: changewell-0.1.0
+    helm.sh/chart: changewell-0.2.0
     app.kubernetes.io/component: peers
 spec:
   clusterIP: None
@@ -136,9 +136,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "changewell"
     app.kubernetes.io/instance: "changewell"
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: changewell-0.1.0
+    helm.sh/chart: changewell-0.2.0
     app.kubernetes.io/component: api
 spec:
   type: ClusterIP
@@ -159,9 +159,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "changewell"
     app.kubernetes.io/instance: "changewell"
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: changewell-0.1.0
+    helm.sh/chart: changewell-0.2.0
 spec:
   replicas: 3
   serviceName: changewell-peers
@@ -209,7 +209,7 @@ spec:
               app.kubernetes.io/instance: "changewell"
       containers:
         - name: changewell
-          image: "changewell:0.1.0"
+          image: "changewell:0.2.0"
           imagePullPolicy: IfNotPresent
           args: ["serve"]
           env:

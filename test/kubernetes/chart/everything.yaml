@@ -8,9 +8,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "changewell"
     app.kubernetes.io/instance: "green"
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: changewell-0.1.0
+    helm.sh/chart: changewell-0.2.0
 spec:
   podSelector:
     matchLabels:
@@ -36,9 +36,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "changewell"
     app.kubernetes.io/instance: "green"
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: changewell-0.1.0
+    helm.sh/chart: changewell-0.2.0
 spec:
   maxUnavailable: 1
   selector:
@@ -54,9 +54,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "changewell"
     app.kubernetes.io/instance: "green"
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: changewell-0.1.0
+    helm.sh/chart: changewell-0.2.0
   annotations:
     example.org/role: config
 ---
@@ -87,9 +87,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "changewell"
     app.kubernetes.io/instance: "green"
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: changewell-0.1.0
+    helm.sh/chart: changewell-0.2.0
 rules:
   - apiGroups: [""]
     resources: ["pods"]
@@ -106,9 +106,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "changewell"
     app.kubernetes.io/instance: "green"
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: changewell-0.1.0
+    helm.sh/chart: changewell-0.2.0
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: Role
@@ -128,9 +128,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "changewell"
     app.kubernetes.io/instance: "green"
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: changewell-0.1.0
+    helm.sh/chart: changewell-0.2.0
     app.kubernetes.io/component: peers
 spec:
   clusterIP: None
@@ -156,9 +156,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "changewell"
     app.kubernetes.io/instance: "green"
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: changewell-0.1.0
+    helm.sh/chart: changewell-0.2.0
     app.kubernetes.io/component: api
   annotations:
     example.org/internal: "true"
@@ -181,9 +181,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "changewell"
     app.kubernetes.io/instance: "green"
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: changewell-0.1.0
+    helm.sh/chart: changewell-0.2.0
 spec:
   replicas: 5
   serviceName: green-changewell-peers
@@ -413,9 +413,9 @@ metadata:
   labels:
     app.kubernetes.io/name: "changewell"
     app.kubernetes.io/instance: "green"
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: changewell-0.1.0
+    helm.sh/chart: changewell-0.2.0
 spec:
   schedule: "30 * * * *"
   concurrencyPolicy: Forbid
@@ -564,8 +564,8 @@ metadata:
     app.kubernetes.io/instance: green
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: changewell
-    app.kubernetes.io/version: 0.1.0
-    helm.sh/chart: changewell-0.1.0
+    app.kubernetes.io/version: 0.2.0
+    helm.sh/chart: changewell-0.2.0
     release: prometheus
 spec:
   # The headless Service includes nodes that are not ready.

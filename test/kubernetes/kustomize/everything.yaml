@@ -189,7 +189,7 @@ spec:
           value: /tls/peers/tls.key
         - name: CHANGEWELL_PEER_TLS_CA
           value: /tls/peers/ca.crt
-        image: registry.example.org/changewell:0.1.0
+        image: registry.example.org/changewell:0.2.0
         lifecycle:
           preStop:
             exec:
@@ -347,7 +347,7 @@ spec:
             - secretRef:
                 name: changewell-backup
                 optional: true
-            image: registry.example.org/changewell:0.1.0
+            image: registry.example.org/changewell:0.2.0
             name: backup
             resources:
               limits:

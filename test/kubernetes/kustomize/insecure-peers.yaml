@@ -169,7 +169,7 @@ spec:
           value: changewell
         - name: CHANGEWELL_ADVERTISE
           value: ',$(POD_NAME).changewell-peers.$(POD_NAMESPACE).svc:9000'
-        image: changewell:0.1.0
+        image: changewell:0.2.0
         lifecycle:
           preStop:
             exec:
@@ -292,7 +292,7 @@ spec:
             - secretRef:
                 name: changewell-backup
                 optional: true
-            image: changewell:0.1.0
+            image: changewell:0.2.0
             name: backup
             resources:
               limits:

@@ -34,7 +34,7 @@ spec:
               type: RuntimeDefault
           containers:
             - name: backup
-              image: changewell:0.1.0
+              image: changewell:0.2.0
               args:
                 - backup
                 - --dir=/backups
