@@ -5,7 +5,7 @@ import type { Socket } from 'node:net'
 declare module 'http' {
   interface IncomingMessage {
     /** Set if the fast path has started this request. Fastify runs the route only if the response is null. */
-    started?: { requestId: string, response: Promise<FastResponse | null> }
+    started?: Pick<FastHandler, 'logFields'> & { requestId: string, response: Promise<FastResponse | null> }
   }
 }
 
@@ -31,11 +31,15 @@ export interface FastHandler {
   handle: (request: FastRequest) => FastResponse | Promise<FastResponse | null> | null
   /** Counts the responses that Fastify does not send. `start` is a `performance.now()` time. */
   meter: { add: (status: number, start: number) => void }
+  /** Identifies the caller in log messages. */
+  logFields: object
 }
 
 export interface ConnectionOptions {
   nextRequestId: () => string
   bodyBytesMax: number
+  /** While this function returns true, Fastify gets all new requests, and rejects them. */
+  isOverloaded: () => boolean
   /** Header lines for all responses. */
   headers: string
 }
@@ -143,6 +147,7 @@ export class Connection {
   #tryFast (chunk: Buffer): boolean {
     // Node.js stops reading if the client does not read the responses.
     if (this.#templates.length === 0 || !this.#socket.writable || this.#socket.writableNeedDrain) return false
+    if (this.#options.isOverloaded()) return false
     const text = chunk.toString('latin1', 0, headBytesMax)
     for (const template of this.#templates) {
       const found = match(template, text, chunk)
@@ -153,7 +158,7 @@ export class Connection {
     return false
   }
 
-  #handle ({ handle, meter }: FastHandler, request: FastRequest, chunk: Buffer): boolean {
+  #handle ({ handle, meter, logFields }: FastHandler, request: FastRequest, chunk: Buffer): boolean {
     const start = performance.now()
     const response = handle(request)
     if (response === null) return false
@@ -163,7 +168,7 @@ export class Connection {
       meter.add(ready.status, start)
     }
     if (response instanceof Promise) {
-      const waiting = this.#waiting = { requestId: request.id, response, chunk }
+      const waiting = this.#waiting = { requestId: request.id, response, logFields, chunk }
       const finish = (ready: FastResponse | null): void => {
         if (this.#waiting !== waiting) return
         if (ready === null) this.#forward(chunk)

@@ -4,9 +4,11 @@ import type { FastifyInstance, FastifyRequest } from 'fastify'
 import fp from 'fastify-plugin'
 import { Connection, jsonType, type ConnectionOptions, type FastHandler } from './connection.ts'
 
-export type { FastHandler, FastResponse } from './connection.ts'
+export type { FastResponse } from './connection.ts'
 
-type HandlerFactory = (app: FastifyInstance, request: FastifyRequest) => FastHandler
+export type RouteHandler = Omit<FastHandler, 'logFields'>
+
+type HandlerFactory = (app: FastifyInstance, request: FastifyRequest) => RouteHandler
 
 declare module 'fastify' {
   interface FastifyInstance {
@@ -38,6 +40,7 @@ async function fastPath (app: FastifyInstance, { nextRequestId }: Pick<Connectio
   const options: ConnectionOptions = {
     nextRequestId,
     bodyBytesMax: config.bodyBytesMax,
+    isOverloaded: () => config.eventLoopDelayMsMax > 0 && app.isUnderPressure(),
     headers: `${config.allowedOrigins === '' ? '' : 'vary: origin\r\n'}Connection: keep-alive\r\nKeep-Alive: timeout=${idleSeconds}\r\n`,
   }
 
@@ -57,15 +60,22 @@ async function fastPath (app: FastifyInstance, { nextRequestId }: Pick<Connectio
   app.decorate('allowFastPath', (request, create) => {
     const { headers, socket, url = '' } = request.raw
     const isPlain = !url.includes('?') && Object.keys(headers).every((name) => plainHeaders.has(name))
-    if (isPlain) connections.get(socket)?.allow(create(app, request))
+    if (!isPlain) return
+    const logFields = { identity: request.caller?.identity ?? undefined, client: request.clientCertificate?.subject }
+    connections.get(socket)?.allow({ ...create(app, request), logFields })
   })
-  app.addHook('onRequest', ({ raw: { started } }, reply, next) => {
+  app.addHook('onRequest', (request, reply, next) => {
+    const { started } = request.raw
     if (started === undefined) return next()
     started.response.then((response) => {
       if (response === null) return next()
       const { status, text, etag, cacheControl } = response
       reply.code(status).type(jsonType).headers({ etag, 'cache-control': cacheControl }).send(text)
-    }, next)
+    }, (error: Error) => {
+      // After an error, Fastify skips the hooks that identify the caller.
+      request.log = request.log.child(started.logFields)
+      next(error)
+    })
   })
   app.addHook('preClose', async () => {
     isEnabled = false

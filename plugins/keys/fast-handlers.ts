@@ -2,7 +2,8 @@ import type { FastifyInstance, FastifyRequest } from 'fastify'
 import { RawJson, writtenText } from '../../model/json.ts'
 import type { Compare, WriteProposal } from '../../model/types.ts'
 import { decodeValue, isLive } from '../../storage/rows/value.ts'
-import type { FastHandler, FastResponse } from '../fast-path/index.ts'
+import type { FastResponse, RouteHandler } from '../fast-path/index.ts'
+import { keyFault } from '../http/checks.ts'
 import { parseEnvelope } from '../json/envelope.ts'
 import { etagOf, keyHead } from './render.ts'
 
@@ -14,8 +15,8 @@ const valueBytesMax = 16 * 1024
 const keyPath = /^\/tenants\/([^/]+)\/collections\/([^/]+)\/keys\/([^/]+)$/
 
 /** Reads cached values on the fast path, with the current permissions of the caller of `request`. */
-export function fastReads (app: FastifyInstance, request: FastifyRequest): FastHandler {
-  const { database, raft } = app
+export function fastReads (app: FastifyInstance, request: FastifyRequest): RouteHandler {
+  const { config, database, raft } = app
   const access = app.access.of(request)
 
   function read ({ tenant, collection, key }: Names): FastResponse | null {
@@ -34,14 +35,17 @@ export function fastReads (app: FastifyInstance, request: FastifyRequest): FastH
     meter: app.metrics.meterOf('GET', request.routeOptions.url!),
     handle ({ path }) {
       const names = namesOf(path)
-      if (names === null) return null
-      return raft.isCurrent ? read(names) : raft.readBarrier().then(() => read(names))
+      if (names === null || keyFault(names.key, config.keyBytesMax) !== null) return null
+      if (raft.isCurrent) return read(names)
+      // A caller without permission must not wait for the leader, or get an error of the cluster.
+      const name = database.catalog.tenant(names.tenant)?.name
+      return name !== undefined && access.can('read', name) ? raft.readBarrier().then(() => read(names)) : null
     },
   }
 }
 
 /** Writes values without options on the fast path, with the current permissions of the caller of `request`. */
-export function fastWrites (app: FastifyInstance, request: FastifyRequest): FastHandler {
+export function fastWrites (app: FastifyInstance, request: FastifyRequest): RouteHandler {
   const { config, database, raft } = app
   const sender = { headers: {}, caller: request.caller }
   const access = app.access.of(sender)

@@ -3,8 +3,11 @@ import { Agent, request as httpRequest, type IncomingMessage } from 'node:http'
 import { Agent as SecureAgent } from 'node:https'
 import { connect, type Socket } from 'node:net'
 import { text as readText } from 'node:stream/consumers'
+import type { FastifyBaseLogger } from 'fastify'
+import pino from 'pino'
 import { test, type Test } from 'tap'
 import type { Config } from '../../app/config.ts'
+import { Problem } from '../../model/problem.ts'
 import { bearer, files, tokenOf } from '../auth/files.ts'
 import { authority, leaf, PemFolder } from '../support/certificates.ts'
 import { buildNode, keysPath, TestNode } from '../support/node.ts'
@@ -16,8 +19,8 @@ import { ask, keyPair } from '../tls/https.ts'
 let routed = 0
 
 /** Starts a node that counts the requests on the normal path. */
-async function startCounting (t: Test, config?: Partial<Config>): Promise<TestNode> {
-  const app = await buildNode(t, config)
+async function startCounting (t: Test, config?: Partial<Config>, logger?: FastifyBaseLogger): Promise<TestNode> {
+  const app = await buildNode(t, config, logger)
   app.addHook('onRequest', async () => { routed++ })
   await app.listen({ host: '127.0.0.1', port: 0 })
   return new TestNode(app)
@@ -66,12 +69,13 @@ async function compare (t: Test, node: TestNode, request: Request, name: string)
   return isFast
 }
 
-async function start (t: Test): Promise<TestNode> {
-  const node = await startCounting(t)
+async function start (t: Test, config?: Partial<Config>): Promise<TestNode> {
+  const node = await startCounting(t, config)
   await node.post('/tenants', { name: 'acme' })
   await node.post('/tenants/acme/collections', { name: 'settings' })
   await node.put(`${keysPath}/k`, { data: 1 })
   await node.put(`${keysPath}/${encodeURIComponent('ä/b')}`, { data: 'ü' })
+  await node.put(`${keysPath}/%2541`, { data: 'percent' })
   await node.put(`${keysPath}/gone`, { data: 1 })
   await node.delete(`${keysPath}/gone`)
   return node
@@ -84,6 +88,7 @@ test('both paths send the same responses', async (t) => {
   const fast: Request[] = [
     {},
     { path: `${keysPath}/%C3%A4%2Fb` },
+    { path: `${keysPath}/%2541` },
     { path: '/tenants/1/collections/settings/keys/k' },
     put('{"data":{"a":[1, 2]}}'),
     put(' { "data" : "\\u00e9 \u2028" } '),
@@ -177,6 +182,51 @@ test('rejects a revoked token on a connection that uses the fast path', async (t
   write('tokens', `${tokenOf('bob')} bob\n`)
   await node.app.access.reload()
   for (const request of requests) t.equal((await send(node, request)).status, 401)
+})
+
+test('rejects requests under overload, and uses the fast path again afterwards', async (t) => {
+  const node = await start(t, { eventLoopDelayMsMax: 200 })
+  const requests: Request[] = [{}, { method: 'PUT', body: '{"data":1}', headers: json }]
+  const areFast = async (): Promise<boolean> => {
+    const before = routed
+    for (const request of requests) if ((await send(node, request)).status !== 200) return false
+    return routed === before
+  }
+  await waitFor(areFast, 'the fast path')
+  const block = setInterval(() => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 400), 1)
+  await waitFor(() => node.app.isUnderPressure(), 'the overload').finally(() => clearInterval(block))
+  const { revision } = node.app.database
+  for (const request of requests) t.match(JSON.parse((await send(node, request)).text), { status: 503, code: 'OVERLOADED' })
+  t.equal(node.app.database.revision, revision)
+  await waitFor(areFast, 'the fast path after the overload')
+})
+
+test('checks the permissions of a read before it waits for a leader', async (t) => {
+  const identities = { admin: { read: ['*'], write: ['*'] }, reader: { read: ['acme'] } }
+  const node = await startCounting(t, files(t, { tokens: Object.keys(identities), policy: { identities } }).config)
+  for (const name of ['acme', 'other']) await node.post('/tenants', { name }, bearer('admin'))
+  await send(node, { headers: bearer('reader') })
+  Object.defineProperty(node.app.raft, 'isCurrent', { value: false })
+  t.capture(node.app.raft, 'readBarrier', () => Promise.reject(new Problem('NO_LEADER', { reason: 'test' })))
+  t.equal((await send(node, { headers: bearer('reader') })).status, 503)
+  t.equal((await send(node, { headers: bearer('reader'), path: '/tenants/other/collections/settings/keys/k' })).status, 403)
+})
+
+test('applies the key length limit to a key that a node with a higher limit wrote', async (t) => {
+  const node = await start(t, { keyBytesMax: 8 })
+  const key = 'x'.repeat(9)
+  await node.app.raft.propose({ kind: 'write', compare: [], then: [{ type: 'put', tenant: 'acme', collection: 'settings', key }] })
+  await send(node, {})
+  await compare(t, node, { path: `${keysPath}/${key}` }, 'long key')
+})
+
+test('logs the caller of a rejected write', async (t) => {
+  const messages: Array<Record<string, unknown>> = []
+  const logger = pino({ level: 'debug' }, { write: (line) => { messages.push(JSON.parse(line)) } })
+  const node = await startCounting(t, files(t, { tokens: ['ann'] }).config, logger)
+  await node.post('/tenants', { name: 'acme' }, bearer('ann'))
+  await compare(t, node, { method: 'PUT', body: '{"data":1}', headers: { ...json, ...bearer('ann') } }, 'missing collection')
+  t.strictSame(messages.filter(({ msg }) => msg === 'request rejected').map(({ identity }) => identity), ['ann', 'ann', 'ann'])
 })
 
 const rawGet = `GET ${keysPath}/k HTTP/1.1\r\nhost: localhost\r\n\r\n`
