@@ -102,6 +102,10 @@ export async function buildServer (config: Config, logger: FastifyBaseLogger): P
   return app
 }
 
+/**
+ * A plugin that must start after another one, or close before it, names this plugin in its `dependencies`. A plugin
+ * starts to send or propose in its `onReady` hook, which runs when all plugins are registered.
+ */
 async function registerPlugins (
   app: FastifyInstance, config: Config, security: Tls, nextRequestId: () => string
 ): Promise<void> {
@@ -135,7 +139,6 @@ async function registerPlugins (
   await app.register(discovery)
   await app.register(raft, { renderProblem: (problem) => renderProblem(errors, problem) })
   await app.register(queue)
-  // Validation hooks run before a write takes locks, so a slow hook does not block other writes.
   await app.register(webhooks)
   await app.register(locks)
   await app.register(writes)

@@ -166,4 +166,4 @@ function logOpenAccess ({ config, log }: FastifyInstance): void {
   log[hosts.every(isLocal) ? 'debug' : 'warn']({ hosts }, 'access control disabled, anonymous callers have full access')
 }
 
-export default fp(auth, { name: 'auth', fastify: '5.x', dependencies: ['cors', 'problems', 'tls'] })
+export default fp(auth, { name: 'auth', fastify: '5.x', dependencies: ['cors', 'fast-path', 'problems', 'tls'] })

@@ -25,7 +25,8 @@ export interface ListenersOptions {
 const healthPaths = new Set(['/livez', '/readyz', '/health'])
 
 /**
- * Opens additional listeners with the limits of the main server. Register this plugin last, so that it closes first.
+ * Opens additional listeners with the limits of the main server. Depends on the plugins that their requests use, so
+ * that these plugins close after the last request.
  */
 async function listeners (app: FastifyInstance, options: ListenersOptions): Promise<void> {
   const servers: Server[] = []
@@ -71,4 +72,6 @@ async function listeners (app: FastifyInstance, options: ListenersOptions): Prom
   app.addHook('onClose', async () => { await Promise.all(closed) })
 }
 
-export default fp(listeners, { name: 'listeners', fastify: '5.x', dependencies: ['shutdown', 'stalled-clients', 'problems'] })
+export default fp(listeners, {
+  name: 'listeners', fastify: '5.x', dependencies: ['shutdown', 'stalled-clients', 'problems', 'storage', 'raft', 'queue'],
+})

@@ -24,7 +24,6 @@ async function locks (app: FastifyInstance): Promise<void> {
     onWaited: metrics.onWaited,
   })
   metrics.watch({ held: () => manager.held, waiting: () => manager.waiting })
-  app.addHook('onClose', async () => { manager.close() })
   raft.addWriteStage({
     phase: 'locks',
     admit: (write) => manager.acquire(write),

@@ -77,7 +77,7 @@ export class LockManager {
     this.#acquire(request, performance.now(), false)
   }
 
-  /** Releases all locks and refuses all waiting writes, because this node is no longer the leader. */
+  /** Releases all locks and refuses all waiting writes, because this node is no longer the leader or shuts down. */
   abandon (): void {
     const waiters = [...this.#waiters]
     this.#waiters.clear()
@@ -86,11 +86,6 @@ export class LockManager {
       this.#recordWait(waiter.hold, 'abandoned')
       waiter.request.refuse(null)
     }
-  }
-
-  close (): void {
-    this.abandon()
-    if (this.#timer !== null) clearInterval(this.#timer)
   }
 
   /** @param since start of the wait, or of the first wait if the write has to queue again */

@@ -30,9 +30,9 @@ async function queuePlugin (app: FastifyInstance): Promise<void> {
     onDone,
   })
   app.decorate('queue', queue)
+  app.addHook('onReady', async () => queue.start())
   app.addHook('onClose', () => queue.close())
   queueRoute(app)
-  queue.start()
 }
 
 export default fp(queuePlugin, { name: 'queue', fastify: '5.x', dependencies: ['storage', 'raft', 'metrics', 'auth'] })

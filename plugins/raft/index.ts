@@ -110,6 +110,8 @@ async function raft (app: FastifyInstance, { renderProblem }: RaftPluginOptions)
   app.readiness.registerWarning('voters', () => node.unreachableVoters)
   app.readiness.registerWarning('clock', () => node.clock.fault?.reason ?? null)
   app.decorate('raft', node)
+  // Later plugins add the stages that each write must pass.
+  app.addHook('onReady', async () => node.acceptProposals())
   // Transfer leadership first, so that clients can write while this node completes its remaining requests.
   app.addHook('preClose', async () => { await node.transferLeadership(null) })
   app.addHook('onClose', async () => {

@@ -281,9 +281,14 @@ export class RaftNode implements Consensus {
     return { reportedBy: report.reportedBy, members: members.map((member) => ({ ...member, ...known.get(member.id) })) }
   }
 
-  /** Adds a stage after the existing stages. The leader passes each write through all stages. */
+  /** The leader passes each write through all stages. */
   addWriteStage (stage: WriteStage): void {
     this.#router.pipeline.add(stage)
+  }
+
+  /** Call this when all stages are added. Until then, proposals from this node and from peers wait for a leader. */
+  acceptProposals (): void {
+    this.#router.pipeline.open()
   }
 
   propose (proposal: Proposal, origin?: Origin): Promise<Outcome> {

@@ -110,4 +110,4 @@ async function shutdown (app: FastifyInstance): Promise<void> {
   app.addHook('onClose', async () => clearInterval(timer))
 }
 
-export default fp(shutdown, { name: 'shutdown', fastify: '5.x' })
+export default fp(shutdown, { name: 'shutdown', fastify: '5.x', dependencies: ['fast-path'] })

@@ -43,7 +43,6 @@ async function webhooks (app: FastifyInstance): Promise<void> {
     admit: (write) => validator.validate(write),
     abandon: () => validator.abandon(),
   })
-  app.addHook('onClose', async () => { validator.close() })
 }
 
 export default fp(webhooks, { name: 'webhooks', fastify: '5.x', dependencies: ['storage', 'raft', 'metrics'] })

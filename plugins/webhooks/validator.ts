@@ -56,7 +56,6 @@ export class HookValidator {
   /** Size of the payloads of all pending calls. */
   #bytes = 0
   #sweep: NodeJS.Timeout | null = null
-  #closed = false
   #isCaughtUp = false
   /** The pending call of `catchUp`, shared by all waiting writes. */
   #catchingUp: Promise<void> | null = null
@@ -74,21 +73,14 @@ export class HookValidator {
     if (this.#isCaughtUp && this.#hasNoHooks()) return write.pass(undefined, this.#hasNoHooks)
     const payloads = this.#isCaughtUp ? this.#payloadsFor(write) : null
     if (payloads?.size === 0) return write.pass(undefined, () => this.#confirm(payloads, write))
-    if (this.#closed) return write.refuse(draining())
     void this.#callHooks(write, payloads)
   }
 
-  /** Refuses all pending writes, because this node is no longer the leader. */
+  /** Refuses all pending writes, because this node is no longer the leader or shuts down. */
   abandon (): void {
     this.#isCaughtUp = false
     this.#catchingUp = null
     for (const refuse of this.#pending.values()) refuse(null)
-  }
-
-  /** Refuses all pending writes, so that the shutdown does not wait for hooks. */
-  close (): void {
-    this.#closed = true
-    for (const refuse of this.#pending.values()) refuse(draining())
   }
 
   #refuseUnwanted (): void {
@@ -223,8 +215,4 @@ function identitiesOf ({ idempotency, receipt }: PendingWrite['proposal']): Writ
   if (idempotency !== undefined) identities.push({ name: idempotency.key, fingerprint: idempotency.fingerprint })
   if (receipt?.isDeduplicated === true) identities.push({ name: receiptRequestKey(receipt.id) })
   return identities
-}
-
-function draining (): Problem {
-  return new Problem('DRAINING', { reason: 'the node is shutting down and no longer calls validation hooks' })
 }

@@ -12,7 +12,7 @@ function build (t: { teardown: (end: () => void) => void }, options: Partial<Loc
   const catalog = new Catalog()
   catalog.mutate({ kind: 'tenant', id: 1, row: { id: 1, parent: 0, segment: 'acme', revision: 1, trimmedRevision: 0 } })
   const manager = new LockManager({ catalog: () => catalog, waitSeconds: 60, waitersMax: 100, ...options })
-  t.teardown(() => { manager.close() })
+  t.teardown(() => { manager.abandon() })
   const events: string[] = []
   const releases = new Map<string, () => void>()
   const acquire = (request: string, then: Operation[], more: Partial<LockRequest['proposal']> = {}): void => {

@@ -127,9 +127,13 @@ export class Router {
     this.#forwarded.clear()
   }
 
-  /** Refuses new proposals. Resolves when no proposal is pending, or after the timeout. */
+  /**
+   * Refuses new proposals, and writes that wait for hooks or locks. Resolves when no proposal is pending, or after the
+   * timeout.
+   */
   async drain (timeoutMs: number): Promise<void> {
     this.#closed = true
+    this.pipeline.close()
     const end = performance.now() + timeoutMs
     while (this.#pending.size > 0 && performance.now() < end) {
       await new Promise((resolve) => { setTimeout(resolve, 5) })
@@ -144,7 +148,7 @@ export class Router {
   }
 
   #begin (proposal: Proposal, origin: Origin | undefined, waitFor: WaitFor): PendingProposal {
-    if (this.#closed) throw new Problem('DRAINING', { reason: 'the node is shutting down' })
+    if (this.#closed) throw draining()
     const refusal = this.#writeRefusal()
     if (refusal !== null) throw refusal
     // The limit applies only to client writes, so that cluster commands still work when clients reach the limit.
@@ -285,7 +289,8 @@ export class Router {
   #park (pending: PendingProposal): void {
     if (!this.#pending.has(pending)) return
     pending.timer.enter('forward')
-    if (this.#closed || performance.now() > pending.leaderDeadline) {
+    if (this.#closed) return this.#refuse(pending, draining())
+    if (performance.now() > pending.leaderDeadline) {
       return this.#refuse(pending, new Problem('NO_LEADER', { reason: this.#options.noLeaderReason() }))
     }
     this.#parked.push(pending)
@@ -325,6 +330,10 @@ export class Router {
     this.#notApplied = waiting.filter(({ index }) => index > applied)
     for (const { index, resolve } of waiting) if (index <= applied) resolve()
   }
+}
+
+function draining (): Problem {
+  return new Problem('DRAINING', { reason: 'the node is shutting down' })
 }
 
 /** Returns true if the state machine applies the write only once, even if it is sent several times. */

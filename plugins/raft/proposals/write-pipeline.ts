@@ -5,16 +5,19 @@ import type { Origin } from './consensus.ts'
 import type { ProposalResult, WaitFor } from './proposal-result.ts'
 import type { WriteTimer } from './write-timer.ts'
 
+/** The order of the stages. Hooks come first, so that a slow hook holds no locks (docs/decisions/0043). */
+const stageOrder = ['hooks', 'locks'] as const
+
 /**
  * A step that each write passes on the leader, such as validation hooks or locks. A write that waits in a stage does
  * not block other writes.
  */
 export interface WriteStage {
-  /** The phase to which the time in this stage counts. */
-  phase: 'hooks' | 'locks'
+  /** Determines the position of the stage, and the phase to which its time counts. */
+  phase: typeof stageOrder[number]
   /** Calls `pass` or `refuse` of the write once, now or later. */
   admit (write: StagedWrite): void
-  /** Called when this node loses leadership. Must call `refuse(null)` for each waiting write. */
+  /** Called when this node loses leadership or shuts down. Must call `refuse(null)` for each waiting write. */
   abandon (): void
 }
 
@@ -29,14 +32,29 @@ export interface PipelineRequest {
   onResult: (result: ProposalResult) => void
 }
 
-/** Passes each write through all stages on the leader, then proposes it. */
+/**
+ * Passes each write through all stages on the leader, then proposes it. Before `open` and after `close`, a stage may be
+ * missing. The pipeline then treats each proposal as if this node were not the leader, so that its sender retries.
+ */
 export class WritePipeline {
   readonly #stages: WriteStage[] = []
   #isLeader = false
+  #isOpen = false
 
-  /** Adds a stage after the existing ones. */
   add (stage: WriteStage): void {
     this.#stages.push(stage)
+    this.#stages.sort((a, b) => stageOrder.indexOf(a.phase) - stageOrder.indexOf(b.phase))
+  }
+
+  /** Call this when all stages are added. */
+  open (): void {
+    this.#isOpen = true
+  }
+
+  /** Refuses the writes that wait in a stage, and all later proposals. */
+  close (): void {
+    this.#isOpen = false
+    this.setLeader(false)
   }
 
   setLeader (isLeader: boolean): void {
@@ -46,6 +64,7 @@ export class WritePipeline {
 
   propose (replica: Replica, request: PipelineRequest): void {
     const { proposal, waitFor, timer, onResult } = request
+    if (!this.#isOpen) return onResult({ result: 'not-leader' })
     // Commands of the cluster itself, such as retention, contain no keys that a hook or lock could refer to.
     if (proposal.kind !== 'write') replica.propose(proposal, waitFor, timer, onResult)
     else new StagedWrite(this.#stages, replica, proposal, request).start()

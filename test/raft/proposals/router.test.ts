@@ -27,7 +27,7 @@ interface ForwardedCall {
 }
 
 /** A router on a follower of node `a`. The test responds to forwarded and local proposals. */
-async function build (t: Test, leaderWaitSeconds = 30): Promise<{
+async function build (t: Test, leaderWaitSeconds = 30, isOpen = true): Promise<{
   router: Router
   calls: ForwardedCall[]
   local: ((result: ProposalResult) => void)[]
@@ -66,6 +66,7 @@ async function build (t: Test, leaderWaitSeconds = 30): Promise<{
     slowWrites: { limitMs: Infinity, add: () => {} },
   })
   router.attach(replica as unknown as Replica, () => null)
+  if (isOpen) router.pipeline.open()
   t.teardown(() => router.close())
   const setLeader = (leader: string | null): void => {
     replica.leader = leader
@@ -159,4 +160,30 @@ t.test('reports an unknown outcome when a retry fails after a lost response', as
   const notSent = noWait.router.propose(keyed)
   noWait.calls[1]!.fail(new PeerError('not connected', false))
   await t.rejects(notSent, { code: 'NO_LEADER' }, 'a write that was not sent was not applied')
+})
+
+t.test('proposes nothing on the leader until the pipeline is open', async (t) => {
+  const { router, local, setLeader } = await build(t, 30, false)
+  setLeader('self')
+  const own = [router.propose(plain), router.propose({ kind: 'expire' })]
+  const forwarded = router.answer({ proposal: plain, waitFor: 'applied', origin: undefined })
+  t.equal(local.length, 0)
+  t.equal((await forwarded).result, 'not-leader')
+  router.pipeline.open()
+  await waitFor(() => local.length === 2, 'the proposals of this node')
+  for (const respond of local) respond({ result: 'applied', index: 0, outcome })
+  t.strictSame(await Promise.all(own), [outcome, outcome])
+})
+
+t.test('calls hooks before locks, whichever stage is added first', async (t) => {
+  const { router, local, setLeader } = await build(t)
+  const passed: string[] = []
+  for (const phase of ['locks', 'hooks'] as const) {
+    router.pipeline.add({ phase, admit: (write) => { passed.push(phase); write.pass() }, abandon: () => {} })
+  }
+  setLeader('self')
+  const written = router.propose(plain)
+  t.strictSame(passed, ['hooks', 'locks'])
+  local[0]!({ result: 'applied', index: 0, outcome })
+  await written
 })
