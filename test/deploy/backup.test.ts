@@ -2,6 +2,7 @@ import { readdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test, type Test } from 'tap'
 import { kustomized, ofKind, rendered, type KubernetesObject } from './objects.ts'
+import { without } from './tools.ts'
 import { run, type CommandResult } from '../app/command.ts'
 import { bearer, files, tokenOf } from '../auth/files.ts'
 import { authority, leaf, PemFolder } from '../support/certificates.ts'
@@ -12,13 +13,16 @@ import { environmentOf } from '../tls/environment.ts'
 
 type Secrets = Record<'api' | 'client' | 'credentials', Record<string, string>>
 
-for (const { source, objects, isSecure } of [
-  { source: 'manifests', objects: kustomized('insecure-peers'), isSecure: false },
-  { source: 'manifests with components', objects: kustomized('everything'), isSecure: true },
-  { source: 'chart with edge cases', objects: rendered('awkward'), isSecure: false },
-  { source: 'chart with all features', objects: rendered('everything'), isSecure: true },
+const skip = without('helm', 'kubectl')
+
+for (const { source, read, isSecure } of [
+  { source: 'manifests', read: () => kustomized('insecure-peers'), isSecure: false },
+  { source: 'manifests with components', read: () => kustomized('everything'), isSecure: true },
+  { source: 'chart with edge cases', read: () => rendered('awkward'), isSecure: false },
+  { source: 'chart with all features', read: () => rendered('everything'), isSecure: true },
 ]) {
-  test(`${source}: backs up a node twice, and the result can be restored`, async (t) => {
+  test(`${source}: backs up a node twice, and the result can be restored`, { skip }, async (t) => {
+    const objects = read()
     const port = await freePort()
     const httpPort = isSecure ? await freePort() : port
     const ca = authority()
@@ -58,7 +62,8 @@ for (const { source, objects, isSecure } of [
     for (const name of ['acme', 'globex']) t.match(tenants, `"name":"${name}"`)
   })
 
-  test(`${source}: runs backups in a separate pod that can reach the nodes`, async (t) => {
+  test(`${source}: runs backups in a separate pod that can reach the nodes`, { skip }, async (t) => {
+    const objects = read()
     const [job] = ofKind(objects, 'CronJob') as [KubernetesObject]
     const [set] = ofKind(objects, 'StatefulSet') as [KubernetesObject]
     t.ok(job.metadata.name.length <= 52, 'the name is short enough for a CronJob')

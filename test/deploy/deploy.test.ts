@@ -7,9 +7,10 @@ import { bearer, tokenOf } from '../auth/files.ts'
 import { environmentOf as tlsEnvironment } from '../tls/environment.ts'
 import { dockerfile, imageEnvironment, textOf } from './dockerfile.ts'
 import {
-  chartFingerprint, kustomizeDir, kustomized, manifests, manifestsDir, manifestsFingerprint, objectsIn, ofKind,
-  rendered, renderedDir, renderedNotes, type KubernetesObject,
+  chartDir, environmentOf, kustomized, manifests, manifestsDir, objectsIn, ofKind, rendered, renderedNotes, template,
+  variants, type KubernetesObject,
 } from './objects.ts'
+import { runTool, without } from './tools.ts'
 import { loadCallSettings, loadConfig } from '../../app/config.ts'
 import { authority, leaf, PemFolder } from '../support/certificates.ts'
 import { program } from '../support/build.ts'
@@ -20,6 +21,7 @@ import { project } from '../support/project.ts'
 import { tempDir } from '../support/temp-dir.ts'
 import { waitFor } from '../support/wait-for.ts'
 
+const skip = without('helm', 'kubectl')
 const name = 'app.kubernetes.io/name'
 const instance = 'app.kubernetes.io/instance'
 
@@ -28,7 +30,7 @@ for (const [source, read] of [
   ['chart', () => rendered('default')], ['chart with all features', () => rendered('everything')],
   ['chart with edge cases', () => rendered('awkward')],
 ] as [string, () => KubernetesObject[]][]) {
-  test(`${source}: configures storage, probes and pod security`, async (t) => {
+  test(`${source}: configures storage, probes and pod security`, { skip }, async (t) => {
     const objects = read()
     const [set] = ofKind(objects, 'StatefulSet') as [KubernetesObject]
     t.equal(set.spec.podManagementPolicy, 'Parallel')
@@ -53,7 +55,7 @@ for (const [source, read] of [
     t.match(Object.keys(podAntiAffinity)[0], /^(required|preferred)DuringSchedulingIgnoredDuringExecution$/)
   })
 
-  test(`${source}: has valid settings that match the other objects`, async (t) => {
+  test(`${source}: has valid settings that match the other objects`, { skip }, async (t) => {
     const objects = read()
     const [set] = ofKind(objects, 'StatefulSet') as [KubernetesObject]
     const [container] = set.spec.template.spec.containers
@@ -76,7 +78,7 @@ for (const [source, read] of [
     t.equal(ofKind(objects, 'PodDisruptionBudget')[0]!.spec.maxUnavailable, 1)
   })
 
-  test(`${source}: grants only the permissions that discovery needs`, async (t) => {
+  test(`${source}: grants only the permissions that discovery needs`, { skip }, async (t) => {
     const objects = read()
     const [role] = ofKind(objects, 'Role') as [KubernetesObject]
     t.same(role.rules, [
@@ -93,7 +95,7 @@ for (const [source, read] of [
   })
 }
 
-test('mounts certificates from Secrets at the configured paths', async (t) => {
+test('mounts certificates from Secrets at the configured paths', { skip }, async (t) => {
   for (const objects of [manifests(), rendered('default'), rendered('everything')]) {
     const [set] = ofKind(objects, 'StatefulSet') as [KubernetesObject]
     const { containers: [container], volumes } = set.spec.template.spec
@@ -109,7 +111,7 @@ test('mounts certificates from Secrets at the configured paths', async (t) => {
   }
 })
 
-test('mounts the Secret that cert-manager writes certificates to', async (t) => {
+test('mounts the Secret that cert-manager writes certificates to', { skip }, async (t) => {
   for (const [set, certificates] of [
     [ofKind(manifests(), 'StatefulSet')[0]!, objectsIn(join(manifestsDir, 'components/cert-manager/certificates.yaml'))],
     [ofKind(rendered('everything'), 'StatefulSet')[0]!, rendered('everything')],
@@ -127,14 +129,14 @@ test('mounts the Secret that cert-manager writes certificates to', async (t) => 
   }
 })
 
-test('requests no certificates when TLS between nodes is disabled', async (t) => {
+test('requests no certificates when TLS between nodes is disabled', { skip }, async (t) => {
   const objects = rendered('awkward')
   const [set] = ofKind(objects, 'StatefulSet') as [KubernetesObject]
   t.match(loadConfig(environmentOf(set.spec.template.spec.containers[0])), { insecurePeers: true, peerTlsCert: '' })
   t.same([...ofKind(objects, 'Certificate'), ...ofKind(objects, 'Issuer')], [])
 })
 
-test('mounts whole Secrets for credentials, policy and client CA', async (t) => {
+test('mounts whole Secrets for credentials, policy and client CA', { skip }, async (t) => {
   for (const objects of [kustomized('everything'), rendered('everything')]) {
     const [set] = ofKind(objects, 'StatefulSet') as [KubernetesObject]
     const { containers: [container], volumes } = set.spec.template.spec
@@ -155,7 +157,7 @@ test('mounts whole Secrets for credentials, policy and client CA', async (t) => 
   t.ok(volumes.some(({ name }: { name: string }) => name === 'hooks-ca'))
 })
 
-test('reloads credentials and policy when Kubernetes updates their Secret', async (t) => {
+test('reloads credentials and policy when Kubernetes updates their Secret', { skip }, async (t) => {
   // Updates the files in the same way as the kubelet. Each file is a link into `..data`. An update changes `..data`,
   // which is a link to the current directory.
   const directory = tempDir(t)
@@ -182,7 +184,7 @@ test('reloads credentials and policy when Kubernetes updates their Secret', asyn
   t.equal(await status('ann'), 401)
 })
 
-test('Prometheus scrapes the headless Service, which includes nodes that are not ready', async (t) => {
+test('Prometheus scrapes the headless Service, which includes nodes that are not ready', { skip }, async (t) => {
   for (const [objects, monitors] of [
     [manifests(), objectsIn(join(manifestsDir, 'components/service-monitor/service-monitor.yaml'))],
     [rendered('everything'), ofKind(rendered('everything'), 'ServiceMonitor')],
@@ -196,7 +198,7 @@ test('Prometheus scrapes the headless Service, which includes nodes that are not
   }
 })
 
-test('lets Prometheus verify HTTPS nodes by their CA and a name in their certificate', async (t) => {
+test('lets Prometheus verify HTTPS nodes by their CA and a name in their certificate', { skip }, async (t) => {
   for (const [objects, namespace] of [[kustomized('everything'), 'kustomized'], [rendered('everything'), 'space']] as const) {
     const [set] = ofKind(objects, 'StatefulSet') as [KubernetesObject]
     const { containers: [container], volumes } = set.spec.template.spec
@@ -218,7 +220,7 @@ test('lets Prometheus verify HTTPS nodes by their CA and a name in their certifi
   }
 })
 
-test('configures credentials and a client certificate for Prometheus', async (t) => {
+test('configures credentials and a client certificate for Prometheus', { skip }, async (t) => {
   for (const objects of [kustomized('everything'), rendered('everything')]) {
     const [endpoint] = ofKind(objects, 'ServiceMonitor')[0]!.spec.endpoints
     t.same(endpoint.authorization, { credentials: { name: 'prometheus', key: 'token' } })
@@ -227,11 +229,12 @@ test('configures credentials and a client certificate for Prometheus', async (t)
   }
 })
 
-test('the commands in the chart notes and in the docs have the right URL and CA', async (t) => {
+test('the commands in the chart notes and in the docs have the right URL and CA', { skip }, async (t) => {
   const page = readFileSync(join(project, 'docs/operating/kubernetes.md'), 'utf8')
+  const [defaultNotes, fullNotes] = [renderedNotes(t, variants.default), renderedNotes(t, variants.everything)]
   const [plain = '', secure = ''] = page.split('\n').filter((line) => line.includes('-- node'))
   for (const [text, objects, namespace] of [
-    [renderedNotes('default'), rendered('default'), 'space'], [renderedNotes('everything'), rendered('everything'), 'space'],
+    [defaultNotes, rendered('default'), 'space'], [fullNotes, rendered('everything'), 'space'],
     [plain, manifests(), 'space'], [secure, kustomized('everything'), 'config'],
   ] as [string, KubernetesObject[], string][]) {
     const [set] = ofKind(objects, 'StatefulSet') as [KubernetesObject]
@@ -243,13 +246,11 @@ test('the commands in the chart notes and in the docs have the right URL and CA'
     t.equal(url, tlsCert === '' ? `http://127.0.0.1:${port}` : `https://${name}:${port}`)
     if (tlsCert !== '') t.equal(loadCallSettings(environment).ca, join(dirname(tlsCert), 'ca.crt'))
   }
-  t.match(renderedNotes('default'), / at http:\/\/changewell\.space\.svc:9000\n/)
-  t.match(renderedNotes('everything'), / at https:\/\/green-changewell\.space\.svc:8000\n/)
+  t.match(defaultNotes, / at http:\/\/changewell\.space\.svc:9000\n/)
+  t.match(fullNotes, / at https:\/\/green-changewell\.space\.svc:8000\n/)
 })
 
-test('the kustomize output is up to date, with the configured image and namespace', async (t) => {
-  const text = readFileSync(join(kustomizeDir, 'fingerprint'), 'utf8').trim()
-  t.equal(text, manifestsFingerprint(), 'outdated: run test/kubernetes/render-manifests.sh')
+test('kustomize sets the configured image and namespace', { skip }, async (t) => {
   const objects = kustomized('everything')
   const [set] = ofKind(objects, 'StatefulSet') as [KubernetesObject]
   t.equal(set.spec.template.spec.containers[0].image, 'registry.example.org/changewell:0.2.0')
@@ -262,7 +263,7 @@ test('the kustomize output is up to date, with the configured image and namespac
   t.same([volumes ?? [], container.volumeMounts.map(({ name }: { name: string }) => name)], [[], ['data']], 'mounts no Secret')
 })
 
-test('quotes strings that YAML would parse as other types', async (t) => {
+test('quotes strings that YAML would parse as other types', { skip }, async (t) => {
   const objects = rendered('awkward')
   const [set] = ofKind(objects, 'StatefulSet') as [KubernetesObject]
   const { metadata, spec } = set.spec.template
@@ -279,7 +280,7 @@ test('quotes strings that YAML would parse as other types', async (t) => {
   }
 })
 
-test('does not let chart values replace the selector labels', async (t) => {
+test('does not let chart values replace the selector labels', { skip }, async (t) => {
   const objects = rendered('awkward')
   const [set] = ofKind(objects, 'StatefulSet') as [KubernetesObject]
   const own = { [name]: 'changewell', [instance]: '123' }
@@ -287,8 +288,8 @@ test('does not let chart values replace the selector labels', async (t) => {
   t.match(ofKind(objects, 'ServiceMonitor')[0]!.metadata.labels, { ...own, prometheus: '1' })
 })
 
-test('an installation with default values fails and explains how to get certificates', async (t) => {
-  const message = readFileSync(join(renderedDir, 'no-certificates'), 'utf8')
+test('an installation with default values fails and explains how to get certificates', { skip }, async (t) => {
+  const message = (t.throws(() => template(['changewell'])) as Error).message
   for (const option of ['tls.certManager.enabled=true', 'tls.peers.secretName=changewell-peer-tls', 'tls.peers.enabled=false']) {
     t.match(message, `--set ${option}`)
   }
@@ -300,17 +301,16 @@ test('an installation with default values fails and explains how to get certific
   await startNode(t, { peerTlsCert: peerTlsCert!, peerTlsKey: peerTlsKey!, peerTlsCa: peerTlsCa! })
 })
 
-test('lists the Secrets that must exist, and warns about an even number of nodes', async (t) => {
-  t.match(renderedNotes('default'), 'wait until these Secrets exist: changewell-peer-tls.')
-  t.match(renderedNotes('everything'), 'wait until these Secrets exist: green-changewell-api-tls, clients, access.')
-  t.notMatch(renderedNotes('default'), 'WARNING')
-  t.match(renderedNotes('2-nodes'), 'WARNING: A cluster of two nodes rejects writes if one of them fails. Use an odd number: --set replicas=3\n')
-  t.match(renderedNotes('4-nodes'), 'WARNING: 4 nodes tolerate no more failures than 3 nodes. Use an odd number: --set replicas=5\n')
+test('lists the Secrets that must exist, and warns about an even number of nodes', { skip }, async (t) => {
+  t.match(renderedNotes(t, variants.default), 'wait until these Secrets exist: changewell-peer-tls.')
+  t.match(renderedNotes(t, variants.everything), 'wait until these Secrets exist: green-changewell-api-tls, clients, access.')
+  t.notMatch(renderedNotes(t, variants.default), 'WARNING')
+  t.match(renderedNotes(t, [...variants.default, '--set', 'replicas=2']), 'WARNING: A cluster of two nodes rejects writes if one of them fails. Use an odd number: --set replicas=3\n')
+  t.match(renderedNotes(t, [...variants.default, '--set', 'replicas=4']), 'WARNING: 4 nodes tolerate no more failures than 3 nodes. Use an odd number: --set replicas=5\n')
 })
 
-test('the helm output for the chart is up to date', async (t) => {
-  const text = readFileSync(join(renderedDir, 'fingerprint'), 'utf8').trim()
-  t.equal(text, chartFingerprint(), 'outdated: run test/kubernetes/render-chart.sh')
+test('the chart passes helm lint', { skip }, async (t) => {
+  t.match(runTool('helm', ['lint', '--strict', chartDir, ...variants.everything.slice(1)]), '0 chart(s) failed')
 })
 
 test('Docker: compose.yaml has valid settings and a volume for each node', async (t) => {
@@ -371,13 +371,6 @@ interface ComposeService {
   volumes: string[]
   read_only: boolean
   hostname: string
-}
-
-/** Returns the environment of a container, with variable references expanded for the pod pod-0. */
-function environmentOf (container: { env: { name: string, value?: string }[] }): Record<string, string> {
-  const known: Record<string, string> = { POD_NAME: 'pod-0', POD_NAMESPACE: 'space' }
-  return Object.fromEntries(container.env.filter(({ value }) => value !== undefined)
-    .map(({ name, value }) => [name, value!.replace(/\$\((\w+)\)/g, (_, variable: string) => known[variable]!)]))
 }
 
 function portOf (container: { ports: { name: string, containerPort: number }[] }, name: string): number | undefined {

@@ -1,8 +1,10 @@
-import { createHash } from 'node:crypto'
-import { readdirSync, readFileSync } from 'node:fs'
+import { cpSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import type { Test } from 'tap'
 import { parse, parseAllDocuments } from 'yaml'
+import { runTool } from './tools.ts'
 import { project } from '../support/project.ts'
+import { tempDir } from '../support/temp-dir.ts'
 
 /** A Kubernetes object with the fields that tests use. */
 export interface KubernetesObject {
@@ -14,59 +16,81 @@ export interface KubernetesObject {
 
 export const manifestsDir = join(project, 'deploy/kubernetes')
 export const chartDir = join(project, 'deploy/helm/changewell')
-export const renderedDir = join(project, 'test/kubernetes/chart')
-export const kustomizeDir = join(project, 'test/kubernetes/kustomize')
+export const valuesDir = join(project, 'test/kubernetes/chart')
 
-/** Reads all objects from a YAML file. Kubernetes uses YAML 1.1, which parses `yes` as a boolean. */
-export function objectsIn (path: string): KubernetesObject[] {
-  const documents = parseAllDocuments(readFileSync(path, 'utf8'), { version: '1.1' })
+/** Arguments of `helm template`: the release name and the values. */
+export const variants = {
+  default: ['changewell', '--set', 'tls.peers.secretName=changewell-peer-tls'],
+  everything: ['green', '--values', join(valuesDir, 'everything.values')],
+  awkward: ['123', '--values', join(valuesDir, 'awkward.values')],
+}
+
+/** Parses all objects in a YAML text. Kubernetes uses YAML 1.1, which parses `yes` as a boolean. */
+export function objectsOf (text: string): KubernetesObject[] {
+  const documents = parseAllDocuments(text, { version: '1.1' })
   const errors = documents.flatMap((document) => document.errors)
-  if (errors.length > 0) throw new Error(`${path}: ${errors.join('; ')}`)
+  if (errors.length > 0) throw new Error(errors.join('; '))
   return documents.map((document) => document.toJS() as KubernetesObject | null).filter((object) => object !== null)
 }
 
-/** Objects that `kubectl apply -k` creates from deploy/kubernetes. */
+export function objectsIn (path: string): KubernetesObject[] {
+  return objectsOf(readFileSync(path, 'utf8'))
+}
+
+/** Objects that `kubectl apply -k` creates from a directory. */
+export function kustomize (directory: string): KubernetesObject[] {
+  return objectsOf(runTool('kubectl', ['kustomize', directory]))
+}
+
+/** Renders a chart in the namespace `space` for the oldest supported Kubernetes. `args` starts with the release name. */
+export function template ([release = '', ...options]: readonly string[], chart = chartDir): KubernetesObject[] {
+  return objectsOf(runTool('helm', ['template', release, chart, '--namespace', 'space', '--kube-version', '1.21.0', ...options]))
+}
+
+const cache = new Map<string, KubernetesObject[]>()
+
+function cached (name: string, render: () => KubernetesObject[]): KubernetesObject[] {
+  if (!cache.has(name)) cache.set(name, render())
+  return cache.get(name)!
+}
+
+/** The manifests without components. */
 export function manifests (): KubernetesObject[] {
-  const { resources } = parse(readFileSync(join(manifestsDir, 'kustomization.yaml'), 'utf8')) as { resources: string[] }
-  return resources.flatMap((file) => objectsIn(join(manifestsDir, file)))
+  return cached('manifests', () => kustomize(manifestsDir))
 }
 
-/** Manifests rendered by kustomize, with all compatible components or with the component insecure-peers. */
+/** The manifests with all compatible components, or with the component insecure-peers. */
 export function kustomized (variant: 'everything' | 'insecure-peers'): KubernetesObject[] {
-  return objectsIn(join(kustomizeDir, `${variant}.yaml`))
+  return cached(`manifests ${variant}`, () => kustomize(join(project, 'test/kubernetes/kustomize', variant)))
 }
 
-/** The chart rendered by helm, with default values, with all optional features, or with edge cases. */
-export function rendered (variant: 'default' | 'everything' | 'awkward'): KubernetesObject[] {
-  return objectsIn(join(renderedDir, `${variant}.yaml`))
+/** The chart with default values, with all optional features, or with edge cases. */
+export function rendered (variant: keyof typeof variants): KubernetesObject[] {
+  return cached(`chart ${variant}`, () => template(variants[variant]))
 }
 
-/** Notes that helm prints after it installs the chart. */
-export function renderedNotes (variant: 'default' | 'everything' | '2-nodes' | '4-nodes'): string {
-  return (parse(readFileSync(join(renderedDir, `${variant}.notes`), 'utf8')) as { notes: string }).notes
+/** Notes that helm prints after an installation. `helm template` omits them, so a copy of the chart renders them. */
+export function renderedNotes (t: Test, args: readonly string[]): string {
+  const copy = tempDir(t)
+  cpSync(chartDir, copy, { recursive: true })
+  const notes = readFileSync(join(chartDir, 'templates/NOTES.txt'), 'utf8')
+  writeFileSync(join(copy, 'templates/notes.yaml'), `{{ define "notes" }}${notes}{{ end }}notes: {{ include "notes" . | toJson }}`)
+  return template([...args, '--show-only', 'templates/notes.yaml'], copy)[0]!.notes
 }
 
-/** Hash of the chart and of the values files that render-chart.sh uses. */
-export function chartFingerprint (): string {
-  return fingerprintOf([...filesIn(chartDir), ...['everything.values', 'awkward.values'].map((name) => join(renderedDir, name))])
-}
-
-/** Hash of the manifests and of the kustomizations that include them. */
-export function manifestsFingerprint (): string {
-  return fingerprintOf([manifestsDir, join(kustomizeDir, 'everything'), join(kustomizeDir, 'insecure-peers')].flatMap(filesIn))
-}
-
-function fingerprintOf (paths: readonly string[]): string {
-  const hash = createHash('sha256')
-  for (const path of paths) hash.update(readFileSync(path))
-  return hash.digest('hex')
-}
-
-export function filesIn (directory: string): string[] {
-  return readdirSync(directory, { recursive: true, withFileTypes: true }).filter((entry) => entry.isFile())
-    .map((entry) => join(entry.parentPath, entry.name)).sort()
+export function valuesIn (path: string): Record<string, any> {
+  return parse(readFileSync(path, 'utf8'), { version: '1.1' })
 }
 
 export function ofKind (objects: KubernetesObject[], kind: string): KubernetesObject[] {
   return objects.filter((object) => object.kind === kind)
+}
+
+/** Returns the environment of a container, with variable references expanded for a pod in the namespace `space`. */
+export function environmentOf (
+  container: { env: { name: string, value?: string }[] }, pod = 'pod-0'
+): Record<string, string> {
+  const known: Record<string, string> = { POD_NAME: pod, POD_NAMESPACE: 'space' }
+  return Object.fromEntries(container.env.filter(({ value }) => value !== undefined)
+    .map(({ name, value }) => [name, value!.replace(/\$\((\w+)\)/g, (_, variable: string) => known[variable]!)]))
 }

@@ -5,11 +5,12 @@ import { contractSuite } from './suite/contract.ts'
 import { failuresSuite } from './suite/failures.ts'
 import { manifestsSuite } from './suite/manifests.ts'
 import { podsSuite } from './suite/pods.ts'
+import { without } from '../deploy/tools.ts'
 
 test('discovery with a real kube-apiserver', { skip: withoutKubeApiserver }, async (t) => {
   const server = await KubeApiserver.open(t)
   contractSuite(t, server)
-  await manifestsSuite(t, server)
+  await t.test('manifests and chart', { skip: without('helm', 'kubectl') }, (t) => manifestsSuite(t, server))
   await bootSuite(t, server)
   await podsSuite(t, server)
   await failuresSuite(t, server)
