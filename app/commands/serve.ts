@@ -1,4 +1,3 @@
-import { lookup } from 'node:dns/promises'
 import type { AddressInfo } from 'node:net'
 import { resolve } from 'node:path'
 import closeWithGrace from 'close-with-grace'
@@ -14,6 +13,7 @@ import { settingsTable } from '../settings-table.ts'
 import { version } from '../version.ts'
 import { banner } from '../terminal/banner.ts'
 import { exitNow, threadPoolIdle } from './exit.ts'
+import { listenAddress } from './listen-address.ts'
 import { explainStartFailure, ofPeers } from '../failures/start-failure.ts'
 
 /** Time for the database flush after all requests have ended. If the flush takes longer, the process is killed. */
@@ -112,8 +112,8 @@ async function listen (app: FastifyInstance, config: Config, { logger, output }:
   // Pass IP addresses to Fastify, not host names. For the name localhost, Fastify would open a second listener on ::1.
   // The second listener would ignore the connection limits and the handler for malformed requests. Fastify would also
   // close the second listener too late: after the database.
-  const { address: host } = await lookup(config.host)
-  const { address: peerHost } = await lookup(config.peerHost).catch(ofPeers)
+  const host = await listenAddress(config.host)
+  const peerHost = await listenAddress(config.peerHost).catch(ofPeers)
   const { port: peerPort } = splitAddress(await app.raft.listen(peerHost, config.peerPort).catch(ofPeers))
   const url = await app.listen({ host, port: config.port, listenTextResolver })
   const listeners = await openOptionalListeners(app, config, host)
@@ -144,8 +144,7 @@ async function openOptionalListeners (
   const { httpHost, httpPort, healthPort } = config
   const listeners: Record<string, string> = {}
   if (httpPort !== null) {
-    const { address } = await lookup(httpHost)
-    listeners['Plain HTTP'] = await app.listeners.openPlain(address, httpPort)
+    listeners['Plain HTTP'] = await app.listeners.openPlain(await listenAddress(httpHost), httpPort)
     app.log.info(`listening for clients without TLS at ${listeners['Plain HTTP']}`)
   }
   if (healthPort !== null) {

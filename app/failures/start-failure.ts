@@ -35,6 +35,8 @@ export function explainStartFailure (error: unknown, config: Config): string | n
   switch (code) {
     case 'EADDRINUSE':
       return `address ${address} is already in use. Stop the other process or set ${setting} to another port.`
+    case 'EAFNOSUPPORT':
+      return `cannot listen on ${host}, because this machine has no IPv6. Set ${setting.replace('PORT', 'HOST')} to an IPv4 address.`
     case 'EADDRNOTAVAIL':
     case 'ENOTFOUND':
     case 'EAI_AGAIN':
