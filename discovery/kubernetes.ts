@@ -1,4 +1,5 @@
 import { readFile } from 'node:fs/promises'
+import { isIPv6 } from 'node:net'
 import { hostname } from 'node:os'
 import { join } from 'node:path'
 import { isWildcard, joinAddress } from './address.ts'
@@ -157,8 +158,10 @@ class KubernetesProvider implements Provider {
       throw new DiscoveryError('DISCOVERY_UNAVAILABLE', `the pod ${this.#podName} has no IP address yet`)
     }
     for (const [{ host }, setting] of [[peer, 'CHANGEWELL_PEER_HOST'], [api, 'CHANGEWELL_HOST']] as const) {
-      if (!isWildcard(host) && host !== pod.ip) {
-        throw settingsError(`${setting} is ${host}, but the IP address of the pod ${this.#podName} is ${pod.ip}. Set ${setting} to 0.0.0.0 (or ::)`)
+      // 0.0.0.0 does not accept IPv6 connections, but :: accepts both families.
+      const isReachable = isWildcard(host) ? isIPv6(host) || !isIPv6(pod.ip) : host === pod.ip
+      if (!isReachable) {
+        throw settingsError(`${setting} is ${host}, but the IP address of the pod ${this.#podName} is ${pod.ip}. Set ${setting} to ${isIPv6(pod.ip) ? '::' : '0.0.0.0 (or ::)'}`)
       }
     }
     if (pod.port !== peer.port) {

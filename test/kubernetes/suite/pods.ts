@@ -205,6 +205,17 @@ export async function podsSuite (t: Test, server: KubeApiserver): Promise<void> 
     }
   })
 
+  await t.test('advertises an IPv6 address only if the node listens on it', async (t) => {
+    const namespace = await Namespace.create(t, server)
+    await namespace.createPod('changewell-0', { ip: 'fd00::5' })
+    const provider = await namespace.open('changewell-0')
+    await t.rejects(provider.advertise(listening, signal()), {
+      code: 'DISCOVERY_SETTINGS', message: /CHANGEWELL_PEER_HOST is 0\.0\.0\.0, .* is fd00::5\. Set CHANGEWELL_PEER_HOST to ::\./,
+    })
+    const both = { ...listening, peer: { host: '::', port: 9001 }, api: { host: '::', port: 9000 } }
+    t.match(await provider.advertise(both, signal()), { peerAddress: '[fd00::5]:9001', apiAddress: '[fd00::5]:9000' })
+  })
+
   await t.test('reports a selector that does not match this pod', async (t) => {
     const log = recordingLogger()
     const { namespace, provider } = await openFirstPod(t, server, { selector: 'app.kubernetes.io/name=other', logger: log })
