@@ -288,9 +288,10 @@ test('does not let chart values replace the selector labels', { skip }, async (t
   t.match(ofKind(objects, 'ServiceMonitor')[0]!.metadata.labels, { ...own, prometheus: '1' })
 })
 
-test('an installation with default values fails and explains how to get certificates', { skip }, async (t) => {
-  const message = (t.throws(() => template(['changewell'])) as Error).message
-  for (const option of ['tls.certManager.enabled=true', 'tls.peers.secretName=changewell-peer-tls', 'tls.peers.enabled=false']) {
+test('the notes of an installation with default values explain how to get certificates', { skip }, async (t) => {
+  const message = renderedNotes(t, ['changewell'])
+  t.match(message, 'create secret generic changewell-peer-tls ')
+  for (const option of ['tls.certManager.enabled=true', 'tls.peers.secretName=NAME', 'tls.peers.enabled=false']) {
     t.match(message, `--set ${option}`)
   }
   const directory = tempDir(t)

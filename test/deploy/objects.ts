@@ -20,7 +20,7 @@ export const valuesDir = join(project, 'test/kubernetes/chart')
 
 /** Arguments of `helm template`: the release name and the values. */
 export const variants = {
-  default: ['changewell', '--set', 'tls.peers.secretName=changewell-peer-tls'],
+  default: ['changewell'],
   everything: ['green', '--values', join(valuesDir, 'everything.values')],
   awkward: ['123', '--values', join(valuesDir, 'awkward.values')],
 }
@@ -42,7 +42,7 @@ export function kustomize (directory: string): KubernetesObject[] {
   return objectsOf(runTool('kubectl', ['kustomize', directory]))
 }
 
-/** Renders a chart in the namespace `space` for the oldest supported Kubernetes. `args` starts with the release name. */
+/** Renders a chart in the namespace `space` for the oldest supported Kubernetes. */
 export function template ([release = '', ...options]: readonly string[], chart = chartDir): KubernetesObject[] {
   return objectsOf(runTool('helm', ['template', release, chart, '--namespace', 'space', '--kube-version', '1.21.0', ...options]))
 }

@@ -24,12 +24,11 @@ ports:
   peers: 9001
 
 tls:
-  # Mutual TLS between nodes. Requires certManager.enabled or peers.secretName.
+  # Mutual TLS between nodes. The pods wait until the Secret exists. Create it, or set certManager.enabled.
   peers:
     # Without TLS between nodes, any client that can reach the peer port can join the cluster.
     enabled: true
-    # Secret with tls.crt, tls.key and ca.crt. Use a CA that signs node certificates only. Default with cert-manager:
-    # <fullname>-peer-tls
+    # Secret with tls.crt, tls.key and ca.crt. Use a CA that signs node certificates only. Default: <fullname>-peer-tls
     secretName: ""
   # HTTPS for clients.
   api:

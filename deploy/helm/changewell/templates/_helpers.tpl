@@ -1,3 +1,7 @@
+{{/* `helm upgrade --reuse-values` does not read values.yaml. Templates must therefore work without the values that older
+charts did not have, and must apply the same defaults. */}}
+
+{{/* In a subchart with an alias, .Chart.Name is the alias. */}}
 {{- define "changewell.name" -}}
 {{- default .Chart.Name .Values.nameOverride | trunc 63 | trimSuffix "-" -}}
 {{- end -}}

@@ -1,7 +1,13 @@
-{{- if .Values.backup.enabled }}
+{{- $backup := .Values.backup | default dict }}
+{{- if $backup.enabled }}
+{{- if not $backup.schedule }}
+{{- /* The defaults of values.yaml, for reused values of a chart without backups. */}}
+{{- $resources := dict "requests" (dict "cpu" "100m" "memory" "256Mi") "limits" (dict "memory" "1Gi") }}
+{{- $backup = mergeOverwrite (dict "schedule" "0 * * * *" "keepDays" 7 "storage" (dict "size" "10Gi") "resources" $resources) $backup }}
+{{- end }}
 {{- $api := .Values.tls.api }}
-{{- $credentials := .Values.backup.credentialsSecretName }}
-{{- $certificate := .Values.backup.clientCertificateSecretName }}
+{{- $credentials := $backup.credentialsSecretName }}
+{{- $certificate := $backup.clientCertificateSecretName }}
 {{- if and $api.clientCaSecretName (eq $api.clientAuth "required") (not $certificate) }}
 {{- fail "backups need a client certificate: set backup.clientCertificateSecretName" }}
 {{- end }}
@@ -17,7 +23,7 @@ metadata:
   labels:
     {{- include "changewell.labels" . | nindent 4 }}
 spec:
-  schedule: {{ .Values.backup.schedule | quote }}
+  schedule: {{ $backup.schedule | quote }}
   concurrencyPolicy: Forbid
   jobTemplate:
     spec:
@@ -40,7 +46,7 @@ spec:
               args:
                 - backup
                 - --dir=/backups
-                - --keep-days={{ .Values.backup.keepDays }}
+                - --keep-days={{ $backup.keepDays }}
                 - --url={{ ternary "https" "http" $api.enabled }}://{{ include "changewell.fullname" . }}.{{ .Release.Namespace }}.svc:{{ .Values.ports.api }}
               {{- with $credentials }}
               envFrom:
@@ -58,7 +64,7 @@ spec:
                   value: /tls/client/tls.key
                 {{- end }}
               {{- end }}
-              {{- with .Values.backup.resources }}
+              {{- with $backup.resources }}
               resources:
                 {{- toYaml . | nindent 16 }}
               {{- end }}
@@ -83,7 +89,7 @@ spec:
           volumes:
             - name: backups
               persistentVolumeClaim:
-                claimName: {{ default $name .Values.backup.storage.existingClaim | quote }}
+                claimName: {{ default $name $backup.storage.existingClaim | quote }}
             {{- if $api.enabled }}
             - name: api-ca
               secret:
@@ -99,7 +105,7 @@ spec:
                 defaultMode: 0440
             {{- end }}
             {{- end }}
-{{- if not .Values.backup.storage.existingClaim }}
+{{- if not $backup.storage.existingClaim }}
 ---
 apiVersion: v1
 kind: PersistentVolumeClaim
@@ -113,11 +119,11 @@ metadata:
     helm.sh/resource-policy: keep
 spec:
   accessModes: ["ReadWriteOnce"]
-  {{- with .Values.backup.storage.className }}
+  {{- with $backup.storage.className }}
   storageClassName: {{ . | quote }}
   {{- end }}
   resources:
     requests:
-      storage: {{ .Values.backup.storage.size | quote }}
+      storage: {{ $backup.storage.size | quote }}
 {{- end }}
 {{- end }}

@@ -4,18 +4,8 @@
 {{- if ne (empty .Values.auth.secretName) (empty (compact (values $files))) -}}
 {{- fail "incomplete auth values: set auth.secretName and at least one of auth.htpasswd, auth.tokens or auth.policy" -}}
 {{- end -}}
-{{- if and .Values.tls.peers.enabled (not .Values.tls.certManager.enabled) (not .Values.tls.peers.secretName) -}}
-{{- $secret := include "changewell.peerSecret" . -}}
-{{- fail (printf `nodes need certificates for the connections between them. Add one of these options:
-
-  --set tls.certManager.enabled=true     cert-manager creates the certificates
-  --set tls.peers.secretName=%s
-                                         uses your own Secret. To create it, run:
-      changewell certs init && changewell certs peer
-      kubectl --namespace %s create secret generic %s \
-        --from-file=tls.crt=certs/peer.pem --from-file=tls.key=certs/peer.key --from-file=ca.crt=certs/cluster-ca.pem
-  --set tls.peers.enabled=false          no TLS between nodes, for tests only
-` $secret .Release.Namespace $secret) -}}
+{{- if and (hasKey .Values "enabled") (not .Values.enabled) -}}
+{{- fail (printf `enabled is false, but only a parent chart can disable this chart. Add "condition: %s.enabled" to the dependency in its Chart.yaml` .Chart.Name) -}}
 {{- end -}}
 apiVersion: apps/v1
 kind: StatefulSet
