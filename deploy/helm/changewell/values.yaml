@@ -1,3 +1,6 @@
+# For the condition of a parent chart: docs/operating/kubernetes.md
+enabled: true
+
 # Number of nodes. Use an odd number. The cluster works while a majority of its nodes runs.
 replicas: 3
 

@@ -14,7 +14,8 @@ name. The limit of 52 characters leaves room for suffixes such as -peers. */}}
 {{- else if contains (include "changewell.name" .) .Release.Name -}}
 {{- .Release.Name | trunc 52 | trimSuffix "-" -}}
 {{- else -}}
-{{- printf "%s-%s" .Release.Name (include "changewell.name" .) | trunc 52 | trimSuffix "-" -}}
+{{- /* An alias can contain capital letters and underscores, but the name of an object cannot. */ -}}
+{{- printf "%s-%s" .Release.Name (include "changewell.name" .) | lower | replace "_" "-" | trunc 52 | trimSuffix "-" -}}
 {{- end -}}
 {{- end -}}
 
