@@ -103,6 +103,13 @@ resources:
   limits:
     memory: 2Gi
 
+# User and group of the nodes and the backups. The group also owns the volumes.
+runAs:
+  user: 10001
+  group: 10001
+  # Omits user and group, for platforms that assign them, such as OpenShift.
+  assignedByPlatform: false
+
 # hard: Kubernetes never runs two nodes on one machine. soft: Kubernetes runs two nodes on one machine if there are not
 # enough machines.
 antiAffinity: hard

@@ -68,10 +68,14 @@ imagePullSecrets:
 {{- end }}
 securityContext:
   runAsNonRoot: true
-  runAsUser: 10001
-  runAsGroup: 10001
-  fsGroup: 10001
-  fsGroupChangePolicy: OnRootMismatch
+  {{- $runAs := .Values.runAs | default dict }}
+  {{- if not $runAs.assignedByPlatform }}
+  runAsUser: {{ dig "user" 10001 $runAs | int64 }}
+  runAsGroup: {{ dig "group" 10001 $runAs | int64 }}
+  fsGroup: {{ dig "group" 10001 $runAs | int64 }}
+  {{- end }}
+  # Only the owner can read new files. With OnRootMismatch, another user of the same group could not open them.
+  fsGroupChangePolicy: Always
   seccompProfile:
     type: RuntimeDefault
 {{- with .Values.nodeSelector }}

@@ -29,7 +29,8 @@ spec:
             runAsUser: 10001
             runAsGroup: 10001
             fsGroup: 10001
-            fsGroupChangePolicy: OnRootMismatch
+            # Only the owner can read new files. With OnRootMismatch, another user of the same group could not open them.
+            fsGroupChangePolicy: Always
             seccompProfile:
               type: RuntimeDefault
           containers:
