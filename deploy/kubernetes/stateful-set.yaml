@@ -68,10 +68,11 @@ spec:
                   fieldPath: metadata.namespace
             - name: CHANGEWELL_DATA_DIR
               value: /data
+            # All IPv4 and IPv6 addresses. Also works on machines without IPv6.
             - name: CHANGEWELL_HOST
-              value: 0.0.0.0
+              value: "::"
             - name: CHANGEWELL_PEER_HOST
-              value: 0.0.0.0
+              value: "::"
             - name: CHANGEWELL_DISCOVERY
               value: kubernetes
             - name: CHANGEWELL_KUBERNETES_POD

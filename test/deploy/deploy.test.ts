@@ -310,6 +310,12 @@ test('lists the Secrets that must exist, and warns about an even number of nodes
   t.match(renderedNotes(t, [...variants.default, '--set', 'replicas=4']), 'WARNING: 4 nodes tolerate no more failures than 3 nodes. Use an odd number: --set replicas=5\n')
 })
 
+test('gives the client Service both IP families on request', { skip }, async (t) => {
+  const services = ofKind(template([...variants.default, '--set', 'service.ipFamilyPolicy=PreferDualStack']), 'Service')
+  t.strictSame(services.map(({ metadata, spec }) => [metadata.name, spec.ipFamilyPolicy]),
+    [['changewell-peers', undefined], ['changewell', 'PreferDualStack']])
+})
+
 test('the chart passes helm lint', { skip }, async (t) => {
   t.match(runTool('helm', ['lint', '--strict', chartDir, ...variants.everything.slice(1)]), '0 chart(s) failed')
 })

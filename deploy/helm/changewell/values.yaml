@@ -65,6 +65,8 @@ extraVolumeMounts: []
 
 service:
   type: ClusterIP
+  # PreferDualStack or RequireDualStack gives the Service an IPv4 and an IPv6 address. Default: one address.
+  ipFamilyPolicy: ""
   annotations: {}
 
 storage:

@@ -78,12 +78,13 @@ spec:
                   fieldPath: metadata.namespace
             - name: CHANGEWELL_DATA_DIR
               value: /data
+            # All IPv4 and IPv6 addresses. Also works on machines without IPv6.
             - name: CHANGEWELL_HOST
-              value: 0.0.0.0
+              value: "::"
             - name: CHANGEWELL_PORT
               value: {{ .Values.ports.api | quote }}
             - name: CHANGEWELL_PEER_HOST
-              value: 0.0.0.0
+              value: "::"
             - name: CHANGEWELL_PEER_PORT
               value: {{ .Values.ports.peers | quote }}
             - name: CHANGEWELL_DISCOVERY
