@@ -1,0 +1,51 @@
+import { cpSync, rmSync } from 'node:fs'
+import { join } from 'node:path'
+import { test, type Test } from 'tap'
+import { chartDir, kustomize, manifestsDir, template, type KubernetesObject } from './objects.ts'
+import { checkOut, releases, withoutReleases } from './releases.ts'
+import { without } from './tools.ts'
+
+const skip = without('helm', 'kubectl') || withoutReleases
+
+for (const release of releases) {
+  test(`the values files of ${release} give the same objects, also when they are reused`, { skip }, async (t) => {
+    const directory = checkOut(t, release)
+    const old = join(directory, 'deploy/helm/changewell')
+    // `helm upgrade --reuse-values` replaces the defaults of the new chart with the values of the installed release.
+    const reusing = join(directory, 'reusing')
+    cpSync(chartDir, reusing, { recursive: true })
+    cpSync(join(old, 'values.yaml'), join(reusing, 'values.yaml'))
+    // The chart of fb3517e7 needs the name of the Secret.
+    const secret = release === 'fb3517e7' ? ['--set', 'tls.peers.secretName=own'] : []
+    for (const args of [
+      ['changewell', '--values', join(old, 'values.yaml'), ...secret],
+      ['green', '--values', join(directory, 'test/kubernetes/chart/everything.values')],
+      ['123', '--values', join(directory, 'test/kubernetes/chart/awkward.values')],
+    ]) {
+      const before = template(args, old)
+      assertCompatible(t, template(args), before)
+      assertCompatible(t, template(args, reusing), before)
+    }
+    const backup = ['changewell', '--set', 'backup.enabled=true,backup.storage.className=slow']
+    t.strictSame(template(backup, reusing), template(backup), 'an upgrade that reuses values can enable backups')
+  })
+
+  test(`the kustomizations of ${release} give the same objects`, { skip }, async (t) => {
+    const directory = checkOut(t, release)
+    const base = join(directory, 'deploy/kubernetes')
+    const paths = [base, ...['everything', 'insecure-peers'].map((name) => join(directory, 'test/kubernetes/kustomize', name))]
+    const before = paths.map(kustomize)
+    rmSync(base, { recursive: true })
+    cpSync(manifestsDir, base, { recursive: true })
+    for (const [index, path] of paths.entries()) assertCompatible(t, kustomize(path), before[index]!)
+  })
+}
+
+/** Compares all fields. Only the version and the listed fields of pods may differ from the earlier release. */
+function assertCompatible (t: Test, objects: KubernetesObject[], before: KubernetesObject[]): void {
+  const normalize = (list: KubernetesObject[]): string => JSON.stringify(list).replace(/(changewell[:-]|version":")\d+\.\d+\.\d+/g, '$1')
+  const expected = normalize(before)
+    .replace(/(_HOST","value":)"0\.0\.0\.0"/g, '$1"::"')
+    .replace(/("fsGroupChangePolicy":)"OnRootMismatch"/g, '$1"Always"')
+  t.strictSame(JSON.parse(normalize(objects)), JSON.parse(expected))
+}
