@@ -33,6 +33,9 @@ export function explainStartFailure (error: unknown, config: Config): string | n
   const { host, setting, ...listener } = listenerAt(isPeers, port, config)
   const address = `${host}:${listener.port}`
   switch (code) {
+    case 'STORAGE_READ':
+      return `the database is damaged or unreadable (${message}). Check the disk. Replace the node, restore a backup, or save ` +
+        'the readable data with `changewell recover --salvage`.'
     case 'EADDRINUSE':
       return `address ${address} is already in use. Stop the other process or set ${setting} to another port.`
     case 'EAFNOSUPPORT':
