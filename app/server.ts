@@ -21,6 +21,7 @@ import keys from '../plugins/keys/index.ts'
 import listeners from '../plugins/listeners/index.ts'
 import locks from '../plugins/locks/index.ts'
 import metrics, { metricsRoute } from '../plugins/metrics/index.ts'
+import nodeMetrics from '../plugins/metrics/node-metrics.ts'
 import minRevision from '../plugins/min-revision/index.ts'
 import problems, { clientErrorHandler, connectHandler, frameworkErrors, type RawResponseHooks } from '../plugins/problems/index.ts'
 import { renderProblem } from '../plugins/problems/render.ts'
@@ -154,6 +155,7 @@ async function registerPlugins (
   await app.register(snapshot, { version })
   await app.register(cluster)
   await app.register(whoami)
+  await app.register(nodeMetrics, { version })
 }
 
 /** Options of the client listener: HTTP, HTTPS, or HTTPS with HTTP/2. */
