@@ -144,4 +144,10 @@ serviceMonitor:
   # Alternative to authorization: {username: {name: SECRET, key: username}, password: {name: SECRET, key: password}}
   basicAuth: {}
 
+# The alert rules of files/alerts.yaml for this cluster. Requires the Prometheus operator, and serviceMonitor.enabled.
+prometheusRule:
+  enabled: false
+  # Labels for the ruleSelector of your Prometheus.
+  labels: {}
+
 terminationGracePeriodSeconds: 60
