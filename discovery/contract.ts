@@ -20,16 +20,27 @@ export interface TestEnvironment {
   close: () => Promise<void>
 }
 
+/** @deprecated Use `TestEnvironment`. */
+export interface Place extends Pick<TestEnvironment, 'open' | 'close'> {
+  breakDown: TestEnvironment['disconnect']
+  mend: TestEnvironment['reconnect']
+}
+
 export interface ContractOptions {
   /** Name of the provider, used in the test names. */
   name: string
-  createEnvironment: () => Promise<TestEnvironment>
+  /** Required, unless `place` is set. */
+  createEnvironment?: () => Promise<TestEnvironment>
+  /** @deprecated Use `createEnvironment`. */
+  place?: () => Promise<Place>
   /** True if `resolve` finds the address of a published node by its id. */
   knowsIds: boolean
   /** True if the provider supports `watch`, which reports changes. */
   watches: boolean
   /** Maximum time until other nodes see a change, in milliseconds. */
   timeoutMs?: number
+  /** @deprecated Use `timeoutMs`. */
+  patienceMs?: number
 }
 
 const nodes = [0, 1, 2, 3, 4]
@@ -39,7 +50,7 @@ const nodes = [0, 1, 2, 3, 4]
  * production as possible.
  */
 export function discoveryContract ({ test }: Harness, options: ContractOptions): void {
-  const { name, knowsIds, watches, timeoutMs = 10_000 } = options
+  const { name, knowsIds, watches, timeoutMs = options.patienceMs ?? 10_000 } = options
 
   check('lets exactly one node create the cluster, even after a restart', async (open) => {
     const providers = await Promise.all(nodes.map(open))
@@ -148,7 +159,7 @@ export function discoveryContract ({ test }: Harness, options: ContractOptions):
   /** Runs a test in a new environment. */
   function check (title: string, body: (open: TestEnvironment['open'], environment: TestEnvironment) => Promise<void>): void {
     test(`discovery provider ${name}: ${title}`, async () => {
-      const environment = await options.createEnvironment()
+      const environment = await environmentOf(options)
       const opened: Provider[] = []
       try {
         await body(async (node) => {
@@ -169,6 +180,18 @@ export function discoveryContract ({ test }: Harness, options: ContractOptions):
       assert.ok(performance.now() < deadline, `timeout after ${timeoutMs} ms`)
       await new Promise((resolve) => { setTimeout(resolve, 10) })
     }
+  }
+}
+
+async function environmentOf (options: ContractOptions): Promise<TestEnvironment> {
+  if (options.createEnvironment !== undefined) return options.createEnvironment()
+  if (options.place === undefined) throw new TypeError('discoveryContract requires the option createEnvironment')
+  const place = await options.place()
+  return {
+    open: (node) => place.open(node),
+    disconnect: () => place.breakDown(),
+    reconnect: () => place.mend(),
+    close: () => place.close(),
   }
 }
 
