@@ -1,6 +1,7 @@
 #!/usr/bin/env node
 import { argv, exit, stderr, stdout } from 'node:process'
 import { Command, CommanderError } from 'commander'
+import { subcommandFirst } from './commands/subcommand-first.ts'
 import { ExplainedError } from './failures/explained-error.ts'
 import { version } from './version.ts'
 
@@ -22,12 +23,6 @@ const program = new Command('changewell')
   .configureOutput({ outputError: (text, write) => write(`changewell: ${text.replace('error: ', '').replace('\n(', ' (')}`) })
   .showHelpAfterError('For a list of all commands, run: changewell --help')
   .exitOverride()
-  // Only the module of the requested command is loaded, to keep startup fast.
-  .hook('preSubcommand', async (_, command) => {
-    (await modules.get(command.name())!()).default(command)
-    for (const subcommand of command.commands) pointToHelp(subcommand, `${command.name()} ${subcommand.name()}`)
-    if (command.commands.length > 0) command.helpCommand('help [command]', 'Print help for a command')
-  })
   .addHelpText('before', `Changewell ${version}\n`)
   .addHelpText('after', `
 Examples:
@@ -79,6 +74,19 @@ function add (group: string, name: string, summary: string, load: Load): void {
   modules.set(name, load)
 }
 
+/** Loads only the module of the requested command, to keep startup fast. Returns the words for the parser. */
+async function load (name: string, words: readonly string[]): Promise<string[]> {
+  const command = program.commands.find((each) => each.name() === name)
+  // Ignore the options of an unknown command, because --help would hide the error.
+  if (command === undefined) return [name]
+  const { default: define } = await modules.get(name)!()
+  define(command)
+  for (const subcommand of command.commands) pointToHelp(subcommand, `${name} ${subcommand.name()}`)
+  if (command.commands.length > 0) command.helpCommand('help [command]', 'Print help for a command')
+  const next = words.indexOf(name) + 1
+  return [...words.slice(0, next), ...subcommandFirst(command, words.slice(next))]
+}
+
 /** @param name the words that select the command, such as `member add` */
 function pointToHelp (command: Command, name: string): void {
   command.showHelpAfterError(`For help, run: changewell ${name} --help`)
@@ -97,8 +105,7 @@ const words = argv[2] === 'help' ? [...argv.slice(3), '--help'] : argv.slice(2)
 const name = words.find((word) => !word.startsWith('-'))
 try {
   if (words.length === 0) program.help({ error: true })
-  // Ignore the options of an unknown command, because --help would hide the error.
-  await program.parseAsync(name === undefined || modules.has(name) ? words : [name], { from: 'user' })
+  await program.parseAsync(name === undefined ? words : await load(name, words), { from: 'user' })
 } catch (error) {
   if (error instanceof CommanderError) {
     // The parser has printed the error, the help or the version.

@@ -1,3 +1,4 @@
+import { unescape } from 'node:querystring'
 import { Argument, InvalidArgumentError, Option, type Command } from 'commander'
 import { addNodeCommand, openCall } from '../call.ts'
 import { integerOption } from '../arguments.ts'
@@ -83,6 +84,29 @@ Examples:
     .argument('[member]', `${memberDescription} (default: the most up-to-date follower)`)
     .option('--if-leader', 'Do nothing unless the node at --url is the leader')
     .action(lead)
+
+  for (const subcommand of command.commands) ignoreOtherOptions(subcommand)
+  command.hook('preAction', (_, subcommand) => { moveCredentialsOutOfUrl(subcommand) })
+}
+
+/** Scripts may pass the same options to all subcommands. */
+function ignoreOtherOptions (command: Command): void {
+  for (const flags of ['--wait <seconds>', '--peer <host:port>', '--api <host:port>', '--role <role>', '--if-leader']) {
+    if (command.options.some((option) => option.flags === flags)) continue
+    const option = new Option(flags).hideHelp()
+    command.addOption(option)
+    // `list` and `lead` return only when they are complete, so they already do what --wait requests.
+    if (option.long === '--wait') continue
+    command.on(`option:${option.name()}`, () => process.stderr.write(`changewell: member ${command.name()} ignores ${option.long}\n`))
+  }
+}
+
+/** Accepts `--url http://name:password@host`, and keeps the password out of error messages. */
+function moveCredentialsOutOfUrl (command: Command): void {
+  const { url = '', user, token } = command.opts<{ url?: string, user?: string, token?: string }>()
+  const [, scheme, credentials, rest] = /^(https?:\/\/)([^/]*)@([^@,]*)$/.exec(url) ?? []
+  if (credentials === undefined || user !== undefined || token !== undefined) return
+  command.setOptionValue('url', `${scheme}${rest}`).setOptionValue('user', unescape(credentials))
 }
 
 function pathOf (member: string): string {
