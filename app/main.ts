@@ -1,6 +1,7 @@
 #!/usr/bin/env node
 import { argv, exit, stderr, stdout } from 'node:process'
 import { Command, CommanderError } from 'commander'
+import { explainNativeFailure } from '../storage/engine/native-failure.ts'
 import { subcommandFirst } from './commands/subcommand-first.ts'
 import { ExplainedError } from './failures/explained-error.ts'
 import { version } from './version.ts'
@@ -113,6 +114,11 @@ try {
   } else if (error instanceof ExplainedError) {
     stderr.write(`changewell: ${error.message}\n`)
     process.exitCode = error.exitCode
+  } else if (error instanceof Error && /^(Cannot find|Failed to load) native binding/.test(error.message)) {
+    // The packages of @node-rs load their binaries when they are imported.
+    stderr.write(`changewell: ${explainNativeFailure('a native module of @node-rs', error)}\n`)
+    // Otherwise, Node.js 20 would also print the error as an unhandled rejection.
+    exit(1)
   } else {
     throw error
   }
