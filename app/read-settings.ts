@@ -18,6 +18,8 @@ export interface Setting {
   description?: string
   /** The value is JSON text, which can contain line breaks. */
   isJson?: boolean
+  /** White space at the ends and line breaks are valid, as in a list or a password. */
+  allowsWhiteSpace?: boolean
 }
 
 export type Settings = Record<string, Setting>
@@ -63,9 +65,9 @@ export function readSettings (
     const leftover = text === undefined ? null : leftoverSyntax(text)
     if (value === undefined) {
       faults.push(`${variable}: expected ${expected(setting)}, got ${JSON.stringify(text)}.${leftover === null ? '' : ` ${leftover}`}`)
-    } else if (typeof value === 'string' && setting.isJson !== true && (leftover ?? whiteSpace(value)) !== null) {
+    } else if (typeof value === 'string' && setting.isJson !== true && (leftover ?? whiteSpace(setting, value)) !== null) {
       // The value can be a password, so the message does not contain it.
-      faults.push(`${variable}: invalid value. ${leftover ?? whiteSpace(value)}`)
+      faults.push(`${variable}: invalid value. ${leftover ?? whiteSpace(setting, value)}`)
     } else {
       values[name] = value
     }
@@ -106,7 +108,8 @@ function leftoverSyntax (text: string): string | null {
 }
 
 /** Returns how to fix white space around a value, or control characters in it. Returns null if there are none. */
-function whiteSpace (text: string): string | null {
+function whiteSpace ({ allowsWhiteSpace = false }: Setting, text: string): string | null {
+  if (allowsWhiteSpace) return null
   if (text !== text.trim()) return 'Remove the white space at its start or end.'
   // eslint-disable-next-line no-control-regex
   return /[\u0000-\u001f\u007f]/.test(text) ? 'Remove its control characters.' : null

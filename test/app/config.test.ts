@@ -63,7 +63,7 @@ test('explains unwanted syntax from an environment file', async (t) => {
   const expansion = 'Replace the variable with its value. Only a shell expands variables.'
   const strings = Object.entries(settings).filter(([, { type, isJson }]: [string, Setting]) => type === 'string' && isJson !== true)
   t.ok(strings.length > 20)
-  for (const [name] of strings) {
+  for (const [name, { allowsWhiteSpace }] of strings as [string, Setting][]) {
     const variable = variableName(name)
     for (const [value, fix] of Object.entries({
       '"/var/lib/x"': quotes,
@@ -74,9 +74,11 @@ test('explains unwanted syntax from an environment file', async (t) => {
       '$HOME/x': expansion,
       // eslint-disable-next-line no-template-curly-in-string
       '${HOME}/x': expansion,
-      '/var/lib/x ': 'Remove the white space at its start or end.',
-      ' /var/lib/x': 'Remove the white space at its start or end.',
-      '/var/\tlib': 'Remove its control characters.',
+      ...allowsWhiteSpace !== true && {
+        '/var/lib/x ': 'Remove the white space at its start or end.',
+        ' /var/lib/x': 'Remove the white space at its start or end.',
+        '/var/\tlib': 'Remove its control characters.',
+      },
     })) t.strictSame(faultsOf({ [variable]: value }), [`${variable}: invalid value. ${fix}`])
   }
   t.strictSame(faultsOf({ CHANGEWELL_PORT: '"9000"' }), [`CHANGEWELL_PORT: expected an integer from 0 to 65535, got "\\"9000\\"". ${quotes}`])
