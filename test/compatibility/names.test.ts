@@ -1,0 +1,29 @@
+import { readdirSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { test } from 'tap'
+import * as config from '../../app/config.ts'
+import * as errors from '../../app/errors.ts'
+import * as contract from '../../discovery/contract.ts'
+import * as provider from '../../discovery/provider.ts'
+import { startNode } from '../support/node.ts'
+import { project } from '../support/project.ts'
+import { namesOf, type Names } from './names.ts'
+
+const releases = join(project, 'test/compatibility/releases')
+
+/** The range of a setting, such as `port:0..65535`, can grow. */
+function covers (current: string, released: string): boolean {
+  const [now, then] = [current, released].map((name) => /^(\w+):(\d+)\.\.(\d+)$/.exec(name))
+  if (!now || !then) return current === released
+  return now[1] === then[1] && Number(now[2]) <= Number(then[2]) && Number(now[3]) >= Number(then[3])
+}
+
+test('keeps the routes, fields, settings, errors, metrics and exports of releases', async (t) => {
+  const current = await namesOf((await startNode(t)).url, { config, errors, provider, contract })
+  for (const file of readdirSync(releases)) {
+    const released = JSON.parse(readFileSync(join(releases, file), 'utf8')) as Names
+    const missing = Object.entries(released).flatMap(([group, names]) => (
+      names.filter((name) => !current[group]?.some((each) => covers(each, name))).map((name) => `${group} ${name}`)))
+    t.strictSame(missing, [], file)
+  }
+})
