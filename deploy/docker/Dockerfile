@@ -2,9 +2,9 @@
 FROM node:22-bookworm-slim AS build
 WORKDIR /src
 COPY package.json package-lock.json .npmrc ./
-RUN npm ci
+RUN npm ci --ignore-scripts
 COPY . .
-RUN npm run build && npm prune --omit=dev
+RUN npm run prepare && npm prune --omit=dev
 
 FROM node:22-bookworm-slim
 # rocksdb-native needs libatomic, which slim images may lack.

@@ -1,58 +1,30 @@
-import { execFileSync } from 'node:child_process'
-import { cpSync, existsSync, mkdirSync, readdirSync, symlinkSync, writeFileSync } from 'node:fs'
-import { basename, dirname, join, relative } from 'node:path'
-import { test } from 'tap'
+import { execFile, execFileSync } from 'node:child_process'
+import { cpSync, existsSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { promisify } from 'node:util'
+import t, { type Test } from 'tap'
 import { documentedProvider } from '../discovery/documented.ts'
 import { linksOf, readPages } from '../docs/pages.ts'
+import { project } from '../support/project.ts'
 import { tempDir } from '../support/temp-dir.ts'
 import { waitFor } from '../support/wait-for.ts'
 import { start } from './command.ts'
-import { project } from '../support/project.ts'
 
-interface Packed {
-  filename: string
-  files: { path: string }[]
-}
+// Each test downloads the dependencies and compiles the program, so the tests run at the same time.
+t.jobs = 3
 
-const packedOf = (output: string): Packed => (JSON.parse(output) as Packed[])[0]!
+t.test('installs the command globally from a Git URL', async (t) => {
+  const prefix = tempDir(t)
+  await npm(tempDir(t), 'install', '--global', '--prefix', prefix, `git+file://${freshClone(t)}`)
+  await checkNode(t, join(prefix, 'bin/changewell'))
+})
 
-test('runs a node and the demo from the npm package without development dependencies', async (t) => {
-  const copy = tempDir(t)
-  const listed = execFileSync('git', ['ls-files', '-z'], { cwd: project, encoding: 'utf8' }).split('\0')
-  for (const path of listed) {
-    if (path !== '' && existsSync(join(project, path))) cpSync(join(project, path), join(copy, path))
-  }
-  symlinkSync(join(project, 'node_modules'), join(copy, 'node_modules'))
-  // The output starts with text from the build. The JSON from npm follows.
-  const output = execFileSync('npm', ['pack', '--json', '--silent'], { cwd: copy, encoding: 'utf8' })
-  const { filename } = packedOf(output.slice(output.indexOf('[\n')))
-
+t.test('installs the package in a project from a Git URL', async (t) => {
   const home = tempDir(t)
   const modules = join(home, 'node_modules')
-  mkdirSync(join(modules, '.bin'), { recursive: true })
-  const needed = execFileSync('npm', ['ls', '--omit=dev', '--all', '--parseable'], { cwd: project, encoding: 'utf8' })
-  for (const path of needed.trim().split('\n').slice(1)) {
-    const place = join(modules, relative(join(project, 'node_modules'), path))
-    // A nested package needs no link of its own, because the link to its parent package includes it.
-    if (place.slice(modules.length).includes('node_modules')) continue
-    mkdirSync(dirname(place), { recursive: true })
-    symlinkSync(path, place)
-  }
-  execFileSync('tar', ['xzf', join(copy, basename(filename)), '-C', home])
-  cpSync(join(home, 'package'), join(modules, 'changewell'), { recursive: true })
-  symlinkSync('../changewell/dist/app/main.js', join(modules, '.bin/changewell'))
-
-  const empty = join(home, 'empty')
-  mkdirSync(empty)
-  const { child, waitForOutput, ended } = start(t, ['serve'], { CHANGEWELL_PORT: '0', CHANGEWELL_PEER_PORT: '0' }, {
-    program: [process.execPath, join(modules, '.bin/changewell')], cwd: empty,
-  })
-  const [address = ''] = /http:\/\/127\.0\.0\.1:\d+/.exec(await waitForOutput(/node started/))!
-  t.equal((await fetch(`${address}/readyz`)).status, 200)
-  t.match(await (await fetch(`${address}/documentation`)).text(), /<title>/)
-  t.same(readdirSync(empty), ['data'])
-  child.kill('SIGTERM')
-  t.equal((await ended).code, 0)
+  writeFileSync(join(home, 'package.json'), '{}')
+  await npm(home, 'install', `git+file://${freshClone(t)}`)
+  await checkNode(t, join(modules, '.bin/changewell'))
 
   const demo = start(t, ['--limit', '200', '--dist', join(modules, 'changewell/dist')], {}, {
     program: [process.execPath, '--import=tsx', join(project, 'bench/demo/index.ts')], cwd: project,
@@ -83,18 +55,61 @@ test('runs a node and the demo from the npm package without development dependen
   t.equal(execFileSync(process.execPath, ['-e', contract], { cwd: home, encoding: 'utf8' }), 'function')
 })
 
-test('includes every file that the pages in the npm package link to', async (t) => {
-  const output = execFileSync('npm', ['pack', '--dry-run', '--json', '--ignore-scripts'], {
-    cwd: project, encoding: 'utf8', stdio: ['ignore', 'pipe', 'ignore'],
-  })
-  const files = new Set(packedOf(output).files.map(({ path }) => path))
+t.test('packs a fresh clone, and installs the file without scripts', async (t) => {
+  const [clone, prefix] = [freshClone(t), tempDir(t)]
+  const file = (await npm(clone, 'pack', '--silent')).trim()
+  await npm(clone, 'install', '--global', '--prefix', prefix, '--ignore-scripts', file)
+  rmSync(clone, { recursive: true })
+  await checkNode(t, join(prefix, 'bin/changewell'))
+
+  const files = new Set(readdirSync(join(prefix, 'lib/node_modules/changewell'), { recursive: true, encoding: 'utf8' }))
   const missing = (await readPages()).filter(({ path }) => files.has(path)).flatMap((page) => (
-    linksOf(page).filter(({ target }) => !files.has(target) && !isFolderOf(files, target))
-      .map(({ target }) => `${page.path}: ${target}`)))
-  t.same(missing, [])
+    linksOf(page).filter(({ target }) => !files.has(target.replace(/\/$/, ''))).map(({ target }) => `${page.path}: ${target}`)))
+  t.strictSame(missing, [], 'contains every file that its pages link to')
+  t.notOk(files.has('node_modules/esbuild'), 'has no development dependencies')
+  t.strictSame([...files].filter((path) => /rocksdb-native\.(bare|node)$/.test(path)).sort(),
+    ['darwin-arm64', 'darwin-x64', 'linux-arm64', 'linux-x64', 'win32-arm64', 'win32-x64']
+      .map((platform) => `node_modules/rocksdb-native/prebuilds/${platform}/rocksdb-native.node`),
+    'contains RocksDB for the supported systems only')
 })
 
-function isFolderOf (files: Set<string>, target: string): boolean {
-  const folder = target.endsWith('/') ? target : `${target}/`
-  return [...files].some((file) => file.startsWith(folder))
+t.test('leaves a checkout unchanged after npm ci without development dependencies', async (t) => {
+  const clone = freshClone(t)
+  // A dry run installs nothing, but runs the scripts of the project.
+  await npm(clone, 'ci', '--omit=dev', '--dry-run')
+  t.notOk(existsSync(join(clone, 'dist')))
+})
+
+/** Creates a Git repository with the current files of the project. */
+function freshClone (t: Test): string {
+  const clone = tempDir(t)
+  const listed = execFileSync('git', ['ls-files', '-z', '--cached', '--others', '--exclude-standard'], { cwd: project, encoding: 'utf8' })
+  for (const path of listed.split('\0')) {
+    if (path !== '' && existsSync(join(project, path))) cpSync(join(project, path), join(clone, path))
+  }
+  for (const command of ['init', 'add --all --force', '-c user.name=test -c user.email=test@example.org commit --message=test']) {
+    execFileSync('git', command.split(' '), { cwd: clone, stdio: 'pipe' })
+  }
+  return clone
+}
+
+/** Returns the output. The npm cache contains most packages, because the project uses them too. */
+async function npm (cwd: string, ...args: string[]): Promise<string> {
+  return (await promisify(execFile)('npm', [...args, '--prefer-offline', '--no-audit'], { cwd })).stdout
+}
+
+/** Runs a node with an installed command, in an empty directory. */
+async function checkNode (t: Test, command: string): Promise<void> {
+  const cwd = tempDir(t)
+  const { child, waitForOutput, ended } = start(t, ['serve'], { CHANGEWELL_PORT: '0', CHANGEWELL_PEER_PORT: '0' }, { program: [command], cwd })
+  const url = /"url":"([^"]+)"/.exec(await waitForOutput(/node started.*\n/))![1]!
+  t.match(await start(t, ['tenants', 'create', 'acme', '--url', url], {}, { program: [command], cwd }).ended, { code: 0, stdout: /^revision 1\n$/ })
+  const page = async (path: string): Promise<string> => (await fetch(`${url}/${path}`, { headers: { accept: 'text/html' } })).text()
+  const [script] = /console\/main-\w+\.js/.exec(await page(''))!
+  t.equal((await fetch(`${url}/${script}`)).status, 200, 'serves the console')
+  t.match(await page('docs/operating/running-a-node'), /Supported systems/)
+  t.match(await page('documentation'), /<title>/)
+  t.strictSame(readdirSync(cwd), ['data'])
+  child.kill('SIGTERM')
+  t.equal((await ended).code, 0)
 }
