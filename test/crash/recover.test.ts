@@ -150,6 +150,16 @@ t.test('gives new revisions to writes that may not have been committed', async (
       then: [{ type: 'put', ...inCollection, data: Buffer.from('2') }],
       expectedTenantNames: [{ id: inCollection.tenant, name: 'late' }],
     },
+    {
+      kind: 'writes',
+      timestamp,
+      writes: [3, 4].map((data) => ({
+        kind: 'write',
+        timestamp,
+        compare: [{ ...inCollection, revision: revision + data + 1 }],
+        then: [{ type: 'put', ...inCollection, data: Buffer.from(String(data)) }],
+      })),
+    },
     { kind: 'node', timestamp, id: '0123456789abcdef', role: 'voter', peerAddress: 'lost:1', apiAddress: 'lost:2' },
   ]
   const { term } = log.hardState
@@ -159,10 +169,10 @@ t.test('gives new revisions to writes that may not have been committed', async (
   await log.close()
   await addLostVoters(dataDir)
 
-  t.match(await recover(t, dataDir), { code: 0, stdout: /, and 5 log entries that the database does not contain yet/ })
+  t.match(await recover(t, dataDir), { code: 0, stdout: /, and 6 log entries that the database does not contain yet/ })
   const node = await startNode(t, { dataDir })
   const { body } = await node.get('/tenants/late/collections/c/keys/k')
-  t.match(body, { data: 2 })
+  t.equal(body.data, 4, 'also converts writes that share a log entry')
   t.ok(body.revision > revision + 1_000_000)
   t.match((await node.get(`/changes?since=${revision + 4}`)).body, { code: 'REVISION_LOST', restored: revision })
   t.equal((await node.get('/cluster')).body.members.length, 1)

@@ -1,5 +1,7 @@
 import { isDecimal } from '../../../model/names.ts'
-import type { Command } from '../../../model/types.ts'
+import type { Command, Operation, WriteCommand } from '../../../model/types.ts'
+
+type Moved = (revision: number) => number
 
 /**
  * Converts a command of the old cluster for the new cluster. The new cluster skips the revisions from `last + 1` to
@@ -7,31 +9,41 @@ import type { Command } from '../../../model/types.ts'
  * Returns null for a command that concerns only the old cluster.
  */
 export function renumber (command: Command, last: number, start: number): Command | null {
-  const moved = (revision: number): number => revision > last ? revision - last + start : revision
-  const movedId = (tenant: string): string => isDecimal(tenant) ? String(moved(Number(tenant))) : tenant
-  const inTenant = <Item extends { tenant?: string }> (item: Item): Item => (
-    item.tenant === undefined ? item : { ...item, tenant: movedId(item.tenant) })
+  const moved: Moved = (revision) => revision > last ? revision - last + start : revision
   switch (command.kind) {
     case 'bootstrap':
     case 'node':
     case 'node-remove':
       return null
-    case 'write': {
-      const { compare, then, else: otherwise, expectedTenantNames } = command
-      return {
-        ...command,
-        compare: compare.map((condition) => {
-          const { revision } = condition
-          return inTenant({ ...condition, revision: revision === 'exists' ? revision : moved(revision) })
-        }),
-        then: then.map(inTenant),
-        ...(otherwise === undefined ? {} : { else: otherwise.map(inTenant) }),
-        ...(expectedTenantNames === undefined
-          ? {}
-          : { expectedTenantNames: expectedTenantNames.map(({ id, name }) => ({ id: movedId(id), name })) }),
-      }
-    }
+    case 'write':
+      return renumberWrite(command, moved)
+    case 'writes':
+      return { ...command, writes: command.writes.map((write) => renumberWrite(write, moved)) }
     default:
       return command
+  }
+}
+
+function renumberWrite (command: WriteCommand, moved: Moved): WriteCommand {
+  const movedId = (tenant: string): string => isDecimal(tenant) ? String(moved(Number(tenant))) : tenant
+  const inTenant = <Item extends { tenant?: string }> (item: Item): Item => (
+    item.tenant === undefined ? item : { ...item, tenant: movedId(item.tenant) })
+  const movedOperation = (operation: Operation): Operation => {
+    const continues = operation.continues?.map((ids) => (
+      { tenant: moved(ids.tenant), collection: moved(ids.collection) }))
+    return inTenant(continues === undefined ? operation : { ...operation, continues })
+  }
+  const { compare, then, else: otherwise, expectedTenantNames } = command
+  return {
+    ...command,
+    compare: compare.map((condition) => {
+      const { revision } = condition
+      return inTenant({ ...condition, revision: revision === 'exists' ? revision : moved(revision) })
+    }),
+    then: then.map(movedOperation),
+    ...(otherwise === undefined ? {} : { else: otherwise.map(movedOperation) }),
+    ...(expectedTenantNames === undefined
+      ? {}
+      : { expectedTenantNames: expectedTenantNames.map(({ id, name }) => ({ id: movedId(id), name })) }),
   }
 }
