@@ -170,8 +170,13 @@ export const settings = {
   uncommittedBytesMax: bytes(64 * MiB, 64 * KiB, 16 * GiB,
     'Maximum size of writes that wait for a quorum or for validation hooks. Further writes are rejected.'),
   peerBufferBytesMax: bytes(64 * MiB, 1 * MiB, 16 * GiB, 'Send buffer for a slow peer. Messages are dropped when it is full.'),
-  clockJumpDaysMax: count('days', 180, 1, 36_500,
-    'Maximum time by which the clock may be ahead of the newest change. Above this limit the clock is probably wrong, and writes are rejected.'),
+  clockJumpDaysMax: Type.OptionalInteger({
+    minimum: 1,
+    maximum: 36_500,
+    unit: 'days',
+    description: 'Maximum jump of the clock. After a larger jump, the clock is probably wrong, and writes are rejected. ' +
+      'If not set, the limit is 180 days while the node runs, and 1825 days between the newest change and the start of the node.',
+  }),
   snapshotBytesPerSecond: bytes(64 * MiB, 64 * KiB, 16 * GiB, 'Rate limit for snapshots to other nodes, per second'),
 }
 

@@ -4,8 +4,8 @@ import type { NodeId } from './core/index.ts'
 
 export interface ClusterClockOptions {
   database: Pick<Database, 'timestamp' | 'nodes'>
-  /** Writes are refused while the clock is ahead of the newest change by more than this number of days. */
-  clockJumpDaysMax: number
+  /** Writes are refused after the clock has jumped ahead by more than this number of days. Null for the defaults. */
+  clockJumpDaysMax: number | null
 }
 
 /** Something is wrong with the clock of this node, or with the timestamps of the data. */
@@ -16,6 +16,12 @@ export interface ClockFault {
 }
 
 const dayMs = 86_400_000
+
+/**
+ * Default limits for a jump of the clock. A running node detects a jump with its monotonic clock. A starting node
+ * cannot tell a jump from a long time without writes, which is normal for configuration data.
+ */
+const jumpDaysMax = { running: 180, stopped: 1825 }
 
 /** Smaller differences between clocks are ignored. */
 const toleranceMs = 60_000
@@ -38,6 +44,8 @@ export class ClusterClock {
   #majority: number | null = null
   /** The timestamp for new commands minus the monotonic clock. Null unless the database time is in the future. */
   #continued: number | null = null
+  /** The time at the start of this process. Later changes of the clock do not affect it. */
+  readonly #startedAt = Date.now() - performance.now()
 
   constructor (options: ClusterClockOptions) {
     this.#options = options
@@ -66,7 +74,7 @@ export class ClusterClock {
     const { database } = this.#options
     if (database.timestamp - now <= toleranceMs) {
       this.#continued = null
-      return this.#isJump(now) ? database.timestamp : Math.max(now, database.timestamp)
+      return this.#exceededLimit(now) !== null ? database.timestamp : Math.max(now, database.timestamp)
     }
     this.#continued ??= database.timestamp - performance.now()
     return Math.max(database.timestamp, Math.floor(this.#continued + performance.now()))
@@ -75,16 +83,16 @@ export class ClusterClock {
   /** The reason why this node must not write as leader, or null. */
   get refusal (): Problem | null {
     const { now } = this
-    const { database: { timestamp }, clockJumpDaysMax } = this.#options
-    if (!this.#isJump(now)) return null
-    return new Problem('CLOCK_JUMP', { now: textOf(now), newest: textOf(timestamp), daysMax: clockJumpDaysMax })
+    const daysMax = this.#exceededLimit(now)
+    if (daysMax === null) return null
+    return new Problem('CLOCK_JUMP', { now: textOf(now), newest: textOf(this.#options.database.timestamp), daysMax })
   }
 
   get fault (): ClockFault | null {
     const { now } = this
     const { timestamp } = this.#options.database
     const own = Date.now()
-    if (this.#isJump(now)) {
+    if (this.#exceededLimit(now) !== null) {
       return { kind: 'jump', reason: `the clock (${textOf(now)}) is too far ahead of the newest change (${textOf(timestamp)})` }
     }
     if (Math.abs(now - own) > toleranceMs) {
@@ -106,9 +114,16 @@ export class ClusterClock {
     return this.#majority === null ? 0 : Date.now() - Math.floor(this.#majority + performance.now())
   }
 
-  #isJump (now: number): boolean {
+  /** Returns the limit in days that a jump of the clock has exceeded, or null. Idle time of this node is no jump. */
+  #exceededLimit (now: number): number | null {
     const { database: { timestamp }, clockJumpDaysMax } = this.#options
-    return timestamp >= plausibleFrom && now - timestamp > clockJumpDaysMax * dayMs
+    const [running, stopped] = [clockJumpDaysMax ?? jumpDaysMax.running, clockJumpDaysMax ?? jumpDaysMax.stopped]
+    if (timestamp < plausibleFrom || now - timestamp <= running * dayMs) return null
+    const uptime = performance.now()
+    if (now - uptime - timestamp > stopped * dayMs) return stopped
+    const expected = this.#startedAt + uptime
+    // If the clock was behind the newest change at the start, it was not set yet.
+    return expected > timestamp - toleranceMs && now - expected > running * dayMs ? running : null
   }
 
   /**

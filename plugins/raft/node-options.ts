@@ -29,7 +29,7 @@ export interface RaftNodeOptions {
   flushLogBytes: number
   uncommittedBytesMax: number
   diskSeconds: number
-  clockJumpDaysMax: number
+  clockJumpDaysMax: number | null
   snapshotBytesPerSecond: number
   requestTimeoutSeconds: number
   peerBufferBytesMax: number

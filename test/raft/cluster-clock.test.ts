@@ -1,6 +1,10 @@
 import { spawnSync } from 'node:child_process'
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { mock } from 'node:test'
 import t, { type Test } from 'tap'
 import type { Environment } from '../../app/read-settings.ts'
+import { ClusterClock } from '../../plugins/raft/cluster-clock.ts'
 import { Cluster } from '../support/cluster/cluster.ts'
 import { createCollection } from '../support/cluster/clients.ts'
 import { startNodeProcess, type ListeningNodeProcess } from '../support/node-process.ts'
@@ -63,6 +67,47 @@ t.test('rejects writes while the clock is years ahead, and recovers with a corre
 
   const accepted = await startAt(t, dataDir, 3650, { CHANGEWELL_CLOCK_JUMP_DAYS_MAX: '36500' })
   t.equal((await write(accepted, 'c')).status, 201, 'accepts writes when an operator has confirmed the clock')
+})
+
+t.test('accepts writes to data whose newest change is 200 days old', { skip }, async (t) => {
+  const dataDir = tempDir(t)
+  const first = await startAt(t, dataDir, 0)
+  await write(first, 'a')
+  await first.kill('SIGTERM')
+
+  const strict = await startAt(t, dataDir, 200, { CHANGEWELL_CLOCK_JUMP_DAYS_MAX: '180' })
+  t.equal((await write(strict, 'b')).body.code, 'CLOCK_JUMP', 'applies a configured limit to the stopped time')
+  await strict.kill('SIGTERM')
+
+  const later = await startAt(t, dataDir, 200)
+  t.equal((await write(later, 'b')).status, 201)
+  t.equal((await health(later)).status, 'up')
+})
+
+t.test('rejects writes after the clock of a running node jumps by 200 days', { skip }, async (t) => {
+  const file = join(tempDir(t), 'offset')
+  writeFileSync(file, '+0d')
+  const node = await startAt(t, tempDir(t), 0, {
+    LD_PRELOAD: library, FAKETIME_TIMESTAMP_FILE: file, FAKETIME_CACHE_DURATION: '1', FAKETIME_DONT_FAKE_MONOTONIC: '1',
+  })
+  t.equal((await write(node, 'a')).status, 201)
+  writeFileSync(file, '+200d')
+  await waitFor(async () => (await health(node)).status === 'unready', 'the node to notice the jump')
+  const { code, daysMax } = (await write(node, 'b')).body
+  t.strictSame({ code, daysMax }, { code: 'CLOCK_JUMP', daysMax: 180 })
+})
+
+t.test('does not count the idle time of a running node as a jump', async (t) => {
+  const database = { timestamp: Date.now(), nodes: new Map() }
+  const clock = new ClusterClock({ database, clockJumpDaysMax: 180 })
+  const [now, uptime] = [Date.now() + 200 * dayMs, performance.now() + 200 * dayMs]
+  mock.method(Date, 'now', () => now)
+  const afterJump = clock.refusal
+  mock.method(performance, 'now', () => uptime)
+  const afterIdling = clock.refusal
+  mock.restoreAll()
+  t.equal(afterJump?.code, 'CLOCK_JUMP')
+  t.equal(afterIdling, null)
 })
 
 t.test('keeps existing idempotency keys after a clock jump, and still expires new keys', { skip }, async (t) => {
