@@ -1,5 +1,6 @@
 import { isAbsolute, join } from 'node:path'
 import type {} from 'fastify'
+import { firstClusterVersion, supportedClusterVersion } from '../model/cluster-version.ts'
 import { originFault, originsOf } from '../plugins/cors/origins.ts'
 import { readSettings, SettingsError, type Environment } from './read-settings.ts'
 import { Type, type ValuesOf } from './setting-types.ts'
@@ -66,6 +67,12 @@ export const settings = {
       'Detected if empty. Ports default to the listen ports.',
   }),
   role: Type.Enum(['voter', 'replica'], { default: 'voter', description: 'Role of the node when it joins a cluster. A replica does not vote.' }),
+  clusterVersionMax: Type.Integer({
+    default: supportedClusterVersion,
+    minimum: firstClusterVersion,
+    maximum: supportedClusterVersion,
+    description: 'Highest cluster version that this node agrees to. A lower value keeps the way back to the previous release open after an upgrade.',
+  }),
   discovery: Type.String({
     default: 'raw', description: 'Discovery provider: raw (uses CHANGEWELL_JOIN), kubernetes, an installed package, or the path of a module',
   }),

@@ -506,6 +506,20 @@ export const errors: ErrorTable = {
       'node, point CHANGEWELL_JOIN or the discovery provider to members of the expected cluster.',
     example: { wanted: '9f86d081884c7d65', clusterId: '60303ae22b998861' },
   },
+  NODE_TOO_OLD: {
+    status: 409,
+    title: 'Node too old',
+    detail: ({ id, supported, clusterVersion }) => `The cluster has version ${clusterVersion}, but node ${id} supports only ` +
+      `version ${supported}. Start the node with the same release as the members, and without CHANGEWELL_CLUSTER_VERSION_MAX.`,
+    example: { id: '7f3b2c4d5e6f7081', supported: 1, clusterVersion: 2 },
+  },
+  CLUSTER_VERSION_TOO_LOW: {
+    status: 409,
+    title: 'Cluster upgrade not complete',
+    detail: ({ required, clusterVersion }) => `This request needs cluster version ${required}, but the cluster has version ` +
+      `${clusterVersion}. Nothing was written. Upgrade all members, then retry. \`changewell status\` shows which members remain.`,
+    example: { required: 2, clusterVersion: 1 },
+  },
   REVISION_TIMEOUT: {
     status: 504,
     title: 'Minimum revision not reached',

@@ -127,6 +127,7 @@ async function registerPlugins (
   await app.register(consoleRoutes, { version })
   await app.register(health, {
     version,
+    clusterVersionMax: config.clusterVersionMax,
     revision: () => app.database.revision,
     databaseBytes: () => app.databaseSize.bytes,
     diskFreeBytes: () => app.diskSpace.freeBytes,

@@ -1,17 +1,19 @@
 import { BinaryReader, BinaryWriter } from './binary.ts'
+import { supportedClusterVersion } from './cluster-version.ts'
 import { receiptIdBytes } from './receipt.ts'
 import {
   changeTypes, type Command, type Compare, type Idempotency, type Operation, type Receipt, type RejectCommand,
-  type Settings, type SingleCommand, type WriteCommand, type WritePart, type Proposal, type WriteProposal,
+  type Settings, type SingleCommand, type TenantLimits, type Webhook, type WriteCommand, type WritePart,
+  type Proposal, type WriteProposal,
 } from './types.ts'
 
 /**
  * Encoding of commands in the Raft log: a small binary header and the data as JSON text. The first byte is the kind.
- * New releases can add kinds, and older releases reject the kinds that they do not know.
+ * The decoder rejects everything that it does not know. A new kind or field therefore needs a new cluster version.
  */
 const kinds = [
   'bootstrap', 'write', 'expire', 'trim', 'settings', 'node', 'node-remove', 'receipted-write', 'reject', 'write-parts',
-  'trim-tenants', 'writes',
+  'trim-tenants', 'writes', 'cluster-version',
 ] as const
 
 /**
@@ -27,17 +29,27 @@ const roles = ['voter', 'replica', null] as const
 
 const fieldFlags = { tenant: 1, collection: 2, key: 4, tags: 8, data: 16, name: 32, recursive: 64, more: 128 }
 
+const settingNames: Record<keyof Settings, 1> = {
+  historyDays: 1, historyChanges: 1, historyBytes: 1, heartbeatMs: 1, electionMs: 1, webhooks: 1, tenants: 1,
+}
+const webhookNames: Record<keyof Webhook, 1> = {
+  name: 1, url: 1, tenant: 1, tag: 1, headers: 1, timeoutMs: 1, onFailure: 1,
+}
+const tenantLimitNames: Record<keyof TenantLimits, 1> = {
+  tenant: 1, keysMax: 1, bytesMax: 1, historyDays: 1, historyChanges: 1, historyBytes: 1,
+}
+
 /** Stands for `revision: 'exists'` in an encoded comparison. No real revision is this large. */
 const existsRevision = Number.MAX_SAFE_INTEGER
 
 /**
- * The Raft log contains a command kind that this release does not know. If this node skipped the command, its data
- * would differ from the data of other nodes.
+ * A command has a kind or a field that this release does not know. If this node skipped the command or the field, its
+ * data would differ from the data of other nodes.
  */
 export class UnknownCommandError extends Error {
   readonly code = 'UNKNOWN_COMMAND'
-  constructor (kind: number) {
-    super(`the Raft log contains a command of unknown kind ${kind}. ` +
+  constructor (what: string) {
+    super(`the Raft log or the write queue contains a command ${what}. ` +
       'Run the release that wrote the command, or a later release.')
   }
 }
@@ -69,6 +81,7 @@ export function encodeCommand (command: Command): Buffer {
       if (command.name !== undefined) out.text(command.name)
       break
     case 'node-remove': out.text(command.id); break
+    case 'cluster-version': out.u32(command.version); break
     case 'writes':
       out.u32(command.writes.length)
       for (const write of command.writes) writeAnyWrite(out, write)
@@ -81,8 +94,15 @@ function kindOf (command: Command): number {
   return command.parts === undefined ? receiptedWrite : writeParts
 }
 
+/** @throws UnknownCommandError, or RangeError if the bytes end too early */
 export function decodeCommand (bytes: Buffer): Command {
   const from = new BinaryReader(bytes)
+  const command = readCommand(from)
+  if (!from.done) throw new UnknownCommandError('with unknown fields at its end')
+  return command
+}
+
+function readCommand (from: BinaryReader): Command {
   const kindNumber = from.u8()
   const kind = kinds[kindNumber]
   const timestamp = from.u64()
@@ -97,21 +117,55 @@ export function decodeCommand (bytes: Buffer): Command {
     case 'bootstrap': return { kind, timestamp, clusterId: from.text() }
     case 'trim': return { kind, timestamp, firstRevision: from.u64() }
     case 'trim-tenants': return { kind, timestamp, revisions: Array.from({ length: from.u32() }, () => from.u64()) }
-    case 'settings': return { kind, timestamp, settings: JSON.parse(from.bytes().toString()) as Partial<Settings> }
+    case 'settings': return { kind, timestamp, settings: readSettings(from) }
     case 'reject': {
       const receipt = readReceipt(from)
-      return { kind, timestamp, receipt, ...JSON.parse(from.bytes().toString()) as Pick<RejectCommand, 'code' | 'params'> }
+      const problem = JSON.parse(from.bytes().toString()) as Pick<RejectCommand, 'code' | 'params'>
+      assertKnownFields(problem, { code: 1, params: 1 })
+      return { kind, timestamp, receipt, ...problem }
     }
     case 'expire': return { kind, timestamp }
     case 'node': {
-      const [id, role] = [from.text(), roles[from.u8()] ?? null]
+      const [id, role] = [from.text(), readChoice(from, roles, 'role')]
       const node = { kind, timestamp, id, role, peerAddress: from.text(), apiAddress: from.text() }
       return from.done ? node : { ...node, name: from.text() }
     }
     case 'node-remove': return { kind, timestamp, id: from.text() }
     case 'writes': return { kind, timestamp, writes: Array.from({ length: from.u32() }, () => readAnyWrite(from, timestamp)) }
-    default: throw new UnknownCommandError(kindNumber)
+    case 'cluster-version': {
+      const version = from.u32()
+      if (version > supportedClusterVersion) throw new UnknownCommandError(`that starts cluster version ${version}`)
+      return { kind, timestamp, version }
+    }
+    default: throw new UnknownCommandError(`of unknown kind ${kindNumber}`)
   }
+}
+
+/** Reads one byte in which only the bits of `known` may be set. */
+function readFlags (from: BinaryReader, known: number): number {
+  const flags = from.u8()
+  if ((flags & ~known) !== 0) throw new UnknownCommandError(`with the unknown flags ${flags & ~known}`)
+  return flags
+}
+
+/** Reads one byte that is a position in `choices`. */
+function readChoice<Choice> (from: BinaryReader, choices: readonly Choice[], name: string): Choice {
+  const at = from.u8()
+  if (at >= choices.length) throw new UnknownCommandError(`with the unknown ${name} ${at}`)
+  return choices[at]!
+}
+
+function readSettings (from: BinaryReader): Partial<Settings> {
+  const settings = JSON.parse(from.bytes().toString()) as Partial<Settings>
+  assertKnownFields(settings, settingNames)
+  for (const webhook of settings.webhooks ?? []) assertKnownFields(webhook, webhookNames)
+  for (const limits of settings.tenants ?? []) assertKnownFields(limits, tenantLimitNames)
+  return settings
+}
+
+function assertKnownFields (object: object, known: object): void {
+  const unknown = Object.keys(object).find((name) => !Object.hasOwn(known, name))
+  if (unknown !== undefined) throw new UnknownCommandError(`with the unknown field ${JSON.stringify(unknown)}`)
 }
 
 const decoded = Symbol('decoded')
@@ -151,7 +205,7 @@ function writeAnyWrite (out: BinaryWriter, command: WriteCommand): void {
 }
 
 function readAnyWrite (from: BinaryReader, timestamp: number): WriteCommand {
-  const flags = from.u8()
+  const flags = readFlags(from, 1 | 2)
   const write: WriteCommand = { kind: 'write', timestamp, compare: [], then: [] }
   if ((flags & 1) !== 0) write.receipt = readReceipt(from)
   readWrite(from, write)
@@ -197,7 +251,7 @@ function readAllParts (from: BinaryReader): WritePart[] {
   const parts: WritePart[] = []
   for (let left = from.u32(); left > 0; left--) {
     const part: WritePart = { compare: from.u16(), then: from.u32() }
-    if (from.u8() === 1) part.idempotency = readIdempotency(from)
+    if (readFlags(from, 1) === 1) part.idempotency = readIdempotency(from)
     parts.push(part)
   }
   return parts
@@ -208,12 +262,14 @@ function writeReceipt (out: BinaryWriter, { id, deadline, keptUntil, isDeduplica
 }
 
 function readReceipt (from: BinaryReader): Receipt {
-  return { id: from.raw(receiptIdBytes), deadline: from.u64(), keptUntil: from.u64(), isDeduplicated: from.u8() === 1 }
+  return {
+    id: from.raw(receiptIdBytes), deadline: from.u64(), keptUntil: from.u64(), isDeduplicated: readFlags(from, 1) === 1,
+  }
 }
 
 /** Reads the rest of the command into `command`. */
 function readWrite (from: BinaryReader, command: WriteCommand): WriteCommand {
-  const flags = from.u8()
+  const flags = readFlags(from, 1 | 2 | 4 | 8)
   if ((flags & 1) !== 0) command.idempotency = readIdempotency(from)
   if ((flags & 4) !== 0) {
     command.expectedTenantNames = []
@@ -263,8 +319,7 @@ function writeOperations (out: BinaryWriter, operations: Operation[]): void {
 function readOperations (from: BinaryReader): Operation[] {
   const operations: Operation[] = []
   for (let left = from.u32(); left > 0; left--) {
-    const type = changeTypes[from.u8()]
-    if (type === undefined) throw new RangeError('unknown change type')
+    const type = readChoice(from, changeTypes, 'change type')
     const flags = from.u8()
     const operation: Operation = { type }
     if ((flags & fieldFlags.tenant) !== 0) operation.tenant = from.text()

@@ -84,6 +84,8 @@ export interface Problems {
   NODE_LOST_DATA: { id: string }
   ADDRESS_UNREACHABLE: { id: string, address: string, by: string, reason: string }
   WRONG_CLUSTER: { wanted: string, clusterId: string }
+  NODE_TOO_OLD: { id: string, supported: number, clusterVersion: number }
+  CLUSTER_VERSION_TOO_LOW: { required: number, clusterVersion: number }
   REVISION_TIMEOUT: { wanted: number, revision: number, timeoutSeconds: number }
   OVERLOADED: { delayMs: number, limitMs: number }
   DRAINING: { reason: string }

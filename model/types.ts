@@ -190,12 +190,19 @@ export interface NodeRemoveCommand {
   id: string
 }
 
+/** Raises the cluster version. All later commands are applied with the rules of this version. */
+export interface ClusterVersionCommand {
+  kind: 'cluster-version'
+  timestamp: number
+  version: number
+}
+
 export type Command = SingleCommand | WritesCommand
 
 /** A command with a single outcome. */
 export type SingleCommand =
   BootstrapCommand | WriteCommand | RejectCommand | ExpireCommand | TrimCommand | TrimTenantsCommand |
-  SettingsCommand | NodeCommand | NodeRemoveCommand
+  SettingsCommand | NodeCommand | NodeRemoveCommand | ClusterVersionCommand
 
 /** Settings of the whole cluster, stored in the database. */
 export interface Settings {

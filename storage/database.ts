@@ -144,6 +144,10 @@ export class Database {
     return this.#cluster.clusterId
   }
 
+  get clusterVersion (): number {
+    return this.#cluster.version
+  }
+
   get settings (): Settings {
     return this.#cluster.settings
   }
@@ -222,7 +226,7 @@ export class Database {
     return { revision, index, value: checksumText(checksum) }
   }
 
-  /** Called after a batch that changed the node list or the Raft configuration. */
+  /** Called after a batch that changed the node list, the Raft configuration or the cluster version. */
   onNodesChange (listener: () => void): void {
     this.#nodesListeners.push(listener)
   }

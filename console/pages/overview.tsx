@@ -1,5 +1,6 @@
 import { useRef } from 'preact/hooks'
 import { findFaults, type ClusterStatus, type Health } from '../../app/commands/cluster/status-faults.ts'
+import { describeUpgrade, findUpgrade } from '../../app/commands/cluster/status-upgrade.ts'
 import { call, get } from '../api.ts'
 import { useCaller } from '../caller.ts'
 import { ageText, bytesText, countText, numberText } from '../format.ts'
@@ -55,6 +56,7 @@ export function OverviewPage () {
   const nodes = cluster.members.map((member) => (
     { ...member, url: `${location.protocol}//${member.apiAddress}`, health: healthOf.get(member.id) ?? null }))
   const faults = findFaults(cluster.leader, nodes)
+  const { clusterVersion, upgrade } = findUpgrade(cluster, nodes)
   const isHealthKnown = nodes.every(({ health }) => health !== null)
   const expiring = samplesOf(metrics, 'changewell_tls_expiry_days').filter((sample) => sample.value < expiryDaysMin)
   return (
@@ -70,6 +72,7 @@ export function OverviewPage () {
         </p>
       )}
       {faults.map(({ problem, solution }) => <Notice key={problem} kind='warning'><b>{problem}</b> {solution}</Notice>)}
+      {upgrade !== null && <Notice kind='warning'>{describeUpgrade(clusterVersion, upgrade).join(' ')}</Notice>}
       {expiring.map(({ labels, value: days }) => (
         <Notice key={`${labels.use}${labels.subject}`} kind='warning'>
           <b>The {labels.kind} {labels.subject} for {labels.use} {days < 0 ? 'has expired' : `expires in ${countText(Math.floor(days), 'day')}`}.</b>

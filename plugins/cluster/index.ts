@@ -1,6 +1,7 @@
 import type { FastifyInstance } from 'fastify'
 import type { TypeBoxTypeProvider } from '@fastify/type-provider-typebox'
 import { Type } from '../../model/schema-type.ts'
+import { supportedClusterVersion } from '../../model/cluster-version.ts'
 import { Problem } from '../../model/problem.ts'
 import type { Settings } from '../../model/types.ts'
 import type { Catalog } from '../../storage/catalog.ts'
@@ -35,6 +36,8 @@ export default async function cluster (instance: FastifyInstance): Promise<void>
     return {
       id: nodeId,
       clusterId: database.clusterId,
+      clusterVersion: database.clusterVersion,
+      clusterVersionSupported: supportedClusterVersion,
       leader,
       term,
       revision: database.revision,

@@ -45,6 +45,7 @@ export const exampleMember = {
   reachable: true,
   matchIndex: 5120,
   entriesBehind: 0,
+  clusterVersionMax: 2,
 }
 
 export const exampleJoining = { ...exampleMember, state: 'catching up', matchIndex: 2048, entriesBehind: 3072, waitsFor: 'log replication (at index 2048)' }
@@ -62,6 +63,7 @@ export const member = Type.Object({
   lastSeen: Type.Optional(Type.String({ format: 'date-time', description: 'Time at which the node in `reportedBy` last received data from the member.' })),
   matchIndex: Type.Optional(Type.Integer({ description: 'Index of the last Raft log entry that the member is known to have. Only the leader reports it.' })),
   entriesBehind: Type.Optional(Type.Integer({ description: 'Number of committed Raft log entries after `matchIndex`. Only the leader reports it.' })),
+  clusterVersionMax: Type.Optional(Type.Integer({ description: 'Highest cluster version that the member supports. Absent if the member is not connected to the responding node.' })),
   waitsFor: Type.Optional(Type.String({ description: 'Reason why the member has not reached its role yet.' })),
 }, { examples: [exampleMember] })
 
@@ -69,7 +71,7 @@ export const reportedBy = Type.String({
   description: 'Id of the node that reports `reachable`, `lastSeen`, `matchIndex` and `entriesBehind`: the leader, or the responding node if the leader does not respond.',
 })
 
-/** Callers without the role `admin` get only the required fields, which are enough to connect to another node. */
+/** Callers without the role `admin` get only the required fields and `clusterVersionMax`. */
 const memberSeen = Type.Object({
   ...Type.Partial(member).properties,
   id: nodeId,
@@ -124,6 +126,8 @@ export const updatedSettings = Type.Object({
 export const cluster = Type.Object({
   id: Type.String({ description: 'Id of the responding node.' }),
   clusterId: Type.Union([Type.String(), Type.Null()], { description: 'Id of the cluster. Null until the node joins a cluster.' }),
+  clusterVersion: Type.Integer({ description: 'Cluster version that this node has applied. It rises when all members support a higher version.' }),
+  clusterVersionSupported: Type.Integer({ description: 'Highest cluster version of the release of this node. An upgrade is complete when `clusterVersion` has reached it.' }),
   leader: Type.Union([Type.String(), Type.Null()], { description: 'Id of the leader. Null if the node knows no leader.' }),
   term: Type.Integer({ description: 'Raft term.' }),
   revision: Type.Integer({ description: 'Revision of the database on this node.' }),
@@ -138,6 +142,8 @@ export const cluster = Type.Object({
   examples: [{
     id: exampleMember.id,
     clusterId: '6aa1e34af74864e9',
+    clusterVersion: 2,
+    clusterVersionSupported: 2,
     leader: exampleMember.id,
     term: 3,
     revision: 1042,

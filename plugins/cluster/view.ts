@@ -20,6 +20,7 @@ function memberOf (view: MemberView, reportedBy: string): Static<typeof member> 
     ...(matchIndex === null ? {} : { matchIndex }),
     ...(entriesBehind === null ? {} : { entriesBehind }),
     ...(peer?.lastSeen == null ? {} : { lastSeen: new Date(peer.lastSeen).toISOString() }),
+    ...versionOf(view),
     ...waiting(view),
   }
 }
@@ -32,9 +33,14 @@ export async function reportOf (raft: FastifyInstance['raft']): Promise<{ report
 
 /** Returns the fields of a member that callers without the role `admin` can see. */
 export function addressOf (
-  { id, name = '', role, state, apiAddress }: MemberView
-): Pick<Static<typeof member>, 'id' | 'name' | 'role' | 'state' | 'apiAddress'> {
-  return { id, name, role, state: state as Static<typeof member>['state'], apiAddress }
+  view: MemberView
+): Pick<Static<typeof member>, 'id' | 'name' | 'role' | 'state' | 'apiAddress' | 'clusterVersionMax'> {
+  const { id, name = '', role, state, apiAddress } = view
+  return { id, name, role, state: state as Static<typeof member>['state'], apiAddress, ...versionOf(view) }
+}
+
+function versionOf ({ clusterVersionMax }: MemberView): { clusterVersionMax?: number } {
+  return clusterVersionMax === null ? {} : { clusterVersionMax }
 }
 
 function waiting ({ role, state, matchIndex, peer }: MemberView): { waitsFor?: string } {

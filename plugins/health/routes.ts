@@ -20,10 +20,11 @@ export const Health = Type.Object({
   databaseBytes: Type.Integer({ minimum: 0, description: 'Size of the database files of this node.' }),
   diskFreeBytes: Type.Union([Type.Integer({ minimum: 0 }), Type.Null()], { description: 'Free space on the disk of the data directory. Null if the system does not report it.' }),
   version: Type.String({ description: 'Changewell version of this node.' }),
+  clusterVersionMax: Type.Integer({ description: 'Highest cluster version that this node supports.' }),
   uptimeSeconds: Type.Integer({ minimum: 0, description: 'Seconds since the process started.' }),
   checks: Type.Record(Type.String(), Type.String(), { description: 'Result of each check: `ok`, or the reason for the failure.' }),
 }, {
-  examples: [{ status: 'up', reasons: [], revision: 1042, databaseBytes: 8_400_000, diskFreeBytes: 52_000_000_000, version: '0.2.0', uptimeSeconds: 86400, checks: { disk: 'ok', raft: 'ok', 'clock-jump': 'ok', voters: 'ok', clock: 'ok' } }],
+  examples: [{ status: 'up', reasons: [], revision: 1042, databaseBytes: 8_400_000, diskFreeBytes: 52_000_000_000, version: '0.2.0', clusterVersionMax: 2, uptimeSeconds: 86400, checks: { disk: 'ok', raft: 'ok', 'clock-jump': 'ok', voters: 'ok', clock: 'ok' } }],
 })
 
 const Drain = Type.Object(
@@ -35,6 +36,7 @@ const ok = Type.Object({ status: Type.Literal('ok') }, { examples: [{ status: 'o
 
 export interface NodeInfo {
   version: string
+  clusterVersionMax: number
   /** Returns the database revision of this node. */
   revision: () => number
   databaseBytes: () => number
@@ -119,6 +121,7 @@ export function healthRoutes (app: FastifyInstance, readiness: Readiness, node: 
       databaseBytes: node.databaseBytes(),
       diskFreeBytes: Number.isFinite(diskFreeBytes) ? diskFreeBytes : null,
       version: node.version,
+      clusterVersionMax: node.clusterVersionMax,
       uptimeSeconds: Math.floor(process.uptime()),
       checks: Object.fromEntries(Object.entries(checks).map(([name, reason]) => [name, reason ?? 'ok'])),
     }

@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto'
 import { crc32c } from '@node-rs/crc32'
 import { BinaryReader, BinaryWriter } from '../../model/binary.ts'
+import { UnknownCommandError } from '../../model/command.ts'
 
 /** One record of the queue file. */
 export type QueueEvent =
@@ -89,6 +90,7 @@ function eventsOf (content: Buffer): QueueEvent[] {
   const events: QueueEvent[] = []
   while (!from.done) {
     const kind = from.u8()
+    if (kind !== kinds.added && kind !== kinds.removed) throw new UnknownCommandError(`in a record of unknown kind ${kind}`)
     const number = from.u64()
     events.push(kind === kinds.added ? { kind: 'added', number, bytes: from.bytes() } : { kind: 'removed', number })
   }

@@ -1,8 +1,9 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import type { FastifyInstance } from 'fastify'
 import { BinaryReader, BinaryWriter } from '../../model/binary.ts'
+import { versionRefusal } from '../../model/cluster-version.ts'
 import { Problem } from '../../model/problem.ts'
-import { decodeProposal, encodeProposal } from '../../model/command.ts'
+import { decodeProposal, encodeProposal, UnknownCommandError } from '../../model/command.ts'
 import type { Outcome, Receipt, WriteProposal } from '../../model/types.ts'
 import type { QueueFile } from './file.ts'
 
@@ -20,7 +21,7 @@ export interface QueuedWrite {
 export interface QueueOptions {
   file: QueueFile
   raft: Pick<FastifyInstance['raft'], 'propose' | 'receipts' | 'writeRefusal'>
-  database: Pick<FastifyInstance['database'], 'timestamp'>
+  database: Pick<FastifyInstance['database'], 'timestamp' | 'clusterVersion'>
   writesMax: number
   bytesMax: number
   /** Time after which a write is rejected if no leader has accepted it. */
@@ -98,9 +99,11 @@ export class Queue {
    */
   async add (proposal: WriteProposal, { onTimed, ...origin }: Origin): Promise<string> {
     const startedAt = performance.now()
-    const { file, raft, seconds, idempotencySeconds } = this.#options
+    const { file, raft, database, seconds, idempotencySeconds } = this.#options
     if (this.#closing.signal.aborted) throw new Problem('DRAINING', { reason: 'the node is shutting down' })
-    if (raft.writeRefusal !== null) throw raft.writeRefusal
+    // The queue file must stay readable for the previous release until the cluster version rises.
+    const refusal = raft.writeRefusal ?? versionRefusal(proposal, database.clusterVersion)
+    if (refusal !== null) throw refusal
     if (file.failure !== null) throw new Problem('STORAGE_FAILED', { reason: reasonOf(file.failure) })
     // The write must leave the queue before its idempotency key expires. After the key expires, the write could be
     // applied a second time.
@@ -250,5 +253,7 @@ function decodeQueuedWrite (bytes: Buffer): QueuedWrite {
   const from = new BinaryReader(bytes)
   const [acceptedAt, after, requestId] = [from.u64(), from.u64(), from.text()]
   const origin = { requestId, traceparent: from.text() || undefined }
-  return { acceptedAt, after, origin, proposal: decodeProposal(from.bytes()) as QueuedWrite['proposal'] }
+  const proposal = decodeProposal(from.bytes()) as QueuedWrite['proposal']
+  if (!from.done) throw new UnknownCommandError('with unknown fields at its end')
+  return { acceptedAt, after, origin, proposal }
 }

@@ -5,13 +5,20 @@ import { join, resolve } from 'node:path'
 /** Parts of the data directory are missing, damaged or do not match. The message says how to fix the problem. */
 export class DataDirectoryError extends Error {
   readonly code: 'NODE_ID_DAMAGED' | 'NODE_ID_LOST' | 'LOG_LOST' | 'DATABASE_LOST' | 'DATA_LOST' | 'JOINED_DAMAGED' |
-    'DATA_EXISTS' | 'RESTORE_INCOMPLETE' | 'RECOVERY_INTERRUPTED' | 'NOT_RECOVERABLE'
+    'DATA_EXISTS' | 'RESTORE_INCOMPLETE' | 'RECOVERY_INTERRUPTED' | 'NOT_RECOVERABLE' | 'FORMAT_VERSION'
 
   constructor (code: DataDirectoryError['code'], message: string) {
     super(message)
     this.name = 'DataDirectoryError'
     this.code = code
   }
+}
+
+/** @throws DataDirectoryError if the operator expects that the node can still return to an older release */
+export function assertVersionAllowed (clusterVersion: number, clusterVersionMax: number): void {
+  if (clusterVersion <= clusterVersionMax) return
+  throw new DataDirectoryError('FORMAT_VERSION', `the cluster version is already ${clusterVersion} and cannot be lowered ` +
+    `to ${clusterVersionMax}. Remove the setting CHANGEWELL_CLUSTER_VERSION_MAX.`)
 }
 
 /**

@@ -60,6 +60,7 @@ async function raft (app: FastifyInstance, { renderProblem }: RaftPluginOptions)
     logger: app.log,
     discovery: app.discovery,
     role: config.role,
+    clusterVersionMax: config.clusterVersionMax,
     writesPendingMax: config.writesPendingMax,
     writeTimeoutSeconds: config.writeTimeoutSeconds,
     leaderWaitSeconds: config.leaderWaitSeconds,

@@ -1,4 +1,5 @@
 import { Counter, Gauge, Histogram, type Registry } from 'prom-client'
+import { supportedClusterVersion } from '../../model/cluster-version.ts'
 import type { Database } from '../../storage/database.ts'
 import type { ClusterClock } from './cluster-clock.ts'
 import type { ConsensusStatus } from './proposals/consensus.ts'
@@ -88,6 +89,8 @@ export function raftMetrics (registry: Registry): {
       gauge('changewell_first_revision', 'Oldest revision in the history', () => database.firstRevision)
       gauge('changewell_tenants', 'Number of tenants', () => database.catalog.tenantCount)
       gauge('changewell_cache_bytes', 'Memory used by cached values', () => database.cache.bytes)
+      gauge('changewell_cluster_version', 'Cluster version that this node has applied', () => database.clusterVersion)
+      gauge('changewell_cluster_version_supported', 'Highest cluster version of the release of this node', () => supportedClusterVersion)
       gauge('changewell_raft_term', 'Current Raft term', () => status().term)
       gauge('changewell_raft_is_leader', '1 if this node is the leader', () => status().leader === status().nodeId ? 1 : 0)
       gauge('changewell_raft_has_leader', '1 if this node knows a leader', () => status().leader === null ? 0 : 1)

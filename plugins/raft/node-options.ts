@@ -19,6 +19,8 @@ export interface RaftNodeOptions {
   logger: FastifyBaseLogger
   discovery: NodeDiscovery
   role: 'voter' | 'replica'
+  /** The highest cluster version that this node supports. */
+  clusterVersionMax: number
   writesPendingMax: number
   writeTimeoutSeconds: number
   leaderWaitSeconds: number
@@ -64,6 +66,8 @@ export interface MemberView extends NodeRecord {
   entriesBehind: number | null
   /** The connection to the member. Null for this node itself. */
   peer: PeerStatus | null
+  /** The highest cluster version that the member supports. Null if the member is not connected to this node. */
+  clusterVersionMax: number | null
 }
 
 export interface MemberReport {

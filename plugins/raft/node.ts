@@ -5,14 +5,16 @@ import type { Outcome, Proposal, WriteProposal } from '../../model/types.ts'
 import { ActiveNode } from './active-node.ts'
 import { ClusterClock } from './cluster-clock.ts'
 import type { NodeId } from './core/index.ts'
-import { DataDirectoryError } from './data-directory.ts'
+import { assertVersionAllowed, DataDirectoryError } from './data-directory.ts'
 import { AddressBook } from './membership/address-book.ts'
 import { Admission } from './membership/admission.ts'
 import { announceAddresses, warnAboutOtherClusters } from './membership/announcement.ts'
 import { Availability } from './membership/availability.ts'
 import { ClusterBootstrap, formCluster } from './membership/bootstrap.ts'
+import { checkMember } from './membership/check-member.ts'
 import { bestTransferee, transferLeadership } from './membership/leadership-transfer.ts'
 import { withNodeNames } from './membership/node-names-log.ts'
+import { VersionRaiser } from './membership/version-raiser.ts'
 import type { MemberReport, MemberView, OwnAddresses, RaftNodeOptions } from './node-options.ts'
 import type { PeerClient } from './peer-api/client.ts'
 import { PeerDispatcher } from './peer-api/dispatcher.ts'
@@ -101,14 +103,10 @@ export class RaftNode implements Consensus {
         ({ cause }: Error) => (cause as NodeJS.ErrnoException | undefined)?.code === 'ETIMEDOUT' ? 'silent' : null),
       clusterId: () => this.#clusterId,
       addressOf,
-      checkPeer: (id) => {
-        if (this.#availability.phase === 'duplicate') {
-          return { code: 'not-ready', reason: this.#availability.inactiveReason! }
-        }
-        return addressBook.isRemoved(id)
-          ? { code: 'removed', reason: 'this node was removed from the cluster, and its id cannot be reused' }
-          : null
-      },
+      clusterVersionMax: options.clusterVersionMax,
+      checkPeer: (id, clusterVersionMax) => this.#availability.phase === 'duplicate'
+        ? { code: 'not-ready', reason: this.#availability.inactiveReason! }
+        : checkMember(database, id, clusterVersionMax),
       advertisedAddress: () => this.#addresses?.peerAddress ?? null,
       onMessage: (message) => this.#dispatcher.receive(message),
       onUnreachable: (id) => {
@@ -264,6 +262,9 @@ export class RaftNode implements Consensus {
         matchIndex,
         entriesBehind: matchIndex === null ? null : Math.max(0, status!.commit - matchIndex),
         peer: peers.get(node.id) ?? null,
+        clusterVersionMax: node.id === this.#nodeId
+          ? this.#options.clusterVersionMax
+          : this.#transport.clusterVersionMaxOf(node.id),
       }
     })
   }
@@ -379,11 +380,12 @@ export class RaftNode implements Consensus {
         'missing. Delete the data directory, then start the node to join again with a new id.')
     }
     assertLogMatchesDatabase(database, log)
+    assertVersionAllowed(database.clusterVersion, this.#options.clusterVersionMax)
     this.#addressBook.joinResponse = await this.#bootstrap.readJoinRecord()
     const isEmpty = database.clusterId === null && log.lastIndex === 0 && log.hardState.term === 0
     const isNew = isEmpty && this.#addressBook.joinResponse === null
     if (isNew && !await this.#bootstrap.formIfDecided()) return
-    // Data of release 0.1.0, which had no Raft configuration.
+    // Restored data has no Raft configuration, nor has the data of the first single-node builds.
     if (database.clusterId !== null && database.configuration === null) await formCluster(log, this.#nodeId, null)
     await this.#bootstrap.done()
     // Read the commit index first, because the replica may commit more entries as soon as it starts.
@@ -440,7 +442,7 @@ export class RaftNode implements Consensus {
   }
 
   async #announce (listening: Pick<Listening, 'peer' | 'api'>): Promise<void> {
-    const { discovery, database, logger, security } = this.#options
+    const { discovery, database, logger, security, clusterVersionMax } = this.#options
     const { signal } = this.#closing
     const { inactiveReason } = this.#availability
     const members = this.#addressBook.peerAddresses(this.#nodeId)
@@ -462,12 +464,16 @@ export class RaftNode implements Consensus {
       }
     }
     this.#publish()
+    const { replica } = this.#active!
+    const peers = (): Set<NodeId> => this.#peerIds(replica)
+    const queries = this.leaderQueries
+    void new VersionRaiser({ database, replica, queries, clusterVersionMax, peers, logger }).run(signal)
     await announceAddresses({
       nodeId: this.#nodeId,
       nodeName: this.#options.nodeName,
       database,
       addresses: this.#addresses,
-      admit: (request) => this.#admission.admit(request),
+      admit: (request) => this.#admission.admit({ ...request, clusterVersionMax }),
       isOver: () => this.#availability.phase === 'duplicate',
       log: logger,
       signal,

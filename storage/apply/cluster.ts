@@ -1,11 +1,15 @@
-import { type AppliedConfiguration, encodeConfiguration } from '../rows/meta.ts'
+import { type AppliedConfiguration, encodeConfiguration, formatOf } from '../rows/meta.ts'
 import { metaKeys, nodeRowKey } from '../rows/keys.ts'
 import { reconfiguredNodes, leavingNode, updatedNode, type NodeRecord } from './nodes.ts'
+import { firstClusterVersion } from '../../model/cluster-version.ts'
 import { Problem } from '../../model/problem.ts'
 import type { Staging } from './staging.ts'
-import type { BootstrapCommand, NodeCommand, NodeRemoveCommand, Settings, SettingsCommand } from '../../model/types.ts'
+import type {
+  BootstrapCommand, ClusterVersionCommand, NodeCommand, NodeRemoveCommand, Settings, SettingsCommand,
+} from '../../model/types.ts'
 
-export type ClusterCommand = BootstrapCommand | SettingsCommand | NodeCommand | NodeRemoveCommand
+export type ClusterCommand =
+  BootstrapCommand | SettingsCommand | NodeCommand | NodeRemoveCommand | ClusterVersionCommand
 
 /** Default settings. They also apply to settings that the data of an earlier release does not contain. */
 export const defaultSettings: Settings = {
@@ -29,6 +33,7 @@ export interface LostRange {
 
 export interface ClusterState {
   clusterId: string | null
+  version: number
   lostRanges: readonly LostRange[]
   settings: Settings
   /** Null before the first configuration. */
@@ -37,11 +42,12 @@ export interface ClusterState {
 }
 
 /**
- * The cluster id, settings, Raft configuration and node list. Each command that changes this data runs in its own
- * batch. `publish` makes the changes visible at the end of the batch.
+ * The cluster id and version, settings, Raft configuration and node list. Each command that changes this data runs in
+ * its own batch. `publish` makes the changes visible at the end of the batch.
  */
 export class Cluster {
   clusterId: string | null = null
+  version = firstClusterVersion
   lostRanges: readonly LostRange[] = []
   settings = defaultSettings
   configuration: AppliedConfiguration | null = null
@@ -52,8 +58,8 @@ export class Cluster {
     this.replace(state)
   }
 
-  replace ({ clusterId, lostRanges, settings, configuration, nodes }: ClusterState): void {
-    Object.assign(this, { clusterId, lostRanges, settings, configuration })
+  replace ({ clusterId, version, lostRanges, settings, configuration, nodes }: ClusterState): void {
+    Object.assign(this, { clusterId, version, lostRanges, settings, configuration })
     this.#setNodes(nodes)
   }
 
@@ -72,6 +78,13 @@ export class Cluster {
         this.#staged.state.settings = settings
         return staging.put('meta', metaKeys.settings, Buffer.from(JSON.stringify(settings)))
       }
+      case 'cluster-version': {
+        // A leader can propose the same version twice.
+        if (command.version <= this.version) return
+        this.#staged.state.version = command.version
+        staging.put('meta', metaKeys.format, Buffer.from(String(formatOf(command.version))))
+        return staging.put('meta', metaKeys.clusterVersion, Buffer.from(String(command.version)))
+      }
       case 'node': return this.#put(staging, updatedNode(nodes, configuration, command, staging.position))
       case 'node-remove': return this.#put(staging, leavingNode(nodes, configuration, command.id, staging.position))
     }
@@ -83,13 +96,13 @@ export class Cluster {
     for (const node of reconfiguredNodes(this.nodes, configuration, staging.position)) this.#put(staging, node)
   }
 
-  /** Makes staged changes visible. Returns whether the node list or the configuration changed. */
+  /** Makes staged changes visible. Returns whether the node list, the configuration or the version changed. */
   publish (): boolean {
     const { state, nodes } = this.#staged
     this.#staged = { state: {}, nodes: [] }
     Object.assign(this, state)
     if (nodes.length > 0) this.#setNodes([...this.nodes, ...nodes.map((node) => [node.id, node] as const)])
-    return nodes.length > 0 || state.configuration !== undefined
+    return nodes.length > 0 || state.configuration !== undefined || state.version !== undefined
   }
 
   /** Sorts the nodes by id, which is also their order after a restart. */

@@ -1,12 +1,13 @@
 import { Catalog, type CollectionRow, type TenantRow } from '../catalog.ts'
 import { defaultSettings, type ClusterState, type LostRange } from '../apply/cluster.ts'
-import { decodeConfiguration, decodePosition, initialPosition, type Position } from '../rows/meta.ts'
+import { decodeConfiguration, decodePosition, initialPosition, readClusterVersion, type Position } from '../rows/meta.ts'
 import { collectionRows, gapRows, metaKeys, nodeRows, tenantRows } from '../rows/keys.ts'
 import { decodeGap, type HistoryGap } from '../rows/history-gap.ts'
 import type { NodeRecord } from '../apply/nodes.ts'
 import { chunksUntil, OutcomeChunks } from '../rows/outcomes.ts'
 import { firstListed, TenantLists } from '../rows/tenant-lists.ts'
 import { firstRow, type Store, type View } from '../engine/store.ts'
+import { firstClusterVersion } from '../../model/cluster-version.ts'
 import type { Settings } from '../../model/types.ts'
 import { recoverValues } from '../pending-values.ts'
 import { UsageCounters } from '../usage.ts'
@@ -50,6 +51,7 @@ export async function readState (store: Store, onProgress: (rows: number) => voi
     tenantLists: new TenantLists(await readChanges(store, firstListed(position.revision), position.revision)),
     cluster: {
       clusterId: clusterId?.toString() ?? null,
+      version: await readClusterVersion(store),
       lostRanges: decodeLostRanges(await store.get('meta', metaKeys.lostRanges)),
       settings: decodeSettings(await store.get('meta', metaKeys.settings)),
       configuration: configuration === null ? null : decodeConfiguration(configuration),
@@ -68,7 +70,14 @@ export function incompleteState (): DatabaseState {
     tenantLists: new TenantLists([]),
     usage: new UsageCounters([]),
     gaps: new Map(),
-    cluster: { clusterId: null, lostRanges: [], settings: defaultSettings, configuration: null, nodes: new Map() },
+    cluster: {
+      clusterId: null,
+      version: firstClusterVersion,
+      lostRanges: [],
+      settings: defaultSettings,
+      configuration: null,
+      nodes: new Map(),
+    },
     isIncomplete: true,
   }
 }

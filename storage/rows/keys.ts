@@ -14,6 +14,8 @@ function u64s (first: number, second?: number): Buffer {
 export const metaKeys = {
   format: Buffer.from('format'),
   clusterId: Buffer.from('cluster-id'),
+  /** Absent in cluster version 1. */
+  clusterVersion: Buffer.from('cluster-version'),
   applied: Buffer.from('applied'),
   settings: Buffer.from('settings'),
   configuration: Buffer.from('configuration'),

@@ -1,5 +1,6 @@
 import { BinaryReader, BinaryWriter } from '../../model/binary.ts'
-import type { Store } from '../engine/store.ts'
+import { firstClusterVersion, supportedClusterVersion } from '../../model/cluster-version.ts'
+import type { Store, View } from '../engine/store.ts'
 import { metaKeys } from './keys.ts'
 import { upgradeChunks } from './outcomes.ts'
 
@@ -110,10 +111,23 @@ export function decodeConfiguration (row: Buffer): AppliedConfiguration {
 
 /**
  * Version of the row layout. Version 1 had no indexes of the history; they are built after the upgrade. Versions 1
- * and 2 had no pending values, and used other keys for the chunks of outcomes.
+ * and 2 had no pending values, and used other keys for the chunks of outcomes. Version 4 adds the row with the cluster
+ * version. Releases that do not know this row therefore refuse the data.
  */
-export const formatVersion = 3
+export const formatVersion = 4
 const upgradableVersions = ['1', '2']
+
+/** A database keeps this format until the cluster version rises, so that the previous release can still open it. */
+const firstClusterVersionFormat = 3
+
+export function formatOf (clusterVersion: number): number {
+  return clusterVersion === firstClusterVersion ? firstClusterVersionFormat : formatVersion
+}
+
+export async function readClusterVersion (view: Pick<View, 'get'>): Promise<number> {
+  const row = await view.get('meta', metaKeys.clusterVersion)
+  return row === null ? firstClusterVersion : Number(row.toString())
+}
 
 /** The data directory has a format that this release cannot read. */
 export class FormatError extends Error {
@@ -126,17 +140,22 @@ export async function checkFormat (store: Store): Promise<void> {
   if (found === null || upgradableVersions.includes(found.toString())) {
     const batch = store.batch()
     if (found !== null) await upgradeChunks(store, batch)
-    batch.put('meta', metaKeys.format, Buffer.from(String(formatVersion)))
+    batch.put('meta', metaKeys.format, Buffer.from(String(firstClusterVersionFormat)))
     await batch.write()
     await store.flush()
     return
   }
   const version = Number(found.toString())
   if (version > formatVersion) {
-    throw new FormatError(`the data directory has format ${version}, but this release supports only format ${formatVersion}. Run the release that wrote it, or a newer one.`)
+    throw new FormatError(`the data directory has format ${version}, but this release supports only formats up to ${formatVersion}. Run the release that wrote it, or a newer one.`)
   }
-  if (version !== formatVersion) {
+  if (version !== formatVersion && version !== firstClusterVersionFormat) {
     throw new FormatError(`the data directory has format ${found.toString()}, but this release supports only ` +
-      `format ${formatVersion}. Make a dump with the release that wrote the directory, and load the dump.`)
+      `formats 1 to ${formatVersion}. Make a dump with the release that wrote the directory, and load the dump.`)
+  }
+  const clusterVersion = await readClusterVersion(store)
+  if (clusterVersion > supportedClusterVersion) {
+    throw new FormatError(`the data directory has cluster version ${clusterVersion}, but this release supports only ` +
+      `version ${supportedClusterVersion}. Run the release that wrote it, or a newer one.`)
   }
 }

@@ -67,7 +67,7 @@ export async function rebuild (damaged: Store, to: Store, onRead: (rows: number)
 
   await write(to, (batch) => {
     catalog.write(batch)
-    for (const key of [metaKeys.clusterId, metaKeys.settings, metaKeys.lostRanges]) {
+    for (const key of [metaKeys.clusterId, metaKeys.clusterVersion, metaKeys.settings, metaKeys.lostRanges]) {
       const value = meta.get(key.toString())
       if (value !== undefined) batch.put('meta', key, value)
     }

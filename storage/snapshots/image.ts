@@ -1,6 +1,9 @@
 import { crc32c } from '@node-rs/crc32'
 import { BinaryReader, BinaryWriter } from '../../model/binary.ts'
-import { type AppliedConfiguration, decodeConfiguration, decodePosition, formatVersion } from '../rows/meta.ts'
+import { firstClusterVersion, supportedClusterVersion } from '../../model/cluster-version.ts'
+import {
+  type AppliedConfiguration, decodeConfiguration, decodePosition, formatOf, readClusterVersion,
+} from '../rows/meta.ts'
 import { allKeys, metaKeys } from '../rows/keys.ts'
 import { families, type Family, type Row, type View } from '../engine/store.ts'
 
@@ -12,6 +15,7 @@ export interface ImageHeader {
   version: number
   /** Version of the row layout. */
   format: number
+  clusterVersion: number
   clusterId: string | null
   revision: number
   /** Time of the last change, as ISO 8601. */
@@ -65,9 +69,11 @@ export async function createImage (view: View): Promise<{ header: ImageHeader, c
     const position = decodePosition(await view.get('meta', metaKeys.applied))
     const configuration = await view.get('meta', metaKeys.configuration)
     const clusterId = await view.get('meta', metaKeys.clusterId)
+    const clusterVersion = await readClusterVersion(view)
     const header: ImageHeader = {
       version: imageVersion,
-      format: formatVersion,
+      format: formatOf(clusterVersion),
+      clusterVersion,
       clusterId: clusterId?.toString() ?? null,
       revision: position.revision,
       timestamp: new Date(position.timestamp).toISOString(),
@@ -167,16 +173,17 @@ function encodeHeader (header: ImageHeader): Buffer {
 }
 
 function decodeHeader (content: Buffer): ImageHeader {
-  const header = JSON.parse(content.toString()) as Omit<ImageHeader, 'configuration'> & {
+  const header = JSON.parse(content.toString()) as Omit<ImageHeader, 'configuration' | 'clusterVersion'> & {
+    clusterVersion?: number
     configuration: { bytes: string, voters: string[], learners: string[] } | null
   }
-  const { version, format, configuration } = header
-  if (version !== imageVersion || format !== formatVersion) {
-    throw new ImageError('IMAGE_VERSION', `the snapshot image has version ${version} and database format ${format}, but this ` +
-      `release supports version ${imageVersion} and format ${formatVersion}. Run the same release on all nodes.`)
+  const { version, format, clusterVersion = firstClusterVersion, configuration } = header
+  if (version !== imageVersion || clusterVersion > supportedClusterVersion || format !== formatOf(clusterVersion)) {
+    throw new ImageError('IMAGE_VERSION', `this release cannot read a snapshot image with version ${version}, database format ` +
+      `${format} and cluster version ${clusterVersion}. Run the same release on all nodes.`)
   }
   const bytes = Buffer.from(configuration?.bytes ?? '', 'base64')
-  return { ...header, configuration: configuration && { ...configuration, bytes } }
+  return { ...header, clusterVersion, configuration: configuration && { ...configuration, bytes } }
 }
 
 function encodeRows (rows: readonly ImageRow[]): Buffer {

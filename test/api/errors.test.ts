@@ -11,7 +11,7 @@ import { stallDisk } from '../support/disks/stalled-disk.ts'
 import { hang, refuse, startHook } from '../webhooks/hook.ts'
 import { authority, leaf, PemFolder } from '../support/certificates.ts'
 import { startNodeProcess, type ListeningNodeProcess } from '../support/node-process.ts'
-import { keysPath, startNode, startNodeWithCollection, type ApiResponse, type TestNode } from '../support/node.ts'
+import { buildNode, keysPath, startNode, startNodeWithCollection, TestNode, type ApiResponse } from '../support/node.ts'
 import { sendRaw } from '../support/raw-http.ts'
 import { tempDir } from '../support/temp-dir.ts'
 import { waitFor } from '../support/wait-for.ts'
@@ -140,6 +140,13 @@ const requests: Record<ProblemCode, (t: Test) => Promise<Refusal>> = {
   },
   ADDRESS_UNREACHABLE: async (t) => requestToJoin((await startNode(t)).app, { peerAddress: '127.0.0.1:1' }),
   WRONG_CLUSTER: async (t) => requestToJoin((await startNode(t)).app, { clusterId: '0123456789abcdef' }),
+  NODE_TOO_OLD: async (t) => requestToJoin((await startNode(t)).app, { clusterVersionMax: undefined }),
+  async CLUSTER_VERSION_TOO_LOW (t) {
+    // All routes work with version 1. `test/upgrade/next-release.test.ts` tests a feature that needs a later version.
+    const app = await buildNode(t, { clusterVersionMax: 1 })
+    app.post('/feature', { config: { role: 'admin' } }, () => app.raft.propose({ kind: 'cluster-version', version: 2 }))
+    return new TestNode(app).post('/feature', {})
+  },
 
   TENANT_EXISTS: async (t) => (await startNodeWithCollection(t)).post('/tenants', { name: 'acme' }),
   TENANT_NOT_EMPTY: async (t) => (await startNodeWithCollection(t)).delete('/tenants/acme'),
@@ -399,7 +406,8 @@ for (const [code, { status, example }] of Object.entries(errors)) {
 /** Sends a join request to the peer port of the node, and returns the response. */
 async function requestToJoin (app: FastifyInstance, what: object): Promise<Refusal> {
   const address = await app.raft.listen('127.0.0.1', 0)
-  const request = { id: 'fedcba9876543210', role: 'voter', peerAddress: 'a:1', apiAddress: 'a:2', isEmpty: true }
+  const { clusterVersionMax } = app.config
+  const request = { id: 'fedcba9876543210', role: 'voter', peerAddress: 'a:1', apiAddress: 'a:2', isEmpty: true, clusterVersionMax }
   const response = await fetch(`http://${address}/join`, {
     method: 'POST', headers: { 'content-type': 'application/json' }, body: JSON.stringify({ ...request, ...what }),
   })

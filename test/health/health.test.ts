@@ -11,7 +11,12 @@ async function build (t: Test, { eventLoopDelayMsMax = 0, lines = [] as string[]
   await app.register(problems, { errors })
   await app.register(validation)
   await app.register(health, {
-    version: '1.2.3', revision: () => 42, databaseBytes: () => 1000, diskFreeBytes: () => Infinity, eventLoopDelayMsMax,
+    clusterVersionMax: 2,
+    version: '1.2.3',
+    revision: () => 42,
+    databaseBytes: () => 1000,
+    diskFreeBytes: () => Infinity,
+    eventLoopDelayMsMax,
   })
   app.get('/work', async () => 'done')
   return app

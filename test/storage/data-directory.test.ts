@@ -24,15 +24,15 @@ t.test('rejects a second process on the same data directory', async (t) => {
 
 t.test('writes the format version to an empty store and rejects other versions', async (t) => {
   for (const [version, message] of [
-    [formatVersion + 1, /format 4, but this release supports only format 3\. Run the release that wrote it/],
-    [0, /format 0, but this release supports only format 3\. Make a dump/],
-    ['x', /format x, but this release supports only format 3/],
+    [formatVersion + 1, /format 5, but this release supports only formats up to 4\. Run the release that wrote it/],
+    [0, /format 0, but this release supports only formats 1 to 4\. Make a dump/],
+    ['x', /format x, but this release supports only formats 1 to 4/],
   ] as const) {
     const directory = tempDir(t)
     const store = await openRocksStore(directory)
     t.teardown(() => store.close())
     await Database.open(store)
-    t.equal((await store.get('meta', metaKeys.format))?.toString(), String(formatVersion))
+    t.equal((await store.get('meta', metaKeys.format))?.toString(), '3', 'the format rises only with the cluster version')
     await write(store, (batch) => batch.put('meta', metaKeys.format, Buffer.from(String(version))))
     await t.rejects(Database.open(store), { code: 'FORMAT_VERSION', message })
     t.equal((await store.get('meta', metaKeys.format))?.toString(), String(version), 'the stored version is unchanged')

@@ -2,6 +2,9 @@ export interface ClusterStatus {
   /** Id of the responding node. */
   id: string
   leader: string | null
+  /** Older nodes do not return this field and the next. */
+  clusterVersion?: number
+  clusterVersionSupported?: number
   members: Member[]
 }
 
@@ -12,6 +15,7 @@ interface Member {
   role: string
   state: string
   apiAddress: string
+  clusterVersionMax?: number
   /** This field and the next two are visible only to callers with the admin role. */
   reachable?: boolean
   lastSeen?: string
@@ -23,6 +27,7 @@ export interface Health {
   status: string
   reasons: string[]
   version: string
+  clusterVersionMax?: number
   databaseBytes: number
   diskFreeBytes: number | null
 }

@@ -1,4 +1,4 @@
-import { stdout } from 'node:process'
+import { stderr, stdout } from 'node:process'
 import { styleText } from 'node:util'
 import type { Command } from 'commander'
 import { printRows } from '../../terminal/print-rows.ts'
@@ -6,10 +6,11 @@ import { amount } from '../../terminal/progress.ts'
 import { timeText } from '../../terminal/time.ts'
 import { addNodeOptions, nodeTimeoutMs, openCall, type Call } from '../call.ts'
 import { findFaults, type ClusterStatus, type Health, type Node } from './status-faults.ts'
+import { describeUpgrade, findUpgrade } from './status-upgrade.ts'
 
 export default function status (command: Command): void {
   addNodeOptions(command)
-    .description('Shows every node of the cluster, and explains how to fix problems. The exit code is 1 if there is a problem. ' +
+    .description('Shows every node of the cluster and the state of an upgrade, and explains how to fix problems. The exit code is 1 if there is a problem. ' +
       'Cells are empty if this machine cannot connect to the node, or if your credentials lack the admin role.')
     .option('--json', 'Print JSON')
     .action(run)
@@ -32,8 +33,14 @@ async function run ({ url, json }: { url: string, json?: true }): Promise<void> 
     nodes.push({ id: cluster.id, role: '', state: 'not a member', apiAddress: '', url, health: await healthOf(call) })
   }
   const faults = findFaults(cluster.leader, nodes)
-  if (json) stdout.write(`${JSON.stringify({ leader: cluster.leader, nodes, faults })}\n`)
-  else print(cluster.leader, nodes, faults)
+  const { clusterVersion, upgrade } = findUpgrade(cluster, nodes)
+  if (json) stdout.write(`${JSON.stringify({ leader: cluster.leader, nodes, faults, clusterVersion, upgrade })}\n`)
+  else {
+    print(cluster.leader, nodes, faults)
+    // An upgrade is not a problem, so scripts get the same rows and exit code during an upgrade.
+    if (upgrade !== null) stderr.write(`\n${describeUpgrade(clusterVersion, upgrade).join('\n')}\n`)
+    else if (stdout.isTTY) stdout.write(`\nCluster version: ${clusterVersion}\n`)
+  }
   if (faults.length > 0) process.exitCode = 1
 }
 

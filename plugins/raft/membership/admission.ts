@@ -1,3 +1,4 @@
+import { firstClusterVersion } from '../../../model/cluster-version.ts'
 import { Problem } from '../../../model/problem.ts'
 import type { Outcome, Proposal } from '../../../model/types.ts'
 import type { Database } from '../../../storage/database.ts'
@@ -45,16 +46,15 @@ export class Admission {
   /**
    * Adds a node to the member list, or updates the addresses and the name of a member.
    *
-   * @throws Problem NO_LEADER, WRONG_CLUSTER, NODE_LOST_DATA, NODE_REMOVED, ADDRESS_UNREACHABLE, or a problem of
-   * the write
+   * @throws Problem NO_LEADER, WRONG_CLUSTER, NODE_LOST_DATA, NODE_REMOVED, NODE_TOO_OLD, ADDRESS_UNREACHABLE, or a
+   * problem of the write
    */
   async admit (request: JoinRequest): Promise<JoinResponse> {
     const { database, addresses, propose, noLeaderReason } = this.#options
     const replica = this.#options.replica()
     if (replica === null) throw new Problem('NO_LEADER', { reason: noLeaderReason() })
     if (!replica.isLeader) return await this.#forward(replica.leader, request)
-    const { isEmpty, clusterId, ...node } = request
-    const { id, peerAddress } = node
+    const { id, role, peerAddress, apiAddress, name, isEmpty, clusterId } = request
     if (clusterId !== undefined && clusterId !== database.clusterId) {
       throw new Problem('WRONG_CLUSTER', { wanted: clusterId, clusterId: database.clusterId ?? '' })
     }
@@ -65,8 +65,11 @@ export class Admission {
       throw new Problem('NODE_LOST_DATA', { id })
     }
     if (known?.state === 'removed' || known?.state === 'leaving') throw new Problem('NODE_REMOVED', { id })
+    const { clusterVersion } = database
+    const supported = request.clusterVersionMax ?? firstClusterVersion
+    if (supported < clusterVersion) throw new Problem('NODE_TOO_OLD', { id, supported, clusterVersion })
     await this.reachability.assertReachable(id, peerAddress)
-    const outcome = await propose({ kind: 'node', ...node })
+    const outcome = await propose({ kind: 'node', id, role, peerAddress, apiAddress, ...(name === undefined ? {} : { name }) })
     if (!outcome.ok) throw new Problem(outcome.code, outcome.params)
     addresses.learn(id, peerAddress)
     return { clusterId: database.clusterId!, members: addresses.members }

@@ -1,5 +1,7 @@
 import type { FastifyBaseLogger } from 'fastify'
+import { firstClusterVersion } from '../../../model/cluster-version.ts'
 import { encodeCommand } from '../../../model/command.ts'
+import type { Command } from '../../../model/types.ts'
 import { encodeChange, entryTypes, type NodeId } from '../core/index.ts'
 import type { WriteAheadLog } from '../log/index.ts'
 import type { NodeDiscovery, OwnAddresses } from '../node-options.ts'
@@ -16,6 +18,7 @@ export interface ClusterBootstrapOptions {
   discovery: NodeDiscovery
   role: 'voter' | 'replica'
   nodeName: string
+  clusterVersionMax: number
   nodeId: () => NodeId
   addresses: () => OwnAddresses
   /** Gives this node a new id. */
@@ -67,7 +70,9 @@ export class ClusterBootstrap {
 
   /** Resolves to the join response, or to null if this node formed a new cluster. */
   async formOrJoin (): Promise<JoinResponse | null> {
-    const { peerClient, discovery, role, nodeName, nodeId, addresses, renewNodeId, logger, signal } = this.#options
+    const {
+      peerClient, discovery, role, nodeName, clusterVersionMax, nodeId, addresses, renewNodeId, logger, signal,
+    } = this.#options
     if (!discovery.decidesAlone && await this.#formIfClaimed()) return null
     const response = await joinCluster({
       candidates: (attemptSignal) => discovery.candidates(attemptSignal),
@@ -75,7 +80,7 @@ export class ClusterBootstrap {
       send: async (peerAddress, request) => (
         await postPeer(peerClient, peerAddress, '/join', request, joinTimeoutMs) as JoinResponse),
       clusterId: this.#clusterId,
-      request: () => ({ id: nodeId(), role, name: nodeName, ...addresses(), isEmpty: true }),
+      request: () => ({ id: nodeId(), role, name: nodeName, ...addresses(), isEmpty: true, clusterVersionMax }),
       onLostData: async () => {
         const previousId = nodeId()
         await renewNodeId()
@@ -97,10 +102,10 @@ export class ClusterBootstrap {
   }
 
   async #formIfClaimed (): Promise<boolean> {
-    const { nodeId, log, onWaiting, signal } = this.#options
+    const { nodeId, log, clusterVersionMax, onWaiting, signal } = this.#options
     const claim = await this.#claim.claim(nodeId(), signal)
     if (claim.forms) {
-      await formCluster(log, nodeId(), claim.clusterId)
+      await formCluster(log, nodeId(), { clusterId: claim.clusterId, version: clusterVersionMax })
       await this.#claim.done()
     } else {
       this.#clusterId = claim.clusterId
@@ -118,23 +123,28 @@ export class ClusterBootstrap {
 }
 
 /**
- * Forms a cluster that contains only this node. The first log entries contain the configuration, the cluster id and the
- * member record of this node. One durable append writes these entries. Joining nodes receive these entries with the
- * log.
+ * Forms a cluster that contains only this node. The first log entries contain the configuration, the id and the version
+ * of the cluster, and the member record of this node. One durable append writes these entries. Joining nodes receive
+ * these entries with the log.
  *
- * @param clusterId null if the database already has a cluster id (a single node of release 0.1.0)
+ * @param cluster null if the database already has a cluster id
  */
-export async function formCluster (log: WriteAheadLog, nodeId: NodeId, clusterId: string | null): Promise<void> {
+export async function formCluster (
+  log: WriteAheadLog, nodeId: NodeId, cluster: { clusterId: string, version: number } | null
+): Promise<void> {
   const term = log.hardState.term + 1
   const timestamp = Date.now()
-  const commands = [
-    ...(clusterId === null ? [] : [encodeCommand({ kind: 'bootstrap', timestamp, clusterId })]),
-    encodeCommand({ kind: 'node', timestamp, id: nodeId, role: 'voter', peerAddress: '', apiAddress: '' }),
-  ]
+  const commands: Command[] = []
+  if (cluster !== null) {
+    const { clusterId, version } = cluster
+    commands.push({ kind: 'bootstrap', timestamp, clusterId })
+    if (version > firstClusterVersion) commands.push({ kind: 'cluster-version', timestamp, version })
+  }
+  commands.push({ kind: 'node', timestamp, id: nodeId, role: 'voter', peerAddress: '', apiAddress: '' })
   const configuration = encodeChange({ transition: 'auto', changes: [{ type: 'voter', node: nodeId }] })
   const entries = [
     { type: entryTypes.configuration, data: configuration },
-    ...commands.map((data) => ({ type: entryTypes.command, data })),
+    ...commands.map((command) => ({ type: entryTypes.command, data: encodeCommand(command) })),
   ].map((entry, at) => ({ ...entry, index: log.lastIndex + 1 + at, term }))
   await log.append({ hardState: { term, vote: nodeId, commit: log.lastIndex + entries.length }, entries })
 }

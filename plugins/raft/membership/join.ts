@@ -20,6 +20,8 @@ export interface JoinRequest {
   isEmpty: boolean
   /** If this is set, a cluster with another id rejects the request. */
   clusterId?: string
+  /** The highest cluster version that the node supports. Absent means version 1. */
+  clusterVersionMax?: number
 }
 
 export interface JoinResponse {

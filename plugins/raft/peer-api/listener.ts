@@ -51,6 +51,7 @@ const joinBody = {
     name: { type: 'string', minLength: 1, maxLength: 300 },
     isEmpty: { type: 'boolean' },
     clusterId: { type: 'string', pattern: '^[0-9a-f]{16}$' },
+    clusterVersionMax: { type: 'integer', minimum: 1 },
   },
 } as const
 

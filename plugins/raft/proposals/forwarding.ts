@@ -29,7 +29,8 @@ export function decodeForwarded (bytes: Buffer): ForwardedProposal {
   const requestId = from.text()
   const traceparent = from.text() || undefined
   const proposal = decodeProposal(from.bytes())
-  const waitFor = from.u8() === 1 ? 'appended' : 'applied'
+  const waitFor = (['applied', 'appended'] as const)[from.u8()]
+  if (waitFor === undefined || !from.done) throw new RangeError('the forwarded proposal has unknown fields')
   return { proposal, waitFor, origin: requestId === '' ? undefined : { requestId, traceparent } }
 }
 

@@ -1,6 +1,7 @@
 import { performance } from 'node:perf_hooks'
 import type { Database } from '../../../storage/database.ts'
 import { Problem } from '../../../model/problem.ts'
+import { versionRefusal } from '../../../model/cluster-version.ts'
 import { addReceipt } from '../../../model/command.ts'
 import type { Outcome, Proposal, WriteProposal } from '../../../model/types.ts'
 import type { ClusterClock } from '../cluster-clock.ts'
@@ -105,7 +106,9 @@ export class Router {
     if (refusal !== null) return { result: 'refused', problem: refusal }
     const replica = this.#replica
     if (replica === null || !replica.isLeader || this.#closed) return { result: 'not-leader' }
-    const { clock } = this.#options
+    const { clock, database } = this.#options
+    const tooNew = versionRefusal(proposal, database.clusterVersion)
+    if (tooNew !== null) return { result: 'refused', problem: tooNew }
     const deadline = proposal.kind === 'write' ? proposal.receipt?.deadline ?? Infinity : Infinity
     // The forwarding node does not report when its caller gives up, so this check uses the deadline of the write.
     const isWanted = (): boolean => !this.#closed && clock.timestamp <= deadline
@@ -149,7 +152,8 @@ export class Router {
 
   #begin (proposal: Proposal, origin: Origin | undefined, waitFor: WaitFor): PendingProposal {
     if (this.#closed) throw draining()
-    const refusal = this.#writeRefusal()
+    // The leader checks the version too, but it may run a release that cannot decode the command.
+    const refusal = this.#writeRefusal() ?? versionRefusal(proposal, this.#options.database.clusterVersion)
     if (refusal !== null) throw refusal
     // The limit applies only to client writes, so that cluster commands still work when clients reach the limit.
     if (proposal.kind === 'write') this.#pending.assertRoom()

@@ -1,4 +1,5 @@
 import type { IncomingMessage } from 'node:http'
+import { firstClusterVersion } from '../../../model/cluster-version.ts'
 import type { NodeId } from '../core/index.ts'
 
 /**
@@ -16,7 +17,7 @@ export interface Versions {
  * The protocol versions of this release. Two nodes use the newest version that both support. A release that adds a
  * version must also support the previous one, so that a cluster can be upgraded node by node.
  *
- * Only development builds used version 1. They cannot apply log entries with several writes.
+ * These versions describe frames and messages. The cluster version describes the commands in them.
  */
 export const protocolVersions: Versions = { oldest: 2, newest: 2 }
 
@@ -26,7 +27,7 @@ export const handshakePath = '/raft'
 
 /** The HTTP status for each rejection code. */
 const statuses = {
-  /** The request is not a valid handshake, or there is no common protocol version. */
+  /** The request is not a valid handshake, there is no common protocol version, or the connecting node is too old. */
   protocol: '400 Bad Request',
   /** The connecting node is not a member of the cluster. */
   'unknown-node': '403 Forbidden',
@@ -51,6 +52,8 @@ export interface PeerRejection {
 /** The identity that the connecting node sends. */
 export interface Hello {
   versions: Versions
+  /** The highest cluster version that the connecting node supports. */
+  clusterVersionMax: number
   clusterId: string
   from: NodeId
   /** Identifies the process. Each start of a node creates a new value. */
@@ -61,12 +64,15 @@ export interface Hello {
   address: string | null
 }
 
-export function helloHeaders ({ versions, clusterId, from, instance, to, address }: Hello): Record<string, string> {
+export function helloHeaders (
+  { versions, clusterVersionMax, clusterId, from, instance, to, address }: Hello
+): Record<string, string> {
   return {
     connection: 'Upgrade',
     upgrade: protocolName,
     'changewell-protocol': `${versions.oldest}-${versions.newest}`,
     'changewell-cluster': clusterId,
+    'changewell-cluster-version-max': String(clusterVersionMax),
     'changewell-instance': instance,
     'changewell-to': to,
     ...callerHeaders({ from, address }),
@@ -98,7 +104,8 @@ export function readHello ({ method, url, headers }: Pick<IncomingMessage, 'meth
   const versions = readVersions(headerOf(headers, 'changewell-protocol'))
   const isHandshake = method === 'GET' && url === handshakePath && headerOf(headers, 'upgrade').toLowerCase() === protocolName
   if (!isHandshake || caller === null || !isNodeId(to) || instance === '' || versions === null) return null
-  return { versions, clusterId: headerOf(headers, 'changewell-cluster'), to, instance, ...caller }
+  const clusterVersionMax = readVersions(headerOf(headers, 'changewell-cluster-version-max'))?.newest ?? firstClusterVersion
+  return { versions, clusterVersionMax, clusterId: headerOf(headers, 'changewell-cluster'), to, instance, ...caller }
 }
 
 /** Parses a range such as `1-3`, or a single version such as `2`. Returns null for any other text. */
@@ -120,10 +127,13 @@ function formatVersions ({ oldest, newest }: Versions): string {
   return oldest === newest ? `version ${newest}` : `versions ${oldest} to ${newest}`
 }
 
+/** Returns why this node must reject a peer. Returns null if the peer is allowed to connect. */
+export type CheckPeer = (id: NodeId, clusterVersionMax: number) => PeerRejection | null
+
 /** Returns why the contacted node rejects this handshake, or null if the node accepts it. */
 export function checkHello (
-  { versions, clusterId, from, to }: Hello,
-  own: { versions: Versions, clusterId: string | null, nodeId: NodeId, checkPeer: (id: NodeId) => PeerRejection | null }
+  { versions, clusterVersionMax, clusterId, from, to }: Hello,
+  own: { versions: Versions, clusterId: string | null, nodeId: NodeId, checkPeer: CheckPeer }
 ): PeerRejection | null {
   if (commonVersion(versions, own.versions) === null) {
     const reason = `no common protocol version: node ${from} supports ${formatVersions(versions)}, ` +
@@ -137,7 +147,7 @@ export function checkHello (
     return { code: 'wrong-cluster', reason }
   }
   if (from === own.nodeId) return { code: 'wrong-node', reason: `node ${own.nodeId} received a connection from its own node id` }
-  return own.checkPeer(from)
+  return own.checkPeer(from, clusterVersionMax)
 }
 
 /** The response that accepts a handshake. */

@@ -56,9 +56,13 @@ export class InboundConnections {
   /** Closes the connections of peers that `checkPeer` rejects now. */
   closeRejected (): void {
     for (const [id, connection] of this.#connections) {
-      const rejection = this.#options.checkPeer(id)
+      const rejection = this.#options.checkPeer(id, connection.clusterVersionMax)
       if (rejection !== null) connection.close(rejection.reason)
     }
+  }
+
+  clusterVersionMaxOf (id: NodeId): number | null {
+    return this.#connections.get(id)?.clusterVersionMax ?? null
   }
 
   /** Resolves when all sockets are closed. */
@@ -109,7 +113,8 @@ export class InboundConnections {
     return checkHello(hello, { versions, clusterId: clusterId(), nodeId: nodeId(), checkPeer })
   }
 
-  #accept (socket: Socket, head: Buffer, { from, instance, address, versions }: Hello): void {
+  #accept (socket: Socket, head: Buffer, hello: Hello): void {
+    const { from, instance, address, versions } = hello
     const version = commonVersion(versions, this.#options.versions)!
     const { nodeId, log, onAddress, onAccepted, onReceived } = this.#options
     this.#rejectionLog.delete(from)
@@ -119,7 +124,7 @@ export class InboundConnections {
     socket.write(acceptResponse(nodeId(), version))
     log.debug({ peer: from, address, version }, 'accepted connection from peer')
     if (address !== null) onAddress(from, address)
-    const connection = new InboundConnection(from, socket, head, {
+    const connection = new InboundConnection(hello, socket, head, {
       ...this.#options,
       onReceived: (bytes) => onReceived(from, bytes),
       onInvalidData: (error) => {
@@ -170,13 +175,15 @@ const forwardedTypes: ReadonlySet<string> = new Set(['transfer-leader', 'propose
 
 /** Receives the messages and requests of one peer, and sends the responses. */
 class InboundConnection {
+  readonly clusterVersionMax: number
   readonly #peer: NodeId
   readonly #options: InboundConnectionOptions
   readonly #connection: Connection
 
-  constructor (peer: NodeId, socket: Socket, head: Buffer, options: InboundConnectionOptions) {
+  constructor (hello: Hello, socket: Socket, head: Buffer, options: InboundConnectionOptions) {
     const { frameBytesMax, idleMs, onReceived, onInvalidData, onClosed } = options
-    this.#peer = peer
+    this.clusterVersionMax = hello.clusterVersionMax
+    this.#peer = hello.from
     this.#options = options
     this.#connection = new Connection(socket, head, {
       frameBytesMax,

@@ -76,6 +76,11 @@ export class Transport {
     return [...this.#peers.values()].map(({ status }) => status)
   }
 
+  /** Returns the highest cluster version that a peer supports. Returns null unless the peer is connected. */
+  clusterVersionMaxOf (id: NodeId): number | null {
+    return this.#inbound.clusterVersionMaxOf(id)
+  }
+
   /** Resolves when all sockets are closed. Call this before closing the server, which waits for open connections. */
   async close (): Promise<void> {
     this.#closed = true

@@ -1,7 +1,8 @@
 import type { Socket } from 'node:net'
 import type { FastifyBaseLogger } from 'fastify'
+import { supportedClusterVersion } from '../../../model/cluster-version.ts'
 import type { Message, NodeId } from '../core/index.ts'
-import { protocolVersions, type PeerRejection, type Versions } from './handshake.ts'
+import { protocolVersions, type CheckPeer, type PeerRejection, type Versions } from './handshake.ts'
 import { connectWithoutTls, type Connect, type PeerClaim } from './security.ts'
 
 export interface TransportOptions {
@@ -18,8 +19,7 @@ export interface TransportOptions {
   clusterId: () => string | null
   /** The address of a peer as host:port; null if unknown. */
   addressOf: (id: NodeId) => string | null
-  /** Returns why this node must reject the peer; null if the peer is allowed to connect. */
-  checkPeer: (id: NodeId) => PeerRejection | null
+  checkPeer: CheckPeer
   /** The address that this node reports to its peers. */
   advertisedAddress: () => string | null
   onMessage: (message: Message) => void
@@ -40,6 +40,8 @@ export interface TransportOptions {
   log: FastifyBaseLogger
   /** The protocol versions that this node supports. */
   versions?: Versions
+  /** The highest cluster version that this node supports. */
+  clusterVersionMax?: number
   /**
    * Limit for the send buffer of each peer. When the buffer is full, messages are dropped until half of the buffer is
    * sent.
@@ -69,6 +71,7 @@ export type CompleteOptions = Required<TransportOptions>
 
 export const defaults = {
   versions: protocolVersions,
+  clusterVersionMax: supportedClusterVersion,
   frameBytesMax: 512 * 1024 * 1024,
   dialTimeoutMs: 2000,
   handshakeTimeoutMs: 5000,

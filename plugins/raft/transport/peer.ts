@@ -166,7 +166,9 @@ export class Peer {
   }
 
   #dial (): void {
-    const { nodeId, instance, addressOf, advertisedAddress, versions, dialTimeoutMs, connect } = this.#options
+    const {
+      nodeId, instance, addressOf, advertisedAddress, versions, clusterVersionMax, dialTimeoutMs, connect,
+    } = this.#options
     if (this.#retryTimer !== null) clearTimeout(this.#retryTimer)
     this.#retryTimer = null
     this.#cancelDial?.()
@@ -178,7 +180,9 @@ export class Peer {
     this.#advertisedAddress = advertisedAddress()
     this.#cancelDial = dial({
       address,
-      hello: { versions, clusterId, from: nodeId(), instance, to: this.id, address: this.#advertisedAddress },
+      hello: {
+        versions, clusterVersionMax, clusterId, from: nodeId(), instance, to: this.id, address: this.#advertisedAddress,
+      },
       timeoutMs: dialTimeoutMs,
       connect: (host, port, id) => this.#track(connect(host, port, id)),
       onConnected: (socket, head, version) => {

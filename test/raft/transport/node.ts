@@ -161,7 +161,9 @@ export class RawPeer {
   }
 
   sendHandshake (hello: Partial<Hello>, extraHeaders: Record<string, string> = {}): void {
-    const complete = { versions: protocolVersions, clusterId, from: b, instance: 'b1', to: a, address: null, ...hello }
+    const complete = {
+      versions: protocolVersions, clusterVersionMax: 1, clusterId, from: b, instance: 'b1', to: a, address: null, ...hello,
+    }
     const headers = { ...helloHeaders(complete), ...extraHeaders }
     const lines = Object.entries(headers).map(([name, value]) => `${name}: ${value}\r\n`)
     this.socket.write(`GET /raft HTTP/1.1\r\nhost: node\r\n${lines.join('')}\r\n`)

@@ -164,7 +164,9 @@ t.test('keeps running if its own address is not a valid HTTP header value', asyn
 })
 
 t.test('ignores requests that are not a valid handshake', async (t) => {
-  const headers = helloHeaders({ versions: protocolVersions, clusterId: 'c', from: a, instance: 'a1', to: b, address: null })
+  const headers = helloHeaders({
+    versions: protocolVersions, clusterVersionMax: 1, clusterId: 'c', from: a, instance: 'a1', to: b, address: null,
+  })
   t.ok(readHello({ method: 'GET', url: '/raft', headers }))
   for (const [name, value] of [
     ['upgrade', 'websocket'], ['changewell-node', 'x'], ['changewell-node', ''], ['changewell-instance', ''], ['changewell-to', a.toUpperCase()],

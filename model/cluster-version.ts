@@ -1,0 +1,26 @@
+import { Problem } from './problem.ts'
+import type { Proposal } from './types.ts'
+
+/*
+ * The cluster version determines which commands the Raft log may contain, and how the state machine applies them. See
+ * docs/internals/cluster-version.md.
+ */
+
+/** The version of data and nodes that state no version. */
+export const firstClusterVersion = 1
+
+/** The highest version that this release can apply. */
+export const supportedClusterVersion = 2
+
+/** Returns the lowest cluster version at which all members can apply a command. */
+function versionFor (proposal: Proposal): number {
+  // Only `VersionRaiser` can raise the version, because it does not pass this check.
+  if (proposal.kind === 'cluster-version') return proposal.version
+  return firstClusterVersion
+}
+
+/** Returns the reason why a cluster with this version must not get the command, or null. */
+export function versionRefusal (proposal: Proposal, clusterVersion: number): Problem | null {
+  const required = versionFor(proposal)
+  return required > clusterVersion ? new Problem('CLUSTER_VERSION_TOO_LOW', { required, clusterVersion }) : null
+}
