@@ -1,28 +1,26 @@
-import { execFileSync, spawn, spawnSync } from 'node:child_process'
+import { execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { readFileSync, symlinkSync } from 'node:fs'
 import { join } from 'node:path'
 import t, { type Test } from 'tap'
+import { version } from '../../app/version.ts'
 import { project } from '../../test/support/project.ts'
+import { previousRelease, withoutHistory as skip } from '../../test/support/release.ts'
 import { tempDir } from '../../test/support/temp-dir.ts'
 import { waitFor } from '../../test/support/wait-for.ts'
 import { Client } from '../node/src/index.ts'
 import { Adapter } from './adapter.ts'
 import { languages } from './languages.ts'
 
-/** The other files of this suite test the libraries with the server of this release. */
-const current = '0.2'
-/** Release 0.1 has no tag. This is the last commit before the work on clusters. */
-const previous = { release: '0.1', commit: '4b30b9ccfac0f986fa6d3555f23fcbf5d524dc24' }
+/** A server from before the libraries. `test/upgrade` combines the libraries and servers of later releases. */
+const commit = '4b30b9ccfac0f986fa6d3555f23fcbf5d524dc24'
 
 const upgrades = readFileSync(join(project, 'docs/operating/upgrades.md'), 'utf8')
-const hasCommit = spawnSync('git', ['cat-file', '-e', previous.commit], { cwd: project }).status === 0
-const skip = hasCommit ? false : 'the Git history is missing (git fetch --unshallow)'
 
-/** Runs the source code of the previous release with the installed packages, and resolves to its URL. */
-async function startPreviousRelease (t: Test): Promise<string> {
+/** Runs the source code of the early server with the installed packages, and resolves to its URL. */
+async function startEarlyServer (t: Test): Promise<string> {
   const cwd = tempDir(t)
-  execFileSync('git', ['archive', '--output', join(cwd, 'source.tar'), previous.commit], { cwd: project })
+  execFileSync('git', ['archive', '--output', join(cwd, 'source.tar'), commit], { cwd: project })
   execFileSync('tar', ['-xf', 'source.tar'], { cwd })
   symlinkSync(join(project, 'node_modules'), join(cwd, 'node_modules'))
   const env = { CHANGEWELL_PORT: '0', CHANGEWELL_STREAM_HEARTBEAT_SECONDS: '1' }
@@ -35,22 +33,20 @@ async function startPreviousRelease (t: Test): Promise<string> {
   let output = ''
   for (const stream of [child.stdout, child.stderr]) stream.on('data', (chunk) => { output += chunk })
   const address = /http:\/\/127\.0\.0\.1:\d+/
-  await waitFor(() => address.test(output) || child.exitCode !== null, 'the previous release to start', 120)
-  if (child.exitCode !== null) throw new Error(`the previous release did not start:\n${output}`)
+  await waitFor(() => address.test(output) || child.exitCode !== null, 'the server to start', 120)
+  if (child.exitCode !== null) throw new Error(`the server did not start:\n${output}`)
   return address.exec(output)![0]
 }
 
 t.test('lists exactly the tested servers in the compatibility table', async (t) => {
-  const rows = [...upgrades.matchAll(/^\| (\d+\.\d+) \| (.*) \|$/gm)].map(([, library, servers]) => [library, servers])
-  t.same(rows, [[current, current]])
-  t.match(upgrades, `Servers of release ${previous.release} do not support the libraries.`)
-  const changelog = readFileSync(join(project, 'CHANGELOG.md'), 'utf8')
-  const releases = [...changelog.matchAll(/^## \[(\d+\.\d+)\./gm)].map(([, release]) => release)
-  t.equal(releases.find((release) => release !== current), previous.release, 'this file knows the newest releases')
+  const rows = [...upgrades.matchAll(/^\| (\S+) \| (\S+) and later \|$/gm)]
+    .map(([, library, server]) => [library, server])
+  const previous = `\`${previousRelease}\``
+  t.strictSame(rows, [[previous, previous], [version.replace(/\.\d+$/, ''), previous]])
 })
 
-t.test('reports errors with a server of the previous release', { skip }, async (t) => {
-  const url = await startPreviousRelease(t)
+t.test('reports errors with a server from before the libraries', { skip }, async (t) => {
+  const url = await startEarlyServer(t)
   for (const [path, name] of [['/tenants', 'acme'], ['/tenants/acme/collections', 'settings']]) {
     const headers = { 'content-type': 'application/json' }
     t.match(await fetch(url + path, { method: 'POST', headers, body: JSON.stringify({ name }) }), { status: 201 })

@@ -28,19 +28,22 @@ export interface NodeProcessOptions {
   nodeArgs?: string[]
   /** A command that executes the node, such as `ip netns exec`. */
   through?: string[]
+  /** The path of another build of `changewell`. */
+  program?: string
 }
 
 const linesMax = 200
 
 /** Starts `changewell serve` as a process and does not wait until it listens. Kills the process when the test ends. */
 export function spawnNode (
-  t: Test, environment: Environment = {}, { nodeArgs = [], through = [] }: NodeProcessOptions = {}
+  t: Test, environment: Environment = {},
+  { nodeArgs = [], through = [], program: main = program() }: NodeProcessOptions = {}
 ): NodeProcess {
   const variables: Environment = {
     ...withoutSettings(process.env), CHANGEWELL_PORT: '0', CHANGEWELL_PEER_PORT: '0', CHANGEWELL_LOG_FORMAT: 'json', ...environment,
   }
   variables.CHANGEWELL_DATA_DIR ??= tempDir(t)
-  const [command = '', ...args] = [...through, process.execPath, ...nodeArgs, program(), 'serve']
+  const [command = '', ...args] = [...through, process.execPath, ...nodeArgs, main, 'serve']
   const child = spawn(command, args, { env: variables, cwd: project, stdio: ['ignore', 'pipe', 'pipe'] })
   const ended = new Promise<{ code: number | null, signal: NodeJS.Signals | null }>((resolve) => {
     child.once('close', (code, signal) => { resolve({ code, signal }) })

@@ -1,6 +1,7 @@
 import { randomUUID } from 'node:crypto'
 import type { Test } from 'tap'
 import type { Environment } from '../../../app/read-settings.ts'
+import { program } from '../build.ts'
 import { spawnNode, type NodeProcess } from '../node-process.ts'
 import { tempDir } from '../temp-dir.ts'
 import { waitFor } from '../wait-for.ts'
@@ -9,6 +10,7 @@ import { Proxy } from './proxy.ts'
 export interface ClusterView {
   id: string
   clusterId: string
+  clusterVersion: number
   leader: string | null
   term: number
   revision: number
@@ -36,6 +38,8 @@ export class ClusterNode {
   readonly name: string
   readonly dataDir: string
   readonly proxy: Proxy
+  /** The build of `changewell` for the next start. */
+  program = program()
   readonly #t: Test
   readonly #environment: Environment
   #process: NodeProcess | null = null
@@ -74,7 +78,7 @@ export class ClusterNode {
       CHANGEWELL_LEADER_WAIT_SECONDS: '3',
       ...this.#environment,
       ...more,
-    })
+    }, { program: this.program })
     this.#url = await node.listening
     // A node that serves HTTPS can have a second port for plain HTTP. The tests use this second port.
     if (this.#environment.CHANGEWELL_HTTP_PORT !== undefined) {
@@ -179,8 +183,11 @@ export class Cluster {
   readonly nodes: ClusterNode[] = []
   readonly #t: Test
   readonly #environment: Environment
+  readonly #program: string
 
-  private constructor (t: Test, environment: Environment) {
+  /** Creates a cluster without nodes. `main` is the build of `changewell` with which each node starts first. */
+  constructor (t: Test, environment: Environment, main = program()) {
+    this.#program = main
     this.#t = t
     this.#environment = environment
   }
@@ -205,6 +212,7 @@ export class Cluster {
   async add (more: Environment = {}): Promise<ClusterNode> {
     const proxy = await Proxy.open(this.#t)
     const node = new ClusterNode(this.#t, `node-${this.nodes.length + 1}`, proxy, { ...this.#environment, ...more })
+    node.program = this.#program
     this.nodes.push(node)
     await node.start()
     return node

@@ -1,0 +1,69 @@
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import type { Test } from 'tap'
+import { start, type RunningCommand } from '../app/command.ts'
+import { startNodeProcess } from '../support/node-process.ts'
+import { tempDir } from '../support/temp-dir.ts'
+import { waitFor } from '../support/wait-for.ts'
+
+/** A script with the commands of daily work. Arguments contain no spaces. */
+const script = `
+tenants create acme
+collections create acme/config
+put acme/config http {"port":80} -m first
+put acme/config http {"port":81}
+get acme/config http
+get acme/config missing
+import files acme/config
+ls acme/config
+find port acme
+history acme/config http
+diff acme/config --from 3
+revert acme/config http --at 3
+rm acme/config db
+tenants rename acme acne
+tenants
+collections acne
+du
+export acne/config exported
+dump values.dump
+tenants delete acne --yes
+load values.dump
+settings set historyDays=90
+whoami
+slow
+member list
+status
+backup file.backup
+backup verify file.backup
+restore file.backup --data-dir restored
+`.trim().split('\n')
+
+/** Runs the script with a program for the commands and a program for the node. Returns what a calling program sees. */
+export async function runScript (t: Test, programs: { commands: string, node: string }): Promise<string[]> {
+  const settings = { CHANGEWELL_NODE_NAME: 'node-1', CHANGEWELL_SLOW_WRITE_MS: '0' }
+  const { url } = await startNodeProcess(t, settings, { program: programs.node })
+  const cwd = tempDir(t)
+  mkdirSync(join(cwd, 'files'))
+  writeFileSync(join(cwd, 'files/db.yaml'), 'port: 5432\n')
+  const run = (line: string): RunningCommand => (
+    start(t, line.split(' '), { CHANGEWELL_URL: url }, { program: [process.execPath, programs.commands], cwd }))
+  const results: string[] = []
+  for (const line of script) {
+    const { code, stdout, stderr } = await run(line).ended
+    results.push(`${line} → ${code}\n${withoutVaryingParts(code === 0 ? stdout : stdout + stderr)}`)
+  }
+  const { output } = run('watch acne --json')
+  // The command prints only the changes after it has connected.
+  await waitFor(async () => await run('put acne/config watched 1').ended.then(() => output.stdout.includes('\n')), 'a change', 120)
+  const watched = withoutVaryingParts(output.stdout.split('\n')[0]!).replace(/"revision":\d+/, 'REVISION')
+  return [...results, watched, readFileSync(join(cwd, 'exported/http.json'), 'utf8')]
+}
+
+function withoutVaryingParts (output: string): string {
+  return output
+    .replace(/\d{4}-\d\d-\d\d[T ][\d:.]+Z?/g, 'TIME')
+    .replace(/127\.0\.0\.1:\d+/g, 'ADDRESS')
+    .replace(/\b[0-9a-f]{16}\b/g, 'ID')
+    .replace(/\t\d+\.\d+\.\d+\t[\d.]+ \w+\t[\d.]+ \w+$/gm, '\tVERSION\tDATA\tFREE')
+}

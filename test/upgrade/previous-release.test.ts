@@ -1,0 +1,52 @@
+import t from 'tap'
+import { program } from '../support/build.ts'
+import { createCollection } from '../support/cluster/clients.ts'
+import { Cluster } from '../support/cluster/cluster.ts'
+import { buildRelease, previousRelease, programIn, withoutHistory as skip } from '../support/release.ts'
+import { runScript } from './commands.ts'
+import { rollingUpgrade } from './rolling-upgrade.ts'
+import { restartWith, runProgram, waitForVersion } from './steps.ts'
+
+// All tests of the release are in this file, so that the release is built only once.
+const release = skip ? '' : buildRelease(previousRelease)
+const old = programIn(release)
+
+t.test('upgrades a cluster node by node while it serves', { skip }, (t) => rollingUpgrade(t, release))
+
+t.test('keeps the way back open while CHANGEWELL_CLUSTER_VERSION_MAX is set', { skip }, async (t) => {
+  const cluster = new Cluster(t, {}, old)
+  const node = await cluster.add()
+  await createCollection(node)
+  await restartWith(node, program(), { CHANGEWELL_CLUSTER_VERSION_MAX: '1' })
+  await node.set('k', 'written by the new release')
+  const { code, stderr } = await runProgram(t, program(), ['status', '--url', node.url])
+  t.equal(code, 0)
+  t.match(stderr, 'from cluster version 1 to 2 is not complete.\nNode node-1 supports only version 1.')
+  await node.kill('SIGKILL')
+
+  await restartWith(node, old)
+  t.equal((await node.get('/tenants/t/collections/c/keys/k')).body.data, 'written by the new release')
+
+  await restartWith(node, program())
+  await waitForVersion(cluster, 2)
+  await node.kill('SIGKILL')
+  node.program = old
+  await t.rejects(node.start(), /Run the release that wrote/, 'the old release refuses the data after a crash too')
+  await restartWith(node, program())
+  await t.rejects(restartWith(node, program(), { CHANGEWELL_CLUSTER_VERSION_MAX: '1' }), /already 2 and cannot be lowered to 1/)
+})
+
+t.test('prints the same output with the commands and the server of either release', { skip }, async (t) => {
+  const [expected, oldCommands, newCommands, allNew] = await Promise.all([
+    runScript(t, { commands: old, node: old }),
+    runScript(t, { commands: old, node: program() }),
+    runScript(t, { commands: program(), node: old }),
+    runScript(t, { commands: program(), node: program() }),
+  ])
+  t.strictSame(expected.flatMap((result) => /^.* → [^0]/.exec(result) ?? []), [
+    'get acme/config missing → 1', 'diff acme/config --from 3 → 1',
+  ], 'the other commands of the script succeed')
+  t.strictSame(oldCommands, expected, 'old commands with the new server')
+  t.strictSame(newCommands, expected, 'new commands with the old server')
+  t.strictSame(allNew, expected, 'new commands with the new server')
+})
