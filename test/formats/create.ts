@@ -1,40 +1,63 @@
 import { execFileSync } from 'node:child_process'
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { existsSync, mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import pino from 'pino'
-import { loadConfig } from '../../app/config.ts'
-import { buildServer } from '../../app/server.ts'
-import { TestNode } from '../support/node.ts'
+import t from 'tap'
+import { Adapter } from '../../clients/contract/adapter.ts'
+import { startNodeProcess } from '../support/node-process.ts'
+import { clientsIn, programIn } from '../support/release.ts'
+import { tempDir } from '../support/temp-dir.ts'
 
 /**
- * Creates the example files of a release: npx tsx test/formats/create.ts 1.2.3
+ * Creates the example files of a release with the programs of a built checkout:
  *
- * Run this before each release that changes a format. Never change existing examples.
+ *     npx tsx test/formats/create.ts FORMAT-RELEASE CHECKOUT
+ *
+ * FORMAT is the version of the database format. Run this for each release. Never change existing examples.
  */
-const release = process.argv[2]
-if (release === undefined || !/^\d+\.\d+\.\d+$/.test(release)) throw new Error('pass the version of the release')
-const target = fileURLToPath(new URL(release, import.meta.url))
-const dataDir = mkdtempSync(join(tmpdir(), 'changewell-format-'))
-const config = { ...loadConfig({}), logLevel: 'silent' as const, logSegmentBytes: 64 * 1024, dataDir }
-const node = new TestNode(await buildServer(config, pino({ level: 'silent' })))
+const [name = '', checkout] = process.argv.slice(2)
+if (!/^\d+-/.test(name) || checkout === undefined) throw new Error('pass a name such as 4-0.2.0, and the path of a checkout')
+const target = fileURLToPath(new URL(name, import.meta.url))
+const pack = (directory: string, file: string): unknown => (
+  execFileSync('tar', ['-czf', join(target, file), '--exclude=LOG*', '-C', directory, '.']))
 
-await node.post('/tenants', { name: 'acme' })
-await node.post('/tenants', { name: 'acme/deployments' })
-for (const name of ['settings', 'old']) await node.post('/tenants/acme/collections', { name })
-const place = { tenant: 'acme', collection: 'settings' }
-await node.request('PUT', '/tenants/acme/collections/settings/keys/number', '{"data":[12345678901234567890,1.0],"tags":["a","ü"]}')
-await node.post('/changes', { changes: [{ ...place, key: 'ключ', data: 1 }, { ...place, key: 'deleted', data: 2 }, { data: 'event' }] })
-await node.delete('/tenants/acme/collections/settings/keys/deleted')
-await node.delete('/tenants/acme/collections/old?recursive=true')
-await node.put('/tenants/acme%2Fdeployments', { name: 'acme/sites' })
-await node.put('/cluster/settings', { heartbeatMs: 120 })
-await node.put('/tenants/acme/collections/settings/keys/retried', { data: 3 }, { 'idempotency-key': 'example' })
+t.test(`creates ${name}`, { timeout: 600_000 }, async (t) => {
+  const dataDir = tempDir(t)
+  const settings = { CHANGEWELL_DATA_DIR: dataDir, CHANGEWELL_LOG_SEGMENT_BYTES: '65536' }
+  const start = () => startNodeProcess(t, settings, { program: programIn(checkout) })
+  let node = await start()
+  const send = async (method: string, path: string, body?: unknown, headers = {}): Promise<void> => {
+    const response = await fetch(node.url + path, {
+      method,
+      headers: body === undefined ? headers : { 'content-type': 'application/json', ...headers },
+      body: typeof body === 'string' ? body : JSON.stringify(body) ?? null,
+    })
+    t.ok(response.ok, `${method} ${path}: ${await response.text()}`)
+  }
+  const keys = '/tenants/acme/collections/settings/keys'
+  const place = { tenant: 'acme', collection: 'settings' }
+  for (const name of ['acme', 'acme/deployments']) await send('POST', '/tenants', { name })
+  for (const name of ['settings', 'old']) await send('POST', '/tenants/acme/collections', { name })
+  await send('PUT', `${keys}/number`, '{"data":[12345678901234567890,1.0],"tags":["a","ü"]}')
+  await send('POST', '/changes', { changes: [{ ...place, key: 'ключ', data: 1 }, { ...place, key: 'deleted', data: 2 }, { data: 'event' }] })
+  // The changes so far are in the database. The later changes are only in the Raft log.
+  await node.kill('SIGTERM')
+  node = await start()
+  await send('DELETE', `${keys}/deleted`)
+  await send('DELETE', '/tenants/acme/collections/old?recursive=true')
+  await send('PUT', '/tenants/acme%2Fdeployments', { name: 'acme/sites' })
+  await send('PUT', '/cluster/settings', { heartbeatMs: 120 })
+  await send('PUT', `${keys}/retried`, { data: 3 }, { 'idempotency-key': 'example' })
 
-mkdirSync(target, { recursive: true })
-writeFileSync(join(target, 'changes.json'), (await node.get('/changes')).text)
-writeFileSync(join(target, 'file.backup'), (await node.app.inject('/backup')).rawPayload)
-await node.app.close()
-execFileSync('tar', ['-czf', join(target, 'data.tar.gz'), '-C', dataDir, '.'])
-rmSync(dataDir, { recursive: true })
+  mkdirSync(target)
+  writeFileSync(join(target, 'changes.json'), await (await fetch(`${node.url}/changes`)).text())
+  const backup = await fetch(`${node.url}/backup`)
+  if (backup.ok) writeFileSync(join(target, 'file.backup'), Buffer.from(await backup.arrayBuffer()))
+  for (const language of existsSync(join(checkout, 'clients')) ? clientsIn(checkout, tempDir(t)) : []) {
+    const folder = tempDir(t)
+    await (await Adapter.start(t, language).open(t, { urls: [node.url], tenant: 'acme', folder })).close()
+    pack(folder, `replica-${language.name.toLowerCase()}.tar.gz`)
+  }
+  await node.kill('SIGKILL')
+  pack(dataDir, 'data.tar.gz')
+})

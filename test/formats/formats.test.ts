@@ -1,23 +1,37 @@
 import { execFileSync } from 'node:child_process'
-import { createReadStream, mkdirSync, readdirSync, readFileSync } from 'node:fs'
+import { createReadStream, existsSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import t, { type Test } from 'tap'
+import { Adapter } from '../../clients/contract/adapter.ts'
+import { languages } from '../../clients/contract/languages.ts'
 import { createDataDirectory } from '../../plugins/raft/new-cluster.ts'
 import { readBackup } from '../../storage/backup/read.ts'
 import { restoreBackup } from '../../storage/backup/restore.ts'
+import { openRocksStore } from '../../storage/engine/rocksdb.ts'
+import { metaKeys } from '../../storage/rows/keys.ts'
+import { formatVersion } from '../../storage/rows/meta.ts'
+import { freePort } from '../support/free-port.ts'
 import { startNode } from '../support/node.ts'
 import { tempDir } from '../support/temp-dir.ts'
 
 const directory = fileURLToPath(new URL('.', import.meta.url))
-const releases = readdirSync(directory).filter((name) => /^\d/.test(name))
+/** The name of an example is the format of its database, and the release that has written it. */
+const examples = readdirSync(directory).filter((name) => /^\d/.test(name))
+const formatOf = (example: string): string => example.split('-')[0]!
+
+function unpack (t: Test, path: string): string {
+  const target = tempDir(t)
+  execFileSync('tar', ['-xzf', path, '-C', target])
+  return target
+}
 
 /** Checks that a node has the data that `create.ts` has written, and accepts writes. */
-async function check (t: Test, release: string, dataDir: string): Promise<void> {
+async function check (t: Test, example: string, dataDir: string): Promise<void> {
   // The timestamps in the example files can be many years old.
   const node = await startNode(t, { dataDir, clockJumpDaysMax: 36_500 })
-  const { changes } = JSON.parse(readFileSync(join(directory, release, 'changes.json'), 'utf8')) as { changes: object[] }
-  t.same((await node.get('/changes')).body.changes, changes)
+  const { changes } = JSON.parse(readFileSync(join(directory, example, 'changes.json'), 'utf8')) as { changes: object[] }
+  t.strictSame((await node.get('/changes')).body.changes, changes)
   t.match((await node.get('/tenants/acme/collections/settings/keys/number')).text, '"data":[12345678901234567890,1.0]')
   t.match((await node.get('/cluster/settings')).body, { heartbeatMs: 120 })
   const retry = await node.put('/tenants/acme/collections/settings/keys/retried', { data: 3 }, { 'idempotency-key': 'example' })
@@ -25,18 +39,39 @@ async function check (t: Test, release: string, dataDir: string): Promise<void> 
   t.match(await node.put('/tenants/acme/collections/settings/keys/new', { data: 4 }), { status: 201 })
 }
 
-for (const release of releases) {
-  t.test(`opens the data directory of release ${release}`, async (t) => {
-    const dataDir = join(tempDir(t), 'data')
-    mkdirSync(dataDir)
-    execFileSync('tar', ['-xzf', join(directory, release, 'data.tar.gz'), '-C', dataDir])
-    await check(t, release, dataDir)
+t.test('has an example of each database format', async (t) => {
+  t.strictSame([...new Set(examples.map(formatOf))], Array.from({ length: formatVersion }, (_, at) => String(at + 1)))
+})
+
+for (const example of examples) {
+  const pathOf = (name: string): string => join(directory, example, name)
+
+  t.test(`opens the data directory of ${example}`, async (t) => {
+    const store = await openRocksStore(join(unpack(t, pathOf('data.tar.gz')), 'db'))
+    t.equal((await store.get('meta', metaKeys.format))?.toString(), formatOf(example), 'the example has the format in its name')
+    await store.close()
+    await check(t, example, unpack(t, pathOf('data.tar.gz')))
   })
 
-  t.test(`restores a backup of release ${release}`, async (t) => {
-    const dataDir = join(tempDir(t), 'data')
-    const file = createReadStream(join(directory, release, 'file.backup'))
-    await createDataDirectory(dataDir, (store) => restoreBackup(store, readBackup(file)))
-    await check(t, release, dataDir)
-  })
+  if (existsSync(pathOf('file.backup'))) {
+    t.test(`restores the backup of ${example}`, async (t) => {
+      const dataDir = join(tempDir(t), 'data')
+      await createDataDirectory(dataDir, (store) => restoreBackup(store, readBackup(createReadStream(pathOf('file.backup')))))
+      await check(t, example, dataDir)
+    })
+  }
+
+  const replicas = readdirSync(pathOf('')).filter((name) => name.startsWith('replica-'))
+  for (const language of replicas.length === 0 ? [] : languages) {
+    t.test(`${language.name}: opens the replica files of ${example} without a node`, { skip: language.missing }, async (t) => {
+      const adapter = Adapter.start(t, language)
+      const urls = [`http://127.0.0.1:${await freePort()}`]
+      for (const name of replicas) {
+        const replica = await adapter.open(t, { urls, tenant: 'acme', folder: unpack(t, pathOf(name)) })
+        t.strictSame((await replica.dump()).map(({ key, text }) => [key, text]), [
+          ['number', '[12345678901234567890,1.0]'], ['retried', '3'], ['ключ', '1'],
+        ], name)
+      }
+    })
+  }
 }
