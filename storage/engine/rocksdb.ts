@@ -7,6 +7,7 @@ import type { NativeOperation, ReadBatch } from 'rocksdb-native'
 import { blockKeyOf, findChange, packChanges, scanChanges, splitBlocks } from './change-blocks.ts'
 import { makeDirectory } from './directory.ts'
 import { lockHolder } from './lock-holder.ts'
+import { explainNativeFailure } from './native-failure.ts'
 import { SpaceReclaimer } from './space-reclaimer.ts'
 import { WriteBatcher } from './write-batcher.ts'
 import { Problem } from '../../model/problem.ts'
@@ -360,11 +361,7 @@ function loadNative (): typeof RocksDB {
     version = require('rocksdb-native/package').version
     native = require('rocksdb-native')
   } catch (error) {
-    const reason = errorReason(error)
-    const remedy = reason.includes('libatomic')
-      ? 'Install libatomic (Debian, Ubuntu: apt-get install libatomic1; Fedora: dnf install libatomic; Alpine: apk add libatomic).'
-      : 'Reinstall it with npm ci. Prebuilt binaries exist for Linux, macOS and Windows on x64 and arm64.'
-    throw new StorageOpenError('NATIVE_MODULE', `cannot load rocksdb-native (${reason}). ${remedy}`, error)
+    throw new StorageOpenError('NATIVE_MODULE', explainNativeFailure('rocksdb-native', error), error)
   }
   if (version !== pinnedVersion) {
     throw new StorageOpenError('NATIVE_MODULE',
