@@ -59,10 +59,13 @@ export const settings = {
     default: '', description: 'Name of this node. Commands and the API show it, and accept it in place of the node id. Defaults to the host name.',
   }),
   join: Type.String({
-    default: '', description: 'Peer addresses of members of the cluster to join (host:port, comma-separated). If empty, the node creates a new cluster.',
+    default: '',
+    allowsWhiteSpace: true,
+    description: 'Peer addresses of members of the cluster to join (host:port, comma-separated). If empty, the node creates a new cluster.',
   }),
   advertise: Type.String({
     default: '',
+    allowsWhiteSpace: true,
     description: 'Peer address to advertise, optionally followed by a comma and the client address (host:port). ' +
       'Detected if empty. Ports default to the listen ports.',
   }),
@@ -79,7 +82,9 @@ export const settings = {
   discoveryOptions: Type.String({ default: '', isJson: true, description: 'Options for a discovery package or module (JSON object)' }),
   kubernetesNamespace: Type.String({ default: '', description: 'Namespace of the pods. Defaults to the namespace of this pod.' }),
   kubernetesSelector: Type.String({
-    default: 'app.kubernetes.io/name=changewell', description: 'Label selector for all pods of the cluster, including this pod',
+    default: 'app.kubernetes.io/name=changewell',
+    allowsWhiteSpace: true,
+    description: 'Label selector for all pods of the cluster, including this pod',
   }),
   kubernetesPortName: Type.String({ default: 'peers', description: 'Name of the container port for peers' }),
   kubernetesLease: Type.String({
@@ -201,7 +206,7 @@ export const clientSettings = {
   callCert: file('Client certificate (PEM)'),
   callKey: file('Private key of the client certificate (PEM)'),
   token: Type.String({ default: '', description: 'Bearer token' }),
-  user: Type.String({ default: '', description: 'User name and password, separated by a colon. Alternative to a token.' }),
+  user: Type.String({ default: '', allowsWhiteSpace: true, description: 'User name and password, separated by a colon. Alternative to a token.' }),
 }
 
 /** The settings of a node, with defaults applied. */
