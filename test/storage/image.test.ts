@@ -17,6 +17,7 @@ t.test('describes the image in its header', async (t) => {
   t.same(header, {
     version: 1,
     format: 3,
+    clusterVersion: 1,
     clusterId: '0123456789abcdef',
     revision: 5,
     timestamp: '1970-01-01T00:00:01.006Z',
@@ -127,7 +128,9 @@ t.test('returns no rows from a damaged block', async (t) => {
 
 t.test('rejects an image with a different version or format', async (t) => {
   const image = Buffer.concat(await imageChunks(await filled(new MemoryStore(), 5)))
-  for (const [from, to] of [['"version":1', '"version":2'], ['"format":3', '"format":9']] as const) {
+  for (const [from, to] of [
+    ['"version":1', '"version":2'], ['"format":3', '"format":9'], ['"format":3,"clusterVersion":1', '"format":4,"clusterVersion":9'],
+  ] as const) {
     const other = Buffer.from(image.toString('latin1').replace(from, to), 'latin1')
     // The header is the first block: magic, kind, length, header, checksum.
     const end = 13 + other.readUInt32BE(9)

@@ -1,0 +1,67 @@
+import pino from 'pino'
+import t from 'tap'
+import type { Proposal } from '../../../model/types.ts'
+import { VersionRaiser, type VersionRaiserOptions } from '../../../plugins/raft/membership/version-raiser.ts'
+import { Router, type RouterOptions } from '../../../plugins/raft/proposals/router.ts'
+import type { Replica } from '../../../plugins/raft/replica/replica.ts'
+import { startNode } from '../../support/node.ts'
+
+interface Leader {
+  peers: Set<string>
+  isLeader: boolean
+  appliedTerm: number
+}
+
+/** Lets a leader with support for version 4 ask its peers once, and returns what it proposes. */
+async function proposals (ask: (id: string, leader: Leader) => number, appliedTerm = 2): Promise<Proposal[]> {
+  const leader: Leader = { peers: new Set(['b', 'c']), isLeader: true, appliedTerm }
+  const proposed: Proposal[] = []
+  const stop = new AbortController()
+  const running = new VersionRaiser({
+    database: { clusterVersion: 1, get applied () { return { index: 9, term: leader.appliedTerm } } },
+    replica: {
+      get isLeader () { return leader.isLeader },
+      status: { term: 2 } as VersionRaiserOptions['replica']['status'],
+      propose: (proposal) => { proposed.push(proposal) },
+    },
+    queries: { handleOnNode () {}, askNode: async (id) => ask(id, leader) },
+    clusterVersionMax: 4,
+    peers: () => leader.peers,
+    logger: pino({ level: 'silent' }),
+  }).run(stop.signal)
+  setImmediate(() => stop.abort())
+  await running
+  return proposed
+}
+
+t.test('proposes the highest version that all members support', async (t) => {
+  t.strictSame(await proposals((id) => id === 'b' ? 3 : 5), [{ kind: 'cluster-version', version: 3 }])
+  t.strictSame(await proposals(() => 5), [{ kind: 'cluster-version', version: 4 }])
+})
+
+t.test('proposes nothing unless it has an answer from each current member', async (t) => {
+  t.strictSame(await proposals((id) => {
+    if (id === 'c') throw new Error('no response')
+    return 4
+  }), [], 'a member is silent')
+  t.strictSame(await proposals((_id, leader) => {
+    leader.peers = new Set(['b', 'c', 'd'])
+    return 4
+  }), [], 'a node joins during the query')
+  t.strictSame(await proposals((_id, leader) => {
+    leader.isLeader = false
+    return 4
+  }), [], 'the leader steps down during the query')
+  t.strictSame(await proposals(() => 4, 1), [], 'the leader has not applied the entries of earlier leaders')
+})
+
+t.test('rejects a forwarded command of a later version', async (t) => {
+  const { database, raft } = (await startNode(t, { clusterVersionMax: 1 })).app
+  const router = new Router({ database, clock: raft.clock, writesPendingMax: 1 } as unknown as RouterOptions)
+  const propose = t.captureFn(() => {})
+  router.attach({ isLeader: true, watch () {}, propose } as unknown as Replica, () => null)
+  router.pipeline.open()
+  const result = await router.answer({ proposal: { kind: 'cluster-version', version: 2 }, waitFor: 'applied', origin: undefined })
+  t.equal(result.result === 'refused' && result.problem.code, 'CLUSTER_VERSION_TOO_LOW')
+  t.equal(propose.calls.length, 0)
+})
