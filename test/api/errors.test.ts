@@ -279,8 +279,8 @@ const requests: Record<ProblemCode, (t: Test) => Promise<Refusal>> = {
     let answer = await client.get(`/receipts/${receipt}`)
     await waitFor(async () => {
       // The database stores several outcomes in one row. The node deletes a row only if all its outcomes have expired
-      // and newer outcomes are in another row.
-      await client.post('/changes', {})
+      // and newer outcomes are in another row. A row has room for about a hundred outcomes.
+      for (let n = 0; n < 20; n++) await client.post('/changes', {})
       answer = await client.get(`/receipts/${receipt}`)
       return answer.status === 410
     }, 'the outcome to be removed')
