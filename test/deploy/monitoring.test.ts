@@ -33,7 +33,7 @@ const requests = (route: string, status: number): string => `changewell_http_req
 const syncs = (le: string): string => `changewell_log_sync_seconds_bucket{le="${le}"}`
 
 /** For each alert: series that fire it after 40 minutes, and similar series that must not fire it. */
-const cases: Record<string, { firing: Series, quiet: Series }> = {
+const cases: Record<string, { firing: Series, quiet: Series, minutes?: number }> = {
   NoNodeUp: { firing: { up: '1x20 stale' }, quiet: { up: '1x40' } },
   NodeDown: { firing: { up: '0x40' }, quiet: { up: '1x37 0x2' } },
   NodeNotReady: { firing: { changewell_ready: '0x40' }, quiet: { changewell_ready: '1x30 0x9' } },
@@ -43,6 +43,11 @@ const cases: Record<string, { firing: Series, quiet: Series }> = {
   },
   PeerUnreachable: { firing: { changewell_peer_connected: '0x40' }, quiet: { changewell_peer_connected: '1x37 0x2' } },
   PeerBehind: { firing: { changewell_raft_entries_behind: '0+1000x40' }, quiet: { changewell_raft_entries_behind: '500x40' } },
+  UpgradeUnfinished: {
+    firing: { changewell_cluster_version: '1x70', changewell_cluster_version_supported: '2x70' },
+    quiet: { changewell_cluster_version: '1x30 2x39', changewell_cluster_version_supported: '2x70' },
+    minutes: 70,
+  },
   DiskAlmostFull: {
     firing: { changewell_disk_free_bytes: '299x40', changewell_disk_free_min_bytes: '100x40' },
     quiet: { changewell_disk_free_bytes: '300x40', changewell_disk_free_min_bytes: '100x40' },
@@ -153,13 +158,13 @@ function testRules (t: Test, path: string, selected: typeof cases, own: string, 
     const [name, others = ''] = selector.split(/[{}]/)
     return { series: `${name}{${labels},instance="node-1",${others}}`, values }
   })
-  const tests = Object.entries(selected).flatMap(([name, { firing, quiet }]) => {
+  const tests = Object.entries(selected).flatMap(([name, { firing, quiet, minutes = 40 }]) => {
     const expect = (series: object[], count: number): object => ({
       interval: '1m',
       input_series: series,
       promql_expr_test: [{
         expr: `count(ALERTS{alertname="Changewell${name}", alertstate="firing"}) or vector(0)`,
-        eval_time: '40m',
+        eval_time: `${minutes}m`,
         exp_samples: [{ labels: '{}', value: count }],
       }],
     })

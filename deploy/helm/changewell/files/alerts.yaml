@@ -67,6 +67,17 @@ groups:
           summary: The peer {{ $labels.peer }} is far behind the leader
           description: Check the disk and the network of the peer.
 
+      - alert: ChangewellUpgradeUnfinished
+        expr: |
+          max by (namespace, job) (changewell_cluster_version_supported{job=~".*changewell.*"})
+          > max by (namespace, job) (changewell_cluster_version{job=~".*changewell.*"})
+        for: 1h
+        labels:
+          severity: info
+        annotations:
+          summary: The upgrade of {{ $labels.job }} is not complete
+          description: '"changewell status" lists the remaining members. See docs/operating/upgrades.md.'
+
   - name: changewell-resources
     rules:
       - alert: ChangewellDiskAlmostFull
