@@ -1,11 +1,23 @@
 import { isUtf8 } from 'node:buffer'
 import { TextCache } from '../../model/binary.ts'
 import { Problem } from '../../model/problem.ts'
-import { RawJson } from '../../model/json.ts'
+import { OpaqueReader } from './opaque-reader.ts'
 import {
-  closeBrace, closeBracket, endOfBody, openBrace, openBracket, Scanner, holdsNonAscii, letterF, letterN, letterT,
-  quote, backslash,
+  closeBrace, closeBracket, closerOf, endOfBody, openBrace, openBracket, Scanner, holdsNonAscii, incomplete, letterF,
+  letterN, letterT, quote,
 } from './scanner.ts'
+
+/** Except for `depthMax`, these limits do not apply to `data`. */
+export interface EnvelopeLimits {
+  /** Maximum nesting depth. The depth of each `data` value is counted separately. */
+  depthMax: number
+  /** Maximum number of values in the body. */
+  valuesMax: number
+  /** Maximum number of members of one object. */
+  membersMax: number
+  /** Maximum size of the JSON text of a string or a member name. */
+  stringBytesMax: number
+}
 
 /** An open array or object. */
 interface Level {
@@ -13,6 +25,8 @@ interface Level {
   closer: number
   /** Name of the member whose value comes next. Empty if the container is an array. */
   name: string
+  /** Number of complete elements or members, without those that `#readFirstMembers` has read. */
+  size: number
 }
 
 /**
@@ -26,11 +40,10 @@ interface Level {
  * @throws Problem INVALID_JSON with the offset in bytes
  */
 export function parseEnvelope (body: Buffer, depthMax: number): unknown {
-  checkEncoding(body)
-  const scanner = new Scanner(body)
-  const value = parseValue(scanner, depthMax)
-  if (scanner.next() !== endOfBody) scanner.fail('unexpected content after the value')
-  return value
+  const { length } = body
+  const parser = new EnvelopeParser(body, { depthMax, valuesMax: length, membersMax: length, stringBytesMax: length })
+  parser.advance(length)
+  return parser.value
 }
 
 /**
@@ -41,7 +54,7 @@ export function parseEnvelope (body: Buffer, depthMax: number): unknown {
 export function compactJson (text: Buffer): Buffer {
   checkEncoding(text)
   const scanner = new Scanner(text)
-  const { bytes } = readOpaque(scanner, Infinity)
+  const { bytes } = new OpaqueReader(scanner, Infinity).read(text.length)!
   if (scanner.next() !== endOfBody) scanner.fail('unexpected content after the value')
   return bytes
 }
@@ -55,7 +68,8 @@ export function splitMembers (text: Buffer): Map<string, Buffer> | null {
   checkEncoding(text)
   const scanner = new Scanner(text)
   if (scanner.next() !== openBrace) return null
-  const values = new ValueReader(scanner)
+  const values = new ValueReader(scanner, text.length)
+  const opaque = new OpaqueReader(scanner, Infinity)
   const members = new Map<string, Buffer>()
   for (let isOpen = scanner.enter(closeBrace); isOpen; isOpen = scanner.more(closeBrace)) {
     scanner.next()
@@ -63,47 +77,152 @@ export function splitMembers (text: Buffer): Map<string, Buffer> | null {
     const name = values.memberName()
     if (members.has(name)) scanner.fail(`duplicate member ${JSON.stringify(name.slice(0, 64))}`, start)
     scanner.colon()
-    members.set(name, readOpaque(scanner, Infinity).bytes)
+    members.set(name, opaque.read(text.length)!.bytes)
   }
   if (scanner.next() !== endOfBody) scanner.fail('unexpected content after the value')
   return members
 }
 
-/** Not recursive, because deeply nested values would overflow the stack. */
-function parseValue (scanner: Scanner, depthMax: number): unknown {
-  const values = new ValueReader(scanner)
-  const levels: Level[] = []
-  for (;;) {
-    const first = scanner.next()
-    let value: unknown
-    if (isDataNext(levels)) {
-      value = readOpaque(scanner, depthMax)
-    } else if (first === openBrace || first === openBracket) {
-      if (levels.length === depthMax) scanner.fail(`more than ${depthMax} nested levels (CHANGEWELL_JSON_DEPTH_MAX)`)
-      const level: Level = { container: first === openBrace ? {} : [], closer: closerOf(first), name: '' }
-      const isChange = first === openBrace && canHaveData(levels, levels.length + 1)
-      if (scanner.enter(level.closer) && (!isChange || readUsualMembers(scanner, values, level.container, depthMax))) {
-        levels.push(level)
-        readName(scanner, values, level)
-        continue
-      }
-      value = level.container
-    } else {
-      value = values.scalar(first)
-    }
-    // The value is complete. Also complete the arrays and objects that end directly after this value.
-    for (;;) {
-      if (levels.length === 0) return value
-      const level = levels[levels.length - 1]!
-      add(level, value)
-      if (scanner.more(level.closer)) {
-        readName(scanner, values, level)
-        break
-      }
-      value = level.container
-      levels.pop()
-    }
+/** Like `parseEnvelope`, but with limits, and in steps. */
+export class EnvelopeParser {
+  /** The result, after `advance` has returned true. */
+  value: unknown
+  readonly #scanner: Scanner
+  readonly #values: ValueReader
+  readonly #opaque: OpaqueReader
+  readonly #limits: EnvelopeLimits
+  readonly #levels: Level[] = []
+  #count = 0
+
+  /** @throws Problem INVALID_JSON */
+  constructor (body: Buffer, limits: EnvelopeLimits) {
+    checkEncoding(body)
+    this.#scanner = new Scanner(body)
+    this.#values = new ValueReader(this.#scanner, limits.stringBytesMax)
+    this.#opaque = new OpaqueReader(this.#scanner, limits.depthMax)
+    this.#limits = limits
   }
+
+  /**
+   * Parses about `bytes` more bytes. Returns true at the end of the body.
+   *
+   * @throws Problem INVALID_JSON; INVALID_FIELD at the first value that exceeds a limit
+   */
+  advance (bytes: number): boolean {
+    const scanner = this.#scanner
+    try {
+      if (!this.#parseUntil(Math.min(scanner.at + bytes, scanner.body.length))) return false
+    } catch (error) {
+      if (!(error instanceof LongString)) throw error
+      const reason = `must have at most ${this.#limits.stringBytesMax} bytes`
+      if (error.isName) throw invalid(this.#levels.slice(0, -1), `has a field name that is too long: it ${reason}`)
+      throw invalid(this.#levels, reason)
+    }
+    if (scanner.next() !== endOfBody) scanner.fail('unexpected content after the value')
+    return true
+  }
+
+  /** Not recursive, because deeply nested values would overflow the stack. */
+  #parseUntil (until: number): boolean {
+    const scanner = this.#scanner
+    const levels = this.#levels
+    const { depthMax, valuesMax, membersMax } = this.#limits
+    while (scanner.at <= until) {
+      const first = isDataNext(levels) ? null : scanner.next()
+      let value: unknown
+      if (first === null) {
+        value = this.#opaque.read(until)
+        if (value === null) return false
+      } else if (first === openBrace || first === openBracket) {
+        if (levels.length === depthMax) scanner.fail(`more than ${depthMax} nested levels (CHANGEWELL_JSON_DEPTH_MAX)`)
+        const level: Level = { container: first === openBrace ? {} : [], closer: closerOf(first), name: '', size: 0 }
+        levels.push(level)
+        if (scanner.enter(level.closer) && this.#readFirstMembers(level, until)) continue
+        value = level.container
+        levels.pop()
+      } else {
+        value = this.#values.scalar(first)
+      }
+      // The value is complete. Also complete the arrays and objects that end directly after this value.
+      for (;;) {
+        if (levels.length === 0) {
+          this.value = value
+          return true
+        }
+        const level = levels[levels.length - 1]!
+        add(level, value)
+        if (++this.#count > valuesMax) throw this.#tooManyValues()
+        if (++level.size > membersMax && level.closer === closeBrace) {
+          throw invalid(levels.slice(0, -1), `must have at most ${membersMax} fields`)
+        }
+        if (scanner.more(level.closer)) {
+          this.#readName(level)
+          break
+        }
+        value = level.container
+        levels.pop()
+      }
+    }
+    return false
+  }
+
+  /**
+   * Reads up to the next value of a new container. Returns false at the end of the container.
+   *
+   * Also reads the members that most changes have. This shortcut does not change the result. It is faster, because V8
+   * compiles assignments to fixed names.
+   */
+  #readFirstMembers (level: Level, until: number): boolean {
+    const scanner = this.#scanner
+    const to: Partial<Record<keyof typeof usual, unknown>> = level.container as object
+    while (level.closer === closeBrace && canHaveData(this.#levels, this.#levels.length)) {
+      if (to.tenant === undefined && scanner.skip(usual.tenant)) to.tenant = this.#openString(level, 'tenant', names)
+      else if (to.collection === undefined && scanner.skip(usual.collection)) to.collection = this.#openString(level, 'collection', names)
+      else if (to.key === undefined && scanner.skip(usual.key)) to.key = this.#openString(level, 'key', null)
+      else if (to.data === undefined && scanner.skip(usual.data)) {
+        level.name = 'data'
+        to.data = this.#opaque.read(until)
+        if (to.data === null) return true
+      } else if (to.type === undefined && scanner.skip(usual.type)) to.type = this.#openString(level, 'type', names)
+      else if (to.idempotencyKey !== undefined || !scanner.skip(usual.idempotencyKey)) break
+      else to.idempotencyKey = this.#openString(level, 'idempotencyKey', null)
+      if (!scanner.more(closeBrace)) return false
+    }
+    this.#readName(level)
+    return true
+  }
+
+  #openString (level: Level, name: string, cache: TextCache | null): string {
+    level.name = name
+    return this.#values.openString(cache)
+  }
+
+  #readName (level: Level): void {
+    if (level.closer !== closeBrace) return
+    const scanner = this.#scanner
+    scanner.next()
+    const start = scanner.at
+    const name = this.#values.memberName()
+    if (Object.hasOwn(level.container, name)) {
+      scanner.fail(`duplicate member ${JSON.stringify(name.slice(0, 64))}`, start)
+    }
+    scanner.colon()
+    level.name = name
+  }
+
+  /** The field of the problem is the largest open container. */
+  #tooManyValues (): Problem {
+    const sizes = this.#levels.map(({ size }) => size)
+    return invalid(this.#levels.slice(0, sizes.indexOf(Math.max(...sizes))),
+      `has too many items: a request can have at most ${this.#limits.valuesMax} JSON values outside of data (CHANGEWELL_BATCH_CHANGES_MAX, CHANGEWELL_TAGS_MAX)`)
+  }
+}
+
+/** Returns a problem for the next value of the last level. The field is a JSON pointer (RFC 6901). */
+function invalid (levels: Level[], reason: string): Problem {
+  const field = levels.map(({ closer, name, size }) => (
+    `/${closer === closeBrace ? name.slice(0, 64).replaceAll('~', '~0').replaceAll('/', '~1') : size}`)).join('')
+  return new Problem('INVALID_FIELD', { field: field || 'body', reason })
 }
 
 /** Returns true if the next value is a `data` member to keep as bytes. */
@@ -122,36 +241,6 @@ const usual = {
   data: Buffer.from('"data":'),
   type: Buffer.from('"type":"'),
   idempotencyKey: Buffer.from('"idempotencyKey":"'),
-}
-
-/**
- * Reads the members that most changes have, until another member follows. This shortcut does not change the result. It
- * is faster, because V8 compiles assignments to fixed names. Returns false at the end of the object.
- */
-function readUsualMembers (scanner: Scanner, values: ValueReader, object: object, depthMax: number): boolean {
-  const to: Partial<Record<keyof typeof usual, unknown>> = object
-  do {
-    if (to.tenant === undefined && scanner.skip(usual.tenant)) to.tenant = values.openString(names)
-    else if (to.collection === undefined && scanner.skip(usual.collection)) to.collection = values.openString(names)
-    else if (to.key === undefined && scanner.skip(usual.key)) to.key = values.openString(null)
-    else if (to.data === undefined && scanner.skip(usual.data)) to.data = readOpaque(scanner, depthMax)
-    else if (to.type === undefined && scanner.skip(usual.type)) to.type = values.openString(names)
-    else if (to.idempotencyKey !== undefined || !scanner.skip(usual.idempotencyKey)) return true
-    else to.idempotencyKey = values.openString(null)
-  } while (scanner.more(closeBrace))
-  return false
-}
-
-function readName (scanner: Scanner, values: ValueReader, level: Level): void {
-  if (level.closer !== closeBrace) return
-  scanner.next()
-  const start = scanner.at
-  const name = values.memberName()
-  if (Object.hasOwn(level.container, name)) {
-    scanner.fail(`duplicate member ${JSON.stringify(name.slice(0, 64))}`, start)
-  }
-  scanner.colon()
-  level.name = name
 }
 
 function add ({ container, name }: Level, value: unknown): void {
@@ -175,33 +264,54 @@ function checkEncoding (body: Buffer): void {
   }
 }
 
+/** Decoding is much slower than `isUtf8`, so `invalidUtf8Offset` decodes only one block of this size. */
+const blockBytes = 4096
+
 /**
  * Returns the offset of the first byte that is not valid UTF-8. Decoding replaces invalid bytes, so this function
  * encodes the decoded text again and compares the result with the body.
  */
 function invalidUtf8Offset (body: Buffer): number {
-  const replaced = Buffer.from(body.toString('utf8'))
-  let at = 0
-  while (body[at] === replaced[at]) at++
-  return at
+  for (let start = 0, end = 0; ; start = end) {
+    // A block must not end before one of the up to three continuation bytes of a character.
+    end = start + blockBytes
+    while (end < start + blockBytes + 3 && ((body[end] ?? 0) & 0xc0) === 0x80) end++
+    const block = body.subarray(start, end)
+    if (isUtf8(block)) continue
+    const replaced = Buffer.from(block.toString('utf8'))
+    let at = 0
+    while (block[at] === replaced[at]) at++
+    return start + at
+  }
 }
 
 /** Separate caches, because keys rarely repeat and would replace the names of members. */
 const [names, strings] = [new TextCache(), new TextCache()]
 
+/** Thrown for a string that exceeds `stringBytesMax`. */
+class LongString extends Error {
+  readonly isName: boolean
+  constructor (isName: boolean) {
+    super('the string is too long')
+    this.isName = isName
+  }
+}
+
 /** Reads strings, numbers, true, false and null as JavaScript values, from the position of the scanner. */
 class ValueReader {
   readonly #scanner: Scanner
+  readonly #stringBytesMax: number
 
-  constructor (scanner: Scanner) {
+  constructor (scanner: Scanner, stringBytesMax: number) {
     this.#scanner = scanner
+    this.#stringBytesMax = stringBytesMax
   }
 
   /** @param first the byte at the position of the scanner */
   scalar (first: number): unknown {
     const scanner = this.#scanner
     const start = scanner.at
-    if (first === quote) return this.#text(start, scanner.string(), strings)
+    if (first === quote) return this.#text(start, scanner.string(this.#limit), strings)
     scanner.scalar()
     switch (first) {
       case letterT: return true
@@ -214,20 +324,26 @@ class ValueReader {
   /** Reads a string whose opening quote was just scanned. */
   openString (cache: TextCache | null): string {
     const start = --this.#scanner.at
-    return this.#text(start, this.#scanner.string(), cache)
+    return this.#text(start, this.#scanner.string(this.#limit), cache)
   }
 
   memberName (): string {
     const scanner = this.#scanner
     scanner.next()
     const start = scanner.at
-    return this.#text(start, scanner.memberName(), names)
+    return this.#text(start, scanner.memberName(this.#limit), names, true)
+  }
+
+  /** The last possible position of the closing quote of the next string. */
+  get #limit (): number {
+    return this.#scanner.at + this.#stringBytesMax + 1
   }
 
   /** Returns the value of the last scanned string, which started at `start`. */
-  #text (start: number, holds: number, cache: TextCache | null): string {
+  #text (start: number, holds: number, cache: TextCache | null, isName = false): string {
     const scanner = this.#scanner
     const end = scanner.at - 1
+    if (holds === incomplete) throw new LongString(isName)
     if (holds === 0 && cache !== null) return cache.decode(scanner.body, start + 1, end)
     if (holds <= holdsNonAscii) return scanner.body.toString(undefined, start + 1, end)
     return this.#unescape(start, scanner.body.toString('utf8', start, scanner.at))
@@ -239,84 +355,4 @@ class ValueReader {
     if (/\p{Surrogate}/u.test(text)) this.#scanner.fail('unpaired surrogate escape', start)
     return text
   }
-}
-
-const space = 0x20
-
-/**
- * Reads one value without parsing it. Checks the syntax and returns the bytes without white space between tokens.
- * `depthMax` limits the nesting within the value, regardless of the nesting of the request around the value.
- *
- * @throws Problem INVALID_JSON
- */
-function readOpaque (scanner: Scanner, depthMax: number): RawJson {
-  scanner.next()
-  const start = scanner.at
-  const spacesBefore = scanner.spaces
-  skipValue(scanner, depthMax)
-  const bytes = scanner.body.subarray(start, scanner.at)
-  const spaces = scanner.spaces - spacesBefore
-  return new RawJson(spaces === 0 ? bytes : compact(bytes, spaces))
-}
-
-/** The closing brackets and braces that `skipValue` expects, the outermost first. All calls share this array. */
-const closers: number[] = []
-
-/** Not recursive, because deeply nested values would overflow the stack. */
-function skipValue (scanner: Scanner, depthMax: number): void {
-  let depth = 0
-  for (;;) {
-    const first = scanner.next()
-    if (first === quote) {
-      scanner.string()
-    } else if (first === openBrace || first === openBracket) {
-      if (depth === depthMax) scanner.fail(`more than ${depthMax} nested levels (CHANGEWELL_JSON_DEPTH_MAX)`)
-      const closer = closerOf(first)
-      if (scanner.enter(closer)) {
-        closers[depth++] = closer
-        skipName(scanner, closer)
-        continue
-      }
-    } else {
-      scanner.scalar()
-    }
-    // The value is complete. Also complete the arrays and objects that end directly after this value.
-    for (;;) {
-      if (depth === 0) return
-      const closer = closers[depth - 1]!
-      if (scanner.more(closer)) {
-        skipName(scanner, closer)
-        break
-      }
-      depth--
-    }
-  }
-}
-
-/** The closing bracket or brace for an opening one. */
-function closerOf (opener: number): number {
-  // In ASCII, each closing character comes two places after its opening character: [ \ ] and { | }.
-  return opener + 2
-}
-
-function skipName (scanner: Scanner, closer: number): void {
-  if (closer !== closeBrace) return
-  scanner.memberName()
-  scanner.colon()
-}
-
-/** Returns a copy of valid JSON without white space between tokens. `spaces` is the number of bytes to remove. */
-function compact (text: Buffer, spaces: number): Buffer {
-  const bytes = Buffer.allocUnsafe(text.length - spaces)
-  let to = 0
-  let inString = false
-  for (let from = 0; from < text.length; from++) {
-    const byte = text[from]!
-    // Outside strings, all bytes up to 0x20 in valid JSON are white space.
-    if (!inString && byte <= space) continue
-    bytes[to++] = byte
-    if (byte === quote) inString = !inString
-    else if (byte === backslash) bytes[to++] = text[++from]!
-  }
-  return bytes
 }

@@ -2,7 +2,8 @@ import type { Readable } from 'node:stream'
 import { errorCodes, type FastifyInstance, type FastifyRequest } from 'fastify'
 import fp from 'fastify-plugin'
 import { Problem } from '../../model/problem.ts'
-import { parseEnvelope } from './envelope.ts'
+import { LargeBody, parseIfSmall } from './large-body.ts'
+import { envelopeLimits } from './limits.ts'
 
 export interface JsonOptions {
   /** Maximum nesting depth of a body, and of the data of a change. */
@@ -14,10 +15,12 @@ export interface JsonOptions {
  * than UTF-8 with UNSUPPORTED_MEDIA_TYPE, and malformed bodies with INVALID_JSON.
  */
 async function json (app: FastifyInstance, options: JsonOptions) {
+  const limits = { ...envelopeLimits(app.config), depthMax: options.depthMax }
+
   function parse (request: FastifyRequest, body: Buffer, done: (error: Error | null, body?: unknown) => void) {
     if (isUnused(request, body)) return done(null)
     assertPlainUtf8(request)
-    done(null, parseEnvelope(body, options.depthMax))
+    done(null, parseIfSmall(body, limits))
   }
 
   // Fastify's parser for plain text returns a string, which causes a misleading schema error.
@@ -27,6 +30,22 @@ async function json (app: FastifyInstance, options: JsonOptions) {
   app.addContentTypeParser('*', async ({ is404, method }: FastifyRequest, body: Readable) => {
     if (is404 || (method === 'DELETE' && await isEmpty(body))) return
     throw new errorCodes.FST_ERR_CTP_INVALID_MEDIA_TYPE()
+  })
+  parseLargeBodies(app)
+}
+
+/** Later requests on the same connection wait for a large body, so that a pipelined write does not overtake it. */
+function parseLargeBodies (app: FastifyInstance): void {
+  const newest = new WeakMap<object, Promise<void>>()
+  app.addHook('preValidation', (request, _reply, next) => {
+    const { body, raw: { socket } } = request
+    const earlier = newest.get(socket)
+    if (earlier === undefined && !(body instanceof LargeBody)) return next()
+    const own: Promise<void> = Promise.resolve(earlier)
+      .then(async () => { if (body instanceof LargeBody) request.body = await body.parse() })
+      .then(() => next(), next)
+      .finally(() => { if (newest.get(socket) === own) newest.delete(socket) })
+    newest.set(socket, own)
   })
 }
 

@@ -33,6 +33,9 @@ export const endOfBody = -1
 export const holdsNonAscii = 1
 export const holdsEscapes = 2
 
+/** Result of `string` if it stops before the end of the string. */
+export const incomplete = -1
+
 const plain = 0
 const special = 2
 
@@ -96,10 +99,10 @@ export class Scanner {
     return byte === comma
   }
 
-  /** Scans the name of a member. Returns the same flags as `string`. */
-  memberName (): number {
+  /** Like `string`, but for the name of a member. */
+  memberName (until: number): number {
     if (this.next() !== quote) this.fail('expected a member name in double quotes')
-    return this.string()
+    return this.string(until)
   }
 
   /** Scans exactly these bytes. Returns false and scans nothing if the body continues differently. */
@@ -117,12 +120,19 @@ export class Scanner {
     this.at++
   }
 
-  /** Scans a string with its quotes. Returns the flags `holdsNonAscii` and `holdsEscapes`. */
-  string (): number {
+  /**
+   * Scans a string with its quotes. Returns the flags `holdsNonAscii` and `holdsEscapes`. Returns `incomplete` if the
+   * string extends beyond the position `until`. The next call then continues.
+   */
+  string (until: number): number {
     const { body } = this
     let holds = 0
     let at = this.at + 1
     for (; (at = skipPlain(body, at)) < body.length; at++) {
+      if (at > until) {
+        this.at = at - 1
+        return incomplete
+      }
       const byte = body[at]!
       if (stringBytes[byte] === holdsNonAscii) {
         holds |= holdsNonAscii
@@ -213,6 +223,12 @@ export class Scanner {
     }
     this.at += word.length
   }
+}
+
+/** The closing bracket or brace for an opening one. */
+export function closerOf (opener: number): number {
+  // In ASCII, each closing character comes two places after its opening character: [ \ ] and { | }.
+  return opener + 2
 }
 
 /** Returns the position of the next byte in a string that is not plain, or the length of the body. */

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import fc from 'fast-check'
 import t from 'tap'
-import { parseEnvelope } from '../../plugins/json/envelope.ts'
+import { EnvelopeParser, parseEnvelope } from '../../plugins/json/envelope.ts'
 import { Problem } from '../../model/problem.ts'
 import { RawJson } from '../../model/json.ts'
 import { damaged, spelling } from './arbitraries.ts'
@@ -37,6 +37,33 @@ t.test('reads the usual members of a change like any other members', async () =>
     // A space before the colon prevents the shortcut.
     return isDeepStrictEqual(parse(':'), parse(' :'))
   }), { numRuns: 3000 })
+})
+
+t.test('has the same result or error in steps of any size', async () => {
+  const frame = fc.constantFrom('%', '{"data":%}', '{"key":"k","data": % ,"type":"put"}', '{"changes":[{"data":%},{"a":1,"data":%}]}')
+  const outcomeOf = (parse: () => unknown): unknown => {
+    try {
+      return parse()
+    } catch (error) {
+      return (error as Problem).params
+    }
+  }
+  const texts = fc.oneof(spelling.map(({ spaced }) => spaced), damaged)
+  fc.assert(fc.property(texts, frame, fc.integer({ min: 1, max: 9 }), (text, frame, bytes) => {
+    const body = Buffer.from(frame.replaceAll('%', () => text))
+    return isDeepStrictEqual(outcomeOf(() => parseEnvelope(body, depthMax)), outcomeOf(() => {
+      const parser = new EnvelopeParser(body, { depthMax, valuesMax: 1e6, membersMax: 1e6, stringBytesMax: 1e6 })
+      while (!parser.advance(bytes));
+      return parser.value
+    }))
+  }), { numRuns: 3000 })
+})
+
+t.test('reports the offset of invalid UTF-8 in a long body', async (t) => {
+  for (let offset = 8185; offset < 8200; offset++) {
+    const body = Buffer.concat([Buffer.from(`"${'a'.repeat((offset - 1) % 4)}${'😀'.repeat((offset - 1) / 4)}`), Buffer.of(0x80, 0x22)])
+    t.throws(() => parseEnvelope(body, depthMax), new Problem('INVALID_JSON', { reason: 'the body is not valid UTF-8', offset }))
+  }
 })
 
 t.test('does not copy compact data that is nearly as long as the body', async () => {

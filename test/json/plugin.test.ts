@@ -1,6 +1,7 @@
 import { Buffer } from 'node:buffer'
 import Fastify from 'fastify'
 import t, { type Test } from 'tap'
+import { loadConfig } from '../../app/config.ts'
 import json from '../../plugins/json/index.ts'
 import { Problem } from '../../model/problem.ts'
 import { RawJson } from '../../model/json.ts'
@@ -11,6 +12,7 @@ import { RawJson } from '../../model/json.ts'
  */
 function build (t: Test) {
   const app = Fastify({ bodyLimit: 1000, ajv: { customOptions: { removeAdditional: false } } })
+  app.decorate('config', loadConfig({}))
   app.register(json, { depthMax: 5 })
   app.setErrorHandler((error: Error & { code: string, statusCode?: number }, _request, reply) => {
     const params = error instanceof Problem ? error.params : {}
