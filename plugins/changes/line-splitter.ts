@@ -13,15 +13,18 @@ export class LineSplitter {
 
   /** Returns the lines that end in this chunk, without line feeds. Null stands for a line that is too long. */
   push (chunk: Buffer): Array<Buffer | null> {
-    const lines: Array<Buffer | null> = []
+    return [...this.split(chunk)]
+  }
+
+  /** Like `push`, but finds each line only when it is needed. Read all lines before you split the next chunk. */
+  * split (chunk: Buffer): Generator<Buffer | null> {
     let from = 0
     for (let to = chunk.indexOf(lineFeed); to !== -1; to = chunk.indexOf(lineFeed, from)) {
       this.#add(chunk.subarray(from, to))
-      lines.push(this.end())
+      yield this.end()
       from = to + 1
     }
     if (from < chunk.length) this.#add(chunk.subarray(from))
-    return lines
   }
 
   /** Returns the current line, which is empty after a line feed. */

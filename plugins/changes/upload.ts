@@ -1,6 +1,7 @@
 import type { ServerResponse } from 'node:http'
 import type { Readable } from 'node:stream'
 import { Problem } from '../../model/problem.ts'
+import { Slices } from '../../model/slices.ts'
 import type { Outcome } from '../../model/types.ts'
 import type { RenderedProblem } from '../problems/render.ts'
 import type { RejectedOutcome, SuccessfulOutcome } from '../writes/index.ts'
@@ -12,8 +13,10 @@ export interface UploadOptions<Write> {
   lineBytesMax: number
   /** If more than this many bytes of the response are unread, the upload waits for the client. */
   bufferBytesMax: number
-  /** Returns a problem if the line is invalid. */
-  parse: (line: Buffer) => Write | Problem
+  /** Returns a problem if the line is invalid. Returns a promise only for a large line. */
+  parse: (line: Buffer) => Write | Problem | Promise<Write | Problem>
+  /** Returns the number of changes and tags of a write. */
+  rowsOf: (write: Write) => number
   /**
    * Applies the writes in order. Resolves to the outcome of each write, or to a problem if the outcome is unknown.
    * Rejects with a problem if nothing was written.
@@ -32,12 +35,16 @@ export type LineResult = 'committed' | 'rejected' | 'unknown'
 
 interface Line<Write> {
   write: Write | Problem
+  /** Includes `rowBytes` for each row. */
   bytes: number
 }
 
 /** Limits for the lines that are applied together. A single line can be larger. */
 const groupLinesMax = 1000
 const groupBytesMax = 1024 * 1024
+
+/** A group is applied without a pause, and a few bytes can describe a row. Each row therefore counts as this size. */
+const rowBytes = 256
 
 const carriageReturn = 0x0d
 
@@ -51,9 +58,11 @@ const endGraceMs = 1000
  */
 export class Upload<Write> {
   readonly #options: UploadOptions<Write>
-  readonly #splitter: LineSplitter
+  readonly #slices = new Slices()
   #waiting: Line<Write>[] = []
   #waitingBytes = 0
+  /** Continues to read the request. */
+  #onRoom = (): void => {}
   #isApplying = false
   /** Number of waiting lines that must be applied one at a time, because applying them as a group failed. */
   #refused = 0
@@ -66,17 +75,11 @@ export class Upload<Write> {
   #isClosed = false
 
   constructor (options: UploadOptions<Write>) {
-    const { body, response, lineBytesMax } = options
+    const { body, response } = options
     this.#options = options
-    this.#splitter = new LineSplitter(lineBytesMax)
-    body.on('data', (chunk: Buffer) => this.#accept(this.#splitter.push(chunk)))
-    body.on('end', () => {
-      this.#accept([this.#splitter.end()])
-      this.#end ??= null
-      void this.#applyAll()
-    })
     // A lost connection also closes the response.
     body.on('error', () => {})
+    this.#readAll().catch(() => { if (!this.#isClosed) response.destroy() })
     response.on('error', () => {})
     response.on('close', () => {
       this.#discard()
@@ -98,24 +101,52 @@ export class Upload<Write> {
   #discard (): void {
     this.#isStopped = true
     this.#waiting = []
+    this.#onRoom()
   }
 
-  #accept (lines: Array<Buffer | null>): void {
-    const { body, lineBytesMax, parse, renderProblem } = this.#options
+  /**
+   * After an early end, this method discards the rest of the request. Many clients do not read the response until they
+   * have sent the whole request.
+   */
+  async #readAll (): Promise<void> {
+    const { body, lineBytesMax } = this.#options
+    const splitter = new LineSplitter(lineBytesMax)
+    for await (const chunk of body.iterator({ destroyOnReturn: false })) await this.#accept(splitter.split(chunk))
+    await this.#accept([splitter.end()])
+    this.#end ??= null
+    void this.#applyAll()
+  }
+
+  async #accept (lines: Iterable<Buffer | null>): Promise<void> {
+    const { lineBytesMax, parse, rowsOf, renderProblem } = this.#options
     for (const line of lines) {
-      if (this.#end !== undefined || this.#isStopped) return
+      while (this.#isFull && this.#isAccepting) await this.#waitForRoom()
+      if (this.#slices.isOver) await this.#slices.next()
+      if (!this.#isAccepting) return
       if (line !== null && isBlank(line)) continue
-      const write = line === null ? new Problem('BODY_TOO_LARGE', { limitBytes: lineBytesMax }) : parse(line)
+      let write = line === null ? new Problem('BODY_TOO_LARGE', { limitBytes: lineBytesMax }) : parse(line)
+      if (write instanceof Promise) write = await write
+      if (!this.#isAccepting) return
       if (write instanceof Problem && isTemporary(renderProblem(write))) {
         this.#end = write
         break
       }
-      const bytes = line?.length ?? 0
+      const bytes = (line?.length ?? 0) + (write instanceof Problem ? 0 : rowsOf(write) * rowBytes)
       this.#waiting.push({ write, bytes })
       this.#waitingBytes += bytes
     }
-    if (this.#isFull) body.pause()
     void this.#applyAll()
+  }
+
+  #waitForRoom (): Promise<void> {
+    return new Promise((resolve) => {
+      this.#onRoom = resolve
+      void this.#applyAll()
+    })
+  }
+
+  get #isAccepting (): boolean {
+    return this.#end === undefined && !this.#isStopped
   }
 
   get #isFull (): boolean {
@@ -138,7 +169,7 @@ export class Upload<Write> {
     this.#waitingBytes -= bytes
     if (this.#refused > 0) this.#refused--
     const group = this.#waiting.splice(0, count)
-    if (!this.#isFull) this.#options.body.resume()
+    this.#onRoom()
     return group
   }
 
@@ -154,11 +185,11 @@ export class Upload<Write> {
       for (const { bytes } of lines) this.#waitingBytes += bytes
       this.#refused = lines.length
     } else if (isTemporary(this.#options.renderProblem(result))) this.stop(result)
-    else this.#respond(lines, [result])
+    else await this.#respond(lines, [result])
   }
 
   /** @param outcomes the outcome of each valid line */
-  #respond (lines: Line<Write>[], outcomes: Array<Outcome | Problem>): void {
+  async #respond (lines: Line<Write>[], outcomes: Array<Outcome | Problem>): Promise<void> {
     const { response, bufferBytesMax, renderReply, rejectionOf, renderProblem, onLines } = this.#options
     const counts = { committed: 0, rejected: 0, unknown: 0 }
     let unknown: Problem | null = null
@@ -171,6 +202,7 @@ export class Upload<Write> {
         text += `${renderReply(write as Write, outcome)}\n`
         continue
       }
+      if (this.#slices.isOver) await this.#slices.next()
       const problem = outcome instanceof Problem ? outcome : rejectionOf(write as Write, outcome)
       const rendered = renderProblem(problem)
       text += `${rendered.body}\n`
@@ -190,12 +222,7 @@ export class Upload<Write> {
     this.#isClosed = true
     const { body, response, renderProblem, onEnd } = this.#options
     response.end(problem === null ? '' : `{"problem":${renderProblem(problem).body}}\n`)
-    if (!body.readableEnded) {
-      // Read and discard the rest of the request. Many clients do not read the response until they have sent the whole
-      // request.
-      body.resume()
-      setTimeout(() => body.destroy(), endGraceMs).unref()
-    }
+    if (!body.readableEnded) setTimeout(() => body.destroy(), endGraceMs).unref()
     onEnd(problem)
   }
 }

@@ -6,7 +6,8 @@ import type { Static } from 'typebox'
 import { Problem } from '../../model/problem.ts'
 import type { WriteProposal } from '../../model/types.ts'
 import { allowLongUpload } from '../http/long-uploads.ts'
-import { parseEnvelope } from '../json/envelope.ts'
+import { LargeBody, parseIfSmall } from '../json/large-body.ts'
+import { envelopeLimits } from '../json/limits.ts'
 import { explain } from '../problems/reason.ts'
 import type { RenderedProblem } from '../problems/render.ts'
 import { toProblem } from '../problems/translate.ts'
@@ -55,6 +56,7 @@ export class Uploads {
     assertNoOptions(request)
     const { config, database } = this.#app
     const origin = { requestId: request.id, traceparent: request.traceparent ?? undefined }
+    const limits = envelopeLimits(config)
     allowLongUpload(request, reply)
     request.blocked = true
     reply.header('content-type', 'application/x-ndjson; charset=utf-8')
@@ -73,13 +75,17 @@ export class Uploads {
       response: reply.raw,
       lineBytesMax: config.bodyBytesMax,
       bufferBytesMax: config.streamBufferBytesMax,
-      parse: (line) => {
+      parse: (text) => {
         try {
-          return this.#parse(request, line)
+          const line = parseIfSmall(text, limits)
+          if (!(line instanceof LargeBody)) return this.#prepare(request, line)
+          return line.parse().then((parsed) => this.#prepare(request, parsed))
+            .catch((error) => toProblem(error, request))
         } catch (error) {
           return toProblem(error, request)
         }
       },
+      rowsOf: ({ proposal }) => proposal.then.reduce((rows, { tags }) => rows + 1 + (tags?.length ?? 0), 0),
       apply: (writes) => proposeInOrder(this.#app, writes.map(({ proposal }) => proposal), origin),
       renderReply: ({ isBatch }, outcome) => toReply(outcome, isBatch),
       rejectionOf: (line, outcome) => this.#app.rejectionOf(request, line.request, outcome),
@@ -97,11 +103,10 @@ export class Uploads {
   }
 
   /** @throws Problem */
-  #parse (request: FastifyRequest, text: Buffer): LineWrite {
-    const { batchChangesMax, jsonDepthMax } = this.#app.config
-    const line = parseEnvelope(text, jsonDepthMax) as Static<typeof lineSchema>
+  #prepare (request: FastifyRequest, parsed: unknown): LineWrite {
+    const line = parsed as Static<typeof lineSchema>
     if (!this.#validate(line)) throw new Problem('INVALID_FIELD', explain(this.#validate.errors as ErrorObject[], 'body'))
-    const write = toWrite(line, batchChangesMax)
+    const write = toWrite(line, this.#app.config.batchChangesMax)
     write.supportsConditions = true
     return { request: write, proposal: this.#app.prepareWrite(request, write), isBatch: line.changes !== undefined }
   }

@@ -27,6 +27,7 @@ function start (lineCount: number) {
       parsed++
       return line.toString()
     },
+    rowsOf: () => 0,
     apply: async (writes) => {
       await new Promise<void>((resolve) => { finish = resolve })
       applied.push(...writes)
