@@ -2,6 +2,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
 import type { FastifyInstance, FastifyRequest } from 'fastify'
 import fp from 'fastify-plugin'
+import { paceInput } from '../http/paced-input.ts'
 import { Connection, jsonType, type ConnectionOptions, type FastHandler } from './connection.ts'
 
 export type { FastResponse } from './connection.ts'
@@ -50,6 +51,7 @@ async function fastPath (app: FastifyInstance, { nextRequestId }: Pick<Connectio
     connections.set(socket, new Connection(socket, options))
     socket.once('close', () => connections.delete(socket))
   })
+  paceInput(server)
   server.prependListener('request', (request: IncomingMessage, response: ServerResponse) => {
     connections.get(request.socket)?.onParsed(request, response)
   })
