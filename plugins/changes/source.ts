@@ -3,6 +3,7 @@ import type { Database } from '../../storage/database.ts'
 import { firstRevisionOf } from '../../storage/read/history-gaps.ts'
 import { matchesAll, matches, readHistory, readTenantFeed, type Filter, type Page } from '../../storage/read/history.ts'
 import { Problem } from '../../model/problem.ts'
+import { Slices } from '../../model/slices.ts'
 import type { Tail } from './tail.ts'
 
 /** The changes that a request reads: the global history with a filter, or the feed of one tenant. */
@@ -105,13 +106,22 @@ export function tenantSource (
   }
 }
 
-function readTail (
+/** Reading the clock takes as long as reading a change. */
+const changesPerCheck = 256
+
+async function readTail (
   tail: Tail, since: number, limit: number, limits: ReadLimits, isMatch: (change: Change) => boolean
-): Page {
+): Promise<Page> {
+  const { restarts } = tail
+  const slices = new Slices()
   const changes: Change[] = []
   let bytes = 0
   const last = Math.min(tail.lastRevision, since + limits.pageScanMax)
   for (let revision = since + 1; revision <= last; revision++) {
+    if ((revision - since) % changesPerCheck === 0 && slices.isOver) {
+      await slices.next()
+      if (tail.restarts !== restarts || !tail.covers(revision - 1)) return { changes, lastRevision: revision - 1 }
+    }
     const { change } = tail.frame(revision)
     if (!isMatch(change)) continue
     changes.push(change)

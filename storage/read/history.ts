@@ -50,7 +50,7 @@ export function matches (filter: Filter, change: Change): boolean {
   if (filter.isAccessChange?.(change) === true) return true
   if (filter.isVisible !== null && !filter.isVisible(change)) return false
   const { scope } = change
-  if (filter.tags.length > 0 && !filter.tags.some((tag) => scope.tags.includes(tag))) return false
+  if (filter.tags.length > 0 && !hasAnyTag(scope.tags, filter.tags)) return false
   if (filter.author !== null && filter.author !== scope.author) return false
   if (filter.tenant === 0) return true
   if (filter.descendants ? !scope.tenants.includes(filter.tenant) : scope.tenants.at(-1) !== filter.tenant) return false
@@ -58,6 +58,14 @@ export function matches (filter: Filter, change: Change): boolean {
   if (scope.type.startsWith('tenant-')) return true
   if (scope.collection !== filter.collection) return false
   return filter.key === null || scope.key === filter.key || scope.type.startsWith('collection-')
+}
+
+/** A query can have more than a thousand tags. */
+const tagSets = new WeakMap<string[], Set<string>>()
+
+function hasAnyTag (tags: string[], wanted: string[]): boolean {
+  const set = tagSets.get(wanted) ?? tagSets.set(wanted, new Set(wanted)).get(wanted)!
+  return tags.some((tag) => set.has(tag))
 }
 
 /** Returns true if the filter matches every change. */
@@ -221,9 +229,17 @@ function readOneRevision ({ key }: Row): { revisions: number[], last: number } {
   return { revisions: [revision], last: revision }
 }
 
+/** Number of indexes that are searched at the same time. */
+const indexesPerRead = 16
+
 /** Finds the revisions of matching changes in the indexes, and reads only these changes. */
 async function readIndexed (store: Store, indexes: Index[], query: PageQuery): Promise<Page> {
-  const found = await Promise.all(indexes.map((index) => readIndex(store, index, query)))
+  const share = { ...query, scanMax: Math.ceil(query.scanMax / indexes.length) }
+  const found: IndexedRevisions[] = []
+  for (let at = 0; at < indexes.length; at += indexesPerRead) {
+    const group = indexes.slice(at, at + indexesPerRead)
+    found.push(...await Promise.all(group.map((index) => readIndex(store, index, share))))
+  }
   // If the search in an index stops at the row limit, its later revisions are unknown. The page must then end at the
   // last known revision.
   const until = Math.min(query.until, ...found.map(({ completeUntil }) => completeUntil))
