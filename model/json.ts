@@ -21,6 +21,7 @@ export class RawJson {
 }
 
 const lineSeparators = ['\u0085', '\u2028', '\u2029'].map((character) => Buffer.from(character))
+const escapes = ['\\u0085', '\\u2028', '\\u2029'].map((escape) => Buffer.from(escape))
 
 /**
  * Escapes the characters U+0085, U+2028 and U+2029 in JSON text. JSON strings can contain these characters, but line
@@ -28,8 +29,21 @@ const lineSeparators = ['\u0085', '\u2028', '\u2029'].map((character) => Buffer.
  */
 export function escapeLineSeparators (json: Buffer): Buffer {
   if (!lineSeparators.some((separator) => json.includes(separator))) return json
-  return Buffer.from(json.toString().replace(/[\u0085\u2028\u2029]/g, (character) => (
-    `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`)))
+  // A regular expression takes a second for a large value that consists of these characters.
+  const escaped = Buffer.allocUnsafe(3 * json.length)
+  let to = 0
+  for (let from = 0; from < json.length; from++) {
+    const byte = json[from]!
+    const isNextLine = byte === 0xc2 && json[from + 1] === 0x85
+    if (!isNextLine && (byte !== 0xe2 || json[from + 1] !== 0x80 || (json[from + 2]! & 0xfe) !== 0xa8)) {
+      escaped[to++] = byte
+      continue
+    }
+    from += isNextLine ? 1 : 2
+    const escape = escapes[isNextLine ? 0 : 1 + (json[from]! & 1)]!
+    for (let at = 0; at < 6; at++) escaped[to++] = escape[at]!
+  }
+  return Buffer.from(escaped.subarray(0, to))
 }
 
 /** Cache of the last result. Many writes have the same timestamp, and each timestamp is formatted more than once. */
