@@ -16,6 +16,7 @@ import type { HistoryGap } from './rows/history-gap.ts'
 import type { OutcomeChunks } from './rows/outcomes.ts'
 import type { TenantLists } from './rows/tenant-lists.ts'
 import { Problem } from '../model/problem.ts'
+import { nextTurn } from '../model/slices.ts'
 import { restoreRows } from './snapshots/restore.ts'
 import { RowCache } from './engine/row-cache.ts'
 import { MissingRows, Staging } from './apply/staging.ts'
@@ -41,6 +42,9 @@ const valuesPerStep = 512
 
 /** A batch counts as a bulk load if it has more values than this share of `pendingValuesMax`. */
 const bulkShare = 1 / 32
+
+/** After commands with this many row operations, other work runs before the batch continues. */
+const effectsPerTurn = 4096
 
 /** Prefetching pauses after this many changes without a cache miss. */
 const prefetchChanges = 10_000
@@ -363,6 +367,7 @@ export class Database {
       neededRows: () => batch.flatMap(commandsOf).flatMap((command) => neededRows(this.#working, command)),
     })
     const outcomes: Array<Outcome | null> = []
+    let pausedAt = 0
     this.#isStaging = true
     this.cache.pin()
     try {
@@ -387,6 +392,9 @@ export class Database {
             outcome = tryExecute(staging, this.#cluster, one)
           }
           parts.push(outcome)
+          if (staging.effects.length - pausedAt < effectsPerTurn) continue
+          pausedAt = staging.effects.length
+          await nextTurn()
         }
         outcomes.push(command.kind === 'writes'
           ? { ok: true, branch: 'then', written: [], revision: staging.position.revision, parts }
