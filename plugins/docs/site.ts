@@ -1,4 +1,5 @@
 import type { FastifyInstance, FastifySchema, RouteOptions } from 'fastify'
+import { nextTurn, Slices } from '../../model/slices.ts'
 import { applyLimits } from './apply-limits.ts'
 import { finishDocument, type Document } from './document.ts'
 import type { ExplainedError } from './errors-page.ts'
@@ -34,8 +35,14 @@ const tags = [
 export async function buildSite (
   routes: Iterable<DescribedRoute>, config: FastifyInstance['config'], version: string, errors: readonly ExplainedError[]
 ): Promise<FastifyInstance> {
-  const [{ default: Fastify }, { default: swagger }, { default: swaggerUi }] =
-    await Promise.all([import('fastify'), import('@fastify/swagger'), import('@fastify/swagger-ui')])
+  // Node.js loads a package with all its dependencies without a pause. The order divides this work into similar parts.
+  const { default: Fastify } = await import('fastify')
+  await import('yaml')
+  await nextTurn()
+  const { default: swagger } = await import('@fastify/swagger')
+  await nextTurn()
+  const { default: swaggerUi } = await import('@fastify/swagger-ui')
+  await nextTurn()
   const site = Fastify()
   // The routes exist only for the document. They receive no requests, so their schemas are not compiled.
   site.setValidatorCompiler(() => () => true)
@@ -65,9 +72,15 @@ export async function buildSite (
     // `BaseLayout` removes the top bar of Swagger UI, which can load documents from other addresses.
     uiConfig: { docExpansion: 'list', deepLinking: true, layout: 'BaseLayout' },
   })
+  const slices = new Slices()
   for (const { schema, ...route } of routes) {
+    if (slices.isOver) await slices.next()
     site.route({ ...route, schema: applyLimits(schema, config) as FastifySchema, handler: async () => null })
   }
   await site.ready()
+  await nextTurn()
+  // Builds the document, which Swagger keeps for all requests.
+  site.swagger()
+  await nextTurn()
   return site
 }
