@@ -130,8 +130,8 @@ function executeParts (staging: Staging, command: WriteCommand, parts: WritePart
     if (author !== undefined) write.author = author
     if (part.idempotency !== undefined) write.idempotency = part.idempotency
     if (expectedTenantNames !== undefined) {
-      write.expectedTenantNames = expectedTenantNames.filter(({ id }) => (
-        [...write.compare, ...write.then].some(({ tenant }) => tenant === id)))
+      const tenants = new Set([...write.compare, ...write.then].map(({ tenant }) => tenant))
+      write.expectedTenantNames = expectedTenantNames.filter(({ id }) => tenants.has(id))
     }
     outcomes.push(executeWithIdempotencyKey(staging, write))
   }
