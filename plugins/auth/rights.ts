@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto'
+import { segmentsMax } from '../../model/names.ts'
 
 /** Roles that are granted on tenants. */
 export type DataRole = 'read' | 'write'
@@ -45,8 +46,9 @@ export class Rights {
   /** Returns true if the role is granted on this tenant or on one of its ancestors. */
   covers (role: DataRole, name: string): boolean {
     const names = this.#tenants[role]
-    if (names.has('*')) return true
-    for (let end = name.length; end > 0; end = name.lastIndexOf('/', end - 1)) {
+    if (names.has('*') || names.has(name)) return true
+    // The name is not validated yet, and can have thousands of segments.
+    for (let end = 0, left = segmentsMax; left > 0 && (end = name.indexOf('/', end + 1)) !== -1; left--) {
       if (names.has(name.slice(0, end))) return true
     }
     return false

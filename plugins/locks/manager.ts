@@ -1,5 +1,6 @@
 import { performance } from 'node:perf_hooks'
 import type { Catalog } from '../../storage/catalog.ts'
+import { segmentsMax } from '../../model/names.ts'
 import { Problem } from '../../model/problem.ts'
 import type { WriteProposal, Operation } from '../../model/types.ts'
 import { LockTable, modes, type Hold, type Lock, type LockedResource } from './table.ts'
@@ -189,6 +190,7 @@ let last = { name: '', segments: [''] }
 
 function segmentsOf (reference: string, catalog: Catalog): readonly string[] {
   const name = catalog.tenant(reference)?.name ?? reference
-  if (name !== last.name) last = { name, segments: name.split('/') }
+  // A reference can have hundreds of segments, but such a tenant cannot exist.
+  if (name !== last.name) last = { name, segments: name.split('/', segmentsMax + 1) }
   return last.segments
 }
