@@ -3,6 +3,7 @@ import type { AddressInfo, Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
 import type { ConnectionError, FastifyInstance } from 'fastify'
 import fp from 'fastify-plugin'
+import { paceInput } from '../http/paced-input.ts'
 
 declare module 'fastify' {
   interface FastifyInstance {
@@ -40,6 +41,7 @@ async function listeners (app: FastifyInstance, options: ListenersOptions): Prom
     server.on('checkContinue', app.continuing(handle))
     server.on('connect', connectHandler)
     server.on('clientError', (error, socket) => clientErrorHandler.call(app, error as ConnectionError, socket as Socket))
+    paceInput(server)
     app.connections.watch(server)
     app.closeDeadConnectionsOf(server)
     await new Promise<void>((resolve, reject) => {
