@@ -9,6 +9,7 @@ import type { Change } from '../../storage/rows/change.ts'
 import type { CollectionRow } from '../../storage/catalog.ts'
 import { validateMessage, validateReference } from '../../model/names.ts'
 import { Problem } from '../../model/problem.ts'
+import { Slices } from '../../model/slices.ts'
 import type { Operation } from '../../model/types.ts'
 import { checkFault, checkKey } from '../http/checks.ts'
 import { keyLimits, pageLimits, referenceLimits } from '../http/limits.ts'
@@ -163,7 +164,7 @@ export default async function historyRoutes (instance: FastifyInstance): Promise
       const { changes, compare } = await planRevert(database, { tenant, descendants, collection, key }, from)
       assertReadable(database, from, database.catalog.tenant(tenant)?.id ?? 0)
       const { revision: current } = database
-      const plan = renderPlan(changes)
+      const plan = await renderPlan(changes)
       const then = changes.map(({ before, newest, ...operation }): Operation => operation)
       // Checks the permissions also for a dry run, because the response contains the current values.
       app.prepareWrite(request, { compare, then })
@@ -205,16 +206,27 @@ interface Plan {
   text: Buffer
 }
 
-function renderPlan (changes: Revert['changes']): Plan {
-  const items = changes.map(({ type, tenant, collection, key, before, data: value }) => Buffer.concat([
-    Buffer.from(JSON.stringify({ type, tenant, collection, key }).slice(0, -1)),
-    ...(before === undefined ? [] : [Buffer.from(',"before":'), before]),
-    ...(value === undefined ? [] : [Buffer.from(',"data":'), value]),
-    Buffer.from('}'),
-  ]))
-  const text = Buffer.concat([Buffer.from('['), ...joined(items), Buffer.from(']')])
+async function renderPlan (changes: Revert['changes']): Promise<Plan> {
+  const slices = new Slices()
+  const hash = createHash('sha256')
+  const parts: Buffer[] = []
+  const add = (part: Buffer): void => {
+    hash.update(part)
+    parts.push(part)
+  }
+  add(Buffer.from('['))
+  for (const [at, { type, tenant, collection, key, before, data: value }] of changes.entries()) {
+    if (slices.isOver) await slices.next()
+    add(Buffer.concat([
+      Buffer.from(`${at === 0 ? '' : ','}${JSON.stringify({ type, tenant, collection, key }).slice(0, -1)}`),
+      ...(before === undefined ? [] : [Buffer.from(',"before":'), before]),
+      ...(value === undefined ? [] : [Buffer.from(',"data":'), value]),
+      Buffer.from('}'),
+    ]))
+  }
+  add(Buffer.from(']'))
   const deleted = changes.map(({ newest }) => newest ?? '').join()
-  return { id: createHash('sha256').update(text).update(deleted).digest('base64url').slice(0, 16), text }
+  return { id: hash.update(deleted).digest('base64url').slice(0, 16), text: Buffer.concat(parts) }
 }
 
 function renderRevert ({ from, previous, revision }: Reverted, { id, text }: Plan): Buffer {
