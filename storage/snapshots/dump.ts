@@ -9,6 +9,7 @@ import { changeRange, collectionRange, metaKeys, valueKeyName } from '../rows/ke
 import { checksumText, decodePosition } from '../rows/meta.ts'
 import { escapeLineSeparators } from '../../model/json.ts'
 import { Problem } from '../../model/problem.ts'
+import { Slices } from '../../model/slices.ts'
 import type { CollectionIds, StoredValue } from '../../model/types.ts'
 import { firstRow, type View } from '../engine/store.ts'
 
@@ -129,6 +130,7 @@ async function timeOf (view: View, revision: number): Promise<number> {
 /** Combines lines into larger chunks and appends the number of lines and their checksum. */
 async function * withChecksum (view: View, records: AsyncGenerator<Buffer>, start: () => void): AsyncGenerator<Buffer> {
   start()
+  const slices = new Slices()
   let checksum = 0
   let count = 0
   let lines: Buffer[] = []
@@ -141,6 +143,7 @@ async function * withChecksum (view: View, records: AsyncGenerator<Buffer>, star
       bytes += record.length
       if (bytes < chunkBytes) continue
       yield Buffer.concat(lines)
+      if (slices.isOver) await slices.next()
       lines = []
       bytes = 0
     }
