@@ -1,5 +1,6 @@
 import { Problem } from '../../model/problem.ts'
 import { readU64 } from '../../model/binary.ts'
+import { Slices } from '../../model/slices.ts'
 import { toCollection, toTenant, type Catalog, type TenantNode } from '../catalog.ts'
 import type { View } from '../engine/store.ts'
 import { decodeLostRanges, readCatalog, readGaps } from '../read/state.ts'
@@ -176,11 +177,13 @@ async function * newLines (view: View, { revision }: BackupHeader, since: number
 
 /** @param since omits requests that were certainly executed before this revision */
 async function * requestLines (view: View, since: number): Lines {
-  for await (const rows of view.scanChunks('requests', requestRows)) {
-    const requests = rows.map(({ key, value }) => ({ key: requestKeyName(key), ...decodeRequest(value) }))
-      .filter(({ outcome }) => outcome.revision >= since)
-    const pieces = requests.map(({ fingerprint, outcome, ...request }) => (
-      encodeLine('request', { ...request, fingerprint: fingerprint.toString('hex'), outcome: packOutcome(outcome) })))
-    yield { pieces, changes: 0 }
+  const slices = new Slices()
+  for await (const { key, value } of view.scan('requests', requestRows)) {
+    // One row can contain the outcomes of a thousand bulk lines.
+    if (slices.isOver) await slices.next()
+    const { fingerprint, outcome, ...request } = { key: requestKeyName(key), ...decodeRequest(value) }
+    if (outcome.revision < since) continue
+    const line = encodeLine('request', { ...request, fingerprint: fingerprint.toString('hex'), outcome: packOutcome(outcome) })
+    yield { pieces: [line], changes: 0 }
   }
 }
