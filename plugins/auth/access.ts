@@ -1,10 +1,12 @@
 import type { Database } from '../../storage/database.ts'
+import type { Change } from '../../storage/rows/change.ts'
 import { isDecimal } from '../../model/names.ts'
 import { Problem } from '../../model/problem.ts'
 import type { Identification } from './authenticator.ts'
 import type { RouteRule } from './rules.ts'
 import { allRights, describeRole, noRights, Rights, type DataRole, type Grant } from './rights.ts'
 import { FeedView, type View } from './view.ts'
+import { Visibility, type TenantAtRevision } from './visibility.ts'
 
 /** The permissions of the caller of one request. */
 export interface Access {
@@ -22,6 +24,10 @@ export interface Access {
   readonly readRightsHash: string
   /** Returns true if the caller has the role on the tenant with this name. */
   can: (role: DataRole, name: string) => boolean
+  /** Returns true if the caller may see the data of a tenant at an earlier revision. */
+  seesTenant: (tenant: TenantAtRevision) => boolean
+  /** Returns true if the caller may see a change in the history of a tenant. */
+  seesChange: (change: Change) => boolean
   /**
    * Checks that the caller has the role on a tenant. The error does not reveal whether the tenant exists.
    *
@@ -63,6 +69,8 @@ export const fullAccess: Access = {
   grant: allRights,
   readRightsHash: fullRights.readRightsHash,
   can: () => true,
+  seesTenant: () => true,
+  seesChange: () => true,
   assert: () => {},
   assertWritesParent: () => {},
   view (tenant, known) {
@@ -102,6 +110,10 @@ export class Caller implements Access {
     return this.#isValid() ? this.#context.rightsOf(this.identity) : revokedRights
   }
 
+  get #visibility (): Visibility {
+    return new Visibility(this.#rights, () => this.#context.database().catalog)
+  }
+
   get isAdmin (): boolean {
     return this.#rights.admin
   }
@@ -124,6 +136,14 @@ export class Caller implements Access {
 
   can (role: DataRole, name: string): boolean {
     return this.#rights.covers(role, name)
+  }
+
+  seesTenant (tenant: TenantAtRevision): boolean {
+    return this.#visibility.seesTenant(tenant)
+  }
+
+  seesChange (change: Change): boolean {
+    return this.#visibility.seesChange(change)
   }
 
   /**

@@ -1,7 +1,8 @@
 import type { Catalog } from '../../storage/catalog.ts'
-import { previousNameOf, tenantNameOf, type Change } from '../../storage/rows/change.ts'
+import type { Change } from '../../storage/rows/change.ts'
 import { Problem } from '../../model/problem.ts'
 import type { Rights } from './rights.ts'
+import { Visibility } from './visibility.ts'
 
 /** The part of the change feed that one reader can see. */
 export interface View {
@@ -10,7 +11,8 @@ export interface View {
   /**
    * Returns true if the change renames a tenant and thereby shows or hides tenants for the reader. The reader must then
    * load all data again: the feed does not repeat the earlier data of a tenant that becomes visible, and contains no
-   * deletions for a tenant that becomes hidden. Null if renames cannot affect the reader.
+   * deletions for a tenant that becomes hidden. If the request names a tenant, returns true for each hidden change
+   * of this tenant. Null if renames cannot affect the reader.
    */
   isAccessChange: ((change: Change) => boolean) | null
   /**
@@ -33,23 +35,24 @@ export interface FeedViewOptions {
   isValid: () => boolean
 }
 
-/**
- * Limits the change feed to tenants that the reader may read. Rights refer to tenant names. The view uses the name that
- * the tenant had at the time of the change, so the visible part of the history depends only on the rights.
- */
+/** Applies `Visibility` to a feed, with the rights that the reader had at the start of the request. */
 export class FeedView implements View {
-  readonly isVisible: View['isVisible']
-  readonly isAccessChange: View['isAccessChange']
+  readonly isVisible: View['isVisible'] = null
+  readonly isAccessChange: View['isAccessChange'] = null
   readonly #options: FeedViewOptions
 
   constructor (options: FeedViewOptions) {
-    const { rights, tenant } = options
+    const { rights, catalog, tenant } = options
     this.#options = options
-    const seesAll = tenant !== null || rights.coversAll('read')
-    this.isAccessChange = seesAll ? null : (change) => isAccessChange(rights, change)
-    this.isVisible = seesAll
-      ? null
-      : (change) => !isAccessChange(rights, change) && rights.covers('read', tenantNameOf(change) ?? '')
+    if (rights.coversAll('read')) return
+    const visibility = new Visibility(rights, catalog)
+    if (tenant === null) {
+      this.isVisible = (change) => visibility.seesInFeed(change)
+      this.isAccessChange = (change) => visibility.isAccessChange(change)
+    } else {
+      // One batch can rename and delete the tenant. `revokedProblem` then never sees the hidden name.
+      this.isAccessChange = (change) => !visibility.seesChange(change)
+    }
   }
 
   revokedProblem (): Problem | null {
@@ -62,14 +65,4 @@ export class FeedView implements View {
   accessChangeProblem (revision: number): Problem {
     return new Problem('RIGHTS_CHANGED', { identity: this.#options.identity, revision })
   }
-}
-
-function isAccessChange (rights: Rights, change: Change): boolean {
-  if (change.scope.type !== 'tenant-rename') return false
-  const [before, after] = [previousNameOf(change), tenantNameOf(change)!]
-  if (before === after) return false
-  const [wasVisible, isVisible] = [rights.covers('read', before), rights.covers('read', after)]
-  if (wasVisible || isVisible) return !(wasVisible && isVisible)
-  // A rename also changes the names of child tenants, and the reader may have rights on a child tenant.
-  return [...rights.tenants('read')].some((name) => name.startsWith(`${before}/`) || name.startsWith(`${after}/`))
 }

@@ -129,7 +129,8 @@ export async function readRoutes (instance: FastifyInstance): Promise<void> {
     const filter: Filter = {
       ...requested,
       isVisible: view?.isVisible ?? null,
-      isAccessChange: view?.isAccessChange ?? null,
+      // The feed of an existing tenant needs no renames of other tenants.
+      isAccessChange: isLive ? null : view?.isAccessChange ?? null,
       canReadTenant: access.seesAll ? null : (name) => access.can('read', name),
     }
     const deleted = (): Problem | null => deletedProblem(database.catalog, filter, request.query)

@@ -79,7 +79,9 @@ export default async function collections (instance: FastifyInstance): Promise<v
       }],
       fields: { tenant: 'tenant', collection: '/name' },
     }, ({ written: [created] }) => {
-      const tenantName = database.catalog.tenant(tenant)?.name ?? tenant
+      // The tenant may have been renamed since the write.
+      const current = database.catalog.tenant(tenant)?.name ?? tenant
+      const tenantName = app.access.of(request).can('write', current) ? current : tenant
       const path = `/tenants/${encodeURIComponent(tenantName)}/collections/${encodeURIComponent(name)}`
       reply.code(201).header('location', referenceTo(path, request.url))
       return { id: String(created!.revision), name, tenant: tenantName, revision: created!.revision }

@@ -4,7 +4,7 @@ import type { TypeBoxTypeProvider } from '@fastify/type-provider-typebox'
 import { Type } from '../../model/schema-type.ts'
 import { findDeleted } from '../../storage/read/past-catalog.ts'
 import { keyHistory } from '../../storage/read/past-values.ts'
-import { planRevert, type Revert } from '../../storage/read/revert.ts'
+import { planRevert, type Revert, type RevertTarget } from '../../storage/read/revert.ts'
 import type { Change } from '../../storage/rows/change.ts'
 import type { CollectionRow } from '../../storage/catalog.ts'
 import { validateMessage, validateReference } from '../../model/names.ts'
@@ -97,13 +97,11 @@ export default async function historyRoutes (instance: FastifyInstance): Promise
     const row = await findCollection(tenant, collection)
     const access = app.access.of(request)
     access.assert('read', tenant)
-    // A deleted tenant can have had other names, so the permissions are checked for each of its changes.
-    const view = access.view(database.catalog.tenantById(row.tenant)?.id ?? null)
     const changes: Change[] = []
     let bytes = 0
     let next: number | null = null
     for await (const change of historyOf(row, key, before)) {
-      if (view?.isVisible?.(change) === false) continue
+      if (!access.seesChange(change)) continue
       if (changes.length === limit || bytes >= config.pageBytesMax) {
         next = changes.at(-1)!.revision
         break
@@ -151,7 +149,12 @@ export default async function historyRoutes (instance: FastifyInstance): Promise
     if (request.headers['idempotency-key'] !== undefined) {
       throw new Problem('INVALID_FIELD', { field: 'idempotency-key', reason: 'is not supported: a repeated revert changes nothing' })
     }
-    app.access.of(request).assert('read', tenant)
+    const access = app.access.of(request)
+    access.assert('read', tenant)
+    // The error must not reveal the name of the tenant.
+    const assertVisible: RevertTarget['assertVisible'] = (found) => {
+      if (!access.seesTenant(found)) access.assert('read', undefined)
+    }
     // Checks the whole request before any data is read.
     checkFault(validateReference(tenant), 'tenant')
     if (collection !== undefined) checkFault(validateReference(collection), '/collection')
@@ -161,7 +164,8 @@ export default async function historyRoutes (instance: FastifyInstance): Promise
     for (let attempt = 1; ; attempt++) {
       await app.raft.readBarrier()
       const from = (await pastRevisionOf(database, request.body))!
-      const { changes, compare } = await planRevert(database, { tenant, descendants, collection, key }, from)
+      const target = { tenant, descendants, collection, key, assertVisible }
+      const { changes, compare } = await planRevert(database, target, from)
       assertReadable(database, from, database.catalog.tenant(tenant)?.id ?? 0)
       const { revision: current } = database
       const plan = await renderPlan(changes)

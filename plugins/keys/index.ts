@@ -127,12 +127,14 @@ export default async function keys (instance: FastifyInstance): Promise<void> {
     const { key } = request.params
     const revision = await pastRevisionOf(database, request.query)
     const { tenant, collection } = revision === null ? find(request) : await findPast(request, revision)
+    // The tenant can get a hidden name during the read.
+    const { name } = tenant
     reply.header('changewell-revision', revision ?? database.revision)
     const found = revision === null
       ? await readValue(database.cache, tenant.id, collection.id, key)
       : await readPastValue(database.store, { tenant: tenant.id, collection: collection.id }, key, revision)
     if (revision !== null) assertReadable(database, revision, tenant.id)
-    if (found === null) throw new Problem('KEY_NOT_FOUND', { tenant: tenant.name, collection: collection.name, key })
+    if (found === null) throw new Problem('KEY_NOT_FOUND', { tenant: name, collection: collection.name, key })
     // A cache may store the value, but must send a request with `If-None-Match` before it uses the value.
     reply.header('etag', etagOf(found.revision)).header('cache-control', 'no-cache')
     if (isKnown(request.headers['if-none-match'], found.revision)) return reply.code(304).send(undefined)
@@ -195,8 +197,12 @@ export default async function keys (instance: FastifyInstance): Promise<void> {
   async function findPast (request: FastifyRequest, revision: number): Promise<Place> {
     const params = request.params as PathNames
     if (params.key !== undefined) checkKey(params.key, config.keyBytesMax, 'key')
+    const access = app.access.of(request)
+    // The tenant may have been renamed during the read barrier, and errors contain its name.
+    access.assert('read', params.tenant)
     const found = await findPastCollection(database, revision, params)
-    app.access.of(request).assert('read', params.tenant)
+    // The error must not reveal the name of the tenant.
+    if (!access.seesTenant(found.tenant)) access.assert('read', undefined)
     return found
   }
 

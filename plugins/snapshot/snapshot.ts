@@ -1,7 +1,7 @@
 import type { FastifyInstance } from 'fastify'
 import type { TypeBoxTypeProvider } from '@fastify/type-provider-typebox'
 import { Type } from '../../model/schema-type.ts'
-import { createDump } from '../../storage/snapshots/dump.ts'
+import { createDump, type DumpOptions } from '../../storage/snapshots/dump.ts'
 import { clusterIdHeader } from '../http/cluster-id.ts'
 import { clusterId, consistency, etag, problems, rightsHeader, withHeaders } from '../http/schemas.ts'
 import { assertReadable, pastQuery, pastRevisionOf } from '../history/past-revision.ts'
@@ -42,7 +42,10 @@ export function snapshotRoute (instance: FastifyInstance, downloads: Downloads):
     const { tenant, consistency } = request.query
     if (tenant !== undefined) access.assert('read', tenant)
     const rightsHash = access.readRightsHash
-    const isVisible = access.seesAll ? null : (name: string) => access.can('read', name)
+    // A snapshot of all tenants must match the feed of all tenants, which ignores current names.
+    const isVisible: DumpOptions['isVisible'] = access.seesAll
+      ? null
+      : ({ name, path }) => access.seesTenant({ name, path: tenant === undefined ? [] : path })
     const { revision, stream } = await downloads.open(request, consistency, async (view) => {
       let past: number | null
       try {

@@ -20,6 +20,8 @@ export interface RevertTarget {
   collection?: string | undefined
   /** Undefined reverts all keys. */
   key?: string | undefined
+  /** Called with the tenant that the revert reads, and with the tenant that it writes. Throws to refuse the revert. */
+  assertVisible?: (tenant: Pick<TenantNode, 'name' | 'path'>) => void
 }
 
 export interface PlannedOperation extends Operation {
@@ -73,13 +75,16 @@ class Planner {
     this.#states = states
   }
 
-  async add ({ tenant: reference, descendants, collection, key }: RevertTarget): Promise<void> {
+  async add ({ tenant: reference, descendants, collection, key, assertVisible }: RevertTarget): Promise<void> {
     const { now, past } = this.#states
     // A name refers to the current tenant with this name. Only the name of a deleted tenant refers to the past.
     const named = past.tenant(reference)
     const top = past.tenantById(now.tenant(reference)?.id ?? 0) ??
       (named !== null && now.tenantById(named.id) === null ? named : null)
     if (top === null) throw new Problem('TENANT_NOT_FOUND', { tenant: reference, revision: this.#states.revision })
+    assertVisible?.(top)
+    // The parents of a deleted tenant can have new names.
+    assertVisible?.({ name: this.#nameNow(top), path: [] })
     if (collection !== undefined) return this.#revertOneCollection(top, collection, key)
     if (this.#findNow(top) === null) this.#assertParentExists(top)
     const kept = new Set<number>()

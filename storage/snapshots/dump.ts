@@ -28,8 +28,11 @@ export interface Dump {
 export interface DumpOptions {
   /** Limits the dump to this tenant and its descendants. A name or an id. */
   tenant?: string | undefined
-  /** Selects the visible tenants by name. The header then marks the dump as partial. */
-  isVisible?: ((name: string) => boolean) | null
+  /**
+   * Selects the visible tenants. The descendants of a visible `tenant` are always included. The header then marks the
+   * dump as partial.
+   */
+  isVisible?: ((tenant: TenantNode) => boolean) | null
   /** Unreadable parts of the database, for the header. */
   damage?: readonly string[]
   /** Exports the state at this earlier revision. The history must contain all changes since. */
@@ -59,7 +62,7 @@ export async function createDump (
     await undoChanges(view, catalog, { from: revision + 1, until: position.revision })
     const top = catalog.tenantById(currentId ?? 0) ?? catalog.tenant(tenant ?? '') ?? undefined
     // The tenant may have been renamed since the access check.
-    const isHidden = top !== undefined && isVisible !== null && !isVisible(top.name)
+    const isHidden = top !== undefined && isVisible !== null && !isVisible(top)
     if (tenant !== undefined && (top === undefined || isHidden)) throw new Problem('TENANT_NOT_FOUND', { tenant })
     const header = {
       version: dumpVersion,
@@ -86,7 +89,7 @@ export async function createDump (
 interface Part {
   catalog: Catalog
   top: TenantNode | undefined
-  isVisible: ((name: string) => boolean) | null
+  isVisible: ((tenant: TenantNode) => boolean) | null
   /** Null for the current state. */
   past: number | null
 }
@@ -96,7 +99,7 @@ async function * dumpRecords (
 ): AsyncGenerator<Buffer> {
   yield line('dump', JSON.stringify(header))
   for (const tenant of catalog.tenants(top)) {
-    if (isVisible?.(tenant.name) === false) continue
+    if (top === undefined && isVisible?.(tenant) === false) continue
     yield line('tenant', JSON.stringify({ ...toTenant(tenant), id: String(tenant.id) }))
     for (const row of catalog.collections(tenant)) {
       yield line('collection', JSON.stringify({ ...toCollection(row, tenant), id: String(row.id) }))

@@ -1,0 +1,253 @@
+/*
+ * An administrator creates, renames, deletes and reverts tenants at random. Limited users then call every route of the
+ * OpenAPI document. Names, keys, values, tags and messages are unique words, so the test finds them in any response.
+ */
+import assert from 'node:assert/strict'
+import { Agent, request as httpRequest } from 'node:http'
+import { test, type Test } from 'tap'
+import { startNode } from '../support/node.ts'
+import { routesOf, type DescribedRoute } from '../support/openapi.ts'
+import { Random } from '../support/random.ts'
+import { waitFor } from '../support/wait-for.ts'
+import { bearer, files } from './files.ts'
+import { covers, Knowledge, secretsIn, type FeedChange } from './knowledge.ts'
+import { randomRequest, type Request, type Values } from './random-requests.ts'
+
+/** For a longer run, set the environment variable SEEDS. */
+const seeds = Number(process.env.SEEDS ?? 4)
+
+const users = {
+  owner: { read: ['a'], write: ['a'] },
+  child: { read: ['a/a', 'b/a'], write: ['a/a', 'b'] },
+  writer: { read: ['a'], write: ['*'] },
+}
+type User = keyof typeof users
+const identities = { ...users, admin: { read: ['*'], write: ['*'], admin: true } }
+
+interface Response {
+  status: number
+  /** Headers and body. */
+  text: string
+  /** Undefined unless the body is one JSON document. */
+  body: any
+}
+
+class Run {
+  readonly #random: Random
+  readonly #url: string
+  readonly #knowledge = new Knowledge()
+  readonly #agent = new Agent({ keepAlive: true })
+  #secrets = 0
+  /** The last receipt of each user, and the text of its outcome. Anyone with a receipt may read this outcome. */
+  readonly #receipts = new Map<User, { id: string, text: string }>()
+
+  constructor (t: Test, url: string, seed: number) {
+    this.#url = url
+    this.#random = new Random(seed)
+    t.teardown(() => this.#agent.destroy())
+  }
+
+  /** Makes a random change as the administrator. The node may reject it. */
+  async change (): Promise<void> {
+    const random = this.#random
+    const { tenants, changes } = this.#knowledge
+    const write = (method: string, url: string, body?: object): Promise<Response> => (
+      this.#send('admin', { method, url, body, headers: { 'changewell-message': this.#secret('message') } }))
+    const pathOf = (name: string): string => `/tenants/${encodeURIComponent(name)}`
+    const fill = async (tenant: string): Promise<void> => {
+      const collection = random.chance(0.8) ? 'c' : this.#secret('collection')
+      const key = random.chance(0.8) ? 'k' : this.#secret('key')
+      await write('POST', `${pathOf(tenant)}/collections`, { name: collection })
+      await write('POST', '/changes', { tenant, collection, key, data: this.#secret('value'), tags: [this.#secret('tag')] })
+    }
+    const create = async (parents: string[]): Promise<void> => {
+      const name = [...parents, this.#segment()].join('/')
+      await write('POST', '/tenants', { name })
+      await fill(name)
+    }
+    const name = random.pick([...tenants.values()])?.name
+    const parents = name?.split('/').slice(0, -1) ?? []
+    await random.weighted<() => Promise<unknown>>(name === undefined
+      ? [[1, () => create([])]]
+      : [
+          [2, () => create([])],
+          [3, () => create([parents[0] ?? name])],
+          [2, () => fill(name)],
+          [4, async () => {
+            const renamed = [...parents, this.#segment()].join('/')
+            await write('PUT', pathOf(name), { name: renamed })
+            await fill(renamed)
+          }],
+          [parents.length > 0 ? 6 : 1, () => write('DELETE', `${pathOf(name)}?recursive=true`)],
+          [2, () => write('DELETE', `${pathOf(name)}/collections/c?recursive=true`)],
+          [1, () => write('DELETE', `${pathOf(name)}/collections/c/keys/k`)],
+          [3, () => {
+            const { tenant = name, revision } = random.pick(changes)
+            return write('POST', `${pathOf(tenant)}/revert`, { revision })
+          }],
+        ])()
+    await this.#catchUp()
+  }
+
+  /** Returns true if the route requires a role that no user has. */
+  async isClosed ({ method, path }: DescribedRoute): Promise<boolean> {
+    const { status, body } = await this.#send('writer', { method, url: path.replaceAll(/[{}]/g, '') })
+    return status === 403 && ['admin', 'metrics'].includes(body.role)
+  }
+
+  /** Sends a random request, and checks the response. */
+  async call (user: User, route: DescribedRoute): Promise<Response> {
+    const request = randomRequest(this.#random, route, this.#values(user))
+    const known = decodeURIComponent(JSON.stringify(request)) + (this.#receipts.get(user)?.text ?? '')
+    const allowed = [this.#knowledge.secretsOf(users[user]), new Set(secretsIn(known))]
+    const response = await this.#send(user, request)
+    let { text } = response
+    if (response.status === 202) {
+      const id = response.body.receipt
+      await waitFor(async () => {
+        const outcome = await this.#send(user, { method: 'GET', url: `/receipts/${id}` })
+        text += outcome.text
+        this.#receipts.set(user, { id, text })
+        return outcome.body.state !== 'pending'
+      }, 'the outcome')
+    }
+    if (route.method !== 'GET' && response.status < 300) {
+      await this.#catchUp()
+      allowed.push(this.#knowledge.secretsOf(users[user]))
+    }
+    const context = `${user}: ${JSON.stringify(request)}\n${text}`
+    assert.ok(response.status < 500, context)
+    assert.deepEqual(secretsIn(text).filter((secret) => !allowed.some((set) => set.has(secret))), [], `leak to ${context}`)
+    if (route.method === 'GET') await this.#assertComplete(user, route, request, response, context)
+    return response
+  }
+
+  /** A user who can read the requested tenant gets the same data as the administrator. */
+  async #assertComplete (
+    user: User, { operation }: DescribedRoute, request: Request & { parameters: Values }, response: Response,
+    context: string
+  ): Promise<void> {
+    const { read } = users[user]
+    const { tenant, parent, deleted, limit } = request.parameters
+    const reference = String(tenant ?? parent)
+    const name = this.#knowledge.tenant(reference)?.name
+    if (operation.operationId === 'getKeyHistory') {
+      if (!covers(read, name ?? reference) || limit !== undefined) return
+      const all: FeedChange[] = (await this.#send('admin', request)).body.changes ?? []
+      const visible = all.filter(({ revision }) => this.#knowledge.maySee(read, this.#knowledge.changes[revision - 1]!))
+      assert.deepEqual(response.body.changes ?? [], visible, `wrong history for ${context}`)
+    } else if (covers(read, name) && deleted !== true) {
+      const { status, text } = await this.#send('admin', request)
+      assert.deepEqual([response.status, secretsIn(response.text)], [status, secretsIn(text)], `missing data for ${context}`)
+    }
+  }
+
+  /** Returns values around one earlier change, mostly one whose tenant had a readable name and has lost it since. */
+  #values (user: User): Values {
+    const random = this.#random
+    const { changes, tenants } = this.#knowledge
+    const own = changes.filter(({ tenant }) => covers(users[user].read, tenant))
+    const renames = changes.filter(({ type, tenant }) => type === 'tenant-rename' && !covers(users[user].read, tenant))
+    const lost = own.filter(({ path, revision, tenant }) => tenants.get(path.at(-1)!)?.name !== tenant &&
+      renames.some((rename) => rename.revision > revision && path.includes(rename.data.id)))
+    const change = random.pick(random.weighted([[lost.length && 5, lost], [own.length && 4, own], [1, changes]]))
+    const { revision, timestamp } = random.chance(0.6) ? change : random.pick(changes)
+    const { tenant: name = 'a', path, collection = 'c', key = 'k' } = change
+    const tenant = random.chance(0.75) ? name : path.at(-1) ?? name
+    const sometimes = (value: unknown): unknown => random.chance(0.3) ? value : undefined
+    return {
+      tenant,
+      parent: tenant,
+      collection,
+      key,
+      revision,
+      at: sometimes(timestamp),
+      name: random.pick(['c', `${name}/a`, name.replace(/[^/]+$/, this.#segment())]),
+      id: this.#receipts.get(user)?.id ?? 'none',
+      data: this.#secret('value'),
+      tags: [this.#secret('tag')],
+      message: this.#secret('message'),
+      since: random.pick([0, revision]),
+      'last-event-id': revision,
+      before: revision + 1,
+      startedAt: revision,
+      tag: sometimes(`tag~${random.below(this.#secrets)}`),
+      author: sometimes('admin'),
+      after: sometimes('a'),
+      prefix: sometimes('k'),
+      plan: undefined,
+      // Long polls would wait.
+      block: 0,
+      prefer: 'wait=0',
+      'changewell-rights': undefined,
+      'idempotency-key': `key-${random.below(1000)}`,
+    }
+  }
+
+  #secret (kind: string): string {
+    return `${kind}~${++this.#secrets}`
+  }
+
+  #segment (): string {
+    return this.#random.weighted([[5, 'a'], [1, 'b'], [4, this.#secret('tenant')]])
+  }
+
+  async #catchUp (): Promise<void> {
+    const url = `/changes?since=${this.#knowledge.changes.length}&limit=1000`
+    for (const change of (await this.#send('admin', { method: 'GET', url })).body.changes) this.#knowledge.add(change)
+  }
+
+  /** Reuses connections, which the fast path requires. Reads a stream until it has reached the newest change. */
+  #send (identity: string, { method, url, headers, body }: Request): Promise<Response> {
+    const all = { ...(body === undefined ? {} : { 'content-type': 'application/json' }), ...headers, ...bearer(identity) }
+    return new Promise((resolve, reject) => {
+      httpRequest(this.#url + url, { method, headers: all, agent: this.#agent }, (response) => {
+        const isJson = /[/+]json/.test(response.headers['content-type'] ?? '')
+        let text = ''
+        response.setEncoding('utf8').on('data', (chunk: string) => {
+          text += chunk
+          if (!isJson && text.includes('"atEnd":true')) response.destroy()
+        })
+        response.on('error', reject).on('close', () => resolve({
+          status: response.statusCode!, text: `${JSON.stringify(response.headers)}\n${text}`, body: isJson && text !== '' ? JSON.parse(text) : undefined,
+        }))
+      }).on('error', reject).end(body === undefined ? undefined : JSON.stringify(body))
+    })
+  }
+}
+
+test('no route reveals hidden data after random renames, deletions and reverts', async (t) => {
+  const { config } = files(t, { tokens: Object.keys(identities), policy: { identities } })
+  const routes: DescribedRoute[] = []
+  const served = new Set<DescribedRoute>()
+  for (let seed = 1; seed <= seeds; seed++) {
+    await t.test(`seed ${seed}`, async (t) => {
+      // With even seeds, the feed is read from disk.
+      const node = await startNode(t, { ...config, ...(seed % 2 === 0 ? { feedTailBytesMax: 1 } : {}) })
+      const run = new Run(t, node.url, seed)
+      if (seed === 1) {
+        for (const route of routesOf((await node.get('/openapi.json')).body)) if (!await run.isClosed(route)) routes.push(route)
+        // Writes come last, because they delete data.
+        routes.sort((a, b) => Number(a.method !== 'GET') - Number(b.method !== 'GET'))
+      }
+      for (let round = 0; round < 3; round++) {
+        for (let count = 0; count < 15; count++) await run.change()
+        for (const route of routes) {
+          for (const user of Object.keys(users) as User[]) {
+            for (let call = 0; call < callsOf(route); call++) {
+              if ((await run.call(user, route)).status < 300) served.add(route)
+            }
+          }
+        }
+      }
+      t.pass('every response contains only the data that its user may see')
+    })
+  }
+  const untested = routes.filter((route) => !served.has(route)).map(({ method, path }) => `${method} ${path}`)
+  t.strictSame(untested, [], 'each route got a valid request')
+})
+
+/** Routes that read the past get the most calls. */
+function callsOf ({ operation: { parameters, requestBody } }: DescribedRoute): number {
+  return /"(revision|before|since)"/.test(JSON.stringify([parameters, requestBody])) ? 8 : 1
+}
