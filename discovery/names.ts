@@ -1,5 +1,6 @@
 import { lookup, Resolver } from 'node:dns/promises'
 import { isIP, type LookupFunction } from 'node:net'
+import { runBackgroundJob } from '../model/thread-pool.ts'
 import { DiscoveryError } from './provider.ts'
 
 /** Functions for DNS lookups. Tests replace them. */
@@ -20,10 +21,7 @@ export interface Service {
 /** Timeout for one lookup. The caller retries later. */
 const timeoutMs = 5000
 
-/**
- * Resolves one name at a time. Each system lookup occupies a thread of the libuv pool, which also does disk I/O.
- * Several slow lookups at the same time would block writes to the Raft log.
- */
+/** Resolves one name at a time, because each system lookup occupies a thread that other background jobs also need. */
 export class NameResolver {
   readonly #system: NameSystem
   readonly #pending = new Map<string, Promise<string[]>>()
@@ -40,15 +38,20 @@ export class NameResolver {
    */
   async addresses (name: string, signal: AbortSignal): Promise<string[]> {
     if (isIP(name) !== 0) return [name]
+    const addresses = await waitForLookup(this.lookUp(name), name, signal)
+    if (addresses.length === 0) throw unavailable(name, 'has no address')
+    return addresses
+  }
+
+  /** Like `addresses`, but has no timeout and throws the error of the system. Concurrent callers share one lookup. */
+  lookUp (name: string): Promise<string[]> {
     let found = this.#pending.get(name)
     if (found === undefined) {
       found = this.#queue.then(() => this.#system.addresses(name)).finally(() => { this.#pending.delete(name) })
       this.#pending.set(name, found)
       this.#queue = found.catch(() => {})
     }
-    const addresses = await waitForLookup(found, name, signal)
-    if (addresses.length === 0) throw unavailable(name, 'has no address')
-    return addresses
+    return found
   }
 
   /**
@@ -66,14 +69,21 @@ export class NameResolver {
 export const sharedResolver = new NameResolver()
 
 /** Lookup function for `net.connect` that uses the shared resolver. */
-export const serialLookup: LookupFunction = (name, options, done) => {
-  sharedResolver.addresses(name, AbortSignal.timeout(timeoutMs)).then((addresses) => {
-    const found = addresses.map((address) => ({ address, family: isIP(address) }))
-    const matching = found.filter(({ family }) => [0, undefined, family].includes(familyOf(options.family)))
-    if (matching.length === 0) return done(new Error(`${name} has no IPv${options.family} address`), [])
-    if (options.all === true) done(null, matching)
-    else done(null, matching[0]!.address, matching[0]!.family)
-  }, (error: Error) => done(error, []))
+export const serialLookup = lookupFunction((name) => sharedResolver.addresses(name, AbortSignal.timeout(timeoutMs)))
+
+/** Like `serialLookup`, for requests that have their own timeout. */
+export const serialLookupWithoutTimeout = lookupFunction((name) => sharedResolver.lookUp(name))
+
+function lookupFunction (resolve: (name: string) => Promise<string[]>): LookupFunction {
+  return (name, options, done) => {
+    resolve(name).then((addresses) => {
+      const found = addresses.map((address) => ({ address, family: isIP(address) }))
+      const matching = found.filter(({ family }) => [0, undefined, family].includes(familyOf(options.family)))
+      if (matching.length === 0) return done(new Error(`${name} has no IPv${options.family} address`), [])
+      if (options.all === true) done(null, matching)
+      else done(null, matching[0]!.address, matching[0]!.family)
+    }, (error: Error) => done(error, []))
+  }
 }
 
 function familyOf (family: number | 'IPv4' | 'IPv6' | undefined): number | undefined {
@@ -123,7 +133,7 @@ function systemNames (): NameSystem {
   const resolver = new Resolver({ timeout: 2000, tries: 2 })
   return {
     async addresses (name) {
-      const found = await lookup(name, { all: true, order: 'verbatim' })
+      const found = await runBackgroundJob(() => lookup(name, { all: true, order: 'verbatim' }))
       return [...new Set(found.map(({ address }) => address))]
     },
     async services (name) {

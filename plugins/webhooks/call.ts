@@ -1,6 +1,7 @@
 import { request as httpRequest, STATUS_CODES, type ClientRequest, type IncomingMessage } from 'node:http'
 import { request as httpsRequest } from 'node:https'
 import { withDeadline } from '../../discovery/deadline.ts'
+import { serialLookupWithoutTimeout } from '../../discovery/names.ts'
 import type { Webhook } from '../../model/types.ts'
 
 /** `passed`: the hook returned status 200. `rejected`: another status. `failed`: the hook did not respond. */
@@ -51,7 +52,9 @@ async function post (
 ): Promise<{ request: ClientRequest, response: IncomingMessage }> {
   const send = new URL(url).protocol === 'https:' ? httpsRequest : httpRequest
   const ownHeaders = { 'content-type': 'application/json', accept: 'application/json', 'content-length': body.length }
-  const request = send(url, { method: 'POST', headers: { ...headers, ...ownHeaders }, signal })
+  const request = send(url, {
+    method: 'POST', headers: { ...headers, ...ownHeaders }, signal, lookup: serialLookupWithoutTimeout,
+  })
   request.end(body)
   try {
     const response = await new Promise<IncomingMessage>((resolve, reject) => {

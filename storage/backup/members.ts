@@ -1,6 +1,7 @@
 import { promisify } from 'node:util'
 import { gunzip, gzip, type ZlibOptions } from 'node:zlib'
 import { crc32c } from '@node-rs/crc32'
+import { runBackgroundJob } from '../../model/thread-pool.ts'
 
 /** Thrown if a backup cannot be used. The message contains the reason and the solution. */
 export class BackupError extends Error {
@@ -29,10 +30,7 @@ const plainHeadBytes = 10
 /** Maximum length of a gzip member. Without this limit, a damaged length could cause a huge allocation of memory. */
 const memberBytesMax = 512 * 1024 * 1024
 
-/**
- * Number of gzip members that are compressed or decompressed at the same time. This number is low, because storage
- * operations use the same thread pool.
- */
+/** Number of gzip members that are compressed or decompressed at the same time. */
 const concurrency = 2
 
 const endMark = Buffer.from('{"end":')
@@ -44,7 +42,8 @@ const gunzipAsync = promisify<Buffer, ZlibOptions, Buffer>(gunzip)
 const outputBytes = { min: 1024, max: 4 * 1024 * 1024 }
 
 function compress (content: Buffer): Promise<Buffer> {
-  return gzipAsync(content, { level: 1, chunkSize: Math.max(outputBytes.min, content.length >> 1) })
+  const chunkSize = Math.max(outputBytes.min, content.length >> 1)
+  return runBackgroundJob(() => gzipAsync(content, { level: 1, chunkSize }))
 }
 
 async function decompress (member: Buffer): Promise<Buffer> {

@@ -1,4 +1,5 @@
 import type RocksDB from 'rocksdb-native'
+import { runBackgroundJob, runStorageJob } from '../../model/thread-pool.ts'
 import { allKeys } from '../rows/keys.ts'
 import { families, type Family, type Range } from './store.ts'
 
@@ -77,7 +78,7 @@ export class SpaceReclaimer {
       if (this.#isClosed) return
       const session = this.#sessions[family]
       // `session.compactRange` ignores an end that is a buffer, because it treats the buffer as options.
-      await session._state.compactRange(session, start, end, {})
+      await runBackgroundJob(() => session._state.compactRange(session, start, end, {}))
     }
   }
 
@@ -85,7 +86,7 @@ export class SpaceReclaimer {
   async #deletedBytes (family: Family): Promise<number> {
     let bytes = 0
     for (const { start, end } of this.#deleted.get(family) ?? []) {
-      bytes += await this.#sessions[family].approximateSize(start, end)
+      bytes += await runStorageJob(() => this.#sessions[family].approximateSize(start, end))
     }
     return bytes
   }

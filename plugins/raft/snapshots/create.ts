@@ -1,5 +1,6 @@
 import { open } from 'node:fs/promises'
 import { isDeepStrictEqual } from 'node:util'
+import { runStorageJob } from '../../../model/thread-pool.ts'
 import type { Database } from '../../../storage/database.ts'
 import { createImage } from '../../../storage/snapshots/image.ts'
 import type { Snapshot } from '../core/index.ts'
@@ -96,7 +97,7 @@ export class SnapshotCreator {
     try {
       for await (const chunk of chunks) {
         if (this.#closed) throw new Error('the node is shutting down')
-        await part.write(chunk)
+        await runStorageJob(() => part.write(chunk))
       }
     } finally {
       await part.close()

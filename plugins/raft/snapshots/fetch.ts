@@ -2,6 +2,7 @@ import { createReadStream } from 'node:fs'
 import { open, readFile, rm } from 'node:fs/promises'
 import type { IncomingMessage } from 'node:http'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { runStorageJob } from '../../../model/thread-pool.ts'
 import type { Database } from '../../../storage/database.ts'
 import { writeDurably } from '../../../storage/engine/directory.ts'
 import { ImageError, readImage } from '../../../storage/snapshots/image.ts'
@@ -116,7 +117,7 @@ export class SnapshotFetcher {
     if (isIncomplete || applied.index !== index || applied.term !== term) await database.restore(images.read(file))
     if (log.termOf(index) !== term || log.lastIndex < index) await log.reset(index, term)
     await rm(markerPath, { force: true })
-    await rm(file.path, { force: true })
+    await images.remove(file.path)
     this.#complete = this.#complete.filter((id) => id.index > index)
     onProgress({ from: '', index, bytes, totalBytes: bytes, state: 'installed' })
   }
@@ -162,7 +163,7 @@ export class SnapshotFetcher {
     let reportedAt = 0
     try {
       for await (const chunk of response as AsyncIterable<Buffer>) {
-        await part.write(chunk)
+        await runStorageJob(() => part.write(chunk))
         bytes += chunk.length
         if (performance.now() - reportedAt < progressMs) continue
         reportedAt = performance.now()
@@ -177,7 +178,7 @@ export class SnapshotFetcher {
       const { rows } = await readImage(createReadStream(path))
       for await (const batch of rows) void batch
     } catch (error) {
-      await rm(path, { force: true })
+      await images.remove(path)
       throw error
     }
   }

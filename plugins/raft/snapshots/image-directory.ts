@@ -2,6 +2,7 @@ import { createReadStream } from 'node:fs'
 import { open, readdir, rename, rm, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Readable } from 'node:stream'
+import { runBackgroundJob } from '../../../model/thread-pool.ts'
 import { makeDirectory, syncDirectory } from '../../../storage/engine/directory.ts'
 import type { EntryId } from '../core/index.ts'
 
@@ -55,7 +56,7 @@ export class ImageDirectory {
   async complete (id: EntryId): Promise<ImageFile> {
     const part = this.partPath(id)
     const file = await open(part, 'r+')
-    await file.sync()
+    await runBackgroundJob(() => file.sync())
     await file.close()
     await rename(part, this.#imagePath(id))
     await syncDirectory(this.#path)
@@ -71,8 +72,13 @@ export class ImageDirectory {
     const names = ids.map(imageName)
     for (const file of await readdir(this.#path)) {
       const [name = ''] = file.split('.')
-      if (!names.includes(name) && parseImageName(name) !== null) await rm(join(this.#path, file), { force: true })
+      if (!names.includes(name) && parseImageName(name) !== null) await this.remove(join(this.#path, file))
     }
+  }
+
+  /** Deletes an image if it exists. Deleting a large file can take seconds. */
+  remove (path: string): Promise<void> {
+    return runBackgroundJob(() => rm(path, { force: true }))
   }
 
   #imagePath (id: EntryId): string {
