@@ -1,5 +1,5 @@
 /**
- * Types for the part of rocksdb-native 3.18.1 that storage/engine/rocksdb.ts uses. The package does not include types.
+ * Types for the part of rocksdb-native 3.18.1 that storage/engine uses. The package does not include types.
  */
 declare module 'rocksdb-native' {
   interface RangeOptions {
@@ -18,6 +18,10 @@ declare module 'rocksdb-native' {
     on (event: 'readable' | 'close', listener: () => void): void
     on (event: 'error', listener: (error: Error) => void): void
     destroy (): void
+    /** The steps of the stream. Each step runs one job in the thread pool. */
+    _open (done: (error: Error | null) => void): void
+    _read (done: (error: Error | null) => void): void
+    _destroy (done: (error: Error | null) => void): void
   }
 
   interface ReadBatch {

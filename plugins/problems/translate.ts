@@ -1,6 +1,7 @@
 import type { FastifyError, FastifyRequest } from 'fastify'
 import type { ErrorObject } from 'ajv'
 import { Problem } from '../../model/problem.ts'
+import { ReadError } from '../../storage/engine/store.ts'
 import { explain, type RequestPart } from './reason.ts'
 
 /**
@@ -9,6 +10,7 @@ import { explain, type RequestPart } from './reason.ts'
  */
 export function toProblem (error: unknown, request: FastifyRequest): Problem {
   if (error instanceof Problem) return error
+  if (error instanceof ReadError) return new Problem('STORAGE_FAILED', { reason: error.message }, { cause: error })
   if (!(error instanceof Error)) return internal(new Error(`thrown value is not an error: ${String(error)}`), request)
   const { code, statusCode, validation, validationContext } = error as FastifyError
   if (validation !== undefined) {

@@ -8,22 +8,17 @@ import { blockKeyOf, findChange, packChanges, scanChanges, splitBlocks } from '.
 import { makeDirectory } from './directory.ts'
 import { lockHolder } from './lock-holder.ts'
 import { explainNativeFailure } from './native-failure.ts'
+import { nativeScan } from './native-scan.ts'
 import { SpaceReclaimer } from './space-reclaimer.ts'
 import { WriteBatcher } from './write-batcher.ts'
 import { Problem } from '../../model/problem.ts'
 import {
-  families, RowOperations, type Batch, type CompleteWrite, type Family, type GetOptions, type Range, type Row,
-  type RowKey, type RowOperation, type ScanOptions, type Store, type View,
+  families, ReadError, RowOperations, type Batch, type CompleteWrite, type Family, type GetOptions, type Range,
+  type Row, type RowKey, type RowOperation, type ScanOptions, type Store, type View,
 } from './store.ts'
 
 /** `inFamily` and `NativeOperations` depend on internals of exactly this version. */
 const pinnedVersion = '3.18.1'
-
-/**
- * Number of rows that a scan reads at a time. With more rows, large values would need too much memory. With fewer rows,
- * scans would be slower.
- */
-const scanRows = 128
 
 /** Minimum capacity of a native batch. A batch grows by doubling its capacity, so the capacity must not be 0. */
 const operationsMin = 8
@@ -137,7 +132,8 @@ class RocksStore implements Store {
       const values: Array<Buffer | null> = []
       // The batch reports its rows in order. A promise for each row would cost more than the read.
       const receiver = {
-        resolve: (value: Buffer | null) => { if (values.push(value) === rows.length) resolve(values) }, reject,
+        resolve: (value: Buffer | null) => { if (values.push(value) === rows.length) resolve(values) },
+        reject: (error: Error) => reject(new ReadError(error)),
       }
       for (const row of rows) {
         batch._operations.push(this.#native.read(row))
@@ -186,9 +182,10 @@ class RocksStore implements Store {
     }
     return {
       async get (family, key) {
-        const session = sessionOf(family)
-        if (family !== 'changes') return session.get(key)
-        return findChange(key, ...await Promise.all([session.get(key), session.get(blockKeyOf(key))]))
+        const read = (key: Buffer): Promise<Buffer | null> => (
+          sessionOf(family).get(key).catch((error: Error) => { throw new ReadError(error) }))
+        if (family !== 'changes') return read(key)
+        return findChange(key, ...await Promise.all([read(key), read(blockKeyOf(key))]))
       },
       async * scan (family, range, options) {
         for await (const rows of scanFamily(sessionOf(family), family, range, options)) yield * rows
@@ -255,36 +252,8 @@ class RocksStore implements Store {
 }
 
 function scanFamily (session: RocksDB, family: Family, range: Range, options?: ScanOptions): AsyncGenerator<Row[]> {
-  if (family !== 'changes') return scanSession(session, range, options)
-  return scanChanges((stored, limits) => scanSession(session, stored, limits), range, options)
-}
-
-async function * scanSession (
-  session: RocksDB, range: Range, { reverse = false, limit }: ScanOptions = {}
-): AsyncGenerator<Row[]> {
-  // The scan ends when RocksDB returns fewer rows than `capacity`. If the capacity is higher than the limit, the first
-  // response therefore ends the scan.
-  const capacity = limit === undefined ? scanRows : Math.min(limit + 1, scanRows)
-  const iterator = session.iterator({
-    gte: range.start, lt: range.end, reverse, capacity, ...(limit === undefined ? {} : { limit }),
-  })
-  let fault: Error | null = null
-  let wake = (): void => {}
-  iterator.on('readable', () => wake())
-  iterator.on('error', (error) => { fault = error })
-  iterator.on('close', () => wake())
-  try {
-    for (;;) {
-      const rows: Row[] = []
-      for (let row = iterator.read(); row !== null; row = iterator.read()) rows.push(row)
-      if (rows.length > 0) yield rows
-      else if (fault !== null) throw fault
-      else if (iterator.destroyed) return
-      else await new Promise<void>((resolve) => { wake = resolve })
-    }
-  } finally {
-    iterator.destroy()
-  }
+  if (family !== 'changes') return nativeScan(session, range, options)
+  return scanChanges((stored, limits) => nativeScan(session, stored, limits), range, options)
 }
 
 /**

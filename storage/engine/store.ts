@@ -66,6 +66,16 @@ export interface Batch extends RowOperations {
 /** Adds the last operations of a write. */
 export type CompleteWrite = (operations: RowOperations) => void
 
+/** Thrown by every read that reaches a damaged or unreadable file. Such a read never returns fewer rows instead. */
+export class ReadError extends Error {
+  readonly code = 'STORAGE_READ'
+
+  constructor (cause: Error) {
+    super(cause.message, { cause })
+    this.name = 'ReadError'
+  }
+}
+
 /** A consistent snapshot of the whole store. */
 export interface View {
   get (family: Family, key: Buffer): Promise<Buffer | null>
