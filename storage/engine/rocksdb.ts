@@ -12,6 +12,7 @@ import { nativeScan } from './native-scan.ts'
 import { SpaceReclaimer } from './space-reclaimer.ts'
 import { WriteBatcher } from './write-batcher.ts'
 import { Problem } from '../../model/problem.ts'
+import { runBackgroundJob } from '../../model/thread-pool.ts'
 import {
   families, ReadError, RowOperations, type Batch, type CompleteWrite, type Family, type GetOptions, type Range,
   type Row, type RowKey, type RowOperation, type ScanOptions, type Store, type View,
@@ -239,7 +240,8 @@ class RocksStore implements Store {
   async flush (): Promise<void> {
     const writes = this.#writes.pending()
     if (writes !== null) await this.#waitForWrites(writes)
-    await Promise.all(families.map((family) => this.#sessions[family].flush()))
+    // Each call occupies a thread until its table is synced, and RocksDB writes only one table at a time.
+    for (const family of families) await runBackgroundJob(() => this.#sessions[family].flush())
   }
 
   async close (): Promise<void> {
