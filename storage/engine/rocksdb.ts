@@ -6,6 +6,7 @@ import type RocksDB from 'rocksdb-native'
 import type { NativeOperation, ReadBatch } from 'rocksdb-native'
 import { blockKeyOf, findChange, packChanges, scanChanges, splitBlocks } from './change-blocks.ts'
 import { makeDirectory } from './directory.ts'
+import { InfoLog } from './info-log.ts'
 import { lockHolder } from './lock-holder.ts'
 import { explainNativeFailure } from './native-failure.ts'
 import { nativeScan } from './native-scan.ts'
@@ -48,6 +49,7 @@ export async function openRocksStore (directory: string): Promise<Store> {
   // RocksDB renames the file `LOG` of the running process before it checks the lock, so check the lock first.
   const holder = await lockHolder(join(directory, 'LOCK'))
   if (holder !== null && holder !== process.pid) throw lockedError(directory, holder)
+  await InfoLog.keepOnlyLast(directory)
   const root = new Native(directory, {
     columnFamilies: families.map((name) => new Native.ColumnFamily(name, {
       writeBufferSize: 32 * 1024 * 1024,
@@ -61,7 +63,9 @@ export async function openRocksStore (directory: string): Promise<Store> {
   } catch (error) {
     throw openError(resolve(directory), error)
   }
-  return new RocksStore(root, openSessions(root))
+  // Windows does not allow changes to the open file.
+  const infoLog = await InfoLog.takeOver(directory).catch(() => null)
+  return new RocksStore(root, openSessions(root), infoLog)
 }
 
 /**
@@ -81,7 +85,7 @@ export async function openDamagedStore (directory: string): Promise<{ store: Sto
     const root = new Native(directory, { columnFamilies: [...families], readOnly: true, bestEffortsRecovery })
     try {
       await root.ready()
-      return { store: new RocksStore(root, openSessions(root)), problem }
+      return { store: new RocksStore(root, openSessions(root), null), problem }
     } catch (error) {
       problem = errorReason(error)
     }
@@ -103,9 +107,11 @@ class RocksStore implements Store {
   readonly #writes = new WriteBatcher((operations) => this.#write(operations))
   #hasFailed = false
   readonly #space: SpaceReclaimer
+  readonly #infoLog: InfoLog | null
 
-  constructor (root: RocksDB, sessions: Record<Family, RocksDB>) {
+  constructor (root: RocksDB, sessions: Record<Family, RocksDB>, infoLog: InfoLog | null) {
     this.#root = root
+    this.#infoLog = infoLog
     this.#sessions = sessions
     this.#native = new NativeOperations(sessions)
     this.#space = new SpaceReclaimer(sessions, () => this.flush())
@@ -250,6 +256,7 @@ class RocksStore implements Store {
     await this.#space.close()
     for (const family of families) await this.#sessions[family].close()
     await this.#root.close()
+    await this.#infoLog?.close()
   }
 }
 
