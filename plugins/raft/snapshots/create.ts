@@ -99,6 +99,10 @@ export class SnapshotCreator {
         if (this.#closed) throw new Error('the node is shutting down')
         await runStorageJob(() => part.write(chunk))
       }
+    } catch (error) {
+      // The next attempt uses another file name.
+      await images.remove(images.partPath(id))
+      throw error
     } finally {
       await part.close()
     }

@@ -1,3 +1,4 @@
+import { readdirSync } from 'node:fs'
 import t from 'tap'
 import { ImageDirectory } from '../../../plugins/raft/snapshots/image-directory.ts'
 import { SnapshotCreator } from '../../../plugins/raft/snapshots/create.ts'
@@ -5,6 +6,8 @@ import { openRocksStore } from '../../../storage/engine/rocksdb.ts'
 import { appliedConfiguration } from '../../../plugins/raft/replica/configuration-row.ts'
 import { emptyConfiguration } from '../../../plugins/raft/core/index.ts'
 import { Database } from '../../../storage/database.ts'
+import { filled } from '../../support/database/filled-database.ts'
+import { toggleDamage } from '../../support/disks/damaged-table.ts'
 import { tempDir } from '../../support/temp-dir.ts'
 import { waitFor } from '../../support/wait-for.ts'
 
@@ -40,4 +43,25 @@ t.test('reuses a snapshot until the configuration changes, and keeps later log e
   t.match(snapshots.latest(0), { index: 2, configuration: { voters: [a], learners: [b] } })
   t.equal(snapshots.file(1, 1), null)
   await snapshots.close()
+})
+
+t.test('leaves no file if the database is damaged', async (t) => {
+  const [directory, images] = [tempDir(t), tempDir(t)]
+  const original = await filled(await openRocksStore(directory), 100)
+  await original.flush()
+  await original.close()
+  toggleDamage(directory, 'entries', 0)
+  const database = await Database.open(await openRocksStore(directory))
+  t.teardown(() => database.close())
+  const failures: Error[] = []
+  const snapshots = new SnapshotCreator({
+    database,
+    images: await ImageDirectory.open(images),
+    onCreated: () => {},
+    onFailure: (error) => { failures.push(error) },
+  })
+  snapshots.latest(0)
+  await waitFor(() => failures.length === 1, 'the failure')
+  t.match(failures[0]!.message, /checksum mismatch/)
+  t.strictSame(readdirSync(images), [])
 })
