@@ -45,11 +45,8 @@ const kinds = { header: 1, rows: 2, end: 3 }
 
 /** A block of rows is complete when its rows have at least this size. */
 const blockBytes = 64 * 1024
-/**
- * Maximum size of a block. Without this limit, a damaged length could cause a huge allocation of memory. A request of
- * maximum size still fits in a block.
- */
-const blockBytesMax = 512 * 1024 * 1024
+/** Only a block that ends with a large row is longer. The sizes of all its rows are in this many bytes. */
+const usualBytesMax = 1024 * 1024
 
 /**
  * Exports all rows of all families at one log position. The leader sends an image to a node if the Raft log no
@@ -203,6 +200,14 @@ function decodeRows (content: Buffer): ImageRow[] {
   return rows
 }
 
+/** Returns true if the rows whose sizes are in the start of a block end exactly at `length`. */
+function rowsEndAt (start: Buffer, length: number): boolean {
+  const skipBytes = (at: number): number => at + 4 > usualBytesMax ? Infinity : at + 4 + start.readUInt32BE(at)
+  let at = 0
+  while (at < length) at = skipBytes(skipBytes(at + 1))
+  return at === length
+}
+
 function damaged (): ImageError {
   return new ImageError('IMAGE_DAMAGED',
     'the snapshot image is damaged: checksum mismatch. Create or transfer it again.')
@@ -219,7 +224,8 @@ class BlockReader {
     this.#chunks = chunks[Symbol.asyncIterator]()
   }
 
-  async take (length: number): Promise<Buffer> {
+  /** Returns at least `length` bytes, without consuming them. */
+  async #peek (length: number): Promise<Buffer> {
     while (this.#waitingBytes < length) {
       const { done, value } = await this.#chunks.next()
       if (done === true) {
@@ -228,7 +234,12 @@ class BlockReader {
       this.#waiting.push(value)
       this.#waitingBytes += value.length
     }
-    const whole = this.#waiting.length === 1 ? this.#waiting[0]! : Buffer.concat(this.#waiting)
+    if (this.#waiting.length !== 1) this.#waiting = [Buffer.concat(this.#waiting)]
+    return this.#waiting[0]!
+  }
+
+  async take (length: number): Promise<Buffer> {
+    const whole = await this.#peek(length)
     const taken = whole.subarray(0, length)
     this.#waiting = [whole.subarray(length)]
     this.#waitingBytes = whole.length - length
@@ -240,7 +251,10 @@ class BlockReader {
     const head = await this.take(5)
     const kind = head.readUInt8(0)
     const length = head.readUInt32BE(1)
-    if (length > blockBytesMax) throw damaged()
+    // The checksum would reveal a wrong length only after that many bytes are in memory.
+    const isPlausible = length <= usualBytesMax ||
+      (kind === kinds.rows && rowsEndAt(await this.#peek(usualBytesMax), length))
+    if (!isPlausible) throw damaged()
     const content = await this.take(length)
     const expected = this.#checksum
     if ((await this.take(4)).readUInt32BE() !== expected) throw damaged()

@@ -112,6 +112,26 @@ t.test('detects missing, duplicate and reordered chunks', async (t) => {
   }
 })
 
+t.test('rejects a wrong length without reading that many bytes', async (t) => {
+  const chunks = await imageChunks(await filled(new MemoryStore(), 3, 'x'.repeat(2_000_000)))
+  let rows = 0
+  for await (const chunk of (await readImage(streamed(chunks))).rows) {
+    rows += chunk.filter(({ value }) => value.length > 2_000_000).length
+  }
+  t.equal(rows, 9, 'accepts large rows')
+  for (const index of [0, 1, chunks.length - 2, chunks.length - 1]) {
+    const damaged = Buffer.from(chunks[index]!)
+    damaged.writeUInt32BE(500_000_000, index === 0 ? 9 : 1)
+    let bytes = 0
+    async function * largeImage (): AsyncGenerator<Buffer> {
+      yield * [...chunks.slice(0, index), damaged]
+      for (const chunk = Buffer.alloc(65_536); bytes < 600_000_000; bytes += chunk.length) yield chunk
+    }
+    await t.rejects(async () => { for await (const chunk of (await readImage(largeImage())).rows) void chunk }, { code: 'IMAGE_DAMAGED' })
+    t.ok(bytes < 2_000_000, `read ${bytes} bytes after block ${index}`)
+  }
+})
+
 t.test('returns no rows from a damaged block', async (t) => {
   const image = Buffer.concat(await imageChunks(await filled(new MemoryStore(), 1000)))
   const at = image.length >> 1
