@@ -19,6 +19,10 @@ export function renumber (command: Command, last: number, start: number): Comman
       return renumberWrite(command, moved)
     case 'writes':
       return { ...command, writes: command.writes.map((write) => renumberWrite(write, moved)) }
+    case 'trim':
+      return { ...command, firstRevision: moved(command.firstRevision) }
+    case 'trim-tenants':
+      return { ...command, revisions: command.revisions.map(moved) }
     default:
       return command
   }
