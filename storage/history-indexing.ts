@@ -28,7 +28,7 @@ const progressMs = 5000
 const emptyValue = Buffer.alloc(0)
 
 /**
- * Builds the indexes of the history for all changes that an earlier release has written.
+ * Builds the indexes of the history for all changes that an earlier release or a restore has written.
  *
  * @returns the oldest revision at which values can be read. If the history was already trimmed, some older values are
  * unknown, so this is the revision at the end of the build.

@@ -50,7 +50,8 @@ export async function useBackup (
 
 async function unpack (file: FileHandle, total: number, store: Store): Promise<void> {
   const chunks = file.createReadStream({ start: 0, end: total - 1, autoClose: false })
-  await withProgress({ label: 'unpacking', unit: 'bytes', total }, (update) => restoreBackup(store, readBackup(counted(chunks, update))))
+  await withProgress({ label: 'unpacking', unit: 'bytes', total }, (update) => (
+    restoreBackup(store, readBackup(counted(chunks, update)), { hasPast: false })))
 }
 
 async function * allValues (store: Store): ReturnType<Source> {

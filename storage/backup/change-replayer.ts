@@ -1,11 +1,16 @@
 import { Database } from '../database.ts'
 import type { Store } from '../engine/store.ts'
+import type { HistoryGap } from '../rows/history-gap.ts'
 import { expiryKey, requestKey } from '../rows/keys.ts'
 import { decodeRequest } from '../rows/outcomes.ts'
+import { decodeTenantList, tenantListRange } from '../rows/tenant-lists.ts'
 import type { Command, Operation, Outcome } from '../../model/types.ts'
 import { decodeLines, type BackupChange, type BackupHeader, type BackupRequest } from './lines.ts'
 import { BackupError } from './members.ts'
 import { putRequest } from './row-writer.ts'
+
+/** A command loads all changes that it removes, and changes can be large. */
+const trimmedPerCommand = 128
 
 /**
  * Applies the changes in the later parts of a backup to the restored data of the first part. All revisions, ids and
@@ -14,6 +19,8 @@ import { putRequest } from './row-writer.ts'
 export class ChangeReplayer {
   readonly #store: Store
   readonly #database: Database
+  /** The gaps of the current part. */
+  #gaps: HistoryGap[] = []
 
   private constructor (store: Store, database: Database) {
     this.#store = store
@@ -30,6 +37,7 @@ export class ChangeReplayer {
     for (const line of decodeLines(content)) {
       if ('change' in line) changes.push(line.change)
       else if ('request' in line) requests.push(line.request)
+      else if ('gap' in line) this.#gaps.push(line.gap)
     }
     const outcomes = await this.#apply(changes.map(commandOf))
     for (const [at, { revision }] of changes.entries()) {
@@ -40,14 +48,27 @@ export class ChangeReplayer {
     await this.#putRequests(requests)
   }
 
-  /** Trims the history, so that it starts at the same revision as in the original database. */
+  /** Trims the history, so that it has the same start and the same gaps as in the original database. */
   async finish ({ firstRevision, revision }: BackupHeader): Promise<void> {
     const database = this.#database
     if (database.revision !== revision) throw rejected(revision, 'it is missing')
     while (database.firstRevision < firstRevision) {
       await this.#apply([{ kind: 'trim', timestamp: database.timestamp, firstRevision }])
     }
+    for (const gap of this.#gaps.splice(0)) await this.#trimTenant(gap)
     await database.waitForWrites()
+  }
+
+  async #trimTenant ({ tenants, until }: HistoryGap): Promise<void> {
+    const { store, firstRevision, timestamp } = this.#database
+    const id = tenants.at(-1)!
+    for await (const rows of store.scanChunks('history', tenantListRange(id, firstRevision, until + 1))) {
+      const revisions = rows.flatMap(decodeTenantList)
+        .filter(({ tenant, revision }) => tenant === id && revision <= until).map(({ revision }) => revision)
+      for (let at = 0; at < revisions.length; at += trimmedPerCommand) {
+        await this.#apply([{ kind: 'trim-tenants', timestamp, revisions: revisions.slice(at, at + trimmedPerCommand) }])
+      }
+    }
   }
 
   async #apply (commands: Command[]): Promise<Array<Outcome | null>> {

@@ -22,7 +22,7 @@ export class BackupContents {
     const directory = await mkdtemp(join(tmpdir(), 'changewell-backup-'))
     const contents = new BackupContents(await openRocksStore(directory), directory)
     try {
-      await restoreBackup(contents.#store, items)
+      await restoreBackup(contents.#store, items, { hasPast: false })
       return contents
     } catch (error) {
       await contents.close()

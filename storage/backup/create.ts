@@ -10,6 +10,7 @@ import type { HistoryGap } from '../rows/history-gap.ts'
 import { decodePosition } from '../rows/meta.ts'
 import { decodeRequest } from '../rows/outcomes.ts'
 import { packOutcome } from '../rows/packed-outcome.ts'
+import { earlierStates } from './earlier-states.ts'
 import {
   backupVersion, encodeChangeLine, encodeLine, type BackupCollection, type BackupEnd, type BackupHeader,
 } from './lines.ts'
@@ -49,8 +50,11 @@ export async function createBackup (view: View, { release, tenant, continued = n
     if (tenant !== undefined && top === null) throw new Problem('TENANT_NOT_FOUND', { tenant })
     const header = await readHeader(view, release, continued?.revision ?? null)
     if (top !== null) header.tenant = { id: String(top.id), name: top.name }
-    if (continued !== null) assertContinues(header, await readGaps(view), continued)
-    const lines = continued === null ? allLines(view, header, catalog, top) : newLines(view, header, continued.revision)
+    const gaps = [...(await readGaps(view)).values()]
+    if (continued !== null) assertContinues(header, gaps, continued)
+    const lines = continued === null
+      ? allLines(view, header, gaps, catalog, top)
+      : newLines(view, header, gaps, continued.revision)
     let isStarted = false
     const start = (): void => { isStarted = true }
     return {
@@ -66,19 +70,20 @@ export async function createBackup (view: View, { release, tenant, continued = n
 
 /** Checks that this database has all changes since the end of the existing backup. */
 function assertContinues (
-  { clusterId, revision, firstRevision }: BackupHeader, gaps: Map<number, HistoryGap>, continued: Pick<BackupEnd, 'clusterId' | 'revision'>
+  { clusterId, revision, firstRevision }: BackupHeader, gaps: HistoryGap[], continued: Pick<BackupEnd, 'clusterId' | 'revision'>
 ): void {
   const since = continued.revision
   if (continued.clusterId !== clusterId) throw new Problem('BACKUP_OTHER_CLUSTER', { backup: continued.clusterId, cluster: clusterId })
   if (since > revision) throw new Problem('REVISION_AHEAD', { since, revision })
-  const complete = Math.max(firstRevision, ...[...gaps.values()].map(({ until }) => until + 1))
+  const complete = Math.max(firstRevision, ...gaps.map(({ until }) => until + 1))
   if (since + 1 < complete) {
     throw new Problem('BACKUP_OUTDATED', { reason: `it ends at revision ${since}, but the history now starts at revision ${complete}` })
   }
 }
 
 async function readHeader (view: View, release: string, since: number | null): Promise<BackupHeader> {
-  const { revision, firstRevision, timestamp, retentionTime } = decodePosition(await view.get('meta', metaKeys.applied))
+  const { revision, firstRevision, timestamp, retentionTime, indexedSince } =
+    decodePosition(await view.get('meta', metaKeys.applied))
   const settings = await view.get('meta', metaKeys.settings)
   return {
     version: backupVersion,
@@ -87,6 +92,7 @@ async function readHeader (view: View, release: string, since: number | null): P
     since,
     revision,
     firstRevision,
+    ...(since === null && indexedSince !== null ? { statesSince: indexedSince } : {}),
     timestamp: new Date(timestamp).toISOString(),
     retentionTime: new Date(retentionTime).toISOString(),
     settings: settings === null ? null : JSON.parse(settings.toString()) as BackupHeader['settings'],
@@ -115,11 +121,12 @@ async function * toMembers (
       for (const piece of pieces) {
         waiting.push(piece)
         bytes += piece.length
+        // Only the last piece of a line ends with a line feed.
+        if (bytes < memberBytes || piece.at(-1) !== 0x0a) continue
+        yield Buffer.concat(waiting, bytes)
+        waiting = []
+        bytes = 0
       }
-      if (bytes < memberBytes) continue
-      yield Buffer.concat(waiting, bytes)
-      waiting = []
-      bytes = 0
     }
     if (bytes > 0) yield Buffer.concat(waiting, bytes)
     const { clusterId, revision } = header
@@ -133,7 +140,9 @@ async function * toMembers (
  * Returns each change once. The changes in the feeds of tenants come first, including changes that are no longer in the
  * history.
  */
-async function * allLines (view: View, header: BackupHeader, catalog: Catalog, top: TenantNode | null): Lines {
+async function * allLines (
+  view: View, header: BackupHeader, gaps: HistoryGap[], catalog: Catalog, top: TenantNode | null
+): Lines {
   const parents = (top?.path ?? []).slice(0, -1).map((id) => catalog.tenantById(id)!)
   const isIncluded = (scope: Scope): boolean => top === null || scope.tenants.includes(top.id) ||
     (scope.type.startsWith('tenant-') && parents.some(({ id }) => id === scope.tenants.at(-1)))
@@ -147,8 +156,7 @@ async function * allLines (view: View, header: BackupHeader, catalog: Catalog, t
     }
     yield { pieces, changes: 0 }
   }
-  const gaps = [...(await readGaps(view)).values()].filter((gap) => top === null || gap.tenants.includes(top.id))
-  yield { pieces: gaps.map((gap) => encodeLine('gap', gap)), changes: 0 }
+  yield gapLines(gaps.filter((gap) => top === null || gap.tenants.includes(top.id)))
   const current = new RevisionSet()
   for (const { id } of tenants) {
     for await (const rows of view.scanChunks('tenant_changes', tenantRange(id))) {
@@ -163,16 +171,27 @@ async function * allLines (view: View, header: BackupHeader, catalog: Catalog, t
       .map(({ key, value }) => decodeChange(readU64(key, 0), value)).filter(({ scope }) => isIncluded(scope))
     yield { pieces: changes.flatMap((change) => encodeChangeLine(change, false)), changes: changes.length }
   }
+  // All earlier states follow from a complete history.
+  if (header.statesSince !== undefined && (header.firstRevision > 1 || gaps.length > 0)) {
+    const idsOf = (nodes: Iterable<TenantNode>): Set<number> => new Set([...nodes].map(({ id }) => id))
+    const selection = top === null ? null : { tenants: idsOf(catalog.tenants(top)), parents: idsOf(parents) }
+    for await (const pieces of earlierStates(view, header, selection, current)) yield { pieces, changes: 0 }
+  }
   // A backup of one tenant has no idempotency keys, because the outcome of a write can contain data of other tenants.
   if (top === null) yield * requestLines(view, 0)
 }
 
-async function * newLines (view: View, { revision }: BackupHeader, since: number): Lines {
+async function * newLines (view: View, { revision }: BackupHeader, gaps: HistoryGap[], since: number): Lines {
+  yield gapLines(gaps)
   for await (const rows of view.scanChunks('changes', changeRange(since + 1, revision + 1))) {
     const changes = rows.map(({ key, value }) => decodeChange(readU64(key, 0), value))
     yield { pieces: changes.flatMap((change) => encodeChangeLine(change, false)), changes: changes.length }
   }
   yield * requestLines(view, since)
+}
+
+function gapLines (gaps: HistoryGap[]): { pieces: Buffer[], changes: number } {
+  return { pieces: gaps.map((gap) => encodeLine('gap', gap)), changes: 0 }
 }
 
 /** @param since omits requests that were certainly executed before this revision */

@@ -1,4 +1,5 @@
 import type { LostRange } from '../apply/cluster.ts'
+import type { Mutation } from '../catalog.ts'
 import { firstPosition } from '../new-cluster.ts'
 import type { Change, Scope } from '../rows/change.ts'
 import type { HistoryGap } from '../rows/history-gap.ts'
@@ -7,7 +8,10 @@ import type { StoredRequest } from '../rows/outcomes.ts'
 import type { PackedOutcome } from '../rows/packed-outcome.ts'
 import type { CollectionIds, Settings } from '../../model/types.ts'
 
-/** Version of the backup format. A release reads its own version and all earlier ones. */
+/**
+ * Version of the backup format. A release reads its own version and all earlier ones. Readers ignore unknown lines and
+ * fields, so additions need no new version.
+ */
 export const backupVersion = 1
 
 /** The first line of each part. */
@@ -22,6 +26,11 @@ export interface BackupHeader {
   revision: number
   /** The oldest revision in the history. */
   firstRevision: number
+  /**
+   * The oldest revision whose state this part contains, if the history reaches back that far. Absent in later parts,
+   * and if a trimmed history comes without the lines `trimmed` and `undo`.
+   */
+  statesSince?: number
   /** Time of the last change, as ISO 8601. */
   timestamp: string
   /** See `Position.retentionTime`. ISO 8601. */
@@ -81,11 +90,18 @@ export interface BackupRequest extends Omit<StoredRequest, 'fingerprint' | 'outc
   fingerprint: string
 }
 
+/** How to undo a change to tenants and collections. */
+export interface BackupUndo {
+  revision: number
+  mutations: Mutation[]
+}
+
 interface Lines {
   backup: BackupHeader
   tenant: BackupTenant
   collection: BackupCollection
   gap: HistoryGap
+  undo: BackupUndo
   request: BackupRequest
   end: BackupEnd
 }
@@ -114,6 +130,15 @@ export function encodeChangeLine ({ scope, text }: Change, isCurrent: boolean): 
   return [changeMark, text, lastEncoded.bytes]
 }
 
+const trimmedMark = Buffer.from('{"trimmed":')
+const trimmedEnd = Buffer.from('}\n')
+
+/** Encodes the value that a key had before its first change in the history. The content is the line of a change. */
+export function encodeTrimmedLine (change: Change): Buffer {
+  const line = Buffer.concat(encodeChangeLine(change, false))
+  return Buffer.concat([trimmedMark, line.subarray(0, -1), trimmedEnd])
+}
+
 /** A change in a backup. */
 export interface BackupChange {
   /** The JSON text that feed readers receive. */
@@ -131,17 +156,23 @@ export interface BackupChange {
   isCurrent: boolean
 }
 
-export type BackupLine = { change: BackupChange } | { [Kind in keyof Lines]: { [K in Kind]: Lines[Kind] } }[keyof Lines]
+export type BackupLine = { change: BackupChange } | { trimmed: BackupChange } |
+  { [Kind in keyof Lines]: { [K in Kind]: Lines[Kind] } }[keyof Lines]
 
 /** Decodes all lines in the content of a gzip member. */
 export function * decodeLines (content: Buffer): Generator<BackupLine> {
   for (let start = 0; start < content.length;) {
     const end = content.indexOf(0x0a, start)
     const line = content.subarray(start, end)
-    const isChange = line.subarray(0, changeMark.length).equals(changeMark)
-    yield isChange ? { change: decodeChangeLine(line) } : JSON.parse(line.toString()) as BackupLine
+    if (startsWith(line, changeMark)) yield { change: decodeChangeLine(line) }
+    else if (startsWith(line, trimmedMark)) yield { trimmed: decodeChangeLine(line.subarray(trimmedMark.length, -1)) }
+    else yield JSON.parse(line.toString()) as BackupLine
     start = end + 1
   }
+}
+
+function startsWith (line: Buffer, mark: Buffer): boolean {
+  return line.subarray(0, mark.length).equals(mark)
 }
 
 interface Place {

@@ -1,7 +1,7 @@
 import type { Store } from '../engine/store.ts'
 import { startNewCluster, type NewCluster } from '../new-cluster.ts'
 import { metaKeys } from '../rows/keys.ts'
-import { checkFormat } from '../rows/meta.ts'
+import { checkFormat, decodePosition } from '../rows/meta.ts'
 import { ChangeReplayer } from './change-replayer.ts'
 import { positionOf, type BackupHeader } from './lines.ts'
 import type { BackupItem } from './read.ts'
@@ -16,11 +16,12 @@ export interface RestoredCluster extends NewCluster {
  * Restores a backup into an empty store, as the data of a new cluster. The first part contains all data and is written
  * as rows. The later parts contain only changes, which are applied again.
  *
- * @param now milliseconds since 1970
+ * @param options.now milliseconds since 1970
+ * @param options.hasPast false if only the current values are needed, which is faster
  * @throws BackupError, and the error of the store. After an error, the store is unusable.
  */
 export async function restoreBackup (
-  store: Store, items: AsyncIterable<BackupItem>, now = Date.now()
+  store: Store, items: AsyncIterable<BackupItem>, { now = Date.now(), hasPast = true } = {}
 ): Promise<RestoredCluster> {
   await checkFormat(store)
   let last: BackupHeader | null = null
@@ -29,7 +30,7 @@ export async function restoreBackup (
   for await (const item of items) {
     if (item.kind === 'header') {
       last = item.header
-      writer = last.since === null ? new RowWriter(store, last) : replayer ??= await ChangeReplayer.open(store)
+      writer = last.since === null ? new RowWriter(store, last, hasPast) : replayer ??= await ChangeReplayer.open(store)
     } else if (item.kind === 'lines') {
       await writer!.write(item.content)
     } else {
@@ -43,7 +44,8 @@ export async function restoreBackup (
   // count as lost.
   const ranges = tenant === undefined ? lostRanges : [{ after: 0, until: revision + 1 }]
   // The replayer counts the usage during the restore. Without a replayer, the node counts the usage when it starts.
-  const position = { ...positionOf(last!), hasUsage: replayer !== null }
+  const { hasUsage, indexedSince } = decodePosition(await store.get('meta', metaKeys.applied))
+  const position = { ...positionOf(last!), hasUsage, indexedSince }
   const started = startNewCluster(batch, position, ranges, now)
   await batch.write()
   await store.flush()

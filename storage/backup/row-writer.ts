@@ -1,14 +1,16 @@
 import type { Batch, Store } from '../engine/store.ts'
+import { buildHistoryIndex } from '../history-indexing.ts'
 import { encodeStoredChange } from '../rows/change.ts'
 import {
-  changeKey, collectionRowKey, expiryKey, gapKey, metaKeys, renameTag, requestKey, tagKey, tenantChangeKey,
-  tenantRowKey, valueKey,
+  catalogRevisionKey, changeKey, collectionRowKey, expiryKey, gapKey, metaKeys, renameTag, requestKey, tagKey,
+  tenantChangeKey, tenantRowKey, valueKey, versionKey,
 } from '../rows/keys.ts'
-import { encodeGap } from '../rows/history-gap.ts'
-import { encodePosition } from '../rows/meta.ts'
+import { encodeGap, type HistoryGap } from '../rows/history-gap.ts'
+import { encodePosition, type Position } from '../rows/meta.ts'
 import { encodeRequest } from '../rows/outcomes.ts'
 import { unpackOutcome } from '../rows/packed-outcome.ts'
 import { encodeTombstone, encodeValue } from '../rows/value.ts'
+import { encodeTrimmedVersion } from '../rows/versions.ts'
 import {
   decodeLines, positionOf, type BackupChange, type BackupCollection, type BackupHeader, type BackupRequest,
   type BackupTenant,
@@ -17,14 +19,18 @@ import {
 const emptyValue = Buffer.alloc(0)
 const nullData = Buffer.from('null')
 
-/** Writes the rows of the first part. No row depends on another row, so this needs no reads. */
+/** Writes the rows of the first part. Only the indexes depend on other rows. */
 export class RowWriter {
   readonly #store: Store
   readonly #header: BackupHeader
+  readonly #hasPast: boolean
   readonly #tenantIds = new Map<string, number>()
+  readonly #gaps = new Map<number, HistoryGap>()
   #writing: Promise<void> = Promise.resolve()
 
-  constructor (store: Store, header: BackupHeader) {
+  /** @param hasPast whether to build the indexes of the history */
+  constructor (store: Store, header: BackupHeader, hasPast: boolean) {
+    this.#hasPast = hasPast
     this.#store = store
     this.#header = header
   }
@@ -35,7 +41,9 @@ export class RowWriter {
       if ('change' in line) this.#change(batch, line.change)
       else if ('tenant' in line) this.#tenant(batch, line.tenant)
       else if ('collection' in line) this.#collection(batch, line.collection)
-      else if ('gap' in line) batch.put('catalog', gapKey(line.gap.tenants.at(-1)!), encodeGap(line.gap))
+      else if ('gap' in line) this.#gap(batch, line.gap)
+      else if ('trimmed' in line) putTrimmed(batch, line.trimmed)
+      else if ('undo' in line) batch.put('history', catalogRevisionKey(line.undo.revision), json(line.undo.mutations))
       else if ('request' in line) putRequest(batch, line.request)
     }
     // This write continues while the next lines are decoded.
@@ -46,9 +54,19 @@ export class RowWriter {
 
   async finish (): Promise<void> {
     await this.#writing
+    const position = positionOf(this.#header)
+    if (this.#hasPast) position.indexedSince = await this.#buildIndexes(position)
     const batch = this.#store.batch()
-    batch.put('meta', metaKeys.applied, encodePosition(positionOf(this.#header)))
+    batch.put('meta', metaKeys.applied, encodePosition(position))
     await batch.write()
+  }
+
+  /** Returns the oldest revision at which values can be read. */
+  async #buildIndexes (position: Position): Promise<number> {
+    const since = await buildHistoryIndex({
+      store: this.#store, position: () => position, gaps: () => this.#gaps, step: (run) => run(), onProgress: () => {},
+    })
+    return this.#header.statesSince ?? since
   }
 
   #tenant (batch: Batch, { id: idText, name, revision, trimmedRevision }: BackupTenant): void {
@@ -65,6 +83,12 @@ export class RowWriter {
     batch.put('catalog', collectionRowKey(tenant, id), json({ id, tenant, name, revision, ...(continues === undefined ? {} : { continues }) }))
   }
 
+  #gap (batch: Batch, gap: HistoryGap): void {
+    const tenant = gap.tenants.at(-1)!
+    this.#gaps.set(tenant, gap)
+    batch.put('catalog', gapKey(tenant), encodeGap(gap))
+  }
+
   #change (batch: Batch, change: BackupChange): void {
     const { revision, timestamp, scope: { type, tenants, collection, key, tags }, data = nullData, isCurrent } = change
     const tenant = tenants.at(-1) ?? 0
@@ -75,11 +99,17 @@ export class RowWriter {
         ? encodeTombstone(revision, timestamp)
         : encodeValue(revision, timestamp, data))
     }
-    if (revision < this.#header.firstRevision) return
+    // A current change stays in the feed of its tenant after it was removed from the history.
+    if (isCurrent && (revision < this.#header.firstRevision || revision <= (this.#gaps.get(tenant)?.until ?? 0))) return
     batch.put('changes', changeKey(revision), row)
     for (const tag of tags) batch.put('tags', tagKey(tag, revision), emptyValue)
     if (type === 'tenant-rename') batch.put('tags', tagKey(renameTag, revision), emptyValue)
   }
+}
+
+function putTrimmed (batch: Batch, { revision, scope, text }: BackupChange): void {
+  const key = versionKey(scope.tenants.at(-1)!, scope.collection, scope.key!, 0)
+  batch.put('history', key, encodeTrimmedVersion(revision, encodeStoredChange(scope, text)))
 }
 
 export function putRequest (batch: Batch, { key, fingerprint, expiresAt, outcome }: BackupRequest): void {

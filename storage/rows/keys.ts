@@ -131,6 +131,8 @@ const versionKind = 0x76
 const tenantListKind = 0x74
 const catalogRevisionKind = 0x63
 
+export const versionRows: Range = { start: Buffer.of(versionKind), end: Buffer.of(versionKind + 1) }
+
 /**
  * Key of a version of a key. Changes to the tenant or the collection itself are stored as versions of an empty key.
  * Keys cannot contain NUL, and each revision starts with this byte, so the versions of different keys do not overlap.

@@ -1,3 +1,4 @@
+import assert from 'node:assert/strict'
 import fc from 'fast-check'
 import t from 'tap'
 import { readBackup } from '../../storage/backup/read.ts'
@@ -5,10 +6,11 @@ import { restoreBackup } from '../../storage/backup/restore.ts'
 import { Database } from '../../storage/database.ts'
 import { startNewCluster } from '../../storage/new-cluster.ts'
 import { decodeLostRanges } from '../../storage/read/state.ts'
-import { metaKeys } from '../../storage/rows/keys.ts'
+import { catalogRevisionKey, metaKeys } from '../../storage/rows/keys.ts'
 import { decodePosition } from '../../storage/rows/meta.ts'
 import type { Store } from '../../storage/engine/store.ts'
 import type { Command } from '../../model/types.ts'
+import { answersOf, historyOf } from '../support/backup/answers.ts'
 import { createPart } from '../support/backup/create-part.ts'
 import { beginning, housekeeping, rejection, write } from '../support/database/arbitrary-commands.ts'
 import { allRows, applyAll, streamed } from '../support/database/filled-database.ts'
@@ -20,26 +22,65 @@ const idempotentWrite = fc.record({ write, key: fc.constantFrom('r', 's', 'кл�
   .map(({ write, key, keptMs }): Command => (
     { ...write, idempotency: { key, fingerprint: Buffer.alloc(16, key), expiresAt: write.timestamp + keptMs } }))
 
-const commands: fc.Arbitrary<Command[]> = fc.array(fc.oneof(
+/** A command that depends on the data. */
+type Step = Command | ((database: Database) => Promise<Command>)
+
+/** Removes the oldest changes of the cluster, or of a tenant and its descendants, as the leader does. */
+const trim: fc.Arbitrary<Step> = fc.record({ percent: fc.nat({ max: 100 }), which: fc.option(fc.nat(), { freq: 3 }) })
+  .map(({ percent, which }) => async (database) => {
+    const history = await historyOf(database)
+    const old = history.slice(0, Math.round(history.length * percent / 100))
+    if (which === null) return { kind: 'trim', timestamp: 1, firstRevision: (old.at(-1)?.revision ?? 0) + 1 }
+    const tenant = old[which % old.length]?.scope.tenants.at(-1) ?? 0
+    const revisions = old.filter(({ scope }) => scope.tenants.includes(tenant)).map(({ revision }) => revision)
+    return { kind: 'trim-tenants', timestamp: 1, revisions }
+  })
+
+/** Most random writes are rejected. These writes mostly succeed, so keys get several versions. */
+const simpleWrite = fc.record({
+  type: fc.constantFrom('put', 'put', 'put', 'delete'), tenant: fc.constantFrom('a', 'a/x', 'b'), key: fc.constantFrom('k', 'l'), data: fc.nat(),
+}).map(({ type, tenant, key, data }): Command => ({
+  kind: 'write',
+  timestamp: 1_000_000,
+  compare: [],
+  then: [{ type, tenant, collection: 'c', key, ...(type === 'put' ? { data: Buffer.from(String(data)) } : {}) }],
+}))
+
+const commands: fc.Arbitrary<Step[]> = fc.array(fc.oneof(
   { weight: 6, arbitrary: write },
+  { weight: 6, arbitrary: simpleWrite },
   { weight: 2, arbitrary: idempotentWrite },
+  { weight: 2, arbitrary: trim },
   { weight: 1, arbitrary: rejection },
   { weight: 1, arbitrary: housekeeping }
-), { maxLength: 12 })
+), { maxLength: 16, size: 'max' })
 
 /** Commands to apply before each part of the backup, and commands to apply after the restore. */
 const runs = fc.record({ before: fc.array(commands, { minLength: 1, maxLength: 4 }), after: commands })
 
-t.test('restored data equals the original and stays equal after the same writes', async () => {
+async function applySteps (database: Database, steps: Step[]): Promise<void> {
+  for (const step of steps) await applyAll(database, [typeof step === 'function' ? await step(database) : step])
+}
+
+async function withTenants (store: Store): Promise<Database> {
+  const database = await Database.open(store)
+  const then = ['a/x', 'b'].flatMap((tenant) => [
+    { type: 'tenant-create' as const, tenant }, { type: 'collection-create' as const, tenant, collection: 'c' },
+  ])
+  await applyAll(database, [{ kind: 'bootstrap', timestamp: 1, clusterId: 'a' }, beginning, { ...beginning, then }])
+  return database
+}
+
+t.test('a restored database answers like the original, also after the same writes', async () => {
   await fc.assert(fc.asyncProperty(runs, async ({ before, after }) => {
     const rows = new MemoryRows()
-    let original = await Database.open(new MemoryStore(rows))
-    await applyAll(original, [{ kind: 'bootstrap', timestamp: 1, clusterId: 'a' }, beginning])
+    let original = await withTenants(new MemoryStore(rows))
     let parts: Buffer[] = []
     let continued: { revision: number, clusterId: string } | null = null
     for (const list of before) {
-      await applyAll(original, list)
-      if (continued !== null && original.firstRevision > continued.revision + 1) {
+      await applySteps(original, list)
+      const removed = Math.max(original.firstRevision - 1, ...[...original.gaps.values()].map(({ until }) => until))
+      if (continued !== null && removed > continued.revision) {
         parts = []
         continued = null
       }
@@ -47,19 +88,42 @@ t.test('restored data equals the original and stays equal after the same writes'
       continued = { revision: original.revision, clusterId: 'a' }
     }
     const copy = new MemoryRows()
-    await restoreBackup(new MemoryStore(copy), readBackup(streamed(parts)), now)
+    await restoreBackup(new MemoryStore(copy), readBackup(streamed(parts)), { now })
     await original.close()
     await convert(new MemoryStore(rows))
 
     original = await Database.open(new MemoryStore(rows))
     const restored = await Database.open(new MemoryStore(copy))
-    await restored.buildHistoryIndex()
     // The original database can still contain expired idempotency keys and outcomes. The `expire` command removes them.
     for (const list of [[{ kind: 'expire', timestamp: 1 } as const], after]) {
-      for (const database of [original, restored]) await applyAll(database, list)
+      for (const database of [original, restored]) await applySteps(database, list)
+      same(await answersOf(restored), await answersOf(original))
       same(await comparableRows(restored.store), await comparableRows(original.store))
     }
-  }), { numRuns: 150 })
+  }), { numRuns: 60 })
+})
+
+t.test('a backup of one tenant has the earlier states of this tenant, and nothing of others', async () => {
+  await fc.assert(fc.asyncProperty(fc.tuple(commands, commands), fc.nat(), async (lists, which) => {
+    const original = await withTenants(new MemoryStore())
+    await applySteps(original, lists.flat())
+    const tenants = [...original.catalog.tenants()]
+    fc.pre(tenants.length > 0)
+    const { id, path } = tenants[which % tenants.length]!
+    const store = new MemoryStore()
+    await restoreBackup(store, readBackup(streamed([await createPart(original, { tenant: String(id) })])), { now })
+    // A restore of one tenant marks all earlier revisions as lost, for readers of the whole feed.
+    const batch = store.batch()
+    batch.delete('meta', metaKeys.lostRanges)
+    await batch.write()
+    const restored = await Database.open(store)
+    const revisions = Array.from({ length: original.revision + 1 }, (_, revision) => revision)
+    const answers = await answersOf(restored, revisions)
+    const isInside = (answer: string): boolean => answer.startsWith(`/${path.join('/')}/`)
+    same(answers.filter(isInside), (await answersOf(original, revisions)).filter(isInside))
+    const isParent = (answer: string): boolean => `/${path.join('/')}/`.startsWith(answer.split(' ')[0]!)
+    assert.deepEqual(answers.filter((answer) => !isInside(answer) && (!isParent(answer) || answer.includes(' collection '))), [])
+  }), { numRuns: 25 })
 })
 
 /** Turns the original data into a new cluster, as a restore does. */
@@ -73,14 +137,14 @@ async function convert (store: Store): Promise<void> {
 
 /**
  * Returns all rows without the random cluster id and without the checksum. The checksum also depends on commands that
- * changed no data. If the history was trimmed, a backup lacks some older values, so the indexes of the history differ.
+ * changed no data. Rows that undo a change to a tenant depend on the time of each trim, so only their answers count.
  */
 async function comparableRows (store: Store): Promise<string[]> {
   const skipped = [metaKeys.clusterId, metaKeys.applied].map((key) => `meta ${key.toString('hex')} `)
+  skipped.push(`history ${catalogRevisionKey(0).toString('hex', 0, 1)}`)
   const position = decodePosition(await store.get('meta', metaKeys.applied))
-  if (position.firstRevision > 1) skipped.push('history ')
   const rows = (await allRows(store)).filter((row) => !skipped.some((start) => row.startsWith(start)))
-  return [...rows, JSON.stringify({ ...position, checksum: 0, indexedSince: 0 })]
+  return [...rows, JSON.stringify({ ...position, checksum: 0 })]
 }
 
 function same (found: string[], expected: string[]): void {

@@ -128,7 +128,7 @@ export const housekeeping: fc.Arbitrary<Command> = fc.oneof(
   fc.record({ kind: fc.constant('bootstrap' as const), timestamp: fc.constant(1), clusterId: fc.constantFrom('a', 'b') })
 )
 
-/** Not used in backup tests, because a restored backup can contain changes that this command has deleted. */
+/** Removes any changes. A real leader removes only the oldest changes of a tenant, and backups depend on this. */
 export const tenantTrim: fc.Arbitrary<Command> = fc.record({
   kind: fc.constant('trim-tenants' as const),
   timestamp: fc.constant(1),
