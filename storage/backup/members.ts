@@ -1,5 +1,6 @@
+import { once } from 'node:events'
 import { promisify } from 'node:util'
-import { gunzip, gzip, type ZlibOptions } from 'node:zlib'
+import { createInflateRaw, gunzip, gzip, type ZlibOptions } from 'node:zlib'
 import { crc32c } from '@node-rs/crc32'
 import { runBackgroundJob } from '../../model/thread-pool.ts'
 
@@ -27,8 +28,13 @@ const headBytes = checksumAt + 4
 /** Length of the gzip header that `zlib.gzip` writes. This header has no optional fields. */
 const plainHeadBytes = 10
 
-/** Maximum length of a gzip member. Without this limit, a damaged length could cause a huge allocation of memory. */
+/** A gzip member ends with the CRC and the length of its content. */
+const trailerBytes = 8
+
 const memberBytesMax = 512 * 1024 * 1024
+
+/** Only members with very large values are longer. The reader checks the length of such a member while it arrives. */
+const usualBytesMax = 2 * 1024 * 1024
 
 /** Number of gzip members that are compressed or decompressed at the same time. */
 const concurrency = 2
@@ -49,7 +55,8 @@ function compress (content: Buffer): Promise<Buffer> {
 async function decompress (member: Buffer): Promise<Buffer> {
   // A gzip member ends with the length of its content. `readUInt32LE` throws if the gzip member is too short.
   const contentBytes = member.readUInt32LE(member.length - 4)
-  return gunzipAsync(member, { chunkSize: Math.min(Math.max(outputBytes.min, contentBytes + 1), outputBytes.max) })
+  const chunkSize = Math.min(Math.max(outputBytes.min, contentBytes + 1), outputBytes.max)
+  return gunzipAsync(member, { chunkSize, maxOutputLength: contentBytes + 1 })
 }
 
 /**
@@ -91,18 +98,15 @@ export interface Member {
  * @throws BackupError BACKUP_DAMAGED, BACKUP_TRUNCATED; any error of `chunks`
  */
 export async function * readMembers (chunks: AsyncIterable<Buffer>): AsyncGenerator<Member> {
-  let checksum = 0
-  let end = 0
-  const members = inParallel(splitMembers(chunks), async (member) => (
-    { member, content: await decompress(member).catch(() => null) }))
-  for await (const { member, content } of members) {
-    if (!isWhole(member)) throw truncated(end)
-    checksum = checksumOf(member, checksum)
-    if (content === null || checksum !== member.readUInt32BE(checksumAt)) throw damaged(end)
-    end += member.length
-    // The checksums start again in the next part.
-    if (isEnd(content)) checksum = 0
-    yield { content, end }
+  let isFirst = true
+  const members = inParallel(splitMembers(chunks), async (member) => {
+    if (member instanceof BackupError) throw member
+    return { ...member, content: await decompress(member.bytes).catch(() => null) }
+  })
+  for await (const { bytes, offset, startsPart, content } of members) {
+    if (content === null || startsPart !== isFirst) throw damaged(offset)
+    isFirst = isEnd(content)
+    yield { content, end: offset + bytes.length }
   }
 }
 
@@ -124,36 +128,67 @@ function checksumOf (member: Buffer, before: number): number {
   return crc32c(member.subarray(headBytes), crc32c(member.subarray(0, checksumAt), before))
 }
 
-/** The last member can be incomplete. */
-async function * splitMembers (chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
+interface CompressedMember {
+  bytes: Buffer
+  offset: number
+  /** True if the checksum does not continue the previous one. */
+  startsPart: boolean
+}
+
+/**
+ * Returns the members with a valid checksum. A wrong length could otherwise cause the decompression of the whole file.
+ * An error is the last item, so that the caller first gets the members that are still being decompressed.
+ */
+async function * splitMembers (chunks: AsyncIterable<Buffer>): AsyncGenerator<CompressedMember | BackupError> {
   let waiting: Buffer[] = []
   let waitingBytes = 0
   let neededBytes = headBytes
   let offset = 0
+  let checksum = 0
   for await (const chunk of chunks) {
     waiting.push(chunk)
     waitingBytes += chunk.length
     while (waitingBytes >= neededBytes) {
-      const bytes = waiting.length === 1 ? waiting[0]! : Buffer.concat(waiting)
-      const length = memberLength(bytes, offset)
-      if (length <= bytes.length) {
-        yield bytes.subarray(0, length)
-        offset += length
+      const start = waiting.length === 1 ? waiting[0]! : Buffer.concat(waiting)
+      const length = start.readUInt32BE(lengthAt)
+      if (!isBackup(start) || length <= headBytes || length > memberBytesMax) return yield invalidHead(offset)
+      if (length > start.length) {
+        if (start.length >= usualBytesMax && !await canContinue(start)) return yield damaged(offset)
+        waiting = [start]
+        neededBytes = Math.min(length, Math.max(usualBytesMax, 2 * start.length))
+        continue
       }
-      waiting = [length <= bytes.length ? bytes.subarray(length) : bytes]
-      waitingBytes = waiting[0]!.length
-      neededBytes = length <= bytes.length ? headBytes : length
+      const bytes = start.subarray(0, length)
+      const stored = bytes.readUInt32BE(checksumAt)
+      const startsPart = offset === 0 || checksumOf(bytes, checksum) !== stored
+      if (startsPart && checksumOf(bytes, 0) !== stored) return yield damaged(offset)
+      yield { bytes, offset, startsPart }
+      checksum = stored
+      offset += length
+      waiting = [start.subarray(length)]
+      waitingBytes -= length
+      neededBytes = headBytes
     }
   }
-  if (waitingBytes > 0) yield Buffer.concat(waiting)
+  // Callers continue a truncated backup after its last complete part. A wrong length must not drop the later parts.
+  if (waitingBytes > 0) yield await canContinue(Buffer.concat(waiting)) ? truncated(offset) : damaged(offset)
 }
 
-function memberLength (bytes: Buffer, offset: number): number {
-  const length = bytes.readUInt32BE(lengthAt)
-  const isValid = isBackup(bytes) && length > headBytes && length <= memberBytesMax
-  if (isValid) return length
-  if (offset > 0) throw damaged(offset)
-  throw new BackupError('BACKUP_DAMAGED', 'this is not a Changewell backup, or its first bytes are damaged. Use another file.')
+/** Returns true if the bytes are only the start of a member. Compressed data marks its own end. */
+async function canContinue (start: Buffer): Promise<boolean> {
+  if (start.length <= headBytes) return true
+  const inflate = createInflateRaw({ chunkSize: 256 * 1024 })
+  try {
+    await once(inflate.end(start.subarray(headBytes)).resume(), 'end')
+    return start.length < headBytes + inflate.bytesWritten + trailerBytes
+  } catch (error) {
+    return (error as NodeJS.ErrnoException).code === 'Z_BUF_ERROR'
+  }
+}
+
+function invalidHead (offset: number): BackupError {
+  if (offset > 0) return damaged(offset)
+  return new BackupError('BACKUP_DAMAGED', 'this is not a Changewell backup, or its first bytes are damaged. Use another file.')
 }
 
 function damaged (offset: number): BackupError {

@@ -1,10 +1,11 @@
+import { randomBytes } from 'node:crypto'
 import { truncateSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { gunzipSync } from 'node:zlib'
 import t from 'tap'
-import { findLastPart } from '../../storage/backup/file.ts'
-import type { BackupError } from '../../storage/backup/members.ts'
-import { readBackup } from '../../storage/backup/read.ts'
+import { findLastPart, verifyParts } from '../../storage/backup/file.ts'
+import { readMembers, type BackupError } from '../../storage/backup/members.ts'
+import { readBackup, verifyBackup } from '../../storage/backup/read.ts'
 import type { Database } from '../../storage/database.ts'
 import { createPart } from '../support/backup/create-part.ts'
 import { applyAll, filled, streamed } from '../support/database/filled-database.ts'
@@ -12,6 +13,9 @@ import { MemoryStore } from '../support/store/memory-store.ts'
 import { tempDir } from '../support/temp-dir.ts'
 
 const clusterId = '0123456789abcdef'
+
+/** Offset of the length in a gzip member. */
+const lengthAt = 16
 
 /** Returns a complete part, a part with the next change, and the database. */
 async function twoParts (keys: number): Promise<{ first: Buffer, second: Buffer, database: Database }> {
@@ -91,6 +95,44 @@ t.test('finds the last complete part of a file', async (t) => {
   }
   truncateSync(path, first.length - 1)
   await t.rejects(findLastPart(path), { code: 'BACKUP_TRUNCATED' })
+})
+
+t.test('rejects a wrong length without reading that many bytes', async (t) => {
+  const { first } = await twoParts(3)
+  const second = first.readUInt32BE(lengthAt)
+  first.writeUInt32BE(500_000_000, second + lengthAt)
+  let bytes = 0
+  async function * largeFile (): AsyncGenerator<Buffer> {
+    yield first
+    for (const chunk = randomBytes(65_536); bytes < 600_000_000; bytes += chunk.length) yield chunk
+  }
+  await t.rejects(verifyBackup(largeFile()), { code: 'BACKUP_DAMAGED', message: new RegExp(`after byte ${second}\\.`) })
+  t.ok(bytes < 5_000_000, `read ${bytes} bytes`)
+})
+
+t.test('does not mistake a wrong length for an incomplete last part', async (t) => {
+  const { first, second } = await twoParts(3)
+  const whole = Buffer.concat([first, second])
+  const path = join(tempDir(t), 'backup')
+  for (let at = 0; at < whole.length; at += whole.readUInt32BE(at + lengthAt)) {
+    for (const length of [whole.length - at + 1, 500_000_000]) {
+      const file = Buffer.from(whole)
+      file.writeUInt32BE(length, at + lengthAt)
+      writeFileSync(path, file)
+      await t.rejects(verifyParts(path), { code: 'BACKUP_DAMAGED' }, `length ${length} at byte ${at}`)
+    }
+  }
+})
+
+t.test('reads members with large values, and writes only one such value into a member', async (t) => {
+  const data = randomBytes(5_000_000).toString('base64')
+  const part = await createPart(await filled(new MemoryStore(), 2, data))
+  const sizes: number[] = []
+  for await (const { content } of readMembers(streamed(cut(part, 65_536)))) {
+    sizes.push(Math.round(content.length / data.length))
+  }
+  t.strictSame(sizes, [0, 1, 1, 0, 0])
+  await t.rejects(verifyBackup(streamed(cut(part.subarray(0, 3_000_000), 65_536))), { code: 'BACKUP_TRUNCATED' })
 })
 
 async function failureOf (file: Buffer): Promise<BackupError | null> {
