@@ -1,5 +1,6 @@
 import { createHmac, randomBytes } from 'node:crypto'
 import { verify } from '@node-rs/bcrypt'
+import { runBackgroundJob } from '../../model/thread-pool.ts'
 import { identityFault, linesOf, type Parsed } from './parsing.ts'
 
 /** Bcrypt hashes by user name. */
@@ -13,10 +14,7 @@ const cacheMs = 5 * 60 * 1000
 
 const cacheSizeMax = 10_000
 
-/**
- * Maximum number of concurrent bcrypt checks. These checks run on the libuv thread pool, which disk operations also
- * need.
- */
+/** Maximum number of concurrent bcrypt checks. More would only delay other background jobs. */
 const runningMax = 2
 
 /** Maximum number of bcrypt checks in the queue. */
@@ -82,7 +80,7 @@ export class Passwords {
     if (this.#running >= runningMax) await new Promise<void>((resolve) => { this.#waiting.push(resolve) })
     else this.#running++
     try {
-      const isValid = await verify(password, hash ?? this.#dummyHash()) && hash !== undefined
+      const isValid = await runBackgroundJob(() => verify(password, hash ?? this.#dummyHash())) && hash !== undefined
       if (isValid) this.#addToCache(key)
       return isValid
     } finally {
