@@ -11,8 +11,9 @@ import { namesOf, type Names } from './names.ts'
 
 const releases = join(project, 'test/compatibility/releases')
 
-/** The range of a setting, such as `port:0..65535`, can grow. */
+/** The range of a setting, such as `port:0..65535`, can grow. The default of a maximum can become "no limit". */
 function covers (current: string, released: string): boolean {
+  if (current === released.replace(/Max=\d+$/, 'Max=null')) return true
   const [now, then] = [current, released].map((name) => /^(\w+):(\d+)\.\.(\d+)$/.exec(name))
   if (!now || !then) return current === released
   return now[1] === then[1] && Number(now[2]) <= Number(then[2]) && Number(now[3]) >= Number(then[3])
