@@ -64,11 +64,13 @@ export class RejectedError extends ExplainedError {
   /** See `docs/reference/errors.md`. Undefined if the response is not from a node. */
   readonly code: string | undefined
   readonly problem: ProblemBody
+  readonly headers: IncomingHttpHeaders
 
-  constructor (message: string, problem: ProblemBody) {
+  constructor (message: string, problem: ProblemBody, headers: IncomingHttpHeaders = {}) {
     super(message)
     this.code = problem.code
     this.problem = problem
+    this.headers = headers
   }
 }
 
@@ -99,11 +101,12 @@ export const nodeTimeoutMs = 3000
  *
  * @param urls one URL, or several URLs with commas: the first node that responds gets all requests
  * @param timeoutMs maximum time until the response starts. 0 sets no limit.
+ * @param isAnonymous true to send no token and no password
  * @throws {SettingsError}
  * @throws {ExplainedError} when a certificate or key file is unreadable or invalid
  */
-export async function openCall (urls: string, timeoutMs = 0): Promise<Call> {
-  const send = await openStreamCall(urls, timeoutMs)
+export async function openCall (urls: string, timeoutMs = 0, isAnonymous = false): Promise<Call> {
+  const send = await openStreamCall(urls, timeoutMs, isAnonymous)
   return async (method, path, body) => {
     const text = body === undefined ? '' : JSON.stringify(body)
     const headers = text === '' ? {} : { 'content-type': 'application/json', 'content-length': Buffer.byteLength(text) }
@@ -114,11 +117,11 @@ export async function openCall (urls: string, timeoutMs = 0): Promise<Call> {
 }
 
 /** Like `openCall`, but for requests and responses that are too large to keep in memory. */
-export async function openStreamCall (urls: string, timeoutMs = 0): Promise<StreamCall> {
+export async function openStreamCall (urls: string, timeoutMs = 0, isAnonymous = false): Promise<StreamCall> {
   const url = await chooseUrl(urls)
   const { ca, cert, key, ...credentials } = settingsFor(url)
   const tls = await readCertificates({ ca, cert, key })
-  const authorization = authorizationOf(credentials)
+  const authorization = isAnonymous ? {} : authorizationOf(credentials)
   return async (method, path, headers = {}, body = '') => {
     let sourceError: Error | null = null
     async function * sourceOf (content: Readable): AsyncGenerator<unknown> {
@@ -155,7 +158,8 @@ export async function openStreamCall (urls: string, timeoutMs = 0): Promise<Stre
     const status = response.statusCode ?? 0
     if (status >= 400) {
       const problem = parseProblem(await textOf(received))
-      throw new RejectedError(explainRejection(problem, method) ?? `${url} returned status ${status}.`, { ...problem, status })
+      const message = explainRejection(problem, method) ?? `${url} returned status ${status}.`
+      throw new RejectedError(message, { ...problem, status }, response.headers)
     }
     const type = response.headers['content-type'] ?? ''
     if (status >= 300 || !/^(application\/|$)/.test(type)) {
