@@ -74,7 +74,7 @@ export class FaultProxy {
   /** Handles only the next request for a feed. The proxy then sets this field to null. */
   nextFault: Fault | null = null
   /** All requests so far. */
-  readonly requests: { url: string, receivedAt: number }[] = []
+  readonly requests: { method: string, url: string, authorization: string | undefined, receivedAt: number }[] = []
   readonly #server = createServer((request, response) => { this.#handle({ request, response, target: this.target }) })
   readonly #forwarded = new Map<ServerResponse, IncomingMessage>()
 
@@ -111,17 +111,20 @@ export class FaultProxy {
   }
 
   #handle (exchange: Exchange): void {
-    const url = exchange.request.url!
-    this.requests.push({ url, receivedAt: performance.now() })
+    const { method = '', url = '', headers: { authorization } } = exchange.request
+    this.requests.push({ method, url, authorization, receivedAt: performance.now() })
     const isFeed = /\/changes\?/.test(url)
     const fault = this.fault ?? (isFeed ? this.nextFault : null)
     if (isFeed) this.nextFault = null
-    if (fault === null) this.#forward(exchange)
+    if (fault === null) this.forward(exchange)
     else fault(exchange)
   }
 
-  #forward ({ request, response, target }: Exchange): void {
-    const { method, url, headers } = request
+  /** A fault can call this method for requests that it does not change. */
+  forward ({ request, response, target }: Exchange): void {
+    const { method, url } = request
+    // This is the default of HTTP/1.1. Without an agent, Node.js would ask the node to close the connection.
+    const headers = { connection: 'keep-alive', ...request.headers }
     const sent = sendRequest(new URL(url!, target), { method, headers, agent: false }, (received) => {
       response.writeHead(received.statusCode!, received.headers)
       response.flushHeaders()

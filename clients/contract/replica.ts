@@ -7,6 +7,10 @@ export interface OpenOptions {
   folder?: string
   /** File with the bearer token. The client reads it before each connection. */
   tokenFile?: string
+  /** Paths of PEM files. */
+  ca?: string
+  cert?: string
+  key?: string
   onForbidden?: 'clear'
   timeoutMs?: number
 }

@@ -1,3 +1,4 @@
+import type { Address } from './address.ts'
 import { ChangewellError, messageOf } from './error.ts'
 
 const untrustedCodes = [
@@ -5,18 +6,14 @@ const untrustedCodes = [
   'UNABLE_TO_VERIFY_LEAF_SIGNATURE',
 ]
 
-/**
- * Explains why a request got no response. Many messages of Node.js do not name the solution.
- *
- * @param url the URL of the request
- */
-export function connectionError (cause: unknown, { protocol, host }: URL): ChangewellError {
+/** Explains why a request got no response. Many messages of Node.js do not name the solution. */
+export function connectionError (cause: unknown, { isSecure, host }: Address): ChangewellError {
   const { code = '' } = cause as NodeJS.ErrnoException
   const reason = messageOf(cause)
   let message = `The request to ${host} failed: ${reason}`
-  if (protocol === 'https:' && /wrong version number|packet length too long/.test(reason)) {
+  if (isSecure && /wrong version number|packet length too long/.test(reason)) {
     message = `${host} does not use TLS. Use http:// instead of https:// in the URL.`
-  } else if (protocol === 'http:' && (code === 'ECONNRESET' || code.startsWith('HPE_'))) {
+  } else if (!isSecure && (code === 'ECONNRESET' || code.startsWith('HPE_'))) {
     message += '. If the node uses TLS, use https:// instead of http:// in the URL.'
   } else if (untrustedCodes.includes(code)) {
     message += '. Set the option "ca" to the certificate of the CA that has signed the certificate of the node.'

@@ -4,6 +4,7 @@ import type { Copy, Tenant } from './copy.ts'
 import { ChangewellError, isRejection } from './error.ts'
 import { readFeed } from './feed.ts'
 import { bodyOf, type Http } from './http.ts'
+import type { Node } from './nodes.ts'
 import type { Update } from './update.ts'
 
 export interface FollowerOptions {
@@ -17,6 +18,12 @@ export interface FollowerOptions {
   onProblem: (problem: ChangewellError) => void
   /** Called when the tenant of the copy no longer exists. */
   onGone: () => void
+}
+
+/** The response of `GET /cluster`. */
+interface Cluster {
+  clusterId: string
+  members: Array<{ apiAddress: string }>
 }
 
 /** Errors after which the copy must be replaced. */
@@ -58,7 +65,7 @@ export class Follower {
     }
   }
 
-  async #connect (node: string): Promise<void> {
+  async #connect (node: Node): Promise<void> {
     const { copy, onGone } = this.#options
     const { tenant } = copy
     if (tenant !== null) {
@@ -79,7 +86,7 @@ export class Follower {
     }
   }
 
-  async #find (node: string): Promise<Tenant> {
+  async #find (node: Node): Promise<Tenant> {
     const { http, tenant: name, signal } = this.#options
     const response = await http.send(node, `/tenants/${encodeURIComponent(name)}`, { signal })
     const { id } = JSON.parse(await bodyOf(response)) as { id: string }
@@ -88,7 +95,7 @@ export class Follower {
   }
 
   /** @param since the revision of the copy, or 0 to replace the copy */
-  async #follow (node: string, tenant: Tenant, since: number): Promise<void> {
+  async #follow (node: Node, tenant: Tenant, since: number): Promise<void> {
     const { copy } = this.#options
     const clusterId = await this.#catchUp(node, tenant, since)
     void this.#learnNodes(node)
@@ -100,7 +107,7 @@ export class Follower {
    * Reads the feed of the tenant to its end, and returns the id of the cluster. This is a separate method, because
    * the variables of `#follow` stay in memory as long as its connection is open.
    */
-  async #catchUp (node: string, tenant: Tenant, since: number): Promise<string> {
+  async #catchUp (node: Node, tenant: Tenant, since: number): Promise<string> {
     // This feed is complete even if old history was deleted. Only its end is a consistent state.
     const feed = await this.#open(node, `/tenants/${tenant.id}/changes?since=${since}`, tenant.clusterId)
     const clusterId = clusterOf(feed)
@@ -108,6 +115,7 @@ export class Follower {
       if (!atEnd) continue
       this.#assertNotOlder(revision, clusterId)
       this.#reloadCode = null
+      this.#options.http.nodes.setCluster(clusterId)
       this.#report(revision, update)
       break
     }
@@ -115,7 +123,7 @@ export class Follower {
   }
 
   /** Opens a stream. Fails if the node belongs to another cluster. An empty id matches all clusters. */
-  async #open (node: string, path: string, clusterId: string): Promise<IncomingMessage> {
+  async #open (node: Node, path: string, clusterId: string): Promise<IncomingMessage> {
     const { http, signal } = this.#options
     try {
       const response = await http.send(node, path, { headers: { accept: 'application/x-ndjson' }, signal })
@@ -124,7 +132,7 @@ export class Follower {
     } catch (error) {
       if (isSame(ChangewellError.from(error).details.clusterId, clusterId)) throw error
     }
-    throw new ChangewellError({ code: 'OTHER_CLUSTER', message: `${new URL(node).host} is not part of cluster ${clusterId}` })
+    throw new ChangewellError({ code: 'OTHER_CLUSTER', message: `${node.host} is not part of cluster ${clusterId}` })
   }
 
   /** A node that is behind must not replace a newer copy. Only a restore can make the newest revision lower. */
@@ -141,12 +149,12 @@ export class Follower {
     this.#backoff.succeeded()
   }
 
-  async #learnNodes (node: string): Promise<void> {
+  async #learnNodes (node: Node): Promise<void> {
     const { http, signal } = this.#options
     try {
       const response = await http.send(node, '/cluster', { signal })
-      const { members } = JSON.parse(await bodyOf(response)) as { members: Array<{ apiAddress: string }> }
-      http.nodes.learn(node, members.map(({ apiAddress }) => apiAddress).filter((address) => address !== ''))
+      const { clusterId, members } = JSON.parse(await bodyOf(response)) as Cluster
+      http.nodes.learn(node, clusterId, members.map(({ apiAddress }) => apiAddress))
     } catch {
       // The addresses are only needed if all configured nodes fail.
     }

@@ -1,8 +1,10 @@
 import http, { type IncomingMessage, type OutgoingHttpHeaders } from 'node:http'
 import https from 'node:https'
+import type { Socket } from 'node:net'
+import { connect, type Certificates } from './connect.ts'
 import { connectionError } from './connection-error.ts'
 import { ChangewellError, isProblem } from './error.ts'
-import { Nodes } from './nodes.ts'
+import { Nodes, type Node } from './nodes.ts'
 import { assertPem } from './pem.ts'
 
 /** A text, or a function that returns it. The function is called before each request, so the text can change. */
@@ -36,7 +38,6 @@ export interface RequestOptions {
 
 const pemOptions = ['ca', 'cert', 'key'] as const
 
-const connectMs = 10_000
 /** A node can wait 10 seconds until it has the requested revision. */
 const headersMs = 20_000
 /** Time without data after the expected heartbeat before a connection is dead. */
@@ -50,7 +51,8 @@ export class Http {
   /** See `Backoff`. */
   readonly pauses = new Set<() => void>()
   readonly #options: ConnectionOptions
-  readonly #agents = { 'http:': new http.Agent({ keepAlive: true }), 'https:': new https.Agent({ keepAlive: true }) }
+  /** A connection to a learnt address is valid only for one cluster, so each cluster has its own pool. */
+  readonly #agents = new Map<string, http.Agent>()
 
   /** @throws TypeError if an option is invalid */
   constructor (options: ConnectionOptions) {
@@ -73,13 +75,12 @@ export class Http {
    * Resolves when the headers have arrived. The response fails if the node sends nothing for longer than its heartbeat
    * interval.
    *
-   * @param node base URL of the node
    * @throws ChangewellError after an error response or a failed connection
    */
-  async send (node: string, path: string, options: RequestOptions = {}): Promise<IncomingMessage> {
+  async send (node: Node, path: string, options: RequestOptions = {}): Promise<IncomingMessage> {
     try {
-      const [token, ...pem] = await Promise.all([this.token(), ...pemOptions.map((option) => this.#pem(option))])
-      const response = await this.#exchange(new URL(node + path), options, token, pem)
+      const [token, ca, cert, key] = await Promise.all([this.token(), ...pemOptions.map((option) => this.#pem(option))])
+      const response = await this.#exchange(node, path, options, token, { ca, cert, key })
       if (response.statusCode! < 300) return response
       throw await errorOf(response)
     } catch (error) {
@@ -93,35 +94,40 @@ export class Http {
     return text
   }
 
+  #agentOf ({ isSecure, clusterId }: Node): http.Agent {
+    const name = `${isSecure} ${clusterId}`
+    if (!this.#agents.has(name)) this.#agents.set(name, createAgent(isSecure))
+    return this.#agents.get(name)!
+  }
+
   #exchange (
-    url: URL, { method = 'GET', headers, body, signal, onSend }: RequestOptions, token: string | undefined,
-    [ca, cert, key]: Array<string | undefined>
+    node: Node, path: string, { method = 'GET', headers, body, signal, onSend }: RequestOptions,
+    token: string | undefined, certificates: Certificates
   ): Promise<IncomingMessage> {
-    const isSecure = url.protocol === 'https:'
+    const url = new URL(node.base + path)
+    const authorization = token === undefined ? node.authorization : `Bearer ${token}`
+    const options: Connecting = {
+      method,
+      headers: { ...headers, ...(authorization === undefined ? {} : { authorization }) },
+      agent: this.#agentOf(node),
+      connect: () => connect(node, certificates, signal),
+      timeout: headersMs,
+      signal,
+      // The agent reuses a connection only for requests with the same certificates.
+      ...certificates,
+    }
     return new Promise((resolve, reject) => {
-      const request = (isSecure ? https : http).request(url, {
-        method,
-        headers: { ...headers, ...(token === undefined ? {} : { authorization: `Bearer ${token}` }) },
-        agent: this.#agents[isSecure ? 'https:' : 'http:'],
-        timeout: connectMs,
-        ...(signal === undefined ? {} : { signal }),
-        ...(isSecure ? { ca, cert, key } : {}),
-      })
+      const request = (node.isSecure ? https : http).request(url, options)
       let response: IncomingMessage | undefined
       request.on('socket', (socket) => {
-        socket.unref()
-        const send = (): void => {
-          onSend?.()
-          socket.setTimeout(headersMs)
-          request.end(body)
-        }
-        if (request.reusedSocket) send()
-        else socket.once(isSecure ? 'secureConnect' : 'connect', send)
+        socket.unref().setTimeout(headersMs)
+        onSend?.()
+        request.end(body)
       })
       request.on('timeout', () => {
         (response ?? request).destroy(new Error(`${url.host} has not sent any data for too long`))
       })
-      request.on('error', (error) => reject(connectionError(error, url)))
+      request.on('error', (error) => reject(connectionError(error, node)))
       request.on('response', (received) => {
         response = received
         const seconds = Number(received.headers['changewell-heartbeat-seconds']) || heartbeatSecondsDefault
@@ -130,6 +136,19 @@ export class Http {
       })
     })
   }
+}
+
+/** The options of a request, which its agent receives if it needs a new connection. */
+interface Connecting extends https.RequestOptions {
+  connect: () => Promise<Socket>
+}
+
+function createAgent (isSecure: boolean): http.Agent {
+  return Object.assign(new (isSecure ? https : http).Agent({ keepAlive: true }), {
+    createConnection ({ connect }: Connecting, done: (error: Error | null, socket?: Socket) => void): void {
+      connect().then((socket) => done(null, socket), done)
+    },
+  })
 }
 
 async function textOf (source: Source | undefined): Promise<string | undefined> {

@@ -1,18 +1,30 @@
 import t from 'tap'
 import { Nodes } from '../src/nodes.ts'
 
+/** Returns the URLs of the next nodes, if each request fails. */
+function sequence (nodes: Nodes, length: number): string[] {
+  return Array.from({ length }, () => {
+    nodes.skip(nodes.current)
+    return nodes.current.base
+  })
+}
+
 t.test('tries the configured URLs before each address of the cluster', async (t) => {
   const nodes = new Nodes('https://user:secret@config.example/changewell/')
   const { current } = nodes
-  t.equal(current, 'https://user:secret@config.example/changewell')
-  nodes.learn(current, ['10.0.0.1:9000', 'config.example', '10.0.0.2:9000'])
-  const tried = Array.from({ length: 6 }, () => {
-    nodes.skip(nodes.current)
-    return nodes.current
-  })
-  const [first, second, third] = ['10.0.0.1:9000', 'config.example', '10.0.0.2:9000'].map((host) => `https://user:secret@${host}`)
-  t.same(tried, [first, current, second, current, third, current])
-  nodes.skip('https://user:secret@10.0.0.1:9000')
+  t.equal(current.base, 'https://config.example/changewell')
+  nodes.setCluster('a')
+  nodes.learn(current, 'a', ['10.0.0.1:9000', 'config.example', '', '10.0.0.2:9000'])
+  const [first, second, third] = ['10.0.0.1:9000', 'config.example', '10.0.0.2:9000'].map((host) => `https://${host}`)
+  t.strictSame(sequence(nodes, 6), [first, current.base, second, current.base, third, current.base])
+  nodes.skip({ ...current, base: first! })
   t.equal(nodes.current, current, 'another request has already skipped this node')
   t.throws(() => new Nodes([]), TypeError)
+})
+
+t.test('ignores the addresses of another cluster than that of the copy', async (t) => {
+  const nodes = new Nodes('http://config.example')
+  nodes.setCluster('a')
+  nodes.learn(nodes.current, 'b', ['10.0.0.1:9000'])
+  t.strictSame(sequence(nodes, 2), ['http://config.example', 'http://config.example'])
 })

@@ -1,6 +1,5 @@
 package io.changewell.client;
 
-import java.net.URI;
 import java.net.http.HttpRequest;
 import java.net.http.HttpRequest.BodyPublishers;
 import java.nio.file.Path;
@@ -210,7 +209,7 @@ public final class Client {
             try {
                 Retries.run(http.nodes, pending::isDone, node -> {
                     if (body != null && !pending.sending()) return;
-                    try (Response response = http.sendShort(request(node, path, body, idempotencyKey))) {
+                    try (Response response = http.sendShort(node, request(node, path, body, idempotencyKey))) {
                         if (response.status >= 300) throw response.problem();
                         String text = response.text().strip();
                         Json.revisionOf(FeedLine.membersOf(text));
@@ -227,7 +226,7 @@ public final class Client {
         return pending.result;
     }
 
-    private HttpRequest.Builder request(URI node, String path, String body, String idempotencyKey) {
+    private HttpRequest.Builder request(Node node, String path, String body, String idempotencyKey) {
         HttpRequest.Builder request = http.request(node, path);
         if (body == null) return request;
         return request.header("Content-Type", "application/json").header("Idempotency-Key", idempotencyKey)

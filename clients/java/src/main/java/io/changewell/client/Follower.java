@@ -1,6 +1,5 @@
 package io.changewell.client;
 
-import java.net.URI;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -33,7 +32,7 @@ final class Follower implements Runnable {
     public void run() {
         try {
             while (!live.isClosed()) {
-                URI node = http.nodes.current();
+                Node node = http.nodes.current();
                 try {
                     follow(node);
                 } catch (RuntimeException | Error error) {
@@ -58,7 +57,7 @@ final class Follower implements Runnable {
     }
 
     /** Follows the changes until the connection fails, which always ends with an exception. */
-    private void follow(URI node) throws InterruptedException {
+    private void follow(Node node) throws InterruptedException {
         Copy copy = live.view().copy;
         try {
             if (copy.identity != null) follow(node, reloadCode == null ? copy : new Copy(copy.identity, 0, null));
@@ -69,7 +68,7 @@ final class Follower implements Runnable {
         follow(node, new Copy(findTenant(node), 0, null));
     }
 
-    private void follow(URI node, Copy copy) throws InterruptedException {
+    private void follow(Node node, Copy copy) throws InterruptedException {
         boolean isReload = copy.revision == 0;
         String id = Http.escape(copy.identity.tenantId());
         // This feed is short and always complete, but its intermediate states can lack keys.
@@ -80,6 +79,7 @@ final class Follower implements Runnable {
                 && !"REVISION_LOST".equals(reloadCode)) {
             throw new ChangewellException("REVISION_AHEAD", "The node has older data than the copy.", null);
         }
+        http.nodes.setCluster(copy.identity.clusterId());
         live.publish(copy, isReload);
         reloadCode = null;
         Mailbox.THREADS.execute(() -> findNodes(node));
@@ -90,7 +90,7 @@ final class Follower implements Runnable {
      * Returns the copy with all newer changes. If the connection fails, the next attempt must not continue with the
      * changes so far: another node can be older and not send the previous value of a key that this node has skipped.
      */
-    private Copy load(URI node, String path, Copy start) throws InterruptedException {
+    private Copy load(Node node, String path, Copy start) throws InterruptedException {
         List<Edit> edits = new ArrayList<>();
         try (Response response = get(node, path + start.revision)) {
             check(response, start);
@@ -106,7 +106,7 @@ final class Follower implements Runnable {
     }
 
     /** Reads the feed and publishes each step until the connection ends. */
-    private void publishSteps(URI node, String path, Copy start) throws InterruptedException {
+    private void publishSteps(Node node, String path, Copy start) throws InterruptedException {
         Copy copy = start;
         List<Edit> edits = new ArrayList<>();
         try (Response response = get(node, path + copy.revision)) {
@@ -141,11 +141,11 @@ final class Follower implements Runnable {
         return FeedLine.parse(line);
     }
 
-    private Response get(URI node, String path) throws InterruptedException {
-        return http.send(http.request(node, path).header("Accept", "application/x-ndjson, application/json").build());
+    private Response get(Node node, String path) throws InterruptedException {
+        return http.send(node, http.request(node, path).header("Accept", "application/x-ndjson, application/json"));
     }
 
-    private Edit.Identity findTenant(URI node) throws InterruptedException {
+    private Edit.Identity findTenant(Node node) throws InterruptedException {
         try (Response response = get(node, "/tenants/" + Http.escape(tenant))) {
             if (response.status == 200) {
                 Object id = Json.readObject(response.text()).get("id");
@@ -161,15 +161,15 @@ final class Follower implements Runnable {
     }
 
     /** Learns the addresses of the other nodes, for the case that the configured ones fail. */
-    private void findNodes(URI node) {
+    private void findNodes(Node node) {
         try (Response response = get(node, "/cluster")) {
             if (response.status != 200) return;
             List<String> addresses = new ArrayList<>();
-            for (Object member : (List<?>) Json.readObject(response.text()).get("members")) {
-                String address = (String) ((Map<?, ?>) member).get("apiAddress");
-                if (!address.isEmpty()) addresses.add(address);
+            Map<String, Object> cluster = Json.readObject(response.text());
+            for (Object member : (List<?>) cluster.get("members")) {
+                addresses.add((String) ((Map<?, ?>) member).get("apiAddress"));
             }
-            http.nodes.learn(node, addresses);
+            http.nodes.learn(node, (String) cluster.get("clusterId"), addresses);
         } catch (RuntimeException | InterruptedException error) {
             // The next connection tries it again.
         }

@@ -2,17 +2,19 @@ package io.changewell.client;
 
 import java.io.IOException;
 import java.net.ConnectException;
+import java.net.InetAddress;
 import java.net.URI;
 import java.net.URLEncoder;
+import java.net.UnknownHostException;
 import java.net.http.HttpConnectTimeoutException;
 import java.net.http.HttpRequest;
+import java.net.http.HttpRequest.BodyPublishers;
 import java.net.http.HttpResponse;
 import java.net.http.HttpTimeoutException;
 import java.nio.channels.UnresolvedAddressException;
 import java.nio.charset.StandardCharsets;
 import java.security.cert.CertPathBuilderException;
 import java.time.Duration;
-import java.util.Base64;
 import java.util.Objects;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
@@ -60,17 +62,23 @@ final class Http {
     }
 
     /** Creates a GET request. The caller can change its method and add headers. */
-    HttpRequest.Builder request(URI node, String path) {
-        String user = node.getRawUserInfo();
-        String base = user == null ? node.toString() : node.toString().replace(user + "@", "");
-        HttpRequest.Builder request = HttpRequest.newBuilder(URI.create(base + path));
+    HttpRequest.Builder request(Node node, String path) {
+        HttpRequest.Builder request = HttpRequest.newBuilder(uriOf(node, path));
         String current = token();
         if (current != null) request.header("Authorization", "Bearer " + current);
-        else if (user != null) {
-            byte[] credentials = node.getUserInfo().getBytes(StandardCharsets.UTF_8);
-            request.header("Authorization", "Basic " + Base64.getEncoder().encodeToString(credentials));
-        }
+        else if (node.authorization() != null) request.header("Authorization", node.authorization());
         return request;
+    }
+
+    private static URI uriOf(Node node, String path) {
+        String host = node.host();
+        try {
+            if (!node.isValidInUri()) host = InetAddress.getByName(host).getHostAddress();
+        } catch (UnknownHostException error) {
+            throw explain(node, error);
+        }
+        if (host.contains(":") && !host.startsWith("[")) host = "[" + host + "]";
+        return URI.create(node.scheme() + "://" + host + node.port() + node.path() + path);
     }
 
     /**
@@ -78,18 +86,19 @@ final class Http {
      *
      * @throws ChangewellException if the connection fails
      */
-    Response send(HttpRequest request) throws InterruptedException {
-        CompletableFuture<HttpResponse<Response>> exchange = tls.client().sendAsync(request, Response::new);
+    Response send(Node node, HttpRequest.Builder request) throws InterruptedException {
+        checkCluster(node);
+        CompletableFuture<HttpResponse<Response>> exchange = tls.client(node).sendAsync(request.build(), Response::new);
         try {
             // Since Java 26, the timeout of a request also covers the body, which never ends for a feed.
-            return exchange.get(HEADERS_MAX.toSeconds(), TimeUnit.SECONDS).body();
+            return ofSameCluster(node, exchange.get(HEADERS_MAX.toSeconds(), TimeUnit.SECONDS).body());
         } catch (TimeoutException error) {
             exchange.cancel(true);
             // The headers can arrive at this moment.
             exchange.thenAccept(late -> late.body().close());
-            throw explain(request.uri(), new HttpTimeoutException("no response within 20 seconds"));
+            throw explain(node, new HttpTimeoutException("no response within 20 seconds"));
         } catch (ExecutionException error) {
-            throw explain(request.uri(), error.getCause());
+            throw explain(node, error.getCause());
         } catch (InterruptedException closed) {
             exchange.cancel(true);
             throw closed;
@@ -100,33 +109,70 @@ final class Http {
      * Like {@link #send}, but only for short responses. This method needs less CPU time: {@code sendAsync} passes each
      * request between more threads, and even starts a new thread on a machine with two cores.
      */
-    Response sendShort(HttpRequest.Builder builder) throws InterruptedException {
-        HttpRequest request = builder.timeout(HEADERS_MAX).build();
+    Response sendShort(Node node, HttpRequest.Builder request) throws InterruptedException {
+        checkCluster(node);
+        return ofSameCluster(node, exchange(node, request));
+    }
+
+    private Response exchange(Node node, HttpRequest.Builder request) throws InterruptedException {
         try {
-            return tls.client().send(request, Response::new).body();
+            return tls.client(node).send(request.timeout(HEADERS_MAX).build(), Response::new).body();
         } catch (IOException | IllegalArgumentException error) {
-            throw explain(request.uri(), Objects.requireNonNullElse(error.getCause(), error));
+            throw explain(node, Objects.requireNonNullElse(error.getCause(), error));
         }
     }
 
+    /**
+     * Checks that a learnt address leads to the cluster that has reported it. HttpClient does not report new
+     * connections, so each request needs this check. The request normally reuses the connection of the check.
+     */
+    private void checkCluster(Node node) throws InterruptedException {
+        if (node.clusterId() == null) return;
+        // Every error response has the cluster id. The path does not exist, so the request needs no credentials.
+        HttpRequest.Builder check =
+            HttpRequest.newBuilder(uriOf(node, "/cluster-id")).method("HEAD", BodyPublishers.noBody());
+        try (Response response = exchange(node, check)) {
+            if (!node.clusterId().equals(response.clusterId())) throw otherCluster(node);
+            if (response.isLast()) throw explain(node, new IOException("the node closes its connections."));
+            response.text();
+        } catch (ChangewellException error) {
+            throw ChangewellException.notSent(error.getMessage(), error.getCause());
+        }
+    }
+
+    /** Rejects the response of another cluster that has taken over a learnt address directly after the check. */
+    private static Response ofSameCluster(Node node, Response response) {
+        if (node.clusterId() == null) return response;
+        if (response.clusterId() == null || response.clusterId().equals(node.clusterId())) return response;
+        response.close();
+        throw otherCluster(node);
+    }
+
+    private static ChangewellException otherCluster(Node node) {
+        return explain(node, new IOException(
+            "the address does not belong to cluster " + node.clusterId() + ", which has reported it."));
+    }
+
     /** Converts the error of a request without a response. The messages of HttpClient often lack the reason. */
-    static ChangewellException explain(URI url, Throwable error) {
-        String message = "The request to " + url.getAuthority() + " failed: " + reason(url, error);
+    static ChangewellException explain(Node node, Throwable error) {
+        String message = "The request to " + node.host() + node.port() + " failed: " + reason(node, error);
         boolean wasSent = !(error instanceof ConnectException || error instanceof HttpConnectTimeoutException
-            || error instanceof SSLHandshakeException || isPlainText(error));
+            || error instanceof UnknownHostException || error instanceof SSLHandshakeException || isPlainText(error));
         return wasSent
             ? new ChangewellException("UNREACHABLE", message, error) : ChangewellException.notSent(message, error);
     }
 
-    private static String reason(URI url, Throwable error) {
+    private static String reason(Node node, Throwable error) {
         String message = error.getMessage() == null ? "" : error.getMessage();
-        if (hasCause(error, UnresolvedAddressException.class)) return "unknown host name.";
+        if (error instanceof UnknownHostException || hasCause(error, UnresolvedAddressException.class)) {
+            return "unknown host name.";
+        }
         // HttpClient connects twice, and then reports only that the channel is closed.
         if (error instanceof ConnectException && (message.isEmpty() || message.contains("refused"))) {
             return "connection refused, or host not reachable. Check the URL, and whether the node is running.";
         }
         if (isPlainText(error)) return "the node does not use TLS. Use http:// instead of https://.";
-        if (url.getScheme().equals("http") && message.contains("received no bytes")) {
+        if (node.scheme().equals("http") && message.contains("received no bytes")) {
             return "the node closed the connection. If it uses TLS, use https:// instead of http://.";
         }
         if (hasCause(error, CertPathBuilderException.class)) {

@@ -1,7 +1,5 @@
 package io.changewell.client;
 
-import java.net.URI;
-import java.net.URISyntaxException;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
@@ -14,11 +12,13 @@ import java.util.concurrent.BlockingQueue;
  */
 final class Nodes {
     /** Has an element after a request of the application has succeeded. The replica then tries to connect again. */
-    final BlockingQueue<URI> successes = new ArrayBlockingQueue<>(1);
+    final BlockingQueue<Node> successes = new ArrayBlockingQueue<>(1);
     /** The configured URLs in random order, followed by the addresses that the cluster has reported. */
-    private List<URI> all;
-    private final int configured;
+    private List<Node> all;
+    final int configured;
     private int position;
+    /** The cluster of the copy, or null. */
+    private String clusterId;
 
     /** Throws IllegalArgumentException if there is no URL, or if a URL is invalid. */
     Nodes(List<String> urls) {
@@ -29,46 +29,49 @@ final class Nodes {
         configured = all.size();
     }
 
-    private static URI parse(String url) {
-        try {
-            URI uri = new URI(url.endsWith("/") ? url.substring(0, url.length() - 1) : url);
-            boolean isHttp = "http".equals(uri.getScheme()) || "https".equals(uri.getScheme());
-            if (isHttp && uri.getHost() != null) return uri;
-        } catch (URISyntaxException invalid) {
-            // For example, 127.0.0.1:9000 is not a URI.
-        }
+    private static Node parse(String url) {
+        Node node = Node.parse(url);
+        if (node != null) return node;
         // An error must not contain the password.
-        String shown = url.replaceAll(".*@", "");
+        String shown = url.replaceAll("(?s).*@", "");
         throw new IllegalArgumentException("Invalid URL: " + shown + ". Example: https://cw-1.example:9000");
     }
 
-    synchronized URI current() {
+    synchronized Node current() {
         return all.get(position);
     }
 
     /** Continues with the next node, unless another request has already done so. */
-    synchronized void skip(URI failed) {
+    synchronized void skip(Node failed) {
         if (failed.equals(current())) position = (position + 1) % all.size();
     }
 
+    /** Sets the cluster of the copy, and forgets the addresses that another cluster has reported. */
+    synchronized void setCluster(String id) {
+        if (id.equals(clusterId)) return;
+        clusterId = id;
+        learn(current(), id, List.of());
+    }
+
     /**
-     * Adds the nodes that a member reported, for the case that no configured node responds.
+     * Adds the nodes that a member of the cluster has reported, for the case that no configured node responds.
      *
-     * @param node the URL of the member; the other members have the same scheme and credentials
+     * @param member the other members have the same scheme and credentials
+     * @param id the cluster id in the same response
      * @param addresses {@code host:port} of each member
      */
-    synchronized void learn(URI node, List<String> addresses) {
-        URI current = current();
-        List<URI> own = all.subList(0, configured);
-        List<URI> next = new ArrayList<>(own);
-        String user = node.getRawUserInfo() == null ? "" : node.getRawUserInfo() + "@";
+    synchronized void learn(Node member, String id, List<String> addresses) {
+        if (id == null || !id.equals(clusterId)) return;
+        Node current = current();
+        List<Node> own = all.subList(0, configured);
+        List<Node> next = new ArrayList<>(own);
         for (String address : addresses) {
-            URI uri = URI.create(node.getScheme() + "://" + user + address);
-            if (own.contains(uri)) continue;
+            Node node = member.member(address, id);
+            if (node == null || own.stream().anyMatch(each -> each.toString().equals(node.toString()))) continue;
             // A client outside of a private network cannot reach this address, and an attempt takes ten seconds. It
             // therefore tries the configured URLs again first.
             next.addAll(own);
-            next.add(uri);
+            next.add(node);
         }
         all = next;
         position = Math.max(0, next.indexOf(current));

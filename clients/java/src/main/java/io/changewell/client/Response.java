@@ -45,6 +45,11 @@ final class Response implements BodySubscriber<Response>, AutoCloseable {
         return headers.firstValue("Changewell-Cluster-Id").orElse(null);
     }
 
+    /** Returns true if the server closes the connection after this response. */
+    boolean isLast() {
+        return headers.firstValue("Connection").orElse("").equalsIgnoreCase("close");
+    }
+
     /**
      * Waits for the next line.
      *

@@ -1,6 +1,5 @@
 package io.changewell.client;
 
-import java.net.URI;
 import java.time.Duration;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
@@ -24,7 +23,7 @@ final class Retries {
 
     interface Attempt {
         /** Throws ChangewellException if the request failed. */
-        void run(URI node) throws InterruptedException;
+        void run(Node node) throws InterruptedException;
     }
 
     /** A result that the caller receives before the time limit. */
@@ -108,7 +107,7 @@ final class Retries {
      */
     static void run(Nodes nodes, BooleanSupplier isDone, Attempt attempt) throws InterruptedException {
         for (int failures = 0; !isDone.getAsBoolean(); failures++) {
-            URI node = nodes.current();
+            Node node = nodes.current();
             ChangewellException problem;
             try {
                 attempt.run(node);

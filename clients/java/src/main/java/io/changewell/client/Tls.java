@@ -16,7 +16,9 @@ import java.security.spec.PKCS8EncodedKeySpec;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Base64;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import javax.net.ssl.KeyManager;
@@ -24,6 +26,7 @@ import javax.net.ssl.KeyManagerFactory;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.TrustManager;
 import javax.net.ssl.TrustManagerFactory;
+import javax.net.ssl.X509TrustManager;
 
 /** Creates the HTTP client with the configured PEM files. Renewed files are used from the next request on. */
 final class Tls {
@@ -36,9 +39,10 @@ final class Tls {
     private final Path ca;
     private final Path certificate;
     private final Path key;
-    /** The content of the files from which the client was created. */
+    /** The content of the files from which the clients were created. */
     private List<String> files = List.of();
-    private HttpClient client;
+    /** The clients for hosts that need a {@link HostTrustManager}. The key is empty for all other hosts. */
+    private final Map<String, HttpClient> clients = new HashMap<>();
 
     /** Each path can be null. */
     Tls(Path ca, Path certificate, Path key) {
@@ -58,32 +62,38 @@ final class Tls {
     }
 
     /** Throws ChangewellException if a file is missing or invalid. */
-    synchronized HttpClient client() {
-        if (ca == null && certificate == null) return shared();
+    synchronized HttpClient client(Node node) {
+        String host = node.scheme().equals("https") && !node.isValidInUri() ? node.host() : "";
+        if (ca == null && certificate == null && host.isEmpty()) return shared();
         try {
             List<String> current = new ArrayList<>();
             for (Path file : new Path[] {ca, certificate, key}) current.add(file == null ? "" : Files.readString(file));
-            if (!current.equals(files)) {
+            if (!current.equals(files)) clients.clear();
+            files = current;
+            if (!clients.containsKey(host)) {
+                X509TrustManager trust = trustManager(current.get(0));
+                if (!host.isEmpty()) trust = new HostTrustManager(trust, host);
                 SSLContext context = SSLContext.getInstance("TLS");
-                context.init(keyManagers(current.get(1), current.get(2)), trustManagers(current.get(0)), null);
-                client = builder().sslContext(context).build();
-                files = current;
+                context.init(keyManagers(current.get(1), current.get(2)), new TrustManager[] {trust}, null);
+                clients.put(host, builder().sslContext(context).build());
             }
-            return client;
+            return clients.get(host);
         } catch (IOException | GeneralSecurityException | IllegalArgumentException error) {
             throw new ChangewellException("INVALID_CERTIFICATE",
                 "The certificates or the private key cannot be used: " + error, error);
         }
     }
 
-    /** Returns null for the CAs of Java. */
-    private TrustManager[] trustManagers(String pem) throws GeneralSecurityException, IOException {
-        if (ca == null) return null;
-        KeyStore store = emptyStore();
-        for (Certificate each : certificates(pem, ca)) store.setCertificateEntry("ca-" + store.size(), each);
+    private X509TrustManager trustManager(String pem) throws GeneralSecurityException, IOException {
+        // Null selects the CAs of Java.
+        KeyStore store = null;
+        if (ca != null) {
+            store = emptyStore();
+            for (Certificate each : certificates(pem, ca)) store.setCertificateEntry("ca-" + store.size(), each);
+        }
         TrustManagerFactory factory = TrustManagerFactory.getInstance(TrustManagerFactory.getDefaultAlgorithm());
         factory.init(store);
-        return factory.getTrustManagers();
+        return (X509TrustManager) factory.getTrustManagers()[0];
     }
 
     /** Returns null if there is no client certificate. */

@@ -1,7 +1,6 @@
 package io.changewell.client;
 
 import java.io.ByteArrayOutputStream;
-import java.net.URI;
 import java.net.http.HttpRequest.BodyPublishers;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -174,7 +173,7 @@ final class Writer {
      *
      * @throws ChangewellException if no write has a final outcome
      */
-    private void attempt(URI node, List<Write> writes) throws InterruptedException {
+    private void attempt(Node node, List<Write> writes) throws InterruptedException {
         List<Write> open = new ArrayList<>(writes.size());
         ByteArrayOutputStream body = new ByteArrayOutputStream();
         for (Write write : writes) {
@@ -186,7 +185,7 @@ final class Writer {
         int answered = 0;
         boolean hasOutcome = false;
         ChangewellException problem = null;
-        try (Response response = http.sendShort(http.request(node, "/changes")
+        try (Response response = http.sendShort(node, http.request(node, "/changes")
                 .header("Content-Type", "application/x-ndjson").POST(BodyPublishers.ofByteArray(body.toByteArray())))) {
             if (response.status != 200) throw response.problem();
             while (answered < open.size()) {

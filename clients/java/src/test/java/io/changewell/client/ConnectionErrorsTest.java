@@ -9,8 +9,6 @@ import java.net.ConnectException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.net.Socket;
-import java.net.URI;
-import java.net.http.HttpRequest;
 import java.nio.channels.UnresolvedAddressException;
 import java.util.List;
 import org.junit.jupiter.api.Test;
@@ -25,8 +23,8 @@ class ConnectionErrorsTest {
 
     private static ChangewellException problemOf(String url) {
         Http http = new Http(new Nodes(List.of(url)), () -> null, new Tls(null, null, null));
-        HttpRequest request = http.request(URI.create(url), "/").build();
-        return assertThrows(ChangewellException.class, () -> http.send(request));
+        Node node = http.nodes.current();
+        return assertThrows(ChangewellException.class, () -> http.send(node, http.request(node, "/")));
     }
 
     /** Starts a server that answers each connection with a text, and then closes it. */
@@ -53,7 +51,7 @@ class ConnectionErrorsTest {
     @Test
     void reportsAnUnknownHostName() {
         Throwable error = new ConnectException().initCause(new UnresolvedAddressException());
-        assertReason("a:1 failed: unknown host name", false, Http.explain(URI.create("http://a:1"), error));
+        assertReason("a:1 failed: unknown host name", false, Http.explain(Node.parse("http://a:1"), error));
     }
 
     @Test

@@ -3,7 +3,6 @@ package io.changewell.client;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 
-import java.net.URI;
 import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Test;
@@ -21,18 +20,26 @@ class NodesTest {
     @Test
     void triesTheConfiguredUrlBeforeEachReportedAddress() {
         Nodes nodes = new Nodes(List.of("https://ann:secret@proxy/cw/"));
-        nodes.learn(nodes.current(), List.of("a:1", "b:1"));
-        String proxy = "https://ann:secret@proxy/cw";
-        assertEquals(List.of(proxy, proxy, "https://ann:secret@a:1", proxy, "https://ann:secret@b:1", proxy),
-            sequence(nodes, 6));
+        nodes.setCluster("1");
+        nodes.learn(nodes.current(), "1", List.of("a:1", "", "b:1"));
+        String proxy = "https://proxy/cw";
+        assertEquals(List.of(proxy, proxy, "https://a:1", proxy, "https://b:1", proxy), sequence(nodes, 6));
+    }
+
+    @Test
+    void ignoresTheAddressesOfAnotherClusterThanThatOfTheCopy() {
+        Nodes nodes = new Nodes(List.of("http://proxy"));
+        nodes.setCluster("1");
+        nodes.learn(nodes.current(), "2", List.of("a:1"));
+        assertEquals(List.of("http://proxy", "http://proxy", "http://proxy"), sequence(nodes, 3));
     }
 
     @Test
     void skipsANodeOnlyOnceIfSeveralRequestsFail() {
         Nodes nodes = new Nodes(List.of("http://a", "http://b", "http://c"));
-        URI first = nodes.current();
+        Node first = nodes.current();
         nodes.skip(first);
-        URI second = nodes.current();
+        Node second = nodes.current();
         nodes.skip(first);
         assertEquals(second, nodes.current());
     }

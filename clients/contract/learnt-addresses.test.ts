@@ -1,0 +1,199 @@
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import type { Test } from 'tap'
+import { bearer, files, tokenOf } from '../../test/auth/files.ts'
+import { authority, leaf, PemFolder } from '../../test/support/certificates.ts'
+import { keysPath, startNode, type TestNode } from '../../test/support/node.ts'
+import { tempDir } from '../../test/support/temp-dir.ts'
+import { waitFor } from '../../test/support/wait-for.ts'
+import type { Adapter } from './adapter.ts'
+import { testClients } from './case.ts'
+import { FaultProxy, hangUp, problem, respond } from './fault-proxy.ts'
+import { relay } from './relay.ts'
+import type { OpenOptions, Replica } from './replica.ts'
+
+const ann = bearer('ann')
+
+/** Starts a cluster that requires authentication. The key `owner` of its tenant `acme` has the given value. */
+async function startCluster (t: Test, owner: string, settings: Parameters<typeof startNode>[1] = {}): Promise<TestNode> {
+  const node = await startNode(t, { ...files(t, { tokens: ['ann'], users: ['ann'] }).config, ...settings })
+  await node.post('/tenants', { name: 'acme' }, ann)
+  await node.post('/tenants/acme/collections', { name: 'settings' }, ann)
+  await node.put(`${keysPath}/owner`, { data: owner }, ann)
+  return node
+}
+
+function tokenFileOf (t: Test): string {
+  const path = join(tempDir(t), 'token')
+  writeFileSync(path, tokenOf('ann'))
+  return path
+}
+
+/** Makes the node report another port as its address. */
+async function advertise (node: TestNode, port: number | string): Promise<void> {
+  const path = `/cluster/members/${node.app.raft.status.nodeId}`
+  const { status, text } = await node.request('PUT', path, { apiAddress: `127.0.0.1:${port}` }, ann)
+  if (status !== 200) throw new Error(text)
+}
+
+interface Setup {
+  node: TestNode
+  /** The URL in the options of the replica. */
+  configured: FaultProxy
+  /** The address that the node reports. */
+  learnt: FaultProxy
+  options: OpenOptions
+  replica: Replica
+}
+
+/** Opens a replica, and waits until it has used the address that the node reports. The configured URL then fails. */
+async function moveToLearntAddress (t: Test, adapter: Adapter, credentials = 'token'): Promise<Setup> {
+  const node = await startCluster(t, 'own')
+  const learnt = await FaultProxy.open(t, node.url)
+  await advertise(node, new URL(learnt.url).port)
+  const configured = await FaultProxy.open(t, node.url)
+  const options = {
+    tenant: 'acme',
+    folder: tempDir(t),
+    ...credentials === 'token'
+      ? { urls: [configured.url], tokenFile: tokenFileOf(t) }
+      : { urls: [configured.url.replace('//', '//ann:ann@')] },
+  }
+  const replica = await adapter.open(t, options)
+  await waitFor(() => configured.requests.some(({ url }) => url === '/cluster'), 'the request for the members')
+  // The response with the members must not be cut off.
+  await replica.reached((await put(replica, 'before')).revision)
+  configured.fault = hangUp
+  configured.disconnect()
+  await replica.reached((await put(replica, 'moved')).revision)
+  await waitFor(() => learnt.requests.some(({ url }) => url === '/cluster'), 'the feed from the learnt address', 60)
+  await replica.reached((await put(replica, 'moved')).revision)
+  return { node, configured, learnt, options, replica }
+}
+
+function put (replica: Replica, key: string, timeoutMs = 60_000): Promise<{ revision: number }> {
+  return replica.call('put', { collection: 'settings', key, text: '1', timeoutMs })
+}
+
+async function ownerIn (replica: Replica): Promise<string> {
+  return (await replica.call('get', { collection: 'settings', key: 'owner' })).value
+}
+
+/** Closes the connections to the learnt address, and checks that it gets only anonymous HEAD requests from then on. */
+async function refusesAddress (t: Test, { learnt, replica }: Setup): Promise<void> {
+  learnt.disconnect()
+  learnt.requests.length = 0
+  await waitFor(() => learnt.requests.length > 0, 'the replica to try the address', 60)
+  // A write that was sent to the configured URL has an unknown outcome.
+  await t.rejects(put(replica, 'lost', 3000), { code: /^(UNREACHABLE|OUTCOME_UNKNOWN)$/ })
+  t.strictSame(learnt.requests.filter(({ method, authorization }) => method !== 'HEAD' || authorization !== undefined), [])
+  t.equal((await replica.status()).state, 'stale')
+  t.equal(await ownerIn(replica), 'own')
+}
+
+for (const credentials of ['token', 'password']) {
+  testClients(`sends no write and no ${credentials} to a learnt address of another cluster`, async (t, adapter) => {
+    const setup = await moveToLearntAddress(t, adapter, credentials)
+    const { node, learnt, replica } = setup
+    const foreign = await startCluster(t, 'foreign')
+    learnt.target = foreign.url
+    await refusesAddress(t, setup)
+    t.equal(foreign.app.database.revision, 3)
+
+    learnt.target = node.url
+    await replica.reached((await put(replica, 'back')).revision)
+    t.equal(await ownerIn(replica), 'own')
+  })
+}
+
+testClients('sends nothing to a learnt address that reports no cluster id', async (t, adapter) => {
+  const setup = await moveToLearntAddress(t, adapter)
+  setup.learnt.fault = respond(200, '{}')
+  await refusesAddress(t, setup)
+})
+
+testClients('does not trust a new connection because an earlier one had the right cluster id', async (t, adapter) => {
+  const setup = await moveToLearntAddress(t, adapter)
+  setup.learnt.fault = problem(404, 'ROUTE_NOT_FOUND', setup.node.app.database.clusterId!, { connection: 'close' })
+  await refusesAddress(t, setup)
+})
+
+testClients('follows no redirect, from a configured URL or from a learnt address', async (t, adapter) => {
+  const setup = await moveToLearntAddress(t, adapter)
+  const { configured, learnt, replica } = setup
+  const elsewhere = await FaultProxy.open(t, setup.node.url)
+  configured.fault = learnt.fault = (exchange) => respond(307, '', { location: elsewhere.url + exchange.request.url })(exchange)
+  learnt.disconnect()
+  await t.rejects(put(replica, 'lost'), { code: /^(INVALID_RESPONSE|OUTCOME_UNKNOWN)$/ })
+  await waitFor(async () => (await replica.status()).problem?.code === 'INVALID_RESPONSE', 'the problem in the status', 60)
+  t.strictSame(elsewhere.requests, [])
+})
+
+testClients('keeps no learnt address in the copy on disk', async (t, adapter) => {
+  const { learnt, options, replica } = await moveToLearntAddress(t, adapter)
+  await replica.close()
+  learnt.requests.length = 0
+  const reopened = await adapter.open(t, options)
+  await t.rejects(put(reopened, 'lost', 3000))
+  t.strictSame(learnt.requests, [])
+  t.equal(await ownerIn(reopened), 'own')
+})
+
+testClients('replaces its learnt addresses if the configured URL gets a new cluster id', async (t, adapter) => {
+  const { node, configured, learnt, replica } = await moveToLearntAddress(t, adapter)
+  const restored = await startCluster(t, 'restored')
+  await advertise(restored, restored.port)
+  configured.target = restored.url
+  configured.fault = null
+  configured.requests.length = 0
+  learnt.disconnect()
+  await waitFor(async () => await ownerIn(replica) === 'restored', 'the data of the new cluster', 60)
+  await waitFor(() => configured.requests.some(({ url }) => url === '/cluster'), 'the request for the members')
+  await replica.reached((await put(replica, 'restored')).revision)
+
+  // The old cluster still runs at its address.
+  const { revision } = node.app.database
+  configured.fault = hangUp
+  configured.disconnect()
+  await replica.reached((await put(replica, 'after')).revision)
+  t.equal((await restored.get(`${keysPath}/after`, ann)).status, 200)
+  t.equal(node.app.database.revision, revision)
+  t.equal(await ownerIn(replica), 'restored')
+})
+
+testClients('forgets the addresses of the old cluster even if the new one reports none', async (t, adapter) => {
+  const { node, configured, learnt, replica } = await moveToLearntAddress(t, adapter)
+  const restored = await startCluster(t, 'restored')
+  configured.target = restored.url
+  configured.fault = (exchange) => exchange.request.url === '/cluster' ? hangUp(exchange) : configured.forward(exchange)
+  learnt.disconnect()
+  await waitFor(async () => await ownerIn(replica) === 'restored', 'the data of the new cluster', 60)
+  const { revision } = node.app.database
+  configured.fault = hangUp
+  configured.disconnect()
+  await t.rejects(put(replica, 'lost', 3000))
+  t.equal(node.app.database.revision, revision)
+  t.equal(await ownerIn(replica), 'restored')
+})
+
+testClients('uses a learnt address of a node that requires client certificates', async (t, adapter) => {
+  const [pem, ca] = [new PemFolder(t), authority()]
+  const node = await startCluster(t, 'own', { ...pem.server(leaf(ca)), ...pem.clients([ca], 'required') })
+  const [configured, learnt] = await Promise.all([relay(t, node.port), relay(t, node.port)])
+  await advertise(node, learnt.port)
+  let hasReported = false
+  node.app.server.on('request', ({ url }, response) => response.on('finish', () => { hasReported ||= url === '/cluster' }))
+  const { certificate, key } = leaf(ca)
+  const replica = await adapter.open(t, {
+    urls: [`https://127.0.0.1:${configured.port}`],
+    tenant: 'acme',
+    ca: pem.write('ca.pem', ca.certificate),
+    cert: pem.write('own.pem', certificate),
+    key: pem.write('own.key', key),
+  })
+  await waitFor(() => hasReported, 'the response with the members')
+  await replica.reached((await put(replica, 'before')).revision)
+  configured.close()
+  await replica.reached((await put(replica, 'after')).revision)
+  t.ok(learnt.connections > 0)
+})

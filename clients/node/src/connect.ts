@@ -1,0 +1,65 @@
+import { once } from 'node:events'
+import net, { type Socket } from 'node:net'
+import tls, { type SecureContextOptions } from 'node:tls'
+import type { Node } from './nodes.ts'
+
+export type Certificates = Pick<SecureContextOptions, 'ca' | 'cert' | 'key'>
+
+const connectMs = 10_000
+const headBytesMax = 65_536
+
+/**
+ * Opens a connection that is ready for requests. If the client has learnt the address, the connection leads to the
+ * cluster that has reported it.
+ */
+export async function connect (node: Node, certificates: Certificates, signal: AbortSignal | undefined): Promise<Socket> {
+  signal?.throwIfAborted()
+  const { hostname, zone, port } = node
+  let socket = net.connect({ host: hostname + zone, port, noDelay: true }).unref()
+  const abort = (): void => { socket.destroy(new Error('The request was aborted')) }
+  const timer = setTimeout(() => socket.destroy(new Error(`${node.host} has not sent any data for too long`)), connectMs).unref()
+  signal?.addEventListener('abort', abort)
+  try {
+    await once(socket, 'connect')
+    if (node.isSecure) {
+      const servername = net.isIP(node.hostname) === 0 ? node.hostname : ''
+      socket = tls.connect({ socket, host: node.hostname, servername, ...certificates }).unref()
+      await once(socket, 'secureConnect')
+    }
+    if (node.clusterId !== null) await checkCluster(socket, node)
+    // An error can occur before the request has added its listener.
+    return socket.on('error', () => {})
+  } catch (error) {
+    socket.destroy()
+    throw error
+  } finally {
+    clearTimeout(timer)
+    signal?.removeEventListener('abort', abort)
+  }
+}
+
+/** Every error response has the cluster id. The path does not exist, so the request needs no credentials. */
+async function checkCluster (socket: Socket, { host, clusterId }: Node): Promise<void> {
+  const head = await exchangeHeads(socket, ['HEAD /cluster-id HTTP/1.1', `Host: ${host}`])
+  if (/^changewell-cluster-id: *(\S+)/im.exec(head)?.[1] !== clusterId) {
+    throw new Error(`the address does not belong to cluster ${clusterId}, which has reported it`)
+  }
+  if (/^connection: *close/im.test(head)) throw new Error('the node closes its connections')
+}
+
+/** Sends a request without a body, and returns the status line and the headers of the response. */
+function exchangeHeads (socket: Socket, lines: readonly string[]): Promise<string> {
+  return new Promise((resolve, reject) => {
+    let head = ''
+    const onClose = (): void => reject(new Error('the connection was closed'))
+    const onReadable = (): void => {
+      head += socket.read()?.toString('latin1') ?? ''
+      if (head.includes('\r\n\r\n')) {
+        socket.off('readable', onReadable).off('close', onClose)
+        resolve(head)
+      } else if (head.length > headBytesMax) reject(new Error('the response is not HTTP'))
+    }
+    socket.on('readable', onReadable).on('close', onClose).on('error', reject)
+    socket.write(`${lines.join('\r\n')}\r\n\r\n`)
+  })
+}
