@@ -3,7 +3,7 @@ import { once } from 'node:events'
 import { createInterface } from 'node:readline'
 import type { Test } from 'tap'
 import { project } from '../../test/support/project.ts'
-import type { Language } from './languages.ts'
+import type { Language, Network } from './languages.ts'
 import { Replica, type OpenOptions } from './replica.ts'
 
 /** An error that the client library has reported. */
@@ -46,8 +46,8 @@ export class Adapter {
   }
 
   /** Starts an adapter and kills it at the end of the test. */
-  static start (t: Test, { command }: Language): Adapter {
-    const [program, ...args] = command() as [string, ...string[]]
+  static start (t: Test, { command }: Language, network: Network = {}): Adapter {
+    const [program, ...args] = command(network) as [string, ...string[]]
     const adapter = new Adapter(spawn(program, args, { cwd: project, stdio: 'pipe' }))
     t.teardown(() => adapter.kill())
     return adapter

@@ -1,7 +1,10 @@
 // Connects the contract suite to this client: see clients/contract/README.md.
+import dns from 'node:dns'
+import { readFileSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
 import { createInterface } from 'node:readline'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { parseArgs } from 'node:util'
 import { openReplica, RawJson, type Index, type Replica, type Step, type Transaction, type WriteOptions } from '../src/index.ts'
 
 interface Call {
@@ -34,6 +37,19 @@ interface Opened {
   replica: Replica
   steps: Step[]
   indexes: Map<string, Index<unknown, unknown>>
+}
+
+const { values: settings } = parseArgs({ options: { proxy: { type: 'string' }, hosts: { type: 'string' } } })
+
+if (settings.hosts !== undefined) {
+  const lines = readFileSync(settings.hosts, 'utf8').split('\n').map((line) => line.split(' '))
+  Object.assign(dns, {
+    lookup (name: string, { all }: dns.LookupOptions, done: (error: Error | null, ...result: unknown[]) => void) {
+      const address = lines.find((line) => line.includes(name))?.[0]
+      if (address === undefined) process.nextTick(done, new Error(`unknown host name ${name}`))
+      else process.nextTick(done, null, all === true ? [{ address, family: 4 }] : address, 4)
+    },
+  })
 }
 
 const opened = new Map<string, Opened>()
@@ -73,6 +89,7 @@ const calls: Record<string, (call: Call) => unknown> = {
       ca: fileOf(ca),
       cert: fileOf(cert),
       key: fileOf(key),
+      proxy: settings.proxy,
       onForbidden,
       signal: closing.signal,
     }).finally(() => clearTimeout(timer))

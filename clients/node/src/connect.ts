@@ -1,6 +1,7 @@
 import { once } from 'node:events'
 import net, { type Socket } from 'node:net'
 import tls, { type SecureContextOptions } from 'node:tls'
+import type { Address } from './address.ts'
 import type { Node } from './nodes.ts'
 
 export type Certificates = Pick<SecureContextOptions, 'ca' | 'cert' | 'key'>
@@ -12,15 +13,18 @@ const headBytesMax = 65_536
  * Opens a connection that is ready for requests. If the client has learnt the address, the connection leads to the
  * cluster that has reported it.
  */
-export async function connect (node: Node, certificates: Certificates, signal: AbortSignal | undefined): Promise<Socket> {
+export async function connect (
+  node: Node, proxy: Address | null, certificates: Certificates, signal: AbortSignal | undefined
+): Promise<Socket> {
   signal?.throwIfAborted()
-  const { hostname, zone, port } = node
+  const { hostname, zone, port, host } = proxy ?? node
   let socket = net.connect({ host: hostname + zone, port, noDelay: true }).unref()
   const abort = (): void => { socket.destroy(new Error('The request was aborted')) }
-  const timer = setTimeout(() => socket.destroy(new Error(`${node.host} has not sent any data for too long`)), connectMs).unref()
+  const timer = setTimeout(() => socket.destroy(new Error(`${host} has not sent any data for too long`)), connectMs).unref()
   signal?.addEventListener('abort', abort)
   try {
     await once(socket, 'connect')
+    if (proxy !== null && needsTunnel(node)) await openTunnel(socket, node, proxy)
     if (node.isSecure) {
       const servername = net.isIP(node.hostname) === 0 ? node.hostname : ''
       socket = tls.connect({ socket, host: node.hostname, servername, ...certificates }).unref()
@@ -36,6 +40,26 @@ export async function connect (node: Node, certificates: Certificates, signal: A
     clearTimeout(timer)
     signal?.removeEventListener('abort', abort)
   }
+}
+
+/**
+ * Returns false if a proxy forwards single requests. Many proxies allow tunnels only to port 443. But a proxy chooses its
+ * own connections for such requests, so they cannot go to a learnt address.
+ */
+export function needsTunnel ({ isSecure, clusterId }: Node): boolean {
+  return isSecure || clusterId !== null
+}
+
+async function openTunnel (socket: Socket, { hostname, port }: Node, { host, authorization }: Address): Promise<void> {
+  const target = `${net.isIPv6(hostname) ? `[${hostname}]` : hostname}:${port}`
+  const credentials = authorization === undefined ? [] : [`Proxy-Authorization: ${authorization}`]
+  const head = await exchangeHeads(socket, [`CONNECT ${target} HTTP/1.1`, `Host: ${target}`, ...credentials])
+  const status = /^HTTP\/1\.\d (\d{3})/.exec(head)?.[1] ?? 'unknown'
+  if (status.startsWith('2')) return
+  const solution = status === '407'
+    ? 'Add the right user name and password to the option "proxy".'
+    : `Check that it can reach ${target}, and that it allows CONNECT to this port.`
+  throw new Error(`the proxy ${host} responded with status ${status}. ${solution}`)
 }
 
 /** Every error response has the cluster id. The path does not exist, so the request needs no credentials. */

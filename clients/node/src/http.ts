@@ -1,7 +1,8 @@
 import http, { type IncomingMessage, type OutgoingHttpHeaders } from 'node:http'
 import https from 'node:https'
 import type { Socket } from 'node:net'
-import { connect, type Certificates } from './connect.ts'
+import { parseAddress, withoutCredentials, type Address } from './address.ts'
+import { connect, needsTunnel, type Certificates } from './connect.ts'
 import { connectionError } from './connection-error.ts'
 import { ChangewellError, isProblem } from './error.ts'
 import { Nodes, type Node } from './nodes.ts'
@@ -25,6 +26,11 @@ export interface ConnectionOptions {
   cert?: Source | undefined
   /** Private key of the client certificate, as PEM. Requires `cert`. */
   key?: Source | undefined
+  /**
+   * URL of an HTTP proxy for all requests, such as `http://user:password@proxy:3128`. An empty text means no proxy. The
+   * client reads no environment variables, but you can pass `process.env.HTTPS_PROXY`.
+   */
+  proxy?: string | undefined
 }
 
 export interface RequestOptions {
@@ -51,14 +57,16 @@ export class Http {
   /** See `Backoff`. */
   readonly pauses = new Set<() => void>()
   readonly #options: ConnectionOptions
+  readonly #proxy: Address | null
   /** A connection to a learnt address is valid only for one cluster, so each cluster has its own pool. */
   readonly #agents = new Map<string, http.Agent>()
 
   /** @throws TypeError if an option is invalid */
   constructor (options: ConnectionOptions) {
-    const { url, cert, key } = options
+    const { url, cert, key, proxy = '' } = options
     this.nodes = new Nodes(url)
     this.#options = options
+    this.#proxy = proxy === '' ? null : parseProxy(proxy)
     if ((cert === undefined) !== (key === undefined)) throw new TypeError('Set both options "cert" and "key", or neither.')
     for (const option of pemOptions) {
       const source = options[option]
@@ -110,11 +118,16 @@ export class Http {
       method,
       headers: { ...headers, ...(authorization === undefined ? {} : { authorization }) },
       agent: this.#agentOf(node),
-      connect: () => connect(node, certificates, signal),
+      connect: () => connect(node, this.#proxy, certificates, signal),
       timeout: headersMs,
       signal,
       // The agent reuses a connection only for requests with the same certificates.
       ...certificates,
+    }
+    if (this.#proxy !== null && !needsTunnel(node)) {
+      options.path = url.href
+      const { authorization } = this.#proxy
+      if (authorization !== undefined) options.headers = { ...options.headers, 'proxy-authorization': authorization }
     }
     return new Promise((resolve, reject) => {
       const request = (node.isSecure ? https : http).request(url, options)
@@ -140,6 +153,7 @@ export class Http {
 
 /** The options of a request, which its agent receives if it needs a new connection. */
 interface Connecting extends https.RequestOptions {
+  headers: OutgoingHttpHeaders
   connect: () => Promise<Socket>
 }
 
@@ -149,6 +163,12 @@ function createAgent (isSecure: boolean): http.Agent {
       connect().then((socket) => done(null, socket), done)
     },
   })
+}
+
+function parseProxy (url: string): Address {
+  const address = parseAddress(url)
+  if (address?.isSecure === false) return address
+  throw new TypeError(`Invalid URL in the option "proxy": ${withoutCredentials(url)}. Example: http://proxy.example:3128`)
 }
 
 async function textOf (source: Source | undefined): Promise<string | undefined> {

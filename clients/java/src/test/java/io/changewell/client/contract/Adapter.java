@@ -88,7 +88,7 @@ public final class Adapter {
             Call call = new Call((Map<?, ?>) Json.read(line));
             if (call.text("call").equals("exit")) return;
             // Sessions must exist when the next call arrives.
-            CompletableFuture<?> result = call.text("call").equals("open") ? open(call)
+            CompletableFuture<?> result = call.text("call").equals("open") ? tryOpen(call)
                 : CompletableFuture.supplyAsync(() -> {
                     try {
                         return run(call);
@@ -120,6 +120,14 @@ public final class Adapter {
         synchronized (OUT) {
             OUT.println(json(answer));
             OUT.flush();
+        }
+    }
+
+    private static CompletableFuture<Object> tryOpen(Call call) {
+        try {
+            return open(call);
+        } catch (IllegalArgumentException invalid) {
+            return CompletableFuture.failedFuture(invalid);
         }
     }
 
