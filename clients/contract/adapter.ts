@@ -58,10 +58,16 @@ export class Adapter {
     await this.ended
   }
 
-  /** Opens a replica and closes it at the end of the test. */
-  async open (t: Test, options: OpenOptions): Promise<Replica> {
+  /** Returns a replica that is not open yet, and closes it at the end of the test. */
+  replica (t: Test): Replica {
     const replica = new Replica(this, `r${++this.#replicas}`)
     t.teardown(() => replica.close().catch(() => {}))
+    return replica
+  }
+
+  /** Opens a replica and closes it at the end of the test. */
+  async open (t: Test, options: OpenOptions): Promise<Replica> {
+    const replica = this.replica(t)
     await replica.open(options)
     return replica
   }

@@ -12,6 +12,7 @@ export interface OpenOptions {
   cert?: string
   key?: string
   onForbidden?: 'clear'
+  waitForCurrentMs?: number
   timeoutMs?: number
 }
 

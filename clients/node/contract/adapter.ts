@@ -20,6 +20,7 @@ interface Call {
   cert?: string
   key?: string
   onForbidden?: 'keep' | 'clear'
+  waitForCurrentMs?: number
   timeoutMs?: number
   collection: string
   member: string
@@ -91,6 +92,7 @@ const calls: Record<string, (call: Call) => unknown> = {
       key: fileOf(key),
       proxy: settings.proxy,
       onForbidden,
+      waitForCurrentMs: call.waitForCurrentMs,
       signal: closing.signal,
     }).finally(() => clearTimeout(timer))
     const steps: Step[] = []

@@ -19,3 +19,8 @@ export function assertDefined (members: object): void {
 export function assertTimeout (timeoutMs: number): void {
   if (!(timeoutMs > 0 && timeoutMs < 2 ** 31)) throw new RangeError(`timeoutMs must be between 1 and 2147483647, but it is ${timeoutMs}`)
 }
+
+/** @throws RangeError if a timer does not support this time */
+export function assertDelay (name: string, ms: number): void {
+  if (!(ms >= 0 && ms < 2 ** 31)) throw new RangeError(`${name} must be between 0 and 2147483647, but it is ${ms}`)
+}

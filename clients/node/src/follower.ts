@@ -41,6 +41,8 @@ export class Follower {
   readonly #backoff: Backoff
   /** Code of the error after which the copy must be replaced, or null. */
   #reloadCode: string | null = null
+  /** The number of failed attempts before the first connection. Infinity afterwards. */
+  #startFailures = 0
 
   constructor (options: FollowerOptions) {
     this.#options = options
@@ -60,7 +62,9 @@ export class Follower {
         if (reloadCodes.includes(problem.code)) this.#reloadCode = problem.code
         http.nodes.skip(node)
         onProblem(problem)
-        await this.#pause(problem, token)
+        // The program may wait for the first connection, so the other URLs and a reload follow without a pause.
+        const quickAttempts = http.nodes.configured.length + (this.#reloadCode === null ? 0 : 1)
+        if (++this.#startFailures >= quickAttempts) await this.#pause(problem, token)
       }
     }
   }
@@ -147,6 +151,7 @@ export class Follower {
   #report (revision: number, update: Update): void {
     this.#options.onProgress(revision, update)
     this.#backoff.succeeded()
+    this.#startFailures = Infinity
   }
 
   async #learnNodes (node: Node): Promise<void> {

@@ -1,6 +1,6 @@
 import { EventEmitter } from 'node:events'
 import { inspect } from 'node:util'
-import { assertName } from './checks.ts'
+import { assertDelay, assertName } from './checks.ts'
 import { TenantRequests } from './client.ts'
 import { Collection } from './collection.ts'
 import { Copy } from './copy.ts'
@@ -29,9 +29,14 @@ export interface ReplicaOptions extends ConnectionOptions {
    * tenants can use the same folder. Without a folder, the copy exists only in memory.
    */
   folder?: string | undefined
+  /**
+   * If there is a copy on disk, waits up to this many milliseconds until the copy is `current`. After this time, or if a
+   * node rejects the request, the replica opens as `stale`. Default: 0, so the first reads return the data from the disk.
+   */
+  waitForCurrentMs?: number | undefined
   /** With `clear`, the replica deletes its copy when the server denies access (403). Default: `keep`. */
   onForbidden?: 'keep' | 'clear' | undefined
-  /** Limits the time to wait for the first copy. It has no effect after the replica is open. */
+  /** Limits the time to wait for the first copy, and for `current`. It has no effect after the replica is open. */
   signal?: AbortSignal | undefined
 }
 
@@ -68,6 +73,7 @@ export class Replica extends EventEmitter<Events> {
   private constructor (options: ReplicaOptions) {
     super()
     assertName('The option "tenant"', options.tenant)
+    assertDelay('waitForCurrentMs', options.waitForCurrentMs ?? 0)
     const http = new Http(options)
     this.#options = options
     this.#file = options.folder === undefined
@@ -101,10 +107,28 @@ export class Replica extends EventEmitter<Events> {
   }
 
   async #open (): Promise<void> {
-    const { tenant, signal } = this.#options
     await this.#file?.load()
     if (this.#copy.tenant !== null) this.#state = 'stale'
     void this.#follower.run()
+    await (this.#state === 'stale' ? this.#waitForCurrent() : this.#waitForFirstCopy())
+  }
+
+  async #waitForCurrent (): Promise<void> {
+    const { waitForCurrentMs = 0, signal } = this.#options
+    if (waitForCurrentMs === 0 || signal?.aborted === true) return
+    const isSettled = (): boolean => this.#state !== 'stale' || (this.#problem !== null && isRejection(this.#problem))
+    const limit = new AbortController()
+    const stop = (): void => limit.abort()
+    const timer = setTimeout(stop, waitForCurrentMs)
+    signal?.addEventListener('abort', stop)
+    // The end of the time is no error, because the copy from the disk is usable.
+    await this.#until(isSettled, limit.signal).catch(() => {})
+    signal?.removeEventListener('abort', stop)
+    clearTimeout(timer)
+  }
+
+  async #waitForFirstCopy (): Promise<void> {
+    const { tenant, signal } = this.#options
     const timer = setTimeout(() => {
       const reason = this.#problem?.message ?? 'No node has responded.'
       warn(`The replica of tenant "${tenant}" is waiting for its first copy. ${reason}`)
@@ -293,8 +317,8 @@ export class Replica extends EventEmitter<Events> {
 }
 
 /**
- * Opens a replica of a tenant. If the folder contains a copy, the replica opens at once, even if no node responds.
- * Otherwise, it waits for the first copy.
+ * Opens a replica of a tenant. If the folder contains a copy, the replica opens even if no node responds: at once, or
+ * after at most `waitForCurrentMs`. Otherwise, it waits for the first copy.
  *
  * @throws ChangewellError if there is no copy, and the server rejects the request (for example with
  *   `TENANT_NOT_FOUND`) or the signal aborts

@@ -19,6 +19,7 @@ final class Follower implements Runnable {
     private final Backoff backoff;
     /** The error that requires a reload, or null. */
     private String reloadCode;
+    private boolean hasConnected;
 
     Follower(Http http, String tenant, LiveCopy live, boolean clearIfForbidden) {
         this.http = http;
@@ -31,7 +32,7 @@ final class Follower implements Runnable {
     @Override
     public void run() {
         try {
-            while (!live.isClosed()) {
+            for (long attempts = 1; !live.isClosed(); attempts++) {
                 Node node = http.nodes.current();
                 try {
                     follow(node);
@@ -40,7 +41,9 @@ final class Follower implements Runnable {
                     ChangewellException problem = ChangewellException.of(error);
                     http.nodes.skip(node);
                     handle(problem);
-                    backoff.pause(problem);
+                    // The program may wait for the first connection, so the other URLs and a reload follow at once.
+                    int quickAttempts = http.nodes.configured + (reloadCode == null ? 0 : 1);
+                    if (hasConnected || attempts >= quickAttempts) backoff.pause(problem);
                 }
             }
         } catch (InterruptedException closed) {
@@ -82,6 +85,7 @@ final class Follower implements Runnable {
         http.nodes.setCluster(copy.identity.clusterId());
         live.publish(copy, isReload);
         reloadCode = null;
+        hasConnected = true;
         Mailbox.THREADS.execute(() -> findNodes(node));
         publishSteps(node, "/changes?tenant=" + id + "&since=", copy);
     }

@@ -14,6 +14,8 @@ final class LiveCopy {
     final Set<Mailbox<Status>> statusReceivers = new CopyOnWriteArraySet<>();
     /** Completes when data can be read, and fails if the server rejects the first request. */
     final CompletableFuture<Void> firstCopy = new CompletableFuture<>();
+    /** Completes when a node has confirmed the copy or rejected the request, or when the replica is closed. */
+    final CompletableFuture<Void> settled = new CompletableFuture<>();
     /** The revisions that someone waits for. */
     private final SortedMap<Long, CompletableFuture<Void>> awaited = new TreeMap<>();
     final NewestView newest = new NewestView();
@@ -92,6 +94,8 @@ final class LiveCopy {
         status = next;
         if (next.state() == Status.State.CLOSED) firstCopy.completeExceptionally(closed());
         else if (next.state() != Status.State.STARTING) firstCopy.complete(null);
+        boolean isWaiting = next.state() == Status.State.STARTING || next.state() == Status.State.STALE;
+        if (!isWaiting || next.problem() != null && next.problem().isRejection()) settled.complete(null);
         boolean isNews = previous.state() != next.state() || previous.problem() != next.problem()
             || previous.storageProblem() != next.storageProblem();
         if (isNews) for (Mailbox<Status> receiver : statusReceivers) receiver.add(next);

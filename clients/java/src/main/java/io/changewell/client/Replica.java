@@ -42,12 +42,15 @@ public final class Replica implements AutoCloseable {
     }
 
     /** Completes when data can be read. Closes the replica if the future fails or is cancelled. */
-    CompletableFuture<Replica> start(Path folder, Duration timeout) {
+    CompletableFuture<Replica> start(Path folder, Duration waitForCurrent, Duration timeout) {
+        long waitMs = waitForCurrent.toMillis();
         thread = Mailbox.daemon(() -> {
             if (folder != null) live.open(new Disk(folder, tenant, live::setStorageProblem));
             follower.run();
         }, "changewell-replica-" + tenant);
-        CompletableFuture<Replica> opened = live.firstCopy.thenApplyAsync(ready -> this, Mailbox.THREADS);
+        CompletableFuture<Replica> opened = live.firstCopy
+            .thenCompose(ready -> live.settled.completeOnTimeout(null, waitMs, TimeUnit.MILLISECONDS))
+            .thenApplyAsync(ready -> this, Mailbox.THREADS);
         opened.whenComplete((replica, error) -> {
             if (error != null) close();
         });
@@ -57,6 +60,7 @@ public final class Replica implements AutoCloseable {
             live.firstCopy.completeExceptionally(new ChangewellException("UNREACHABLE",
                 "No node has sent a copy of tenant \"" + tenant + "\" within " + timeout.toMillis() + " ms"
                 + (problem == null ? "." : ": " + problem.getMessage()), problem));
+            live.settled.complete(null);
         });
         return opened;
     }

@@ -12,6 +12,7 @@ public final class ReplicaBuilder {
     String tenant;
     Path folder;
     boolean clearIfForbidden;
+    private Duration waitForCurrent = Duration.ZERO;
 
     ReplicaBuilder(Client.Builder client) {
         this.client = client;
@@ -37,6 +38,20 @@ public final class ReplicaBuilder {
      */
     public ReplicaBuilder folder(Path path) {
         folder = path;
+        return this;
+    }
+
+    /**
+     * Waits until a copy from the disk is {@code CURRENT} before the replica opens. After this time, or if a node
+     * rejects the request, the replica opens as {@code STALE}. By default, the first reads return the data from the disk.
+     *
+     * @param time the maximum time to wait; the timeout of {@link #open(Duration)} also ends the wait
+     * @return this builder
+     * @throws IllegalArgumentException if the time is negative
+     */
+    public ReplicaBuilder waitForCurrent(Duration time) {
+        if (time.isNegative()) throw new IllegalArgumentException("The time must not be negative, but it is " + time);
+        waitForCurrent = time;
         return this;
     }
 
@@ -87,7 +102,8 @@ public final class ReplicaBuilder {
     }
 
     /**
-     * Opens the replica. If there is a copy on disk, this method does not wait for a node.
+     * Opens the replica. If there is a copy on disk, this method waits for a node only as long as
+     * {@link #waitForCurrent(Duration)} allows.
      *
      * @param timeout the maximum time to wait for the first copy
      * @return the replica
@@ -122,6 +138,6 @@ public final class ReplicaBuilder {
      * @throws IllegalArgumentException if a URL is invalid
      */
     public CompletableFuture<Replica> openAsync(Duration timeout) {
-        return new Replica(this).start(folder, timeout);
+        return new Replica(this).start(folder, waitForCurrent, timeout);
     }
 }

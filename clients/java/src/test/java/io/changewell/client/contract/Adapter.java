@@ -140,6 +140,7 @@ public final class Adapter {
         if (call.has("ca")) builder.ca(Path.of(call.text("ca")));
         if (call.has("cert")) builder.certificate(Path.of(call.text("cert")), Path.of(call.text("key")));
         if ("clear".equals(call.text("onForbidden"))) builder.clearIfForbidden();
+        if (call.has("waitForCurrentMs")) builder.waitForCurrent(Duration.ofMillis(call.number("waitForCurrentMs")));
         Session session = new Session(builder.openAsync(Duration.ofMillis(call.number("timeoutMs"))));
         SESSIONS.put(call.text("replica"), session);
         return session.opened.thenApply(replica -> {
