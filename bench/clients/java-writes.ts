@@ -22,7 +22,7 @@ export class JavaWrites {
    * @throws Error if no JDK is installed
    */
   static async start (classes: string, port: number): Promise<JavaWrites> {
-    await runProgram(['javac', '-d', classes, '-sourcepath', 'clients/java/src/main/java', 'bench/clients/JavaWrites.java'])
+    await runProgram(['javac', '-d', classes, '-cp', 'clients/java/src/main/java', 'bench/clients/JavaWrites.java'])
     const args = ['-cp', classes, 'JavaWrites', `http://127.0.0.1:${port}`, String(keys.length), value]
     return new JavaWrites(startChild('java', args, { stdio: ['pipe', 'pipe', 'inherit'] }))
   }

@@ -40,7 +40,7 @@ export async function clients ({ dist, quick, print, records: wanted }: SuiteOpt
     const replayUrl = await replayFeed(url, 'bench')
     const classes = join(folder, 'classes')
     await mkdir(classes)
-    await runProgram(['javac', '-d', classes, '-sourcepath', 'clients/java/src/main/java', 'bench/clients/JavaClient.java'])
+    await runProgram(['javac', '-d', classes, '-cp', 'clients/java/src/main/java', 'bench/clients/JavaClient.java'])
     const commands: Record<string, [string, ...string[]]> = {
       'Node.js': [process.execPath, '--expose-gc', '--import=tsx', 'bench/clients/node-client.ts'],
       Java: ['java', '-cp', classes, 'JavaClient'],

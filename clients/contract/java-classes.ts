@@ -8,7 +8,8 @@ let classes: string | null = null
 
 /** Compiles the Java client and its adapter, and returns the directory of the classes. */
 export function javaClasspath (): string {
-  const sources = folders.flatMap(filesIn).filter((path) => path.endsWith('.java'))
+  // The adapter is not part of the module.
+  const sources = folders.flatMap(filesIn).filter((path) => path.endsWith('.java') && !path.endsWith('module-info.java'))
   classes ??= buildOnce(sources, (directory) => {
     execFileSync('javac', ['--release', '17', '-d', directory, ...sources], { cwd: project, stdio: ['ignore', 'inherit', 'inherit'] })
   })

@@ -14,7 +14,7 @@ import { Service } from './service.ts'
 export async function demoServices (folder: string, urls: string[], keys: string[]): Promise<Service[]> {
   const classes = join(folder, 'classes')
   await mkdir(classes)
-  await runProgram(['javac', '-d', classes, '-sourcepath', path('../../../clients/java/src/main/java'), path('JavaService.java')])
+  await runProgram(['javac', '-d', classes, '-cp', path('../../../clients/java/src/main/java'), path('JavaService.java')])
   // Without `nodelay`, each response of the Java server takes 40 ms.
   const java = ['-Dsun.net.httpserver.nodelay=true', '-cp', classes, 'JavaService']
   return [

@@ -9,7 +9,7 @@ if ! command -v native-image >/dev/null; then
 fi
 build=$(mktemp -d)
 trap 'rm -rf "$build"' EXIT
-javac --release 17 -d "$build/classes" -sourcepath clients/java/src/main/java \
+javac --release 17 -d "$build/classes" -cp clients/java/src/main/java \
   clients/java/src/test/java/io/changewell/client/contract/Adapter.java
 native-image --no-fallback -cp "$build/classes" -o "$build/adapter" io.changewell.client.contract.Adapter
 JAVA_ADAPTER=$build/adapter node test/run.js clients/contract --grep Java

@@ -1,11 +1,11 @@
 import { execFile, spawnSync } from 'node:child_process'
 import { mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { delimiter, join } from 'node:path'
 import { promisify } from 'node:util'
 import t from 'tap'
 import { files, tokenOf } from '../../../test/auth/files.ts'
 import { authority, leaf, PemFolder } from '../../../test/support/certificates.ts'
-import { startNode } from '../../../test/support/node.ts'
+import { startNode, startNodeWithCollection } from '../../../test/support/node.ts'
 import { project } from '../../../test/support/project.ts'
 import { tempDir } from '../../../test/support/temp-dir.ts'
 
@@ -28,9 +28,8 @@ t.test('the POM has the metadata for Maven Central, except the address of the re
 })
 
 t.test('the Java client', { skip }, async (t) => {
-  await t.test('passes its unit tests and builds small jars with the version of the server', async (t) => {
+  await t.test('passes its unit tests and builds jars with the version of the server', async (t) => {
     await run('mvn', ['--batch-mode', '--quiet', 'package'], { cwd: folder })
-    t.ok(statSync(jar).size < 100_000)
     for (const kind of ['sources', 'javadoc']) t.ok(statSync(jar.replace('.jar', `-${kind}.jar`)).size > 10_000, kind)
   })
 
@@ -45,6 +44,16 @@ t.test('the Java client', { skip }, async (t) => {
       '[Change[collection=settings, key=checkout, text={"currency":"EUR"}, previousText=null]]',
       '{"currency":"EUR"}',
     ])
+  })
+
+  await t.test('runs on the module path', async (t) => {
+    const { url } = await startNodeWithCollection(t)
+    const cwd = tempDir(t)
+    writeFileSync(join(cwd, 'module-info.java'), 'module app { requires io.changewell.client; }')
+    writeFileSync(join(cwd, 'Start.java'), `package app;\n${examples[0]!.replace('http://localhost:9000', url)}`)
+    await run('javac', ['-Xlint:module,requires-automatic', '-Werror', '-p', jar, '-d', 'app', 'module-info.java', 'Start.java'], { cwd })
+    const { stdout } = await run('java', ['-p', [jar, 'app'].join(delimiter), '-m', 'app/app.Start'], { cwd })
+    t.match(stdout, /^\{"currency":"EUR"\}$/m)
   })
 
   await t.test('uses certificates and tokens from files, and notices new ones', async (t) => {

@@ -43,7 +43,7 @@ for (const [name, { parent, processor }] of Object.entries(frameworks)) {
     const jars = await readFile(join(folder, 'jars'), 'utf8')
     const sources = join(project, 'clients/java/src/main/java')
     const classes = { cwd: folder, env: { ...process.env, CLASSPATH: [folder, jars].join(delimiter) } }
-    await run('javac', ['-parameters', '-d', folder, '-sourcepath', sources, 'Main.java', `${className}.java`], classes)
+    await run('javac', ['-parameters', '-d', folder, '-cp', [sources, jars].join(delimiter), 'Main.java', `${className}.java`], { cwd: folder })
 
     const node = await startNodeWithCollection(t)
     await node.put(`${keysPath}/checkout`, { data: { currency: 'EUR' } })

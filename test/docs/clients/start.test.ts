@@ -27,7 +27,7 @@ test('the program for Java prints the documented output', { skip: process.env.CI
     const program = join(folder, 'Settings.java')
     await writeFile(program, code)
     const sources = join(project, 'clients/java/src/main/java')
-    await promisify(execFile)('javac', ['-d', folder, '-sourcepath', sources, program])
+    await promisify(execFile)('javac', ['-d', folder, '-cp', sources, program])
     return ['java', '-cp', folder, 'Settings']
   })
 })

@@ -90,18 +90,18 @@ final class Blocks {
             writeName(out, identity.tenantId());
             writeName(out, identity.tenant());
         } else if (edit instanceof Edit.Put put) {
-            out.writeByte(put.row == null ? DELETE : PUT);
-            writeName(out, put.collection);
-            writeName(out, put.key);
-            if (put.row == null) return;
-            out.writeLong(put.row.revision);
-            out.writeLong(put.row.timestamp);
-            byte[] text = put.row.text.getBytes(StandardCharsets.UTF_8);
+            out.writeByte(put.row() == null ? DELETE : PUT);
+            writeName(out, put.collection());
+            writeName(out, put.key());
+            if (put.row() == null) return;
+            out.writeLong(put.row().revision);
+            out.writeLong(put.row().timestamp);
+            byte[] text = put.row().text.getBytes(StandardCharsets.UTF_8);
             out.writeInt(text.length);
             out.write(text);
         } else if (edit instanceof Edit.Reset reset) {
-            out.writeByte(reset.exists ? CREATE : DROP);
-            writeName(out, reset.collection);
+            out.writeByte(reset.exists() ? CREATE : DROP);
+            writeName(out, reset.collection());
         }
     }
 

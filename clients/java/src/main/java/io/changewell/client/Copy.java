@@ -49,9 +49,9 @@ final class Copy {
         Tree<String, Rows> all = collections;
         Map<String, Draft> drafts = new HashMap<>();
         for (Edit edit : edits) {
-            if (edit instanceof Edit.Put put) draft(drafts, put.collection).put(put.key, put.row);
+            if (edit instanceof Edit.Put put) draft(drafts, put.collection()).put(put.key(), put.row());
             else if (edit instanceof Edit.Reset reset) {
-                drafts.put(reset.collection, new Draft(reset.exists ? EMPTY : null));
+                drafts.put(reset.collection(), new Draft(reset.exists() ? EMPTY : null));
             } else if (edit instanceof Edit.Identity changed) newIdentity = changed;
         }
         for (Map.Entry<String, Draft> draft : drafts.entrySet()) {

@@ -11,7 +11,7 @@ class FeedLineTest {
 
     @Test
     void rejectsAPutWithInvalidData() {
-        assertEquals("[1]", ((Edit.Put) FeedLine.parse(PUT + "[1]}").edit).row.text);
+        assertEquals("[1]", ((Edit.Put) FeedLine.parse(PUT + "[1]}").edit).row().text);
         for (String end : new String[] {"[1}", "{\"a\":1}", "[1]"}) {
             assertThrows(IllegalArgumentException.class, () -> FeedLine.parse(PUT + end));
         }
