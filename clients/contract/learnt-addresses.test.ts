@@ -1,6 +1,7 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Test } from 'tap'
+import type { Config } from '../../app/config.ts'
 import { bearer, files, tokenOf } from '../../test/auth/files.ts'
 import { authority, leaf, PemFolder } from '../../test/support/certificates.ts'
 import { keysPath, startNode, type TestNode } from '../../test/support/node.ts'
@@ -15,7 +16,7 @@ import type { OpenOptions, Replica } from './replica.ts'
 const ann = bearer('ann')
 
 /** Starts a cluster that requires authentication. The key `owner` of its tenant `acme` has the given value. */
-async function startCluster (t: Test, owner: string, settings: Parameters<typeof startNode>[1] = {}): Promise<TestNode> {
+async function startCluster (t: Test, owner: string, settings: Partial<Config> = {}): Promise<TestNode> {
   const node = await startNode(t, { ...files(t, { tokens: ['ann'], users: ['ann'] }).config, ...settings })
   await node.post('/tenants', { name: 'acme' }, ann)
   await node.post('/tenants/acme/collections', { name: 'settings' }, ann)

@@ -86,8 +86,9 @@ testClients('checks the certificate of a host, also if its name has an underscor
     adapter.open(t, { urls: [`https://${host}:${node.port}`], tenant: 'acme', ca: caPath, timeoutMs }))
   const [trusted, other] = [pem.write('ca.pem', ca.certificate), pem.write('other.pem', authority('Other CA').certificate)]
   for (const host of certified) await t.resolves(open(host, trusted, 30_000), host)
+  const message = /altnames|No subject alternative|not valid for/
   await Promise.all([
-    ...uncertified.map((host) => t.rejects(open(host, trusted, 5000), { message: /altnames|No subject alternative|not valid for/ }, host)),
+    ...uncertified.map((host) => t.rejects(open(host, trusted, 5000), { message }, host)),
     t.rejects(open('stack_cw', other, 5000), { message: /\bca\b/ }, 'another CA'),
   ])
 })

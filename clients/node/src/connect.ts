@@ -43,8 +43,8 @@ export async function connect (
 }
 
 /**
- * Returns false if a proxy forwards single requests. Many proxies allow tunnels only to port 443. But a proxy chooses its
- * own connections for such requests, so they cannot go to a learnt address.
+ * Returns false if a proxy forwards single requests. Many proxies allow tunnels only to port 443. But a proxy chooses
+ * its own connections for such requests, so they cannot go to a learnt address.
  */
 export function needsTunnel ({ isSecure, clusterId }: Node): boolean {
   return isSecure || clusterId !== null

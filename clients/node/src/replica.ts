@@ -30,8 +30,8 @@ export interface ReplicaOptions extends ConnectionOptions {
    */
   folder?: string | undefined
   /**
-   * If there is a copy on disk, waits up to this many milliseconds until the copy is `current`. After this time, or if a
-   * node rejects the request, the replica opens as `stale`. Default: 0, so the first reads return the data from the disk.
+   * If there is a copy on disk, waits up to this many milliseconds until the copy is `current`. After this time, or if
+   * a node rejects the request, the replica opens as `stale`. Default: 0, so the first reads return the stored data.
    */
   waitForCurrentMs?: number | undefined
   /** With `clear`, the replica deletes its copy when the server denies access (403). Default: `keep`. */

@@ -43,7 +43,7 @@ public final class ReplicaBuilder {
 
     /**
      * Waits until a copy from the disk is {@code CURRENT} before the replica opens. After this time, or if a node
-     * rejects the request, the replica opens as {@code STALE}. By default, the first reads return the data from the disk.
+     * rejects the request, the replica opens as {@code STALE}. By default, the first reads return the stored data.
      *
      * @param time the maximum time to wait; the timeout of {@link #open(Duration)} also ends the wait
      * @return this builder
