@@ -64,11 +64,10 @@ async function checkService (t: Test, folder: string, code: string, isNest: bool
   t.match({ exitCode, signal }, isNest ? { exitCode: null, signal: 'SIGTERM' } : { exitCode: 0, signal: null }, 'the service ends')
 }
 
-/** Installs the packages that the pages name, except the client. Returns the reason if npm fails. */
+/** Installs the packages that the pages name. Returns the reason if npm fails. */
 async function install (folder: string, names: string[]): Promise<string | null> {
   const commands = await Promise.all(names.map((name) => codeOf(`docs/clients/${name}.md`, 'sh')))
   const packages = new Set(commands.flatMap((command) => command.trim().split(' ').slice(2)))
-  packages.delete('@changewell/client')
   return run('npm', ['install', '--prefix', folder, '--no-audit', '--no-fund', '--ignore-scripts', '--engine-strict=false', ...packages], { timeout: 300_000 })
     .then(() => null, (error: Error) => error.message)
 }
