@@ -1,6 +1,7 @@
 export interface ClusterStatus {
   /** Id of the responding node. */
   id: string
+  clusterId: string | null
   leader: string | null
   /** Older nodes do not return this field and the next. */
   clusterVersion?: number

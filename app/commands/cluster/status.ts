@@ -4,7 +4,8 @@ import type { Command } from 'commander'
 import { printRows } from '../../terminal/print-rows.ts'
 import { amount } from '../../terminal/progress.ts'
 import { timeText } from '../../terminal/time.ts'
-import { addNodeOptions, nodeTimeoutMs, openCall, type Call } from '../call.ts'
+import { addNodeOptions, openCall, type Call } from '../call.ts'
+import { healthAt } from './health-at.ts'
 import { findFaults, type ClusterStatus, type Health, type Node } from './status-faults.ts'
 import { describeUpgrade, findUpgrade } from './status-upgrade.ts'
 
@@ -26,7 +27,8 @@ async function run ({ url, json }: { url: string, json?: true }): Promise<void> 
   const protocol = url.startsWith('https:') ? 'https:' : 'http:'
   const nodes = await Promise.all(cluster.members.map(async (member): Promise<Node> => {
     const ownUrl = member.apiAddress === '' ? '' : `${protocol}//${member.apiAddress}`
-    return { ...member, url: ownUrl, health: member.id === cluster.id ? await healthOf(call) : await healthAt(ownUrl) }
+    const health = member.id === cluster.id ? await healthOf(call) : await healthAt(ownUrl, cluster.clusterId)
+    return { ...member, url: ownUrl, health }
   }))
   // A node that waits to join a cluster is not a member.
   if (!nodes.some(({ id }) => id === cluster.id)) {
@@ -46,15 +48,6 @@ async function run ({ url, json }: { url: string, json?: true }): Promise<void> 
 
 async function healthOf (call: Call): Promise<Health> {
   return (await call('GET', '/health')).body as Health
-}
-
-/** Returns null if this machine cannot connect to the node. */
-async function healthAt (url: string): Promise<Health | null> {
-  try {
-    return await healthOf(await openCall(url, nodeTimeoutMs))
-  } catch {
-    return null
-  }
 }
 
 function print (leader: string | null, nodes: readonly Node[], faults: ReturnType<typeof findFaults>): void {

@@ -118,12 +118,13 @@ test('sends stored credentials only to the URLs for which they were stored', asy
   t.match(await run(t, ['status'], settings), { code: 0, stdout: other.url })
   t.equal((await run(t, ['whoami', '--url', other.url], settings)).code, 0)
   t.equal((await run(t, ['whoami'], { ...settings, CHANGEWELL_URL: other.url })).code, 0)
-  t.strictSame(other.received, [undefined, undefined, undefined])
+  t.strictSame(other.received, [undefined, undefined, undefined, undefined])
   t.equal((await run(t, ['whoami', '--url', `${own.url}/`], settings)).code, 0)
   t.strictSame(own.received, [1, 2, 3, 4].map(() => basic('ann').authorization))
-  // Credentials in the environment are for all nodes of a cluster.
+  // The address of a member does not get the credentials in the environment either.
   t.equal((await run(t, ['status'], { ...settings, CHANGEWELL_TOKEN: tokenOf('ann') })).code, 0)
-  t.equal(other.received.at(-1), bearer('ann').authorization)
+  t.equal(own.received.at(-1), bearer('ann').authorization)
+  t.strictSame(other.received.slice(4), [undefined, undefined])
 })
 
 test('explains a profile that is readable for others, damaged or unreadable', async (t) => {

@@ -1,6 +1,7 @@
 import { test } from 'tap'
 import { findFaults, type Node } from '../../../app/commands/cluster/status-faults.ts'
 import { Cluster } from '../../support/cluster/cluster.ts'
+import { freePort } from '../../support/free-port.ts'
 import { startNode } from '../../support/node.ts'
 import { waitFor } from '../../support/wait-for.ts'
 import { run } from '../command.ts'
@@ -28,6 +29,17 @@ test('shows every node of a cluster, and explains a stopped node', async (t) => 
   t.equal(code, 1)
   t.match(faults[0], { problem: `Node ${name} at http`, solution: `changewell member remove ${id}` })
   t.equal(faults.length, 1, 'reports the problem once')
+})
+
+test('does not show another cluster at the address of a member as that member', async (t) => {
+  const [own, foreign] = await Promise.all([startNode(t), startNode(t)])
+  for (const [id, { port }] of [['00000000000000aa', own], ['00000000000000bb', foreign]] as const) {
+    const member = { id, role: 'replica', peerAddress: `127.0.0.1:${await freePort()}`, apiAddress: `127.0.0.1:${port}` }
+    t.equal((await own.post('/cluster/members?wait=0', member)).status, 202)
+  }
+  const { nodes } = JSON.parse((await run(t, ['status', '--json', '--url', own.url])).stdout) as { nodes: Node[] }
+  t.equal(nodes.find(({ url }) => url === own.url)?.health?.status, 'up')
+  t.equal(nodes.find(({ url }) => url === foreign.url)?.health, null)
 })
 
 test('names a command for each problem', async (t) => {
