@@ -1,7 +1,11 @@
+import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { Server, Socket } from 'node:net'
 
 /** Number of HTTP lines that a connection can pass to the parser without a pause. A request has at least two. */
 const linesMax = 128
+
+/** A pause lasts while more responses wait for an earlier response. Node.js sends all finished ones in one turn. */
+const queuedMax = 128
 
 const carriageReturn = 0x0d
 
@@ -12,41 +16,64 @@ const carriageReturn = 0x0d
  * Call this function after all other code that replaces the `data` listener of new connections.
  */
 export function paceInput (server: Server): void {
+  const inputs = new WeakMap<Socket, PacedInput>()
   server.on('setSecureContext' in server ? 'secureConnection' : 'connection', (socket: Socket) => {
     // An HTTP/1.1 connection has one listener, which passes the data to the parser. An HTTP/2 connection has none.
-    if (socket.listenerCount('data') === 1) pace(socket)
+    if (socket.listenerCount('data') === 1) inputs.set(socket, new PacedInput(socket))
+  })
+  server.on('request', (request: IncomingMessage, response: ServerResponse) => {
+    if (response.socket === null) inputs.get(request.socket)?.onQueued(response)
   })
 }
 
-function pace (socket: Socket): void {
-  const parse = socket.listeners('data')[0] as (chunk: Buffer) => void
-  let lines = 0
-  let isWaiting = false
+class PacedInput {
+  readonly #socket: Socket
+  readonly #parse: (chunk: Buffer) => void
+  /** Number of lines since the last pause. */
+  #lines = 0
+  #queued = 0
+  #isPaused = false
 
-  function receive (chunk: Buffer): void {
-    // After a CONNECT request or the end of the connection, Node.js gives the parser to another connection.
-    if (socket.destroyed || (socket as { parser?: unknown }).parser == null) return
-    if (lines >= linesMax) return wait(chunk)
-    let end = -1
-    let found = 0
-    while (found < linesMax && (end = chunk.indexOf(carriageReturn, end + 1)) !== -1) found++
-    lines += found
-    if (end === -1 || end + 1 === chunk.length) return parse(chunk)
-    parse(chunk.subarray(0, end + 1))
-    socket.unshift(chunk.subarray(end + 1))
+  constructor (socket: Socket) {
+    this.#socket = socket
+    this.#parse = socket.listeners('data')[0] as (chunk: Buffer) => void
+    socket.on('data', (chunk: Buffer) => this.#receive(chunk)).off('data', this.#parse)
   }
 
-  /** Node.js can resume the socket early, when a route reads a body. */
-  function wait (chunk: Buffer): void {
-    socket.pause().unshift(chunk)
-    if (isWaiting) return
-    isWaiting = true
-    setImmediate(() => {
-      isWaiting = false
-      lines = 0
-      socket.resume()
+  /** Call this method for a response that waits for an earlier response. */
+  onQueued (response: ServerResponse): void {
+    this.#queued++
+    response.once('socket', () => {
+      if (--this.#queued === queuedMax && this.#isPaused) this.#resumeLater()
     })
   }
 
-  socket.on('data', receive).off('data', parse)
+  #receive (chunk: Buffer): void {
+    const socket = this.#socket
+    // After a CONNECT request or the end of the connection, Node.js gives the parser to another connection.
+    if (socket.destroyed || (socket as { parser?: unknown }).parser == null) return
+    if (this.#lines >= linesMax) return this.#pause(chunk)
+    let end = -1
+    let found = 0
+    while (found < linesMax && (end = chunk.indexOf(carriageReturn, end + 1)) !== -1) found++
+    this.#lines += found
+    if (end === -1 || end + 1 === chunk.length) return this.#parse(chunk)
+    this.#parse(chunk.subarray(0, end + 1))
+    socket.unshift(chunk.subarray(end + 1))
+  }
+
+  /** Also runs during a pause, because Node.js resumes the socket when a route reads a body. */
+  #pause (chunk: Buffer): void {
+    this.#socket.pause().unshift(chunk)
+    if (!this.#isPaused && this.#queued <= queuedMax) this.#resumeLater()
+    this.#isPaused = true
+  }
+
+  #resumeLater (): void {
+    setImmediate(() => {
+      this.#isPaused = false
+      this.#lines = 0
+      this.#socket.resume()
+    })
+  }
 }

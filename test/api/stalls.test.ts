@@ -1,7 +1,9 @@
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { test, type Test } from 'tap'
+import { stallDisk } from '../support/disks/stalled-disk.ts'
 import { buildNode, keysPath, startNodeWithCollection, TestNode } from '../support/node.ts'
 import { sendRaw } from '../support/raw-http.ts'
+import { waitFor } from '../support/wait-for.ts'
 import { upload } from '../uploads/upload-client.ts'
 
 /** Runs a task, and calls `sample` in each turn of the event loop. Returns the result of the task and all samples. */
@@ -129,6 +131,21 @@ test('reads pipelined requests and tiny chunks in many turns of the event loop',
     t.equal(count, 3001)
     assertAtMost(t, largestStep(samples), 200, 'requests or chunks in one turn')
   }
+})
+
+test('stops reading pipelined requests while many responses wait', async (t) => {
+  const node = await startNodeWithCollection(t)
+  let received = 0
+  node.app.server.on('request', () => { received++ })
+  const release = stallDisk(t)
+  const sent = sendRaw(node.url, list(1000, (at) => rawPut(`${at}`, '{"data":1}')).join('') + lastRequest, undefined, 60)
+  await waitFor(() => received > 100, 'the first requests')
+  for (let turn = 0; turn < 100; turn++) await nextTurn()
+  assertAtMost(t, received, 300, 'open requests')
+  release()
+  await sent
+  const { body } = await node.get('/changes?since=2&limit=1000')
+  t.strictSame(body.changes.map(({ key }: { key: string }) => key), list(1000, String))
 })
 
 test('searches the newest changes in several turns, and misses none that leave the memory', async (t) => {
