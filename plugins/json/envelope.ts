@@ -175,18 +175,20 @@ export class EnvelopeParser {
   #readFirstMembers (level: Level, until: number): boolean {
     const scanner = this.#scanner
     const to: Partial<Record<keyof typeof usual, unknown>> = level.container as object
-    while (level.closer === closeBrace && canHaveData(this.#levels, this.#levels.length)) {
-      if (to.tenant === undefined && scanner.skip(usual.tenant)) to.tenant = this.#openString(level, 'tenant', names)
-      else if (to.collection === undefined && scanner.skip(usual.collection)) to.collection = this.#openString(level, 'collection', names)
-      else if (to.key === undefined && scanner.skip(usual.key)) to.key = this.#openString(level, 'key', null)
-      else if (to.data === undefined && scanner.skip(usual.data)) {
-        level.name = 'data'
-        to.data = this.#opaque.read(until)
-        if (to.data === null) return true
-      } else if (to.type === undefined && scanner.skip(usual.type)) to.type = this.#openString(level, 'type', names)
-      else if (to.idempotencyKey !== undefined || !scanner.skip(usual.idempotencyKey)) break
-      else to.idempotencyKey = this.#openString(level, 'idempotencyKey', null)
-      if (!scanner.more(closeBrace)) return false
+    if (level.closer === closeBrace && canHaveData(this.#levels, this.#levels.length)) {
+      for (;;) {
+        if (to.tenant === undefined && scanner.skip(usual.tenant)) to.tenant = this.#openString(level, 'tenant', names)
+        else if (to.collection === undefined && scanner.skip(usual.collection)) to.collection = this.#openString(level, 'collection', names)
+        else if (to.key === undefined && scanner.skip(usual.key)) to.key = this.#openString(level, 'key', null)
+        else if (to.data === undefined && scanner.skip(usual.data)) {
+          level.name = 'data'
+          to.data = this.#opaque.read(until)
+          if (to.data === null) return true
+        } else if (to.type === undefined && scanner.skip(usual.type)) to.type = this.#openString(level, 'type', names)
+        else if (to.idempotencyKey !== undefined || !scanner.skip(usual.idempotencyKey)) break
+        else to.idempotencyKey = this.#openString(level, 'idempotencyKey', null)
+        if (!scanner.more(closeBrace)) return false
+      }
     }
     this.#readName(level)
     return true
@@ -300,18 +302,19 @@ class LongString extends Error {
 /** Reads strings, numbers, true, false and null as JavaScript values, from the position of the scanner. */
 class ValueReader {
   readonly #scanner: Scanner
-  readonly #stringBytesMax: number
+  /** Maximum distance between the quotes of a string. */
+  readonly #distanceMax: number
 
   constructor (scanner: Scanner, stringBytesMax: number) {
     this.#scanner = scanner
-    this.#stringBytesMax = stringBytesMax
+    this.#distanceMax = stringBytesMax + 1
   }
 
   /** @param first the byte at the position of the scanner */
   scalar (first: number): unknown {
     const scanner = this.#scanner
     const start = scanner.at
-    if (first === quote) return this.#text(start, scanner.string(this.#limit), strings)
+    if (first === quote) return this.#text(start, scanner.string(start + this.#distanceMax), strings)
     scanner.scalar()
     switch (first) {
       case letterT: return true
@@ -324,19 +327,14 @@ class ValueReader {
   /** Reads a string whose opening quote was just scanned. */
   openString (cache: TextCache | null): string {
     const start = --this.#scanner.at
-    return this.#text(start, this.#scanner.string(this.#limit), cache)
+    return this.#text(start, this.#scanner.string(start + this.#distanceMax), cache)
   }
 
   memberName (): string {
     const scanner = this.#scanner
     scanner.next()
     const start = scanner.at
-    return this.#text(start, scanner.memberName(this.#limit), names, true)
-  }
-
-  /** The last possible position of the closing quote of the next string. */
-  get #limit (): number {
-    return this.#scanner.at + this.#stringBytesMax + 1
+    return this.#text(start, scanner.memberName(start + this.#distanceMax), names, true)
   }
 
   /** Returns the value of the last scanned string, which started at `start`. */
