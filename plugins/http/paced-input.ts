@@ -7,6 +7,9 @@ const linesMax = 128
 /** A pause lasts while more responses wait for an earlier response. Node.js sends all finished ones in one turn. */
 const queuedMax = 128
 
+/** Most requests arrive alone in a chunk of at most this size. Such a chunk counts as one line, which saves a search. */
+const smallBytesMax = 512
+
 const carriageReturn = 0x0d
 
 /**
@@ -53,6 +56,10 @@ class PacedInput {
     // After a CONNECT request or the end of the connection, Node.js gives the parser to another connection.
     if (socket.destroyed || (socket as { parser?: unknown }).parser == null) return
     if (this.#lines >= linesMax) return this.#pause(chunk)
+    if (chunk.length <= smallBytesMax && this.#queued === 0) {
+      this.#lines++
+      return this.#parse(chunk)
+    }
     let end = -1
     let found = 0
     while (found < linesMax && (end = chunk.indexOf(carriageReturn, end + 1)) !== -1) found++
