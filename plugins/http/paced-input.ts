@@ -7,7 +7,7 @@ const linesMax = 128
 /** A pause lasts while more responses wait for an earlier response. Node.js sends all finished ones in one turn. */
 const queuedMax = 128
 
-/** Most requests arrive alone in a chunk of at most this size. Such a chunk counts as one line, which saves a search. */
+/** Most requests arrive alone in a chunk of at most this size. It counts as one line, which saves a search. */
 const smallBytesMax = 512
 
 const carriageReturn = 0x0d
