@@ -18,6 +18,7 @@ const suites: Record<string, () => Promise<(options: SuiteOptions) => Promise<vo
   'etcd-grpc': async () => (await import('./suites/etcd-grpc.ts')).etcdGrpc,
   'cold-start': async () => (await import('./suites/cold-start.ts')).coldStart,
   'fan-out': async () => (await import('./suites/fan-out.ts')).fanOut,
+  stalls: async () => (await import('./suites/stalls.ts')).stalls,
   scale: async () => (await import('./suites/scale.ts')).scale,
   'long-history': async () => (await import('./suites/scale.ts')).longHistory,
   'raft-core': async () => (await import('./suites/raft-core.ts')).raftCore,
