@@ -16,7 +16,8 @@ const headBytesMax = 65_536
 export async function connect (
   node: Node, proxy: Address | null, certificates: Certificates, signal: AbortSignal | undefined
 ): Promise<Socket> {
-  signal?.throwIfAborted()
+  // The reason of a signal can be any value, but the request expects an error of Node.js.
+  if (signal?.aborted === true) throw new Error('The request was aborted')
   const { hostname, zone, port, host } = proxy ?? node
   let socket = net.connect({ host: hostname + zone, port, noDelay: true }).unref()
   const abort = (): void => { socket.destroy(new Error('The request was aborted')) }
