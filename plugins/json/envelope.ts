@@ -114,8 +114,8 @@ export class EnvelopeParser {
       if (!this.#parseUntil(Math.min(scanner.at + bytes, scanner.body.length))) return false
     } catch (error) {
       if (!(error instanceof LongString)) throw error
-      const reason = `must have at most ${this.#limits.stringBytesMax} bytes`
-      if (error.isName) throw invalid(this.#levels.slice(0, -1), `has a field name that is too long: it ${reason}`)
+      const reason = `is too long: outside of "data", no string can have more than ${this.#limits.stringBytesMax} bytes`
+      if (error.isName) throw invalid(this.#levels.slice(0, -1), `has a field name that ${reason}`)
       throw invalid(this.#levels, reason)
     }
     if (scanner.next() !== endOfBody) scanner.fail('unexpected content after the value')

@@ -11,7 +11,7 @@ export function envelopeLimits ({ jsonDepthMax, batchChangesMax, tagsMax }: Sett
     // tenants with six fields.
     valuesMax: Math.max(3 * batchChangesMax * (1 + 7 + tagsMax), 100_000),
     membersMax: 10_000,
-    // The longest names have 4 KiB, and an escape takes six bytes.
-    stringBytesMax: 32 * 1024,
+    // Far above the longest name (4 KiB), so that the error for most long strings has the exact limit of their field.
+    stringBytesMax: 128 * 1024,
   }
 }

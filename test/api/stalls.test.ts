@@ -39,14 +39,14 @@ const lastRequest = 'GET /livez HTTP/1.1\r\nhost: localhost\r\nconnection: close
 
 test('rejects a body at the first exceeded limit, without parsing the rest', async (t) => {
   const node = await startNodeWithCollection(t)
-  const long = 'ä'.repeat(20_000)
+  const long = 'ä'.repeat(70_000)
   // Each body ends with a syntax error.
   const cases: Array<[body: string, field: string, reason: RegExp]> = [
     [`{"changes":[${'{},'.repeat(130_000)}`, '/changes', /at most 120000 JSON values.*CHANGEWELL_BATCH_CHANGES_MAX/],
     [`{"changes":[{},{"tags":[${'"a",'.repeat(130_000)}`, '/changes/1/tags', /CHANGEWELL_TAGS_MAX/],
     [`{${list(11_000, (at) => `"${at}":0,`).join('')}`, 'body', /at most 10000 fields/],
-    [`{"changes":[{"key":"${long}`, '/changes/0/key', /at most 32768 bytes/],
-    [`{"a/b":[1,"${long}`, '/a~1b/1', /at most 32768 bytes/],
+    [`{"changes":[{"key":"${long}`, '/changes/0/key', /is too long: .* 131072 bytes/],
+    [`{"a/b":[1,"${long}`, '/a~1b/1', /is too long: .* 131072 bytes/],
     [`{"changes":[{"${long}`, '/changes/0', /field name that is too long/],
   ]
   for (const [body, field, reason] of cases) {
