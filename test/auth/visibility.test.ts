@@ -280,8 +280,10 @@ test('includes only visible tenants in a snapshot and marks it as partial', asyn
 test('shows cluster details only to admins', async (t) => {
   const { client } = await setUp(t)
   const [seen, whole] = [await client.get('/cluster', bearer('shop')), await client.get('/cluster', all)]
-  t.same(Object.keys(seen.body).sort(), ['clusterId', 'id', 'leader', 'members', 'revision', 'term'])
-  t.same(Object.keys(seen.body.members[0]).sort(), ['apiAddress', 'id', 'name', 'role', 'state'])
+  t.same(Object.keys(seen.body).sort(), [
+    'clusterId', 'clusterVersion', 'clusterVersionSupported', 'id', 'leader', 'members', 'revision', 'term',
+  ])
+  t.same(Object.keys(seen.body.members[0]).sort(), ['apiAddress', 'clusterVersionMax', 'id', 'name', 'role', 'state'])
   t.ok(whole.body.checksum.value)
   t.type(whole.body.members[0].peerAddress, 'string')
 })
