@@ -21,6 +21,7 @@ if (!isCheckoutInstall) {
 }
 
 function installCompiler () {
+  process.stderr.write('Installing the build tools of Changewell. This takes a minute or two.\n')
   // The options override those of the calling npm, which passes them on in the environment.
   const options = '--global=false --location=project --dry-run=false --include=dev --include=optional --ignore-scripts'
   // Standard output is reserved for the result of `npm pack`.
