@@ -148,7 +148,7 @@ export const errors: ErrorTable = {
     status: 404,
     title: 'Tenant not found',
     detail: ({ tenant, deleted, revision }) => revision !== undefined
-      ? `Tenant ${quoted(tenant)} did not exist at revision ${revision}.`
+      ? `Tenant ${quoted(tenant)} did not exist at revision ${revision}. If the tenant was renamed, use its current name.`
       : deleted === true
         ? `The history has no deleted tenant ${quoted(tenant)}. If the tenant still exists, omit deleted=true.`
         : `Tenant ${quoted(tenant)} does not exist. Create it with POST /tenants. Create its parent tenants first.`,

@@ -107,7 +107,7 @@ export function OverviewPage () {
           entriesBehind === undefined ? '' : numberText(entriesBehind),
           lastSeen === undefined ? '' : `${ageText((Date.now() - Date.parse(lastSeen)) / 1000)} ago`,
           health?.version,
-          health === null ? '' : bytesText(health.databaseBytes),
+          health?.databaseBytes === undefined ? '' : bytesText(health.databaseBytes),
           health?.diskFreeBytes == null ? '' : bytesText(health.diskFreeBytes),
           apiAddress || 'unknown',
           <code key='id'>{id}</code>,

@@ -21,7 +21,7 @@ t.test('keeps the way back open while CHANGEWELL_CLUSTER_VERSION_MAX is set', { 
   await node.set('k', 'written by the new release')
   const { code, stderr } = await runProgram(t, program(), ['status', '--url', node.url])
   t.equal(code, 0)
-  t.match(stderr, 'from cluster version 1 to 2 is not complete.\nNode node-1 supports only version 1.')
+  t.match(stderr, `from cluster version 1 to 2 is not complete.\nNode node-1 (${node.id}) supports only version 1.`)
   await node.kill('SIGKILL')
 
   await restartWith(node, old)

@@ -29,8 +29,9 @@ export interface Health {
   reasons: string[]
   version: string
   clusterVersionMax?: number
-  databaseBytes: number
-  diskFreeBytes: number | null
+  /** Older nodes do not return this field and the next. */
+  databaseBytes?: number
+  diskFreeBytes?: number | null
 }
 
 export interface Node extends Member {

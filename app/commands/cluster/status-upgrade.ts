@@ -33,8 +33,8 @@ export function describeUpgrade (clusterVersion: number, { to, waitsFor }: Upgra
   return [
     state,
     ...waitsFor.map(({ id, name, clusterVersionMax }) => clusterVersionMax === null
-      ? `Node ${name || id} does not respond. Start it with the new release, or remove it.`
-      : `Node ${name || id} supports only version ${clusterVersionMax}. Start it with the new release, and without CHANGEWELL_CLUSTER_VERSION_MAX.`),
+      ? `Node ${name} (${id}) does not respond. Start it with the new release, or remove it.`
+      : `Node ${name} (${id}) supports only version ${clusterVersionMax}. Upgrade it, or remove CHANGEWELL_CLUSTER_VERSION_MAX.`),
     'Until the version rises, each node can return to the previous release.',
   ]
 }

@@ -60,8 +60,8 @@ function print (leader: string | null, nodes: readonly Node[], faults: ReturnTyp
     String(entriesBehind ?? ''),
     lastSeen === undefined ? '' : timeText(lastSeen),
     health?.version ?? '',
-    health === null ? '' : amount(health.databaseBytes, 'bytes'),
-    health === null || health.diskFreeBytes === null ? '' : amount(health.diskFreeBytes, 'bytes'),
+    health?.databaseBytes === undefined ? '' : amount(health.databaseBytes, 'bytes'),
+    health?.diskFreeBytes == null ? '' : amount(health.diskFreeBytes, 'bytes'),
   ]))
   for (const { problem, solution } of faults) stdout.write(`\n${styleText('red', problem)}\n${solution}\n`)
   if (faults.length === 0 && stdout.isTTY) stdout.write(`\n${styleText('green', 'No problems found.')}\n`)

@@ -1,3 +1,6 @@
+import { once } from 'node:events'
+import { createServer } from 'node:http'
+import type { AddressInfo } from 'node:net'
 import { test } from 'tap'
 import { findFaults, type Node } from '../../../app/commands/cluster/status-faults.ts'
 import { Cluster } from '../../support/cluster/cluster.ts'
@@ -40,6 +43,18 @@ test('does not show another cluster at the address of a member as that member', 
   const { nodes } = JSON.parse((await run(t, ['status', '--json', '--url', own.url])).stdout) as { nodes: Node[] }
   t.equal(nodes.find(({ url }) => url === own.url)?.health?.status, 'up')
   t.equal(nodes.find(({ url }) => url === foreign.url)?.health, null)
+})
+
+test('leaves the sizes empty for a node that does not report them', async (t) => {
+  const bodies: Record<string, object> = {
+    '/cluster': { id: 'a', leader: 'a', members: [{ id: 'a', role: 'voter', state: 'voter', apiAddress: 'a:1' }] },
+    '/health': { status: 'up', reasons: [], version: '0.1.0' },
+  }
+  const server = createServer((request, response) => response.end(JSON.stringify(bodies[request.url!])))
+  t.teardown(() => { server.close() })
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  const { stdout } = await run(t, ['status', '--url', `http://127.0.0.1:${(server.address() as AddressInfo).port}`])
+  t.equal(stdout, 'a\t\thttp://a:1\tleader\t\t\t0.1.0\t\t\n')
 })
 
 test('names a command for each problem', async (t) => {
