@@ -32,7 +32,12 @@ t.test('adds two nodes at once and accepts repeated join requests', async (t) =>
   const [one] = await Promise.all([cluster.add(join), cluster.add(join)])
   await cluster.settled()
   const request = {
-    id: one.id, role: 'voter', peerAddress: one.proxy.address, apiAddress: new URL(one.url).host, isEmpty: false,
+    id: one.id,
+    role: 'voter',
+    peerAddress: one.proxy.address,
+    apiAddress: new URL(one.url).host,
+    isEmpty: false,
+    clusterVersionMax: (await one.view()).clusterVersion,
   }
   const headers = { 'content-type': 'application/json' }
   const call = { method: 'POST', headers, body: JSON.stringify(request) }

@@ -1,5 +1,6 @@
 import { connect } from 'node:net'
 import { test, type Test } from 'tap'
+import { supportedClusterVersion } from '../../model/cluster-version.ts'
 import { issue, type Issued } from '../../app/certificates/issue.ts'
 import type { Config } from '../../app/config.ts'
 import { authority, days, leaf, PemFolder } from '../support/certificates.ts'
@@ -38,6 +39,9 @@ async function listening (t: Test, config: Partial<Config>): Promise<Listening> 
     }),
   }
 }
+
+/** The fields of a join request that do not depend on the certificate. */
+const request = { role: 'replica', apiAddress: 'a:1', isEmpty: true, clusterVersionMax: supportedClusterVersion }
 
 test('accepts certificates from the cluster CA on the peer port', async (t) => {
   const { port, failed } = await listening(t, new PemFolder(t).peers(leaf(ca), [ca]))
@@ -130,7 +134,7 @@ test('checks the host in the certificate of a joining node', async (t) => {
     method: 'POST',
     ca: ca.certificate,
     ...keyPair(own),
-    body: { id: '0123456789abcdef', role: 'replica', peerAddress, apiAddress: 'a:1', isEmpty: true },
+    body: { ...request, id: '0123456789abcdef', peerAddress },
   })
   t.match(await join(leaf(ca), 'elsewhere.example:1'), { status: 403, body: { code: 'PEER_CERTIFICATE' } })
   t.match(await join(leaf(ca), '127.0.0.2:1'), { status: 403, body: { code: 'PEER_CERTIFICATE' } })
@@ -148,7 +152,7 @@ test('checks the node id in the certificate of a joining node', async (t) => {
     method: 'POST',
     ca: ca.certificate,
     ...keyPair(own),
-    body: { id: claimedId, role: 'replica', peerAddress: '127.0.0.1:1', apiAddress: 'a:1', isEmpty: true },
+    body: { ...request, id: claimedId, peerAddress: '127.0.0.1:1' },
   })
   t.match(await join(other!), { status: 403, body: { code: 'PEER_CERTIFICATE', reason: /urn:changewell:node:fedcba9876543210/ } })
   t.match(await join(id!), { body: { code: 'ADDRESS_UNREACHABLE' } }, 'accepts the certificate')
