@@ -115,14 +115,15 @@ test('reads pipelined requests and tiny chunks in many turns of the event loop',
   let count = 0
   app.addHook('onRequest', ({ raw }, _reply, next) => {
     count++
-    if (raw.headers['transfer-encoding'] !== undefined) raw.on('data', () => { count++ })
+    // Each chunk has one byte. Node.js 26 passes several chunks in one event.
+    if (raw.headers['transfer-encoding'] !== undefined) raw.on('data', (bytes: Buffer) => { count += bytes.length })
     next()
   })
   await app.listen({ host: '127.0.0.1', port: 0 })
   const { url } = new TestNode(app)
   const pipelined = 'GET /livez HTTP/1.1\r\nhost: localhost\r\n\r\n'.repeat(3000)
   const chunked = 'POST /changes HTTP/1.1\r\nhost: localhost\r\ncontent-type: application/json\r\ntransfer-encoding: chunked\r\n\r\n' +
-    `2\r\n{}\r\n${'1\r\n \r\n'.repeat(2998)}0\r\n\r\n`
+    `1\r\n{\r\n1\r\n}\r\n${'1\r\n \r\n'.repeat(2997)}0\r\n\r\n`
   for (const requests of [pipelined, chunked]) {
     count = 0
     const send = () => sendRaw(url, requests + lastRequest, undefined, 60)
