@@ -80,11 +80,15 @@ t.test('continues with other keys while a write fails temporarily', async (t) =>
   let revision = 0
   /** Number of requests in which the bad write could delay the other write. */
   let mixed = 0
+  /** The revision at each failure. */
+  const failures: number[] = []
   const url = await startServer(t, async (request, response) => {
     const keys = (await text(request)).trimEnd().split('\n').map((line) => JSON.parse(line).key)
     if (new Set(keys).size > 1) mixed++
     for (const key of keys) {
-      if (key === 'bad') {
+      // The hook recovers after four failures, but only if other writes have succeeded in the meantime.
+      if (key === 'bad' && (failures.length < 4 || failures.at(-1) === failures[1])) {
+        failures.push(revision)
         response.write('{"problem":{"type":"/documentation/errors#HOOK_FAILED","code":"HOOK_FAILED","status":503,"detail":"The hook failed."}}\n')
         break
       }
@@ -93,12 +97,21 @@ t.test('continues with other keys while a write fails temporarily', async (t) =>
     response.end()
   })
   const client = new Client({ url, tenant: 'acme' })
-  const options = { timeoutMs: 2000 }
-  const bad = [1, 2].map((value) => t.rejects(client.put('settings', 'bad', value, options), { code: 'HOOK_FAILED' }))
+  const options = { timeoutMs: 60_000 }
+  const bad = [1, 2].map((value) => t.resolves(client.put('settings', 'bad', value, options)))
   const progress = { isDone: false }
   void Promise.all(bad).then(() => { progress.isDone = true })
   while (!progress.isDone) await client.put('settings', 'good', revision, options)
   t.equal(mixed, 1, 'only the first request contains both keys')
+})
+
+t.test('reports the last error if the time ends between two attempts', async (t) => {
+  const url = await startServer(t, (request, response) => {
+    request.resume()
+    response.writeHead(503, { 'content-type': 'application/problem+json', 'retry-after': '60' })
+    response.end('{"type":"/documentation/errors#HOOK_FAILED","code":"HOOK_FAILED","status":503,"detail":"The hook failed."}')
+  })
+  await t.rejects(new Client({ url, tenant: 'acme' }).put('settings', 'bad', 1, { timeoutMs: 2000 }), { code: 'HOOK_FAILED' })
 })
 
 t.test('reports an unknown outcome only if a node may have received the write', async (t) => {
