@@ -33,7 +33,13 @@ export async function start (t: Test, overrides: Partial<Config> = {}): Promise<
     }
   }
   async function copy (): Promise<string> {
-    await waitFor(() => flushing === 0 && segments(dataDir).length <= 2, 'flushes and log removal to finish')
+    await waitFor(async () => {
+      if (flushing > 0) return false
+      if (segments(dataDir).length <= 2) return true
+      // The log can grow by several segments during a slow flush. The next flush starts only after another entry.
+      await app.raft.propose({ kind: 'expire' })
+      return false
+    }, 'flushes and log removal to finish')
     return consistentCopyOf(t, dataDir)
   }
   return { app, dataDir, copy }
