@@ -18,8 +18,7 @@ export function subcommandFirst (command: Command, words: readonly string[]): st
   const [first = 0] = operands
   const subcommand = command.commands.find((each) => each.name() === words[first])
   if (subcommand === undefined) return [...words]
-  // `tenants --json create` lists the children of the tenant `create`, because the subcommand would need an argument.
+  // In `tenants --json NAME`, the name is a tenant, even if a subcommand has the same name.
   const listTakesName = command.commands.some((each) => each.name() === 'list' && each.registeredArguments.length > 0)
-  const lacksArgument = operands.length === 1 && subcommand.registeredArguments.some(({ required }) => required)
-  return listTakesName && lacksArgument ? [...words] : [subcommand.name(), ...words.toSpliced(first, 1)]
+  return listTakesName && operands.length === 1 ? [...words] : [subcommand.name(), ...words.toSpliced(first, 1)]
 }
