@@ -189,6 +189,13 @@ export const errors: ErrorTable = {
       `${quoted(tenant)}. Create it with PUT.`,
     example: { tenant: 'acme', collection: 'settings', key: 'checkout' },
   },
+  SCHEMA_NOT_FOUND: {
+    status: 404,
+    title: 'Schema not found',
+    detail: ({ tenant, collection, pattern }) => `Collection ${quoted(collection)} of tenant ${quoted(tenant)} has no schema for the pattern ` +
+      `${quoted(pattern)}. List its schemas to see their patterns, and the tenants to which they belong.`,
+    example: { tenant: 'acme', collection: 'config', pattern: 'db.*' },
+  },
   REVISION_NOT_FOUND: {
     status: 404,
     title: 'Revision not found',

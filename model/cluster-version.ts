@@ -1,5 +1,5 @@
 import { Problem } from './problem.ts'
-import type { Proposal } from './types.ts'
+import type { Operation, Proposal } from './types.ts'
 
 /*
  * The cluster version determines which commands the Raft log may contain, and how the state machine applies them. See
@@ -16,7 +16,13 @@ export const supportedClusterVersion = 2
 function versionFor (proposal: Proposal): number {
   // Only `VersionRaiser` can raise the version, because it does not pass this check.
   if (proposal.kind === 'cluster-version') return proposal.version
-  return firstClusterVersion
+  if (proposal.kind !== 'write') return firstClusterVersion
+  const { skipsSchemas, then, else: otherwise = [] } = proposal
+  return skipsSchemas === true || then.some(needsVersion2) || otherwise.some(needsVersion2) ? 2 : firstClusterVersion
+}
+
+function needsVersion2 ({ type, promotedFrom }: Operation): boolean {
+  return type === 'collection-update' || promotedFrom !== undefined
 }
 
 /** Returns the reason why a cluster with this version must not get the command, or null. */

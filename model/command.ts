@@ -29,6 +29,10 @@ const roles = ['voter', 'replica', null] as const
 
 const fieldFlags = { tenant: 1, collection: 2, key: 4, tags: 8, data: 16, name: 32, recursive: 64, more: 128 }
 
+/** `fieldFlags` is full. If this bit is set in the type of an operation, a byte with `laterFlags` follows. */
+const hasLaterFlags = 128
+const laterFlags = { promotedFrom: 1 }
+
 const settingNames: Record<keyof Settings, 1> = {
   historyDays: 1, historyChanges: 1, historyBytes: 1, heartbeatMs: 1, electionMs: 1, webhooks: 1, tenants: 1,
 }
@@ -126,7 +130,7 @@ function readCommand (from: BinaryReader): Command {
     }
     case 'expire': return { kind, timestamp }
     case 'node': {
-      const [id, role] = [from.text(), readChoice(from, roles, 'role')]
+      const [id, role] = [from.text(), choiceAt(from.u8(), roles, 'role')]
       const node = { kind, timestamp, id, role, peerAddress: from.text(), apiAddress: from.text() }
       return from.done ? node : { ...node, name: from.text() }
     }
@@ -148,9 +152,7 @@ function readFlags (from: BinaryReader, known: number): number {
   return flags
 }
 
-/** Reads one byte that is a position in `choices`. */
-function readChoice<Choice> (from: BinaryReader, choices: readonly Choice[], name: string): Choice {
-  const at = from.u8()
+function choiceAt<Choice> (at: number, choices: readonly Choice[], name: string): Choice {
   if (at >= choices.length) throw new UnknownCommandError(`with the unknown ${name} ${at}`)
   return choices[at]!
 }
@@ -216,7 +218,8 @@ function readAnyWrite (from: BinaryReader, timestamp: number): WriteCommand {
 function writeWrite (out: BinaryWriter, command: WriteCommand): void {
   const { idempotency, expectedTenantNames, author } = command
   out.u8((idempotency === undefined ? 0 : 1) | (command.else === undefined ? 0 : 2) |
-    (expectedTenantNames === undefined ? 0 : 4) | (author === undefined ? 0 : 8))
+    (expectedTenantNames === undefined ? 0 : 4) | (author === undefined ? 0 : 8) |
+    (command.skipsSchemas === undefined ? 0 : 16))
   if (idempotency !== undefined) writeIdempotency(out, idempotency)
   if (expectedTenantNames !== undefined) {
     out.u32(expectedTenantNames.length)
@@ -269,7 +272,8 @@ function readReceipt (from: BinaryReader): Receipt {
 
 /** Reads the rest of the command into `command`. */
 function readWrite (from: BinaryReader, command: WriteCommand): WriteCommand {
-  const flags = readFlags(from, 1 | 2 | 4 | 8)
+  const flags = readFlags(from, 1 | 2 | 4 | 8 | 16)
+  if ((flags & 16) !== 0) command.skipsSchemas = true
   if ((flags & 1) !== 0) command.idempotency = readIdempotency(from)
   if ((flags & 4) !== 0) {
     command.expectedTenantNames = []
@@ -294,8 +298,9 @@ function readCompare (from: BinaryReader): Compare {
 function writeOperations (out: BinaryWriter, operations: Operation[]): void {
   out.u32(operations.length)
   for (const operation of operations) {
-    const { tenant, collection, key, tags, data, name, recursive, message, continues } = operation
-    out.u8(changeTypes.indexOf(operation.type))
+    const { tenant, collection, key, tags, data, name, recursive, message, continues, promotedFrom } = operation
+    out.u8(changeTypes.indexOf(operation.type) | (promotedFrom === undefined ? 0 : hasLaterFlags))
+    if (promotedFrom !== undefined) out.u8(laterFlags.promotedFrom).text(promotedFrom.tenant).u64(promotedFrom.revision)
     out.u8((tenant === undefined ? 0 : fieldFlags.tenant) | (collection === undefined ? 0 : fieldFlags.collection) |
       (key === undefined ? 0 : fieldFlags.key) | (tags === undefined ? 0 : fieldFlags.tags) |
       (data === undefined ? 0 : fieldFlags.data) | (name === undefined ? 0 : fieldFlags.name) |
@@ -319,9 +324,11 @@ function writeOperations (out: BinaryWriter, operations: Operation[]): void {
 function readOperations (from: BinaryReader): Operation[] {
   const operations: Operation[] = []
   for (let left = from.u32(); left > 0; left--) {
-    const type = readChoice(from, changeTypes, 'change type')
+    const first = from.u8()
+    const operation: Operation = { type: choiceAt(first & ~hasLaterFlags, changeTypes, 'change type') }
+    const later = (first & hasLaterFlags) === 0 ? 0 : readFlags(from, laterFlags.promotedFrom)
+    if ((later & laterFlags.promotedFrom) !== 0) operation.promotedFrom = { tenant: from.text(), revision: from.u64() }
     const flags = from.u8()
-    const operation: Operation = { type }
     if ((flags & fieldFlags.tenant) !== 0) operation.tenant = from.text()
     if ((flags & fieldFlags.collection) !== 0) operation.collection = from.text()
     if ((flags & fieldFlags.key) !== 0) operation.key = from.text()
@@ -368,6 +375,7 @@ export function addTimestamp (proposal: Proposal, timestamp: number, expiresAt: 
   const command: WriteCommand = { kind: 'write', timestamp, compare, then }
   if (receipt !== undefined) command.receipt = receipt
   if (author !== undefined) command.author = author
+  if (proposal.skipsSchemas !== undefined) command.skipsSchemas = true
   if (otherwise !== undefined) command.else = otherwise
   if (expectedTenantNames !== undefined) command.expectedTenantNames = expectedTenantNames
   if (idempotency !== undefined) {
@@ -388,6 +396,7 @@ export function addReceipt (proposal: WriteProposal, receipt: Receipt): WritePro
   const { id, deadline, keptUntil, isDeduplicated } = receipt
   const write: WriteProposal = { kind: 'write', compare, then, receipt: { id, deadline, keptUntil, isDeduplicated } }
   if (author !== undefined) write.author = author
+  if (proposal.skipsSchemas !== undefined) write.skipsSchemas = true
   if (otherwise !== undefined) write.else = otherwise
   if (expectedTenantNames !== undefined) write.expectedTenantNames = expectedTenantNames
   if (idempotency !== undefined) write.idempotency = idempotency

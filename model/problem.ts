@@ -38,6 +38,7 @@ export interface Problems {
   TENANT_NOT_FOUND: { tenant: string, deleted?: true, revision?: number }
   COLLECTION_NOT_FOUND: { tenant: string, collection: string, deleted?: true, revision?: number }
   KEY_NOT_FOUND: { tenant: string, collection: string, key: string }
+  SCHEMA_NOT_FOUND: { tenant: string, collection: string, pattern: string }
   REVISION_NOT_FOUND: { revision: number, lastRevision: number }
   REVISION_TRIMMED: { revision: number, oldest: number }
   /** `oldest` is null if the history is empty. */

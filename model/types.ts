@@ -3,12 +3,13 @@ import type { OperationPlace, ProblemCode, Problems } from './problem.ts'
 /** The types of commands and stored data. */
 
 export type CatalogChangeType =
-  'tenant-create' | 'tenant-rename' | 'tenant-delete' | 'collection-create' | 'collection-delete'
+  'tenant-create' | 'tenant-rename' | 'tenant-delete' | 'collection-create' | 'collection-delete' | 'collection-update'
 
 export type ChangeType = 'put' | 'delete' | CatalogChangeType
 
 export const changeTypes: readonly ChangeType[] = [
   'put', 'delete', 'tenant-create', 'tenant-rename', 'tenant-delete', 'collection-create', 'collection-delete',
+  'collection-update',
 ]
 
 export function isCatalogChange (type: ChangeType): type is CatalogChangeType {
@@ -31,8 +32,15 @@ export interface Operation {
   recursive?: boolean
   /** For collection-create: the deleted collections whose history the new collection continues, newest first. */
   continues?: CollectionIds[]
+  promotedFrom?: PromotionSource
   /** Only for a restore, which repeats each change as a write of its own. Not in the Raft log. */
   writeEnd?: number
+}
+
+/** The tenant from which a promotion has copied a change, and the revision at which it read this tenant. */
+export interface PromotionSource {
+  tenant: string
+  revision: number
 }
 
 export interface CollectionIds {
@@ -88,6 +96,8 @@ export interface WriteCommand {
   idempotency?: Idempotency
   /** The identity of the caller. Absent for anonymous callers. */
   author?: string
+  /** The leader does not check this write against schemas. For reverts and forced schemas. */
+  skipsSchemas?: true
   compare: Compare[]
   then: Operation[]
   /**

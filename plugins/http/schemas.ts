@@ -32,6 +32,7 @@ export const newMessage = Type.String({ description: messagePurpose, limits: mes
 export const changeType = Type.Union([
   Type.Literal('put'), Type.Literal('delete'), Type.Literal('tenant-create'), Type.Literal('tenant-rename'),
   Type.Literal('tenant-delete'), Type.Literal('collection-create'), Type.Literal('collection-delete'),
+  Type.Literal('collection-update'),
 ], { description: 'Kind of change.' })
 
 const exampleTime = '2026-11-23T21:45:10.057Z'
@@ -60,6 +61,10 @@ export const change = Type.Object({
   writeEnd: Type.Optional(Type.Integer({ description: 'Revision of the last change of the same atomic write. Absent for the last change, and for changes before cluster version 2.' })),
   author: Type.Optional(Type.String({ description: 'Identity of the caller. Absent for anonymous callers.' })),
   message: Type.Optional(Type.String({ description: messagePurpose })),
+  promotedFrom: Type.Optional(Type.Object({
+    tenant: Type.String({ description: 'Name of the source tenant at the time of the promotion.' }),
+    revision: Type.Integer({ description: 'Revision at which the promotion read the source.' }),
+  }, { description: 'Set if the change is part of a promotion.' })),
   data: Type.Optional(data),
 }, { $id: 'Change', examples: [exampleChange] })
 

@@ -4,6 +4,7 @@ import type { FastifyInstance, FastifyRequest } from 'fastify'
 import fp from 'fastify-plugin'
 import { expectedTenantNames } from '../../storage/rows/catalog.ts'
 import { Problem, type OperationPlace } from '../../model/problem.ts'
+import { versionRefusal } from '../../model/cluster-version.ts'
 import { encodeProposal } from '../../model/command.ts'
 import type { Compare, Operation, Outcome, WriteProposal } from '../../model/types.ts'
 import { validateCollectionName, validateMessage, validateReference, validateTenantName } from '../../model/names.ts'
@@ -33,6 +34,8 @@ export interface WriteRequest {
   supportsConditions?: boolean
   /** The field `idempotencyKey` of the body. It replaces the header `Idempotency-Key`. */
   idempotencyKey?: string | undefined
+  /** The leader does not check the write against schemas. */
+  skipsSchemas?: boolean
 }
 
 export type SuccessfulOutcome = Extract<Outcome, { ok: true }>
@@ -85,6 +88,7 @@ async function writes (app: FastifyInstance): Promise<void> {
 
   app.decorate('prepareWrite', (request, {
     compare = [], then, else: otherwise, at = () => '', fields = {}, supportsConditions = false, idempotencyKey,
+    skipsSchemas = false,
   }) => {
     const access = app.access.of(request)
     assertPermissions(access, compare, { then, else: otherwise ?? [] }, at)
@@ -99,6 +103,8 @@ async function writes (app: FastifyInstance): Promise<void> {
     if (message !== null) for (const operation of [...then, ...otherwise ?? []]) operation.message ??= message
     const write: WriteProposal = { kind: 'write', compare, then }
     if (otherwise !== undefined) write.else = otherwise
+    // A cluster of version 1 has no schemas, and its nodes do not know the flag.
+    if (skipsSchemas && app.database.clusterVersion >= 2) write.skipsSchemas = true
     const key = idempotencyKeyOf(request, idempotencyKey, config.idempotencyKeyBytesMax)
     if (key !== null) write.idempotency = { key: keyWithIdentity(key, access), fingerprint: fingerprintOf(write) }
     if (access.identity !== null) write.author = access.identity
@@ -138,6 +144,8 @@ async function writes (app: FastifyInstance): Promise<void> {
   app.decorate('tryWrite', async (request, write) => {
     const proposal = app.prepareWrite(request, write)
     await app.raft.readBarrier()
+    const refusal = versionRefusal(proposal, app.database.clusterVersion)
+    if (refusal !== null) throw refusal
     await app.webhooks.dryRun(proposal, request.id)
     const outcome = await app.database.tryWrite(proposal)
     if (!outcome.ok) throw app.rejectionOf(request, write, outcome)

@@ -163,5 +163,6 @@ function removeObsolete (staging: Staging, changes: Change[]): void {
 }
 
 function isObsolete ({ type, tenants, key }: Scope): boolean {
-  return tenants.length > 0 && (type === 'delete' || type === 'collection-delete' || (type === 'put' && key === null))
+  const isEvent = (type === 'put' && key === null) || type === 'collection-update'
+  return tenants.length > 0 && (type === 'delete' || type === 'collection-delete' || isEvent)
 }

@@ -1,9 +1,10 @@
 import { encodeChange, type Scope, type StoredChange } from '../rows/change.ts'
-import { rowOf, type Catalog, type CollectionRow, type TenantNode } from '../rows/catalog.ts'
+import { rowOf, updatedCollection, type Catalog, type CollectionRow, type TenantNode } from '../rows/catalog.ts'
 import { valueRevision, headerBytes } from '../rows/value.ts'
 import {
   catalogRevisionKey, collectionRange, collectionRowKey, tenantChangeKey, tenantRange, tenantRowKey,
 } from '../rows/keys.ts'
+import { decodeCollectionUpdate, schemaBytesMax, schemasMax } from '../../model/collection-update.ts'
 import { tenantBytesMax } from '../../model/names.ts'
 import { Problem, type OperationPlace } from '../../model/problem.ts'
 import { assertQuotas } from './quotas.ts'
@@ -111,6 +112,7 @@ class Writer {
       case 'tenant-delete': return this.#deleteTenant(operation)
       case 'collection-create': return this.#createCollection(operation)
       case 'collection-delete': return this.#deleteCollection(operation)
+      case 'collection-update': return this.#updateCollection(operation)
     }
   }
 
@@ -210,11 +212,32 @@ class Writer {
     const row: CollectionRow = { id, tenant: tenant.id, name, revision: id }
     if (continues !== undefined) row.continues = continues
     const before = this.#staging.savepoint()
-    this.#staging.mutate({ kind: 'collection', tenant: tenant.id, name, row })
-    this.#staging.put('catalog', collectionRowKey(tenant.id, id), json(row))
+    this.#setCollection(row)
     const data = json({ id: String(id), ...(continues === undefined ? {} : { continues }) })
     this.#append({ type: operation.type, data, ...notesOf(operation) }, tenant, row, true)
     this.#recordUndo(before)
+  }
+
+  #updateCollection (operation: Operation): void {
+    const tenant = this.#tenant(operation)
+    const collection = this.#collection(operation, tenant)
+    const update = decodeCollectionUpdate(operation.data!)
+    if ('pattern' in update && update.schema === null) {
+      const { pattern } = update
+      const exists = collection.schemas?.some((schema) => schema.pattern === pattern) === true
+      if (!exists) throw new Problem('SCHEMA_NOT_FOUND', { tenant: tenant.name, collection: collection.name, pattern })
+    }
+    const row = updatedCollection(collection, update, this.#staging.position.revision + 1)
+    assertSchemaLimits(row)
+    const before = this.#staging.savepoint()
+    this.#setCollection(row)
+    this.#append(operation, tenant, row, false)
+    this.#recordUndo(before)
+  }
+
+  #setCollection (row: CollectionRow): void {
+    this.#staging.mutate({ kind: 'collection', tenant: row.tenant, name: row.name, row })
+    this.#staging.put('catalog', collectionRowKey(row.tenant, row.id), json(row))
   }
 
   /** The changes of a collection are not contiguous in the tenant feed, so they are removed one by one. */
@@ -279,6 +302,7 @@ class Writer {
       collection: collection?.name,
       writeEnd: revision < this.#end ? this.#end : operation.writeEnd,
       message: operation.message,
+      promotedFrom: operation.promotedFrom,
       data: operation.data,
     })
     this.#staging.addChange(change)
@@ -309,8 +333,18 @@ function json (value: unknown): Buffer {
   return Buffer.from(JSON.stringify(value))
 }
 
-function notesOf ({ tags, message, writeEnd }: Operation): Pick<Operation, 'tags' | 'message' | 'writeEnd'> {
+function assertSchemaLimits ({ schemas = [] }: CollectionRow): void {
+  const bytes = schemas.reduce((sum, { text }) => sum + Buffer.byteLength(text), 0)
+  if (schemas.length <= schemasMax && bytes <= schemaBytesMax) return
+  throw new Problem('INVALID_FIELD', {
+    field: '/schema',
+    reason: `does not fit: a collection can have ${schemasMax} schemas with ${schemaBytesMax} bytes in total. Remove or shorten a schema`,
+  })
+}
+
+function notesOf ({ tags, message, promotedFrom, writeEnd }: Operation): Partial<Operation> {
   return {
+    ...(promotedFrom === undefined ? {} : { promotedFrom }),
     ...(tags === undefined ? {} : { tags }),
     ...(message === undefined ? {} : { message }),
     ...(writeEnd === undefined ? {} : { writeEnd }),

@@ -98,7 +98,7 @@ export class ChangeReplayer {
  * first.
  */
 function commandOf ({ scope, text, head }: BackupChange): Command {
-  const { timestamp, tenant, collection, message, writeEnd } = head
+  const { timestamp, tenant, collection, message, promotedFrom, writeEnd } = head
   const data = dataOf(text)
   const { type, tenants, key, tags, author } = scope
   const id = tenants.at(-1)
@@ -115,6 +115,7 @@ function commandOf ({ scope, text, head }: BackupChange): Command {
       ...(key === null ? {} : { key }),
       ...(data === undefined ? {} : { data }),
       ...(message === undefined ? {} : { message }),
+      ...(promotedFrom === undefined ? {} : { promotedFrom }),
       ...(writeEnd === undefined ? {} : { writeEnd }),
       ...(type === 'collection-create' ? continuesOf(data) : {}),
       tags,

@@ -1,7 +1,7 @@
 import { Problem } from '../../model/problem.ts'
 import { readU64 } from '../../model/binary.ts'
 import { Slices } from '../../model/slices.ts'
-import { toCollection, toTenant, type Catalog, type TenantNode } from '../rows/catalog.ts'
+import { toTenant, type Catalog, type TenantNode } from '../rows/catalog.ts'
 import type { View } from '../rows/store.ts'
 import { readCatalog, readGaps } from '../read/catalog.ts'
 import { decodeChange, type Scope } from '../rows/change.ts'
@@ -12,7 +12,7 @@ import { decodeRequest } from '../rows/outcomes.ts'
 import { packOutcome } from '../rows/packed-outcome.ts'
 import { earlierStates } from './earlier-states.ts'
 import {
-  backupVersion, encodeChangeLine, encodeLine, type BackupCollection, type BackupEnd, type BackupHeader,
+  backupVersion, encodeChangeLine, encodeLine, type BackupEnd, type BackupHeader,
 } from './lines.ts'
 import { writeMembers } from './members.ts'
 import { RevisionSet } from './revision-set.ts'
@@ -150,9 +150,7 @@ async function * allLines (
   for (const tenant of tenants) {
     const pieces = [encodeLine('tenant', { ...toTenant(tenant), id: String(tenant.id), trimmedRevision: tenant.trimmedRevision })]
     for (const row of parents.includes(tenant) ? [] : catalog.collections(tenant)) {
-      const line: BackupCollection = { ...toCollection(row, tenant), id: String(row.id) }
-      if (row.continues !== undefined) line.continues = row.continues
-      pieces.push(encodeLine('collection', line))
+      pieces.push(encodeLine('collection', { ...row, id: String(row.id), tenant: tenant.name }))
     }
     yield { pieces, changes: 0 }
   }

@@ -1,11 +1,11 @@
-import type { Mutation } from '../rows/catalog.ts'
+import type { CollectionRow, Mutation } from '../rows/catalog.ts'
 import { firstPosition } from '../database/new-cluster.ts'
 import { headOf, type Change, type Head, type Scope } from '../rows/change.ts'
 import type { HistoryGap } from '../rows/history-gap.ts'
 import type { LostRange, Position } from '../rows/meta.ts'
 import type { StoredRequest } from '../rows/outcomes.ts'
 import type { PackedOutcome } from '../rows/packed-outcome.ts'
-import type { CollectionIds, Settings } from '../../model/types.ts'
+import type { Settings } from '../../model/types.ts'
 
 /**
  * Version of the backup format. A release reads its own version and all earlier ones. Readers ignore unknown lines and
@@ -74,11 +74,10 @@ export interface BackupTenant {
   trimmedRevision: number
 }
 
-export interface BackupCollection extends Omit<BackupTenant, 'trimmedRevision'> {
+export interface BackupCollection extends Omit<CollectionRow, 'id' | 'tenant'> {
+  id: string
   /** Name of the tenant. */
   tenant: string
-  /** See `CollectionRow.continues`. */
-  continues?: CollectionIds[]
 }
 
 /** An idempotency key with the outcome of its write. */

@@ -75,10 +75,11 @@ export class RowWriter {
     batch.put('catalog', tenantRowKey(id), json({ id, parent, segment: name.slice(end + 1), revision, trimmedRevision }))
   }
 
-  #collection (batch: Batch, { id: idText, name, tenant: tenantName, revision, continues }: BackupCollection): void {
+  #collection (batch: Batch, line: BackupCollection): void {
+    const { id: idText, name, tenant: tenantName, revision, continues, shared, schemas } = line
     const id = Number(idText)
     const tenant = this.#tenantIds.get(tenantName)!
-    batch.put('catalog', collectionRowKey(tenant, id), json({ id, tenant, name, revision, ...(continues === undefined ? {} : { continues }) }))
+    batch.put('catalog', collectionRowKey(tenant, id), json({ id, tenant, name, revision, continues, shared, schemas }))
   }
 
   #gap (batch: Batch, gap: HistoryGap): void {

@@ -1,8 +1,9 @@
 import { readU64 } from '../../model/binary.ts'
+import { decodeCollectionUpdate } from '../../model/collection-update.ts'
 import { isCatalogChange } from '../../model/types.ts'
-import { Catalog, type CollectionRow, type Mutation } from '../rows/catalog.ts'
+import { Catalog, updatedCollection, type CollectionRow, type Mutation } from '../rows/catalog.ts'
 import type { Batch, Range, Row, Store } from '../rows/store.ts'
-import { decodeChange, type Change } from '../rows/change.ts'
+import { dataOf, decodeChange, type Change } from '../rows/change.ts'
 import { putChange } from '../rows/change-rows.ts'
 import { allKeys, catalogRevisionKey, changeRange, revisionOfKey, versionKey } from '../rows/keys.ts'
 import type { HistoryGap } from '../rows/history-gap.ts'
@@ -124,6 +125,11 @@ function mutationsOf ({ revision, scope, text }: Change, catalog: Catalog): Muta
       return [{ kind: 'collection', tenant, name: collection, row }]
     }
     case 'collection-delete': return [{ kind: 'collection', tenant, name: collection, row: null }]
+    case 'collection-update': {
+      const before = catalog.tenantById(tenant)!.collections.get(collection)!
+      const row = updatedCollection(before, decodeCollectionUpdate(dataOf(text)!), revision)
+      return [{ kind: 'collection', tenant, name: collection, row }]
+    }
     default: return []
   }
 }

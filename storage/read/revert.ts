@@ -1,5 +1,6 @@
 import { type Catalog, type CollectionRow, type TenantNode } from '../rows/catalog.ts'
 import type { ReadableDatabase } from './readable-database.ts'
+import { encodeCollectionUpdate, type CollectionUpdate } from '../../model/collection-update.ts'
 import { Problem } from '../../model/problem.ts'
 import type { CollectionIds, Compare, Operation, StoredValue } from '../../model/types.ts'
 import { revisionOfKey, versionKeyName } from '../rows/keys.ts'
@@ -43,7 +44,7 @@ export interface Revert {
 /**
  * Returns the changes that set a tenant, collection or key back to its state at a revision. Deleted tenants and
  * collections are created again. Child tenants, collections and keys that did not exist at the revision are deleted.
- * Renamed tenants keep their new names.
+ * Renamed tenants keep their new names, and existing collections keep their schemas.
  *
  * @throws Problem TENANT_NOT_FOUND or COLLECTION_NOT_FOUND if the target did not exist; REVERT_TOO_LARGE
  */
@@ -170,12 +171,26 @@ class Planner {
     await this.#revertCollection(row, after, { tenant: after.name, collection }, key)
   }
 
-  /** Reverts the keys of a collection. Creates the collection again if it was deleted. */
+  /** Reverts the keys and the sharing of a collection. Creates it again, with its schemas, if it was deleted. */
   async #revertCollection (row: CollectionRow, after: TenantNode | null, place: Place, key?: string): Promise<void> {
+    const existing = after?.collections.get(row.name)
+    const update = (data: CollectionUpdate): void => this.#push({ type: 'collection-update', ...place, data: encodeCollectionUpdate(data) })
+    if (existing === undefined) {
+      this.#push({ type: 'collection-create', ...place, continues: [{ tenant: row.tenant, collection: row.id }, ...row.continues ?? []] })
+    }
+    const changesSharing = row.shared !== existing?.shared && (key === undefined || existing === undefined)
+    // Sharing ends first and starts last, so that descendants never see values of a state that was not shared.
+    if (changesSharing && row.shared === undefined) update({ shared: false })
+    await this.#revertValues(row, existing, place, key)
+    if (existing === undefined) for (const { pattern, text } of row.schemas ?? []) update({ pattern, schema: text })
+    if (changesSharing && row.shared === true) update({ shared: true })
+  }
+
+  async #revertValues (
+    row: CollectionRow, existing: CollectionRow | undefined, place: Place, key?: string
+  ): Promise<void> {
     const { current, revision } = this.#states
     const before: CollectionIds = { tenant: row.tenant, collection: row.id }
-    const existing = after?.collections.get(row.name)
-    if (existing === undefined) this.#push({ type: 'collection-create', ...place, continues: [before, ...row.continues ?? []] })
     const now = existing === undefined ? null : { tenant: existing.tenant, collection: existing.id }
     if (key !== undefined) return this.#revertKeys(place, [key], before, now)
     if (existing?.id === row.id) {

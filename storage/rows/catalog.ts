@@ -1,3 +1,4 @@
+import type { CollectionUpdate } from '../../model/collection-update.ts'
 import type { Collection, CollectionIds, Compare, ExpectedTenantName, Operation, Tenant } from '../../model/types.ts'
 
 /** The stored form of a tenant. The full name also contains the segments of all ancestors. */
@@ -19,6 +20,28 @@ export interface CollectionRow {
   revision: number
   /** The deleted collections that this one restores, newest first. The history of its keys continues there. */
   continues?: CollectionIds[]
+  /** The descendants of the tenant inherit the keys. */
+  shared?: true
+  /** In the order in which they were last set. Never empty. */
+  schemas?: SchemaRow[]
+}
+
+export interface SchemaRow {
+  /** Selects the keys. */
+  pattern: string
+  /** The revision at which the schema was set. */
+  revision: number
+  /** The schema as JSON text. */
+  text: string
+}
+
+/** Returns the row of a collection after a `collection-update` change with this revision. */
+export function updatedCollection (before: CollectionRow, update: CollectionUpdate, revision: number): CollectionRow {
+  const { shared, schemas = [], ...row } = before
+  const isShared = 'shared' in update ? update.shared : shared
+  const kept = schemas.filter(({ pattern }) => !('pattern' in update) || pattern !== update.pattern)
+  if ('pattern' in update && update.schema !== null) kept.push({ pattern: update.pattern, revision, text: update.schema })
+  return { ...row, ...(isShared === true && { shared: true }), ...(kept.length > 0 && { schemas: kept }) }
 }
 
 /** One change to the catalog: sets a row, or removes it if `row` is null. */

@@ -1,5 +1,5 @@
 import { BinaryReader, BinaryWriter, writeU32 } from '../../model/binary.ts'
-import { changeTypes, type ChangeType } from '../../model/types.ts'
+import { changeTypes, type ChangeType, type PromotionSource } from '../../model/types.ts'
 import { changeKey } from './keys.ts'
 
 /**
@@ -37,6 +37,7 @@ export interface ChangeFields {
   /** The revision of the last change of the same atomic write. Undefined for the last change itself. */
   writeEnd?: number | undefined
   message?: string | undefined
+  promotedFrom?: PromotionSource | undefined
   data?: Buffer | undefined
 }
 
@@ -139,11 +140,14 @@ function escaped (text: string): string {
   return text
 }
 
-function notesOf ({ tags, author }: Scope, { message }: ChangeFields): string {
+function notesOf ({ tags, author }: Scope, { message, promotedFrom }: ChangeFields): string {
   let notes = ''
   if (tags.length > 0) notes += `,"tags":${JSON.stringify(tags)}`
   if (author !== undefined) notes += `,"author":"${escaped(author)}"`
   if (message !== undefined) notes += `,"message":"${escaped(message)}"`
+  if (promotedFrom !== undefined) {
+    notes += `,"promotedFrom":{"tenant":"${escaped(promotedFrom.tenant)}","revision":${promotedFrom.revision}}`
+  }
   return notes
 }
 
@@ -217,6 +221,7 @@ export interface Head {
   tags?: string[]
   author?: string
   message?: string
+  promotedFrom?: PromotionSource
 }
 
 /** Returns the member `data` of a change as JSON text, or undefined. */

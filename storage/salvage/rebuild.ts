@@ -1,7 +1,8 @@
 import { readU64 } from '../../model/binary.ts'
-import type { CollectionRow, TenantRow } from '../rows/catalog.ts'
+import { decodeCollectionUpdate } from '../../model/collection-update.ts'
+import { updatedCollection, type CollectionRow, type TenantRow } from '../rows/catalog.ts'
 import type { Batch, Family, Row, Store } from '../rows/store.ts'
-import { decodeChange, headOf, timestampOf } from '../rows/change.ts'
+import { dataOf, decodeChange, headOf, timestampOf, type Change } from '../rows/change.ts'
 import { putChange } from '../rows/change-rows.ts'
 import {
   allKeys, changeKey, collectionRange, collectionRowKey, collectionRows, isInRange, metaKeys, tenantRowKey, tenantRows,
@@ -89,10 +90,10 @@ async function replay (
     await write(store, (batch) => {
       for (const row of rows) {
         const change = decodeChange(readU64(row.key, 0), row.value)
-        const { revision, scope: { type, tenants, collection, key }, text } = change
+        const { revision, scope: { key } } = change
         last.revision = revision
         last.timestamp = timestampOf(change)
-        if (key === null) catalog.apply(type, tenants, collection, revision, headOf(text))
+        if (key === null) catalog.apply(change)
         putChange(batch.list, change, ['entries'])
       }
     })
@@ -121,10 +122,8 @@ class SalvagedCatalog {
   readonly #tenants = new Map<number, TenantRow | null>()
   readonly #collections = new Map<number, CollectionRow | null>()
 
-  apply (
-    type: string, tenants: readonly number[], collection: number, revision: number,
-    { tenant: name = '', collection: collectionName = '' }: { tenant?: string, collection?: string }
-  ): void {
+  apply ({ revision, scope: { type, tenants, collection }, text }: Change): void {
+    const { tenant: name = '', collection: collectionName = '' } = headOf(text)
     const [parent = 0, id = 0] = [tenants.at(-2), tenants.at(-1)]
     switch (type) {
       case 'tenant-create':
@@ -135,6 +134,12 @@ class SalvagedCatalog {
       case 'collection-create':
         this.#collections.set(collection, { id: collection, tenant: id, name: collectionName, revision })
         break
+      case 'collection-update': {
+        const before = this.#collections.get(collection) ?? null
+        const update = decodeCollectionUpdate(dataOf(text)!)
+        if (before !== null) this.#collections.set(collection, updatedCollection(before, update, revision))
+        break
+      }
       case 'collection-delete': this.#collections.set(collection, null)
     }
   }
@@ -146,9 +151,9 @@ class SalvagedCatalog {
       if (map === null) continue
       const row = JSON.parse(value.toString()) as TenantRow & CollectionRow
       const known = map.get(row.id)
-      if (row.revision <= revisionMax && (known === undefined || (known !== null && known.revision < row.revision))) {
-        map.set(row.id, row)
-      }
+      if (row.revision > revisionMax || known === null) continue
+      // The row of a collection also has the updates whose changes are unreadable.
+      if (known === undefined || known.revision < row.revision || map === this.#collections) map.set(row.id, row)
     }
   }
 

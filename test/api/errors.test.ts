@@ -74,6 +74,19 @@ const requests: Record<ProblemCode, (t: Test) => Promise<Refusal>> = {
   TENANT_NOT_FOUND: async (t) => (await startNode(t)).get('/tenants/acme'),
   COLLECTION_NOT_FOUND: async (t) => (await startNodeWithCollection(t)).get('/tenants/acme/collections/x'),
   KEY_NOT_FOUND: async (t) => (await startNodeWithCollection(t)).get(`${keysPath}/k`),
+  async SCHEMA_NOT_FOUND (t) {
+    const app = await buildNode(t)
+    const place = { tenant: 'acme', collection: 'c' }
+    app.post('/remove', { config: { role: 'admin' } }, async (request, reply) => app.write(request, reply, {
+      then: [
+        { type: 'tenant-create', tenant: 'acme' }, { type: 'collection-create', ...place },
+        { type: 'collection-update', ...place, data: Buffer.from('{"pattern":"k","schema":null}') },
+      ],
+    }, () => ({})))
+    await app.listen({ host: '127.0.0.1', port: 0 })
+    await waitFor(() => app.database.clusterVersion === 2, 'cluster version 2')
+    return new TestNode(app).post('/remove', {})
+  },
   REVISION_NOT_FOUND: async (t) => (await startNode(t)).get('/changes/1'),
   async REVISION_TRIMMED (t) {
     const client = await nodeWithTrimmedHistory(t)

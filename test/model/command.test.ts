@@ -14,6 +14,7 @@ const write: WriteCommand = {
 const commands: Command[] = [
   write,
   { ...write, receipt },
+  { ...write, skipsSchemas: true, then: [{ ...write.then[0]!, promotedFrom: { tenant: 's', revision: 7 } }] },
   { ...write, receipt, parts: [{ compare: 0, then: 1 }] },
   { kind: 'writes', timestamp, writes: [write, { ...write, receipt }] },
   { kind: 'reject', timestamp, receipt, code: 'NOT_READY', params: { reason: 'r' } },

@@ -1,8 +1,10 @@
 import { test } from 'tap'
+import { encodeCollectionUpdate, type CollectionUpdate } from '../../model/collection-update.ts'
 import type { Command, Operation } from '../../model/types.ts'
 import { readBackup } from '../../storage/backup/read.ts'
 import { restoreBackup } from '../../storage/backup/restore.ts'
 import { Database } from '../../storage/database/database.ts'
+import { readCatalog } from '../../storage/read/catalog.ts'
 import { readPastValue } from '../../storage/read/past-values.ts'
 import { readValue } from '../../storage/read/values.ts'
 import { allKeys } from '../../storage/rows/keys.ts'
@@ -16,12 +18,18 @@ const place = { tenant: 'a', collection: 'c' }
 const write = (timestamp: number, ...then: Operation[]): Command => ({ kind: 'write', timestamp, author: 'ann', compare: [], then })
 const put = (key: string, data: string): Operation => ({ type: 'put', ...place, key, data: Buffer.from(data) })
 
+const update = (data: CollectionUpdate): Operation => ({ type: 'collection-update', ...place, data: encodeCollectionUpdate(data) })
+const promotedFrom = { tenant: 'a"s', revision: 3 }
+const schema = '{"maximum":12345678901234567890,"schema":1}'
+
 const first = write(1000, { type: 'tenant-create', tenant: 'a' }, { type: 'collection-create', ...place }, put('k', '1'), put('gone', '2'))
 
 /** Every field of a value must appear in these writes. */
 const later = [
-  write(2000, put('k', '3'), { ...put('k', '{"data":4}'), tags: ['red'], message: ',"data":5' }),
+  write(2000, put('k', '3'), { ...put('k', '{"data":4}'), tags: ['red'], message: ',"data":5', promotedFrom }),
   write(3000, { type: 'delete', ...place, key: 'gone' }, { type: 'put', ...place, key: 'no data' }, put('ключ,', '"é"')),
+  write(3500, update({ pattern: 'x', schema: 'true' }), update({ pattern: ',"schema":*', schema }), update({ shared: true })),
+  write(3600, update({ pattern: 'x', schema: null })),
   write(4000, { type: 'put', ...place, data: Buffer.from('"event"') }, { type: 'put' }, { type: 'tenant-rename', tenant: 'a', name: 'b' }),
 ]
 
@@ -33,6 +41,10 @@ async function written (store = new MemoryStore()): Promise<Database> {
 
 async function rowsOf (store: Store, families: Family[] = ['changes', 'tenant_changes', 'entries', 'tags', 'history']): Promise<string[]> {
   return (await allRows(store)).filter((row) => families.some((family) => row.startsWith(`${family} `)))
+}
+
+async function collectionsOf (store: Store): Promise<object[]> {
+  return [...(await readCatalog(store)).tenantById(1)!.collections.values()]
 }
 
 async function restored (parts: Buffer[]): Promise<Store> {
@@ -51,6 +63,12 @@ test('stores the flags, revision, timestamp and data of each value', async (t) =
     row('k', '00', 6, 2000, '{"data":4}'),
     row('no data', '00', 8, 3000, 'null'),
     row('ключ,', '00', 9, 3000, '"é"'),
+  ])
+})
+
+test('stores the sharing and the exact text of the schemas with the collection', async (t) => {
+  t.strictSame(await collectionsOf((await written()).store), [
+    { id: 2, tenant: 1, name: 'c', revision: 2, shared: true, schemas: [{ pattern: ',"schema":*', revision: 11, text: schema }] },
   ])
 })
 
@@ -86,17 +104,23 @@ test('restores the rows of a write from the first and from a later part of a bac
   const continued = { clusterId: null, revision: database.revision }
   await applyAll(database, later)
   const expected = await rowsOf(database.store)
-  t.strictSame(await rowsOf(await restored([await createPart(database)])), expected)
-  t.strictSame(await rowsOf(await restored([start, await createPart(database, { continued })])), expected)
+  for (const parts of [[await createPart(database)], [start, await createPart(database, { continued })]]) {
+    const store = await restored(parts)
+    t.strictSame(await rowsOf(store), expected)
+    t.strictSame(await collectionsOf(store), await collectionsOf(database.store))
+  }
 })
 
 test('salvages the rows of a write from the history alone', async (t) => {
   const [damaged, salvaged] = [new MemoryStore(), new MemoryStore()]
   await written(damaged)
   const expected = await rowsOf(damaged, ['changes', 'entries'])
+  const collections = await collectionsOf(damaged)
   const batch = damaged.batch()
   batch.deleteRange('entries', allKeys)
+  batch.deleteRange('catalog', allKeys)
   await batch.write()
   t.strictSame(await rebuild(damaged, salvaged, () => {}), [])
   t.strictSame(await rowsOf(salvaged, ['changes', 'entries']), expected)
+  t.strictSame(await collectionsOf(salvaged), collections)
 })

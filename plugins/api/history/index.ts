@@ -129,7 +129,7 @@ async function historyRoutes (instance: FastifyInstance): Promise<void> {
     schema: {
       operationId: 'revertTenant',
       summary: 'Revert data',
-      description: 'Sets a tenant, a collection or a key back to its state at an earlier revision or time, in one atomic write. Deleted tenants and collections are created again. Child tenants, collections and keys that were created since are deleted. Renamed tenants keep their names. Send `dryRun` to see the changes first.',
+      description: 'Sets a tenant, a collection or a key back to its state at an earlier revision or time, in one atomic write. Deleted tenants and collections are created again. Child tenants, collections and keys that were created since are deleted. Renamed tenants keep their names, and existing collections keep their schemas. The values are not checked against schemas. Send `dryRun` to see the changes first.',
       tags: ['tenants'],
       params: tenantParams(),
       headers: Type.Object(messageHeader),
@@ -178,7 +178,8 @@ async function historyRoutes (instance: FastifyInstance): Promise<void> {
       const text = message ?? (request.headers['changewell-message'] === undefined ? `Revert to revision ${from}` : undefined)
       if (text !== undefined) for (const operation of then) operation.message = text
       try {
-        const done = await app.write(request, reply, { compare, then }, ({ written, revision: last }) => (
+        const write = { compare, then, skipsSchemas: true }
+        const done = await app.write(request, reply, write, ({ written, revision: last }) => (
           { from, previous: written[0]!.revision - 1, revision: last })) as Reverted
         return sendJson(reply, renderRevert(done, plan))
       } catch (error) {

@@ -35,7 +35,12 @@ function renumberWrite (command: WriteCommand, moved: Moved): WriteCommand {
   const movedOperation = (operation: Operation): Operation => {
     const continues = operation.continues?.map((ids) => (
       { tenant: moved(ids.tenant), collection: moved(ids.collection) }))
-    return inTenant(continues === undefined ? operation : { ...operation, continues })
+    const { promotedFrom } = operation
+    return inTenant({
+      ...operation,
+      ...(continues !== undefined && { continues }),
+      ...(promotedFrom !== undefined && { promotedFrom: { ...promotedFrom, revision: moved(promotedFrom.revision) } }),
+    })
   }
   const { compare, then, else: otherwise, expectedTenantNames } = command
   return {
