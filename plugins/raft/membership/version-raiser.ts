@@ -39,9 +39,10 @@ export class VersionRaiser {
   async run (signal: AbortSignal): Promise<void> {
     const { database, queries, clusterVersionMax } = this.#options
     queries.handleOnNode(query, () => clusterVersionMax)
-    while (!signal.aborted && database.clusterVersion < clusterVersionMax) {
+    // The first attempts follow quickly, so that a new cluster has all features from its first requests on.
+    for (let delayMs = 5; !signal.aborted && database.clusterVersion < clusterVersionMax; delayMs *= 2) {
       await this.#raise(signal)
-      await sleep(intervalMs, undefined, { ref: false, signal }).catch(() => {})
+      await sleep(Math.min(delayMs, intervalMs), undefined, { ref: false, signal }).catch(() => {})
     }
   }
 
