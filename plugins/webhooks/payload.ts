@@ -3,6 +3,8 @@ import type { Compare, Operation, Webhook } from '../../model/types.ts'
 
 /** The part of a write that a hook validates. */
 export interface HookInput {
+  /** The identity of the caller. Undefined for anonymous callers. */
+  author: string | undefined
   compare: Compare[]
   then: Operation[]
   else: Operation[]
@@ -11,6 +13,7 @@ export interface HookInput {
 }
 
 interface Write {
+  author?: string
   compare: readonly Compare[]
   then: readonly Operation[]
   else?: readonly Operation[]
@@ -28,7 +31,7 @@ export function inputFor (hook: Pick<Webhook, 'tenant' | 'tag'>, write: Write, c
   const otherwise = write.else?.filter(isMatch) ?? []
   if (then.length === 0 && otherwise.length === 0) return null
   const compare = write.compare.filter((item) => tenant === undefined || isWithin(nameOf(item.tenant, catalog), tenant))
-  return { compare, then, else: otherwise }
+  return { author: write.author, compare, then, else: otherwise }
 }
 
 function matchesTag (tag: string | undefined, { tags }: Operation): boolean {
@@ -54,9 +57,10 @@ function nameOf (reference: string, catalog: Catalog): string {
 
 /** Renders the body of a hook call as JSON. Copies the data without parsing it. */
 export function renderPayload (hook: string, requestId: string, input: HookInput): Buffer {
-  const { compare, then, else: otherwise, dryRun } = input
+  const { author, compare, then, else: otherwise, dryRun } = input
   const conditions = compare.map(({ tenant, collection, key, revision }) => ({ tenant, collection, key, revision }))
-  const parts = [Buffer.from(`{"hook":${JSON.stringify(hook)},"request":${JSON.stringify(requestId)}${dryRun ? ',"dryRun":true' : ''},"compare":${JSON.stringify(conditions)},"then":`)]
+  const head = JSON.stringify({ hook, request: requestId, author, dryRun, compare: conditions })
+  const parts = [Buffer.from(`${head.slice(0, -1)},"then":`)]
   addOperations(parts, then)
   parts.push(Buffer.from(',"else":'))
   addOperations(parts, otherwise)

@@ -7,7 +7,9 @@ import type { Test } from 'tap'
 export interface HookCall {
   path: string
   headers: IncomingHttpHeaders
-  body: { hook: string, request: string, compare: object[], then: Record<string, unknown>[], else: object[] }
+  body: {
+    hook: string, request: string, author?: string, compare: object[], then: Record<string, unknown>[], else: object[]
+  }
 }
 
 export interface Hook {

@@ -34,6 +34,20 @@ test('calls the hook with the write and the configured headers, and accepts 200'
   t.match(metrics.body, /^changewell_webhook_calls_total\{hook="naming",result="passed"\} 1$/m)
 })
 
+test('sends the author of a write, a queued write and a dry run to the hook', async (t) => {
+  const policy = { anonymous: { read: ['*'], write: ['*'], admin: true }, identities: { ann: {} } }
+  const client = await startNodeWithCollection(t, files(t, { tokens: ['ann'], policy }).config)
+  const hook = await startHook(t)
+  await set(client, { name: 'freeze', url: hook.url })
+  const change = { tenant: 'acme', collection: 'settings', key: 'k', data: 1 }
+  await client.put(`${keysPath}/k`, { data: 1 })
+  await client.put(`${keysPath}/k`, { data: 2 }, bearer('ann'))
+  await client.post('/imports', { changes: [change], dryRun: true }, bearer('ann'))
+  await client.put(`${keysPath}/k?ack=queue`, { data: 3 }, bearer('ann'))
+  await waitFor(() => hook.calls.length === 4, 'the queued write')
+  t.strictSame(hook.calls.map(({ body }) => body.author), [undefined, 'ann', 'ann', 'ann'])
+})
+
 test('rejects a write with the reason of the hook if the status is not 200', async (t) => {
   const client = await startNodeWithCollection(t)
   const hook = await startHook(t)
