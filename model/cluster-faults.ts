@@ -39,6 +39,8 @@ export interface Node extends Member {
   url: string
   /** Null if this machine cannot connect to the node. */
   health: Health | null
+  /** Digests of the authentication files by setting. Visible only to callers with the admin role. */
+  authFiles?: Record<string, string> | undefined
 }
 
 export interface Fault {
@@ -81,5 +83,23 @@ export function findFaults (leader: string | null, nodes: readonly Node[]): Faul
       })
     }
   }
-  return faults
+  return [...faults, ...differentFiles(nodes)]
+}
+
+/** A token that was removed from the file of only some nodes still works on the others. */
+function differentFiles (all: readonly Node[]): Fault[] {
+  const nodes = all.filter(({ authFiles }) => authFiles !== undefined)
+  const settings = new Set(nodes.flatMap(({ authFiles }) => Object.keys(authFiles!)))
+  return [...settings].sort().flatMap((setting) => {
+    const groups = new Map<string | undefined, string[]>()
+    for (const { id, name, authFiles } of nodes) {
+      groups.set(authFiles![setting], [...groups.get(authFiles![setting]) ?? [], name || id])
+    }
+    if (groups.size === 1) return []
+    const versions = [...groups].map(([digest, names]) => `${digest === undefined ? 'no file' : `version ${digest}`} on ${names.sort().join(', ')}`)
+    return {
+      problem: `The nodes have loaded different files for ${setting}: ${versions.join('; ')}. Callers get different permissions on these nodes.`,
+      solution: 'Copy the same file to all nodes. A node logs why it refuses a file. Then check again: changewell status',
+    }
+  })
 }

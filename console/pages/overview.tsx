@@ -1,5 +1,5 @@
 import { useRef } from 'preact/hooks'
-import { findFaults, type ClusterStatus, type Health } from '../../model/cluster-faults.ts'
+import { findFaults, type ClusterStatus, type Node } from '../../model/cluster-faults.ts'
 import { describeUpgrade, findUpgrade } from '../../model/cluster-upgrade.ts'
 import { call, get } from '../api.ts'
 import { useCaller } from '../caller.ts'
@@ -20,7 +20,7 @@ interface Cluster extends ClusterStatus {
 
 interface ClusterHealth {
   /** The health is null if the node does not respond. */
-  nodes: { id: string, health: Health | null }[]
+  nodes: Pick<Node, 'id' | 'health' | 'authFiles'>[]
 }
 
 interface Point {
@@ -48,13 +48,13 @@ export function OverviewPage () {
       readers: sumOf(metrics, 'changewell_feed_streams') + sumOf(metrics, 'changewell_feed_blocked_readers'),
     }
     points.current = [...points.current, point].slice(-chartValuesMax - 1)
-    return { cluster, healthOf: new Map(nodes.nodes.map(({ id, health }) => [id, health])), metrics }
+    return { cluster, reportOf: new Map(nodes.nodes.map((node) => [node.id, node])), metrics }
   }, [], updateSeconds)
   if (value === undefined) return <Failure error={error} />
 
-  const { cluster, healthOf, metrics } = value
+  const { cluster, reportOf, metrics } = value
   const nodes = cluster.members.map((member) => (
-    { ...member, url: `${location.protocol}//${member.apiAddress}`, health: healthOf.get(member.id) ?? null }))
+    { ...member, url: `${location.protocol}//${member.apiAddress}`, health: null, ...reportOf.get(member.id) }))
   const faults = findFaults(cluster.leader, nodes)
   const { clusterVersion, upgrade } = findUpgrade(cluster, nodes)
   const isHealthKnown = nodes.every(({ health }) => health !== null)

@@ -1,6 +1,7 @@
+import { hash } from 'node:crypto'
 import { readFile, stat } from 'node:fs/promises'
 import type { FastifyBaseLogger } from 'fastify'
-import type { Fault, Parsed } from './parsing.ts'
+import { linesOf, type Fault, type Parsed } from './parsing.ts'
 import { parseHtpasswd, type Hashes } from './passwords.ts'
 import { defaultPolicy, parsePolicy, type Policy } from './policy.ts'
 import { parseTokens, Tokens } from './tokens.ts'
@@ -56,6 +57,12 @@ export class AuthFiles {
 
   get isConfigured (): boolean {
     return this.#all().some(({ isConfigured }) => isConfigured)
+  }
+
+  /** Identifies the loaded content of each file, by the name of its setting. Omits settings that are not set. */
+  get digests (): Record<string, string> {
+    const files = this.#all().filter(({ isConfigured }) => isConfigured)
+    return Object.fromEntries(files.map(({ setting, digest }) => [setting, digest]))
   }
 
   /** Sorted names of all callers in the files. A caller with a client certificate is missing if the policy omits it. */
@@ -170,6 +177,11 @@ class WatchedFile<Value> {
 
   get value (): Value {
     return this.#value
+  }
+
+  /** Ignores comments, empty lines, indentation and line ends. */
+  get digest (): string {
+    return hash('sha256', [...linesOf(this.#text ?? '')].map(({ content }) => content).join('\n')).slice(0, 8)
   }
 
   /** Loads the file, even if it did not change. */

@@ -38,6 +38,8 @@ export interface AccessControl {
   onChange: (listener: () => void) => () => void
   /** Reloads the password, token and policy files. */
   reload: () => Promise<void>
+  /** Identifies the loaded content of these files, by the name of their setting. */
+  fileDigests: () => Record<string, string>
 }
 
 /** Authenticates callers and checks their permissions. Throws an error if a later route has no access rule. */
@@ -72,6 +74,7 @@ async function auth (app: FastifyInstance): Promise<void> {
       return () => { listeners.delete(listener) }
     },
     reload: () => files.reload(),
+    fileDigests: () => files.digests,
   })
   const { allowedHosts, tlsCert, host, httpHost } = config
   const hostProblem = hostCheck({

@@ -4,7 +4,7 @@ import { styled } from '../terminal/guard.ts'
 import { printRows } from '../terminal/print-rows.ts'
 import { amount } from '../terminal/progress.ts'
 import { ageText } from '../terminal/time.ts'
-import { addNodeOptions, openCall, type Call } from '../call.ts'
+import { addNodeOptions, openCall, RejectedError, type Call } from '../call.ts'
 import { healthAt } from './health-at.ts'
 import { findFaults, type ClusterStatus, type Health, type Node } from '../../../model/cluster-faults.ts'
 import { describeUpgrade, findUpgrade } from '../../../model/cluster-upgrade.ts'
@@ -24,11 +24,12 @@ Examples:
 async function run ({ url, json }: { url: string, json?: true }): Promise<void> {
   const call = await openCall(url)
   const cluster = (await call('GET', '/cluster')).body as ClusterStatus
+  const authFiles = await authFilesOf(call, cluster)
   const protocol = url.startsWith('https:') ? 'https:' : 'http:'
   const nodes = await Promise.all(cluster.members.map(async (member): Promise<Node> => {
     const ownUrl = member.apiAddress === '' ? '' : `${protocol}//${member.apiAddress}`
     const health = member.id === cluster.id ? await healthOf(call) : await healthAt(ownUrl, cluster.clusterId)
-    return { ...member, url: ownUrl, health }
+    return { ...member, url: ownUrl, health, authFiles: authFiles.get(member.id) }
   }))
   // A node that waits to join a cluster is not a member.
   if (!nodes.some(({ id }) => id === cluster.id)) {
@@ -44,6 +45,18 @@ async function run ({ url, json }: { url: string, json?: true }): Promise<void> 
     else if (stdout.isTTY) stdout.write(`\nCluster version: ${clusterVersion}\n`)
   }
   if (faults.length > 0) process.exitCode = 1
+}
+
+/** Returns an empty map if the caller lacks the admin role, or if the node is too old. */
+async function authFilesOf (call: Call, { members }: ClusterStatus): Promise<Map<string, Node['authFiles']>> {
+  if (members.length < 2) return new Map()
+  try {
+    const { nodes } = (await call('GET', '/cluster/health')).body as { nodes: Array<Pick<Node, 'id' | 'authFiles'>> }
+    return new Map(nodes.map(({ id, authFiles }) => [id, authFiles]))
+  } catch (error) {
+    if (error instanceof RejectedError && error.cause.status! < 500) return new Map()
+    throw error
+  }
 }
 
 async function healthOf (call: Call): Promise<Health> {

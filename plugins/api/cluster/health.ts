@@ -12,6 +12,7 @@ const clusterHealth = Type.Object({
   nodes: Type.Array(Type.Object({
     id: nodeId,
     health: Type.Union([Health, Type.Null()], { description: 'Response of `GET /health` on this node. Null if the node does not respond to this node.' }),
+    authFiles: Type.Optional(Type.Record(Type.String(), Type.String(), { description: 'Digest of each authentication file that the node has loaded, by the name of its setting. Absent if the node does not respond, or runs an older release.' })),
   }), { description: 'Members of the cluster.' }),
 }, { examples: [{ nodes: [{ id: exampleMember.id, health: null }] }] })
 
@@ -19,6 +20,7 @@ const clusterHealth = Type.Object({
 export function clusterHealthRoute (app: FastifyInstance, version: string): void {
   const { raft } = app
   raft.leaderQueries.handleOnNode('health', () => healthOf(app, version))
+  raft.leaderQueries.handleOnNode('auth-files', () => app.access.fileDigests())
   app.get('/cluster/health', {
     config: { role: 'admin' },
     logLevel: 'warn',
@@ -31,8 +33,10 @@ export function clusterHealthRoute (app: FastifyInstance, version: string): void
     },
   }, async (): Promise<Static<typeof clusterHealth>> => ({
     nodes: await Promise.all(raft.members.map(async ({ id }) => {
-      const health = await raft.leaderQueries.askNode(id, 'health', timeoutMs).catch(() => null)
-      return { id, health: health as Static<typeof Health> | null }
+      const ask = <Answer>(name: string): Promise<Answer | null> => (
+        raft.leaderQueries.askNode(id, name, timeoutMs).catch(() => null) as Promise<Answer | null>)
+      const [health, authFiles] = await Promise.all([ask<Static<typeof Health>>('health'), ask<Record<string, string>>('auth-files')])
+      return { id, health, ...(authFiles !== null && { authFiles }) }
     })),
   }))
 }

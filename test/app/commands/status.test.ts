@@ -3,6 +3,7 @@ import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { test } from 'tap'
 import { findFaults, type Node } from '../../../model/cluster-faults.ts'
+import { files, tokenOf } from '../../auth/files.ts'
 import { Cluster } from '../../support/cluster/cluster.ts'
 import { freePort } from '../../support/free-port.ts'
 import { containing, matches } from '../../support/matches.ts'
@@ -33,6 +34,23 @@ test('shows every node of a cluster, and explains a stopped node', async (t) => 
   t.equal(code, 1)
   matches(t, faults[0], { problem: containing(`Node ${name} at http`), solution: containing(`changewell member remove ${id}`) })
   t.equal(faults.length, 1, 'reports the problem once')
+})
+
+test('reports a node that still has a removed token in its file', async (t) => {
+  const policy = { anonymous: { admin: true } }
+  const [own, other] = [files(t, { tokens: ['ops', 'leaver'], policy }), files(t, { tokens: ['ops', 'leaver'] })]
+  const cluster = new Cluster(t, { CHANGEWELL_AUTH_POLICY: own.config.authPolicy! })
+  const first = await cluster.add({ CHANGEWELL_AUTH_TOKENS: own.config.authTokens! })
+  await cluster.add({ CHANGEWELL_AUTH_TOKENS: other.config.authTokens!, CHANGEWELL_JOIN: first.proxy.address })
+  await cluster.settled()
+  const status = () => run(t, ['status', '--url', first.url])
+  t.equal((await status()).code, 0)
+  own.write('tokens', `${tokenOf('ops')} ops\n`)
+  await waitFor(async () => (await status()).code === 1, 'the problem')
+  const { stdout } = await status()
+  t.match(stdout, /files for CHANGEWELL_AUTH_TOKENS: version \w{8} on node-\d; version \w{8} on node-\d\./)
+  other.write('tokens', `# Saved on Windows\r\n${tokenOf('ops')} ops\r\n`)
+  await waitFor(async () => (await status()).code === 0, 'equal files')
 })
 
 test('does not show another cluster at the address of a member as that member', async (t) => {
