@@ -2,20 +2,25 @@ import type { FastifyInstance, FastifyRequest } from 'fastify'
 import fp from 'fastify-plugin'
 import type { TypeBoxTypeProvider } from '@fastify/type-provider-typebox'
 import { Type } from '../../model/schema-type.ts'
-import type { Static } from 'typebox'
-import type { CollectionRow, TenantNode } from '../../storage/rows/catalog.ts'
+import type { TenantNode } from '../../storage/rows/catalog.ts'
+import { describeCollection, effectiveCollections, sourcesOf } from '../../storage/rows/sources.ts'
+import { encodeCollectionUpdate } from '../../model/collection-update.ts'
 import { Problem } from '../../model/problem.ts'
 import { collectionNameLimits, pageLimits } from '../http/limits.ts'
 import { pageOf } from '../http/pages.ts'
 import { referenceTo } from '../http/references.ts'
 import {
-  accepted, ackQuery, collection, collectionParams, consistency, consistencyQuery, exampleCollection, location,
+  accepted, ackQuery, collection, collectionParams, consistency, exampleCollection, location,
   missing, newTags, problems, tenantParams, withHeaders, writeHeaders, written,
 } from '../http/schemas.ts'
+import { confirmInherit, inheritHeader, inheritQuery } from './inherit.ts'
+
+const inherit = Type.Optional({ ...inheritQuery.inherit, description: 'Includes the collections that the tenant inherits from its ancestors.' })
 
 const listQuery = Type.Object({
   after: Type.Optional(Type.String({ description: 'Starts the page after this name.', examples: ['settings'] })),
   limit: Type.Integer({ minimum: 1, default: 100, description: 'Maximum number of collections on the page.', limits: pageLimits }),
+  inherit,
   consistency,
 }, { additionalProperties: false })
 
@@ -34,6 +39,20 @@ const deleteQuery = Type.Object({
   recursive: Type.Boolean({ default: false, description: 'Also deletes all keys in the collection.' }),
 }, { additionalProperties: false })
 
+const sharingRoutes = [{
+  method: 'PUT',
+  shared: true,
+  operationId: 'shareCollection',
+  summary: 'Share a collection',
+  description: 'Lets all descendants of the tenant inherit the keys of a collection. Their readers can then read these keys with `inherit=true`. Returns 404 if the tenant or the collection does not exist. Requires cluster version 2.',
+}, {
+  method: 'DELETE',
+  shared: false,
+  operationId: 'unshareCollection',
+  summary: 'Stop sharing a collection',
+  description: 'Ends the inheritance of a collection. Descendants keep their own values. Returns 404 if the tenant or the collection does not exist. Requires cluster version 2.',
+}] as const
+
 async function collections (instance: FastifyInstance): Promise<void> {
   const app = instance.withTypeProvider<TypeBoxTypeProvider>()
   const { database, config } = app
@@ -47,13 +66,16 @@ async function collections (instance: FastifyInstance): Promise<void> {
       tags: ['collections'],
       params: tenantParams(),
       querystring: listQuery,
-      response: { 200: list, ...problems },
+      response: { 200: withHeaders(list, inheritHeader), ...problems },
     },
-  }, async (request) => {
+  }, async (request, reply) => {
     const { after, limit } = request.query
     if (request.query.consistency === 'linearizable') await app.raft.readBarrier()
     const tenant = findTenant(request, request.params.tenant)
-    const collections = [...tenant.collections.values()].map((row) => toJson(row, tenant))
+    const sources = confirmInherit(request.query, reply)
+      ? effectiveCollections(database.catalog, tenant)
+      : [...tenant.collections.values()].map((row) => ({ tenant, collection: row }))
+    const collections = sources.map((source) => describeCollection(source, tenant))
     const { items, next } = pageOf(collections, ({ name }) => name, after, limit, config.pageChangesMax)
     return { collections: items, next }
   })
@@ -97,17 +119,18 @@ async function collections (instance: FastifyInstance): Promise<void> {
       description: 'Returns the id, name and revision of a collection. Returns 404 if the tenant or the collection does not exist.',
       tags: ['collections'],
       params: collectionParams(),
-      querystring: consistencyQuery,
-      response: { 200: collection, ...problems },
+      querystring: Type.Object({ inherit, consistency }, { additionalProperties: false }),
+      response: { 200: withHeaders(collection, inheritHeader), ...problems },
     },
-  }, async (request) => {
+  }, async (request, reply) => {
     if (request.query.consistency === 'linearizable') await app.raft.readBarrier()
     const tenant = findTenant(request, request.params.tenant)
-    const row = database.catalog.collection(tenant, request.params.collection)
-    if (row === null) {
+    const inherits = confirmInherit(request.query, reply)
+    const [nearest] = sourcesOf(database.catalog, tenant, request.params.collection)
+    if (nearest === undefined || (!inherits && nearest.tenant !== tenant)) {
       throw new Problem('COLLECTION_NOT_FOUND', { tenant: tenant.name, collection: request.params.collection })
     }
-    return toJson(row, tenant)
+    return describeCollection(nearest, tenant)
   })
 
   app.delete('/tenants/:tenant/collections/:collection', {
@@ -131,6 +154,26 @@ async function collections (instance: FastifyInstance): Promise<void> {
     }))
   })
 
+  for (const { method, shared, ...texts } of sharingRoutes) {
+    app.route({
+      method,
+      url: '/tenants/:tenant/collections/:collection/sharing',
+      config: { role: 'write', tenant: 'path' },
+      schema: {
+        ...texts,
+        tags: ['collections'],
+        params: collectionParams(missing),
+        headers: writeHeaders,
+        querystring: ackQuery,
+        response: { 200: written, 202: accepted, ...problems },
+      },
+      handler: async (request, reply) => app.write(request, reply, {
+        then: [{ type: 'collection-update', ...request.params, data: encodeCollectionUpdate({ shared }) }],
+        fields: { tenant: 'tenant', collection: 'collection' },
+      }, ({ written: [done] }) => ({ revision: done!.revision, timestamp: new Date(done!.timestamp).toISOString() })),
+    })
+  }
+
   function findTenant (request: FastifyRequest, reference: string): TenantNode {
     const node = database.catalog.tenant(reference)
     if (node === null) throw new Problem('TENANT_NOT_FOUND', { tenant: reference })
@@ -138,10 +181,6 @@ async function collections (instance: FastifyInstance): Promise<void> {
     app.access.of(request).assert('read', reference)
     return node
   }
-}
-
-function toJson ({ id, name, revision }: CollectionRow, tenant: TenantNode): Static<typeof collection> {
-  return { id: String(id), name, tenant: tenant.name, revision }
 }
 
 export default fp(collections, { name: 'api/collections', fastify: '5.x', encapsulate: true, dependencies: ['storage', 'raft', 'auth', 'writes'] })

@@ -8,6 +8,8 @@ import { validateMessage } from '../../model/names.ts'
 import { Problem } from '../../model/problem.ts'
 import { Type } from '../../model/schema-type.ts'
 import type { Compare, Operation } from '../../model/types.ts'
+import { readChange } from '../../storage/read/history.ts'
+import { headOf } from '../../storage/rows/change.ts'
 import { checkFault } from '../http/checks.ts'
 import { collectionNameLimits, keyLimits, referenceLimits, tenantNameLimits, type Limits } from '../http/limits.ts'
 import { data, newMessage, problems, writeHeaders } from '../http/schemas.ts'
@@ -91,8 +93,12 @@ async function imports (instance: FastifyInstance): Promise<void> {
       await app.tryWrite(request, { compare, then, at })
       return { previous: app.database.revision, revision: app.database.revision }
     }
-    return await app.write(request, reply, { compare, then, at }, ({ written, revision }) => (
+    const done = await app.write(request, reply, { compare, then, at }, ({ written, revision }) => (
       { previous: written[0]!.revision - 1, revision })) as Static<typeof imported>
+    // The first put can create an inherited collection, which is an earlier change of the same write.
+    const before = await readChange(app.database.store, done.previous)
+    if (before !== null && headOf(before.text).writeEnd === done.revision) done.previous--
+    return done
   })
 }
 

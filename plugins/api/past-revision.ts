@@ -3,6 +3,7 @@ import type { Database } from '../../storage/database/database.ts'
 import { allChanges, readChange, type Filter } from '../../storage/read/history.ts'
 import { assertReadableAt, revisionAt } from '../../storage/read/past-catalog.ts'
 import { headOf } from '../../storage/rows/change.ts'
+import type { Source } from '../../storage/rows/sources.ts'
 import { Problem } from '../../model/problem.ts'
 
 const timePattern = '^[0-9]{4}-(0[1-9]|1[0-2])-(0[1-9]|[12][0-9]|3[01])T([01][0-9]|2[0-3]):[0-5][0-9]' +
@@ -53,9 +54,13 @@ function isDate (text: string): boolean {
  * check this after the read, because the history can be trimmed during the read.
  *
  * @param tenant id of the tenant; 0 for all tenants
+ * @param sources collections whose history must be complete too
  * @throws Problem REVISION_TRIMMED
  */
-export function assertReadable (database: Database, revision: number, tenant: number): void {
+export function assertReadable (
+  database: Database, revision: number, tenant: number, sources: readonly Source[] = []
+): void {
   const filter: Filter = tenant === 0 ? allChanges : { ...allChanges, tenant, descendants: true }
   assertReadableAt(database, revision, filter)
+  for (const source of sources) assertReadableAt(database, revision, { ...allChanges, tenant: source.tenant.id })
 }

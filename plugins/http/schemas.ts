@@ -57,6 +57,8 @@ export const change = Type.Object({
   tenant: Type.Optional(Type.String({ description: 'Name of the tenant at the time of the change.' })),
   collection: Type.Optional(Type.String({ description: 'Name of the collection.' })),
   key: Type.Optional(Type.String({ description: 'Name of the key.' })),
+  from: Type.Optional(Type.String({ description: 'With `inherit=true`: name of the source tenant at the time of the change.' })),
+  valueRevision: Type.Optional(Type.Integer({ description: 'With `inherit=true`: revision of the inherited value that a deletion has uncovered.' })),
   tags: Type.Optional(tags),
   writeEnd: Type.Optional(Type.Integer({ description: 'Revision of the last change of the same atomic write. Absent for the last change, and for changes before cluster version 2.' })),
   author: Type.Optional(Type.String({ description: 'Identity of the caller. Absent for anonymous callers.' })),
@@ -92,12 +94,16 @@ export const collection = Type.Object({
   name: Type.String({ description: 'Name of the collection.' }),
   tenant: Type.String({ description: 'Name of the tenant.' }),
   revision: Type.Integer({ minimum: 0, description: 'Revision that created the collection.' }),
+  shared: Type.Optional(Type.Boolean({ description: 'True if the descendants of the tenant inherit the collection. Otherwise absent.' })),
+  from: Type.Optional(Type.String({ description: 'With `inherit=true`: name of the nearest source tenant, if the tenant only inherits the collection.' })),
 }, { examples: [exampleCollection] })
 
 export const exampleKey = { key: 'checkout', revision: 1042, timestamp: exampleTime, data: { currency: 'EUR', retries: 3 } }
 
 export const keyWithValue = Type.Object({
   key: Type.String({ description: 'Name of the key.' }),
+  from: Type.Optional(Type.String({ description: 'With `inherit=true`: name of the tenant that has this value.' })),
+  overrides: Type.Optional(Type.String({ description: 'With `inherit=true`: name of the tenant whose value applies if `from` deletes the key.' })),
   revision: Type.Integer({ minimum: 0, description: 'Revision that wrote the current value.' }),
   timestamp,
   data: Type.Optional(data),
@@ -108,7 +114,7 @@ export function withHeaders<Schema extends TSchema> (schema: Schema, headers: Re
   return { ...schema, headers }
 }
 
-export const etag = { ETag: Type.String({ description: 'Revision in double quotes, for `If-Match` and `If-None-Match`.', examples: ['"1042"'] }) }
+export const etag = { ETag: Type.String({ description: 'Revision in double quotes, for `If-Match` and `If-None-Match`. With `inherit=true`, a dot and a number can follow the revision.', examples: ['"1042"'] }) }
 
 export const location = { Location: Type.String({ description: 'URL of the new resource, relative to the URL of the request.', examples: ['tenants/acme'] }) }
 

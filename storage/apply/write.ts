@@ -1,5 +1,6 @@
 import { encodeChange, type Scope, type StoredChange } from '../rows/change.ts'
 import { rowOf, updatedCollection, type Catalog, type CollectionRow, type TenantNode } from '../rows/catalog.ts'
+import { sourcesOf } from '../rows/sources.ts'
 import { valueRevision, headerBytes } from '../rows/value.ts'
 import {
   catalogRevisionKey, collectionRange, collectionRowKey, tenantChangeKey, tenantRange, tenantRowKey,
@@ -37,15 +38,39 @@ export function executeWrite (staging: Staging, command: WriteCommand): { branch
   const operations = failed === -1 ? command.then : command.else ?? []
   const start = staging.usage.mark()
   const timestamp = timestampText(staging.position.timestamp)
-  const writer = new Writer(staging, timestamp, command.author, endOf(staging, operations))
+  const overriding = firstOverrides(catalog, operations)
+  const writer = new Writer(staging, timestamp, command.author, endOf(staging, operations) + (overriding?.size ?? 0))
   let place = 0
   try {
-    for (; place < operations.length; place++) writer.execute(operations[place]!)
+    for (; place < operations.length; place++) {
+      if (overriding?.has(place) === true) writer.createCollectionFor(operations[place]!)
+      writer.execute(operations[place]!)
+    }
   } catch (error) {
     throw error instanceof Problem ? withPlace(error, branch, place) : error
   }
   assertQuotas(staging, start)
   return { branch, written: writer.written }
+}
+
+/**
+ * Returns the places of the puts that must create their collection, because the tenant only inherits it
+ * (docs/decisions/0099). Returns null if there are none.
+ */
+function firstOverrides (catalog: Catalog, operations: readonly Operation[]): Set<number> | null {
+  let places: Set<number> | null = null
+  let created: Set<string> | null = null
+  for (let place = 0; place < operations.length; place++) {
+    const { type, tenant = '', collection = '', key } = operations[place]!
+    if (type !== 'collection-create' && (type !== 'put' || key === undefined)) continue
+    const node = catalog.tenant(tenant)
+    if (node === null || node.collections.has(collection) || sourcesOf(catalog, node, collection).length === 0) continue
+    const name = `${node.id} ${collection}`
+    created ??= new Set()
+    if (type === 'put' && !created.has(name)) (places ??= new Set()).add(place)
+    created.add(name)
+  }
+  return places
 }
 
 /** Returns the revision that the last change of a write will have. Returns 0 before cluster version 2. */
@@ -69,7 +94,7 @@ function comparisonProblem (staging: Staging, failed: Compare): Problem {
   const { collection, key } = failed
   const tenant = staging.catalog.tenant(failed.tenant)
   if (tenant === null) return new Problem('TENANT_NOT_FOUND', { tenant: failed.tenant })
-  if (staging.catalog.collection(tenant, collection) === null) {
+  if (sourcesOf(staging.catalog, tenant, collection).length === 0) {
     return new Problem('COLLECTION_NOT_FOUND', { tenant: tenant.name, collection })
   }
   return new Problem('PRECONDITION_FAILED', { tenant: tenant.name, collection, key, revision: revisionOf(staging, failed) })
@@ -80,13 +105,19 @@ function holds (staging: Staging, compare: Compare): boolean {
   return compare.revision === 'exists' ? revision > 0 : revision === compare.revision
 }
 
-/** Returns 0 if the key, its collection or its tenant does not exist. */
-function revisionOf (staging: Staging, { tenant, collection, key }: Compare): number {
+/**
+ * Returns 0 if the key, its collection or its tenant does not exist. Only a comparison with a particular revision sees
+ * an inherited value: the revision identifies the tenant that has the value.
+ */
+function revisionOf (staging: Staging, { tenant, collection, key, revision: wanted }: Compare): number {
   const node = staging.catalog.tenant(tenant)
-  const row = node === null ? null : staging.catalog.collection(node, collection)
-  if (node === null || row === null) return 0
-  const { revision, dataBytes } = staging.keyState({ tenant: node.id, collection: row.id, key })
-  return dataBytes === 0 ? 0 : revision
+  for (const source of node === null ? [] : sourcesOf(staging.catalog, node, collection)) {
+    if (source.tenant !== node && (wanted === 0 || wanted === 'exists')) break
+    const row = { tenant: source.tenant.id, collection: source.collection.id, key }
+    const { revision, dataBytes } = staging.keyState(row)
+    if (dataBytes > 0) return revision
+  }
+  return 0
 }
 
 class Writer {
@@ -116,6 +147,12 @@ class Writer {
     }
   }
 
+  /** Creates the collection of a put. `written` keeps one result for each operation. */
+  createCollectionFor (put: Operation): void {
+    this.#createCollection({ ...put, type: 'collection-create' })
+    this.written.pop()
+  }
+
   /** Appends a change without a key. The change appears in the feeds, but no value is stored. */
   #putEvent (operation: Operation): void {
     const tenant = operation.tenant === undefined ? null : this.#tenant(operation)
@@ -126,8 +163,11 @@ class Writer {
 
   /** Puts or deletes a key. */
   #writeKey (operation: Operation): void {
-    const { type, key = '', data } = operation
+    const { type, collection: name = '', key = '', data } = operation
     const tenant = this.#tenant(operation)
+    if (type === 'delete' && !tenant.collections.has(name) && sourcesOf(this.#staging.catalog, tenant, name).length > 0) {
+      throw new Problem('KEY_NOT_FOUND', { tenant: tenant.name, collection: name, key })
+    }
     const collection = this.#collection(operation, tenant)
     const row = { tenant: tenant.id, collection: collection.id, key }
     const before = this.#staging.keyState(row)

@@ -4,7 +4,7 @@ import { decodeChange, type Change } from '../rows/change.ts'
 import { changeKey, revisionOfKey, versionKey, versionKeyName, versionRange, versionsOfKeys } from '../rows/keys.ts'
 import { decodeValue, encodeValue } from '../rows/value.ts'
 import { decodeTrimmedVersion } from '../rows/versions.ts'
-import type { KeysPage, KeysQuery } from './values.ts'
+import type { KeyRange, KeysPage, KeysQuery } from './values.ts'
 
 /**
  * Reads values as they were at an earlier revision. The history must still contain the changes since this revision.
@@ -71,8 +71,10 @@ export async function readPastKeys (
 }
 
 /** Returns all values of a collection at a revision, ordered by key. */
-export async function * pastValues (store: Reader, ids: CollectionIds, revision: number): AsyncGenerator<StoredValue> {
-  for await (const versions of versionsAt(store, ids, revision)) {
+export async function * pastValues (
+  store: Reader, ids: CollectionIds, revision: number, range: KeyRange = {}
+): AsyncGenerator<StoredValue> {
+  for await (const versions of versionsAt(store, ids, revision, range)) {
     for (const change of await readVersions(store, ids, versions)) {
       const value = valueOf(change)
       if (value !== null) yield value

@@ -1,8 +1,8 @@
 import { decodeValue, isLive } from '../rows/value.ts'
 import { keysRange, valueKeyName } from '../rows/keys.ts'
 import type { RowCache } from '../engine/row-cache.ts'
-import type { Store } from '../rows/store.ts'
-import type { StoredValue } from '../../model/types.ts'
+import type { Store, View } from '../rows/store.ts'
+import type { CollectionIds, StoredValue } from '../../model/types.ts'
 
 /** Returns the current value of a key, or null. */
 export async function readValue (
@@ -46,4 +46,15 @@ export async function readKeys (store: Store, tenant: number, collection: number
     bytes += value.length
   }
   return { values, next: null }
+}
+
+export type KeyRange = Partial<Pick<KeysQuery, 'prefix' | 'after'>>
+
+/** Returns the values of a collection, ordered by key. */
+export async function * currentValues (
+  view: Pick<View, 'scanChunks'>, { tenant, collection }: CollectionIds, { prefix = '', after = null }: KeyRange = {}
+): AsyncGenerator<StoredValue> {
+  for await (const rows of view.scanChunks('entries', keysRange(tenant, collection, prefix, after))) {
+    for (const { key, value } of rows) if (isLive(value)) yield decodeValue(valueKeyName(key), value)
+  }
 }

@@ -1,5 +1,5 @@
 import type { CollectionUpdate } from '../../model/collection-update.ts'
-import type { Collection, CollectionIds, Compare, ExpectedTenantName, Operation, Tenant } from '../../model/types.ts'
+import type { CollectionIds, Compare, ExpectedTenantName, Operation, Tenant } from '../../model/types.ts'
 
 /** The stored form of a tenant. The full name also contains the segments of all ancestors. */
 export interface TenantRow {
@@ -178,10 +178,6 @@ export type { TenantNode }
 
 export function toTenant (node: TenantNode): Tenant {
   return { id: node.id, name: node.name, revision: node.revision }
-}
-
-export function toCollection (row: CollectionRow, tenant: TenantNode): Collection {
-  return { id: row.id, name: row.name, tenant: tenant.name, revision: row.revision }
 }
 
 export function rowOf ({ id, parent, segment, revision, trimmedRevision }: TenantNode): TenantRow {

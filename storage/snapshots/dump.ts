@@ -1,16 +1,18 @@
 import { crc32c } from '@node-rs/crc32'
-import { toCollection, toTenant, type Catalog, type TenantNode } from '../rows/catalog.ts'
+import { toTenant, type Catalog, type TenantNode } from '../rows/catalog.ts'
 import { readCatalog } from '../read/catalog.ts'
-import { decodeValue, isLive } from '../rows/value.ts'
+import { effectiveValues } from '../read/inheritance.ts'
 import { findPastTenant, undoChanges } from '../read/past-catalog.ts'
 import { pastValues } from '../read/past-values.ts'
+import { currentValues } from '../read/values.ts'
 import { decodeChange, timestampOf } from '../rows/change.ts'
-import { changeRange, collectionRange, metaKeys, valueKeyName } from '../rows/keys.ts'
+import { changeRange, metaKeys } from '../rows/keys.ts'
 import { checksumText, decodePosition } from '../rows/meta.ts'
+import { describeCollection, effectiveCollections, sourcesOf, type Source } from '../rows/sources.ts'
 import { escapeLineSeparators } from '../../model/json/raw-json.ts'
 import { Problem } from '../../model/problem.ts'
 import { Slices } from '../../model/slices.ts'
-import type { CollectionIds, StoredValue } from '../../model/types.ts'
+import type { StoredValue } from '../../model/types.ts'
 import { firstRow, type View } from '../rows/store.ts'
 
 /** Version of the dump format. A release reads only its own version. */
@@ -21,6 +23,8 @@ export interface Dump {
   revision: number
   /** Id of the selected tenant, or 0 for all tenants. */
   tenant: number
+  /** With `inherits`, all sources of the selected tenant. */
+  sources: Source[]
   /** Lines of JSON: a header, the records, and a checksum of all previous lines. */
   chunks: AsyncGenerator<Buffer>
   /** Releases the view. Must be called if `chunks` is never read. */
@@ -39,6 +43,8 @@ export interface DumpOptions {
   damage?: readonly string[]
   /** Exports the state at this earlier revision. The history must contain all changes since. */
   revision?: number | null
+  /** Exports the effective values of each tenant. */
+  inherits?: boolean
 }
 
 /**
@@ -51,7 +57,7 @@ export interface DumpOptions {
  * @throws Problem TENANT_NOT_FOUND
  */
 export async function createDump (
-  view: View, { tenant, isVisible = null, damage = [], revision: wanted = null }: DumpOptions = {}
+  view: View, { tenant, isVisible = null, damage = [], revision: wanted = null, inherits = false }: DumpOptions = {}
 ): Promise<Dump> {
   try {
     const position = decodePosition(await view.get('meta', metaKeys.applied))
@@ -73,6 +79,7 @@ export async function createDump (
       timestamp: new Date(past === null ? position.timestamp : await timeOf(view, revision)).toISOString(),
       ...(top === undefined ? {} : { tenant: top.name }),
       ...(isVisible === null ? {} : { partial: true }),
+      ...(inherits ? { inherit: true } : {}),
       ...(damage.length === 0 ? {} : { damage }),
     }
     let isStarted = false
@@ -80,7 +87,10 @@ export async function createDump (
     return {
       revision,
       tenant: top?.id ?? 0,
-      chunks: withChecksum(view, dumpRecords(view, { catalog, top, isVisible, past }, header), start),
+      sources: inherits && top !== undefined
+        ? effectiveCollections(catalog, top).flatMap(({ collection }) => sourcesOf(catalog, top, collection.name))
+        : [],
+      chunks: withChecksum(view, dumpRecords(view, { catalog, top, isVisible, past, inherits }, header), start),
       discard: async () => { if (!isStarted) await view.release() },
     }
   } catch (error) {
@@ -95,35 +105,36 @@ interface Part {
   isVisible: ((tenant: TenantNode) => boolean) | null
   /** Null for the current state. */
   past: number | null
+  inherits: boolean
 }
 
 async function * dumpRecords (
-  view: View, { catalog, top, isVisible, past }: Part, header: object
+  view: View, { catalog, top, isVisible, past, inherits }: Part, header: object
 ): AsyncGenerator<Buffer> {
   yield line('dump', JSON.stringify(header))
   for (const tenant of catalog.tenants(top)) {
     if (top === undefined && isVisible?.(tenant) === false) continue
     yield line('tenant', JSON.stringify({ ...toTenant(tenant), id: String(tenant.id) }))
-    for (const row of catalog.collections(tenant)) {
-      yield line('collection', JSON.stringify({ ...toCollection(row, tenant), id: String(row.id) }))
-      const place = `"tenant":${JSON.stringify(tenant.name)},"collection":${JSON.stringify(row.name)}`
-      const ids = { tenant: tenant.id, collection: row.id }
-      const values = past === null ? currentValues(view, ids) : pastValues(view, ids, past)
-      for await (const { key: name, revision, timestamp, data } of values) {
+    const collections = inherits
+      ? effectiveCollections(catalog, tenant)
+      : [...catalog.collections(tenant)].map((collection) => ({ tenant, collection }))
+    for (const source of collections) {
+      const { id, name } = source.collection
+      yield line('collection', JSON.stringify(describeCollection(source, tenant)))
+      const place = `"tenant":${JSON.stringify(tenant.name)},"collection":${JSON.stringify(name)}`
+      const ids = { tenant: tenant.id, collection: id }
+      const values: AsyncIterable<StoredValue & { from?: string }> = inherits
+        ? effectiveValues(view, sourcesOf(catalog, tenant, name), {}, past)
+        : past === null ? currentValues(view, ids) : pastValues(view, ids, past)
+      for await (const { key, from, revision, timestamp, data } of values) {
         yield escapeLineSeparators(Buffer.concat([
-          Buffer.from(`{"entry":{${place},"key":${JSON.stringify(name)},"revision":${revision},` +
-            `"timestamp":"${new Date(timestamp).toISOString()}","data":`),
+          Buffer.from(`{"entry":{${place},"key":${JSON.stringify(key)}${from === undefined ? '' : `,"from":${JSON.stringify(from)}`},` +
+            `"revision":${revision},"timestamp":"${new Date(timestamp).toISOString()}","data":`),
           data,
           Buffer.from('}}\n'),
         ]))
       }
     }
-  }
-}
-
-async function * currentValues (view: View, { tenant, collection }: CollectionIds): AsyncGenerator<StoredValue> {
-  for await (const { key, value } of view.scan('entries', collectionRange(tenant, collection))) {
-    if (isLive(value)) yield decodeValue(valueKeyName(key), value)
   }
 }
 

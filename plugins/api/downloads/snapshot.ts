@@ -1,14 +1,17 @@
 import type { FastifyInstance } from 'fastify'
 import type { TypeBoxTypeProvider } from '@fastify/type-provider-typebox'
+import { Problem } from '../../../model/problem.ts'
 import { Type } from '../../../model/schema-type.ts'
 import { createDump, type DumpOptions } from '../../../storage/snapshots/dump.ts'
 import { clusterIdHeader } from '../../storage/cluster-id.ts'
 import { clusterId, consistency, etag, problems, rightsHeader, withHeaders } from '../../http/schemas.ts'
+import { confirmInherit, inheritHeader, inheritQuery } from '../inherit.ts'
 import { assertReadable, pastQuery, pastRevisionOf } from '../past-revision.ts'
 import type { Downloads } from './downloads.ts'
 
 const query = Type.Object({
   tenant: Type.Optional(Type.String({ description: 'Returns only this tenant and its child tenants.', examples: ['acme'] })),
+  inherit: Type.Optional({ ...inheritQuery.inherit, description: 'Returns the effective values of each tenant, which include inherited ones. Requires `tenant`.' }),
   ...pastQuery,
   consistency,
 }, { additionalProperties: false })
@@ -35,12 +38,14 @@ export function snapshotRoute (instance: FastifyInstance, downloads: Downloads):
       tags: ['changes'],
       produces: ['application/x-ndjson'],
       querystring: query,
-      response: { 200: withHeaders(Type.String({ description: 'Snapshot as JSON lines.', examples: [exampleLines] }), { ...etag, ...clusterId, ...rightsHeader }), ...problems },
+      response: { 200: withHeaders(Type.String({ description: 'Snapshot as JSON lines.', examples: [exampleLines] }), { ...etag, ...clusterId, ...rightsHeader, ...inheritHeader }), ...problems },
     },
   }, async (request, reply) => {
     const access = app.access.of(request)
     const { tenant, consistency } = request.query
     if (tenant !== undefined) access.assert('read', tenant)
+    const inherits = confirmInherit(request.query, reply)
+    if (inherits && tenant === undefined) throw new Problem('INVALID_FIELD', { field: 'inherit', reason: 'requires tenant' })
     const rightsHash = access.readRightsHash
     // A snapshot of all tenants must match the feed of all tenants, which ignores current names.
     const isVisible: DumpOptions['isVisible'] = access.seesAll
@@ -51,10 +56,10 @@ export function snapshotRoute (instance: FastifyInstance, downloads: Downloads):
         await view.release()
         throw error
       })
-      const dump = await createDump(view, { tenant, isVisible, revision: past })
+      const dump = await createDump(view, { tenant, isVisible, revision: past, inherits })
       try {
         // The name can refer to an earlier tenant, which has its own history limits.
-        if (past !== null) assertReadable(app.database, past, dump.tenant)
+        if (past !== null) assertReadable(app.database, past, dump.tenant, dump.sources)
       } catch (error) {
         await dump.discard()
         throw error

@@ -3,14 +3,16 @@ import { Type } from '../../../model/schema-type.ts'
 import type { Compare } from '../../../model/types.ts'
 import { revisionPattern } from '../../http/limits.ts'
 import { etag, writeHeaders } from '../../http/schemas.ts'
-import { etagOf } from './render.ts'
+
+/** The second part exists only in the tags of reads with `inherit=true`. */
+const tagPattern = `"${revisionPattern}(\\.[0-9]{1,10})?"`
 
 export const writeConditions = Type.Object({
   ...writeHeaders.properties,
   'if-match': Type.Optional(Type.String({
-    description: 'Writes only if the key is at this revision, given in double quotes. `*` requires that the key exists.',
+    description: 'Writes only if the key is at this revision, given in double quotes. The revision can be that of an inherited value. `*` requires that the tenant itself has the key.',
     examples: ['"1042"'],
-    limits: () => ({ pattern: `^(\\*|"${revisionPattern}")$` }),
+    limits: () => ({ pattern: `^(\\*|${tagPattern})$` }),
   })),
   'if-none-match': Type.Optional(Type.String({
     description: 'Writes only if the key does not exist. The only valid value is `*`.', examples: ['*'], limits: () => ({ enum: ['*'] }),
@@ -19,7 +21,7 @@ export const writeConditions = Type.Object({
 
 export const readConditions = Type.Object({
   'if-none-match': Type.Optional(Type.String({
-    description: 'Returns 304 if the key is still at this revision, given in double quotes.', examples: ['"1042"'],
+    description: 'Returns 304 if the key still has this `ETag`.', examples: ['"1042"'],
   })),
 })
 
@@ -27,7 +29,7 @@ export const notModified = Type.Unsafe<undefined>({
   type: 'null', description: 'The key has not changed since the revision in `If-None-Match`.', headers: etag,
 })
 
-const entityTag = new RegExp(`^"${revisionPattern}"$`)
+const entityTag = new RegExp(`^${tagPattern}$`)
 
 interface Conditions {
   'if-match'?: string | undefined
@@ -56,12 +58,12 @@ export function compareOf (headers: Conditions, key: Omit<Compare, 'revision'>):
   return [{ ...key, revision: Number(tag) }]
 }
 
-/** Returns true if `If-None-Match` is `*` or contains the revision. */
-export function isKnown (ifNoneMatch: string | undefined, revision: number): boolean {
+/** Returns true if `If-None-Match` is `*` or contains the entity tag. */
+export function isKnown (ifNoneMatch: string | undefined, current: string): boolean {
   if (ifNoneMatch === undefined) return false
   return ifNoneMatch.split(',').some((tag) => {
     const value = originalTag(tag)
-    return value === '*' || value === etagOf(revision)
+    return value === '*' || value === current
   })
 }
 

@@ -1,13 +1,13 @@
 import type { FastifyInstance, FastifyRequest } from 'fastify'
 import { RawJson, writtenText } from '../../../model/json/raw-json.ts'
 import type { Compare, WriteProposal } from '../../../model/types.ts'
-import { decodeValue, isLive } from '../../../storage/rows/value.ts'
+import { peekEffectiveValue } from '../../../storage/read/inheritance.ts'
 import type { FastHandler, FastRequest, FastResponse } from '../../http/fast-path/connection.ts'
 import type { CheckedRequest } from '../../http/fast-path/index.ts'
 import { parseIfSmall } from '../../http/json/large-body.ts'
 import { envelopeLimits } from '../../http/json/limits.ts'
-import { find } from './find.ts'
-import { etagOf, keyHead } from './render.ts'
+import { findSources } from './find.ts'
+import { etagOf, etagOfKey, keyHead, type ShownValue } from './render.ts'
 
 type KeyRequest = CheckedRequest & Omit<FastRequest, 'path'> & Pick<FastifyRequest, 'headers'> & { params: Omit<Compare, 'revision'> }
 type Respond = (request: KeyRequest) => ReturnType<FastHandler['handle']>
@@ -17,23 +17,30 @@ const valueBytesMax = 16 * 1024
 
 const keyPath = /^\/tenants\/([^/]+)\/collections\/([^/]+)\/keys\/([^/]+)$/
 
+const inheritHeaders = { 'changewell-inherit': 'true' }
+
 /** Reads cached values on the fast path. */
-export function fastReads (app: FastifyInstance, template: FastifyRequest): FastHandler {
+export function fastReads (app: FastifyInstance, template: FastifyRequest, inherits = false): FastHandler {
   const { database, raft } = app
+  const headers = inherits ? inheritHeaders : undefined
 
   function read (request: KeyRequest, hasWaited = true): FastResponse | null {
-    const { tenant, collection } = find(app, request, hasWaited)
-    const { key } = request.params
+    const { sources } = findSources(app, request, inherits, hasWaited)
     const { cache, revision, isIncomplete } = database
-    const value = cache.peek({ tenant: tenant.id, collection: collection.id, key }) ?? null
-    if (isIncomplete || value === null || !isLive(value) || value.length > valueBytesMax) return null
-    const found = decodeValue(key, value)
+    const found: ShownValue | null = peekEffectiveValue(cache, sources, request.params.key) ?? null
+    if (isIncomplete || found === null || found.data.length > valueBytesMax) return null
+    if (!inherits) found.from = undefined
     const text = `${keyHead(found)},"data":${found.data.toString()}}`
-    return { status: 200, text, etag: etagOf(found.revision), cacheControl: 'no-cache', revision }
+    return { status: 200, text, etag: etagOfKey(found), cacheControl: 'no-cache', revision, headers }
   }
 
   return handlerOf(app, template, (request) => (
     raft.isCurrent ? read(request, false) : raft.readBarrier().then(() => unlessRejected(read, request))))
+}
+
+/** Like `fastReads`, for requests with `inherit=true`. */
+export function fastEffectiveReads (app: FastifyInstance, template: FastifyRequest): FastHandler {
+  return fastReads(app, template, true)
 }
 
 /** Writes values without options on the fast path. */

@@ -2,11 +2,10 @@ import type { FastifyInstance } from 'fastify'
 import fp from 'fastify-plugin'
 import type { TypeBoxTypeProvider } from '@fastify/type-provider-typebox'
 import { Type } from '../../../model/schema-type.ts'
-import { readKeys } from '../../../storage/read/values.ts'
 import { timestampText, type RawJson } from '../../../model/json/raw-json.ts'
 import type { Operation } from '../../../model/types.ts'
-import { readPastKeys } from '../../../storage/read/past-values.ts'
-import { assertReadable, pastQuery, pastRevisionOf } from '../past-revision.ts'
+import { confirmInherit, inheritHeader, inheritQuery } from '../inherit.ts'
+import { pastQuery, pastRevisionOf } from '../past-revision.ts'
 import { pageLimits } from '../../http/limits.ts'
 import { checkLimit } from '../../http/pages.ts'
 import {
@@ -15,12 +14,12 @@ import {
 } from '../../http/schemas.ts'
 import { sendJson } from '../../http/send-json.ts'
 import { compareOf, isKnown, notModified, readConditions, writeConditions } from './conditions.ts'
-import { fastReads, fastWrites } from './fast-handlers.ts'
-import { find, findPast } from './find.ts'
+import { fastEffectiveReads, fastReads, fastWrites } from './fast-handlers.ts'
 import { keyRoute, namesInPath, readQuery } from './key-route.ts'
 import patchRoute from './patch.ts'
 import { readKey } from './read-key.ts'
-import { etagOf, renderKey, renderKeys } from './render.ts'
+import { readEffectiveList, readOwnList } from './read-list.ts'
+import { etagOf, etagOfKey, renderKey, renderKeys } from './render.ts'
 import textRoutes from './text.ts'
 
 const listQuery = Type.Object({
@@ -28,6 +27,7 @@ const listQuery = Type.Object({
   after: Type.Optional(Type.String({ description: 'Starts the page after this key.', examples: ['checkout'] })),
   limit: Type.Integer({ minimum: 1, default: 100, description: 'Maximum number of keys on the page.', limits: pageLimits }),
   values: Type.Boolean({ default: true, description: 'Set to false to omit `data`.' }),
+  ...inheritQuery,
   ...pastQuery,
   consistency,
 }, { additionalProperties: false })
@@ -56,7 +56,7 @@ async function keys (instance: FastifyInstance): Promise<void> {
       tags: ['keys'],
       params: collectionParams(),
       querystring: listQuery,
-      response: { 200: list, ...problems },
+      response: { 200: withHeaders(list, inheritHeader), ...problems },
     },
   }, async (request, reply) => {
     const { prefix, after = null, limit, values, consistency: level } = request.query
@@ -64,12 +64,9 @@ async function keys (instance: FastifyInstance): Promise<void> {
     if (level === 'linearizable') await app.raft.readBarrier()
     const query = { prefix, after, limit, bytesMax: config.pageBytesMax, scanMax: config.pageScanMax }
     const revision = await pastRevisionOf(database, request.query)
-    const { tenant, collection } = revision === null ? find(app, request) : await findPast(app, request, revision)
     reply.header('changewell-revision', revision ?? database.revision)
-    const page = revision === null
-      ? await readKeys(database.store, tenant.id, collection.id, query)
-      : await readPastKeys(database.store, { tenant: tenant.id, collection: collection.id }, revision, query)
-    if (revision !== null) assertReadable(database, revision, tenant.id)
+    const readList = confirmInherit(request.query, reply) ? readEffectiveList : readOwnList
+    const page = await readList(app, request, query, revision)
     return sendJson(reply, renderKeys(page.values, page.next, values))
   })
 
@@ -84,18 +81,22 @@ async function keys (instance: FastifyInstance): Promise<void> {
       querystring: readQuery,
       headers: readConditions,
       response: {
-        200: withHeaders(keyWithValue, etag),
+        200: withHeaders(keyWithValue, { ...etag, ...inheritHeader }),
         304: notModified,
         ...problems,
       },
     },
   }, async (request, reply) => {
     // The fast path accepts no request with a condition.
-    if (request.method === 'GET') app.allowFastPath(request, fastReads)
+    if (request.method === 'GET') {
+      if (request.query.inherit === true) app.allowFastPath(request, fastEffectiveReads, '?inherit=true')
+      else app.allowFastPath(request, fastReads)
+    }
     const found = await readKey(app, request, reply)
+    const tag = etagOfKey(found)
     // A cache may store the value, but must send a request with `If-None-Match` before it uses the value.
-    reply.header('etag', etagOf(found.revision)).header('cache-control', 'no-cache')
-    if (isKnown(request.headers['if-none-match'], found.revision)) return reply.code(304).send(undefined)
+    reply.header('etag', tag).header('cache-control', 'no-cache')
+    if (isKnown(request.headers['if-none-match'], tag)) return reply.code(304).send(undefined)
     return sendJson(reply, renderKey(found))
   })
 
@@ -104,7 +105,7 @@ async function keys (instance: FastifyInstance): Promise<void> {
     schema: {
       operationId: 'putKey',
       summary: 'Write a key',
-      description: 'Sets the value of a key. Returns 201 if the key is new, and 200 if it existed. Returns 404 if the tenant or the collection does not exist.',
+      description: 'Sets the value of a key. Returns 201 if the key is new, and 200 if it existed. Returns 404 if the tenant or the collection does not exist. If the tenant only inherits the collection, the write creates it.',
       tags: ['keys'],
       params: keyParams,
       headers: writeConditions,

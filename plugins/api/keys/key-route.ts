@@ -2,6 +2,7 @@ import type { FastifyInstance } from 'fastify'
 import { Type } from '../../../model/schema-type.ts'
 import type { Operation } from '../../../model/types.ts'
 import { consistency, newMessage, newTags } from '../../http/schemas.ts'
+import { inheritQuery } from '../inherit.ts'
 import { pastQuery } from '../past-revision.ts'
 
 /** Definitions that the routes of a single key share. */
@@ -12,7 +13,7 @@ export const keyRoute = '/tenants/:tenant/collections/:collection/keys/:key'
 export const namesInPath = { tenant: 'tenant', collection: 'collection', key: 'key' }
 export const namesInUrl = { ...namesInPath, tags: 'tag', message: 'message' }
 
-export const readQuery = Type.Object({ ...pastQuery, consistency }, { additionalProperties: false })
+export const readQuery = Type.Object({ ...inheritQuery, ...pastQuery, consistency }, { additionalProperties: false })
 
 /** For writes whose body has no room for tags and a message. Some clients can send only ASCII in a header. */
 export const notesQuery = {

@@ -12,6 +12,7 @@ import { mediaTypeOf, useRawBodies } from '../../http/raw-bodies.ts'
 import { etag, keyParams, problems, withHeaders, writeHeaders, written } from '../../http/schemas.ts'
 import type { WriteRequest } from '../../writes/index.ts'
 import { serverTiming } from '../../writes/server-timing.ts'
+import { confirmInherit, inheritHeader, inheritQuery } from '../inherit.ts'
 import { compareOf, writeConditions } from './conditions.ts'
 import { keyRoute, namesInUrl, notesOf, notesQuery, valueBytesMax } from './key-route.ts'
 import { Patcher } from './patcher.ts'
@@ -21,6 +22,7 @@ const acceptPatch = patchTypes.join(', ')
 
 const query = Type.Object({
   ...notesQuery,
+  inherit: Type.Optional({ ...inheritQuery.inherit, description: 'If the tenant inherits the key, patches the inherited value and stores the result in the tenant.' }),
   ack: Type.Optional(Type.Enum(['commit'], {
     description: 'A patch supports only `commit`, because the node must repeat the patch if another write is faster.',
     examples: ['commit'],
@@ -51,7 +53,7 @@ const content = {
   },
 }
 
-const responseHeaders = { ...etag, 'Accept-Patch': Type.String({ description: 'The supported formats.', examples: [acceptPatch] }) }
+const responseHeaders = { ...etag, ...inheritHeader, 'Accept-Patch': Type.String({ description: 'The supported formats.', examples: [acceptPatch] }) }
 
 /** The route that changes a part of a value. */
 async function patchRoute (instance: FastifyInstance): Promise<void> {
@@ -105,6 +107,7 @@ async function patchRoute (instance: FastifyInstance): Promise<void> {
       names,
       revision: compare[0]?.revision,
       patch,
+      inherits: confirmInherit(request.query, reply),
       prepare: () => app.prepareWrite(request, { ...write, then: [{ ...put }] }),
     })
     if (!outcome.ok) throw app.rejectionOf(request, write, outcome)

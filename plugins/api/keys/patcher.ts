@@ -4,10 +4,10 @@ import { Counter } from 'prom-client'
 import type { Patch } from '../../../model/json/patch/index.ts'
 import { Problem } from '../../../model/problem.ts'
 import type { Compare, Outcome, WriteProposal } from '../../../model/types.ts'
-import { readValue } from '../../../storage/read/values.ts'
+import { readEffectiveValue } from '../../../storage/read/inheritance.ts'
 import type { Origin } from '../../raft/proposals/consensus.ts'
 import { Attempts, isConflict } from './attempts.ts'
-import { find } from './find.ts'
+import { findSources } from './find.ts'
 import { Turns } from './turns.ts'
 
 export interface PatchRequest {
@@ -17,6 +17,8 @@ export interface PatchRequest {
   /** The condition of the caller. */
   revision: Compare['revision'] | undefined
   patch: Patch
+  /** True if the patch can start from an inherited value. */
+  inherits: boolean
   /** Checks the permissions, and returns a proposal with one put. Each attempt sets its own condition and value. */
   prepare: () => WriteProposal
 }
@@ -89,11 +91,11 @@ export class Patcher {
 
   /** Returns the new value, and the revision that it is based on. */
   async #patched (task: PatchRequest): Promise<{ data: Buffer, revision: number }> {
-    const { request, names: { key }, revision, patch } = task
-    const { tenant, collection } = find(this.#app, request)
+    const { request, names: { collection, key }, revision, patch, inherits } = task
+    const { tenant, sources } = findSources(this.#app, request, inherits)
     // The tenant can get a hidden name during the read.
-    const names = { tenant: tenant.name, collection: collection.name, key }
-    const current = await readValue(this.#app.database.cache, tenant.id, collection.id, key)
+    const names = { tenant: tenant.name, collection, key }
+    const current = await readEffectiveValue(this.#app.database, sources, key)
     const holds = revision === undefined || (revision === 'exists' ? current !== null : revision === (current?.revision ?? 0))
     if (!holds) throw new Problem('PRECONDITION_FAILED', { ...names, revision: current?.revision ?? 0 })
     if (current === null) throw new Problem('KEY_NOT_FOUND', names)

@@ -1,16 +1,18 @@
 import type { FastifyInstance, FastifyRequest } from 'fastify'
 import type { Static } from 'typebox'
 import { Problem } from '../../../model/problem.ts'
-import type { StoredValue } from '../../../model/types.ts'
+import { readEffectiveValue } from '../../../storage/read/inheritance.ts'
 import { readPastValue } from '../../../storage/read/past-values.ts'
 import { readValue } from '../../../storage/read/values.ts'
 import { rejectConditions } from '../../http/checks.ts'
+import { confirmInherit } from '../inherit.ts'
 import { assertReadable, pastRevisionOf } from '../past-revision.ts'
-import { find, findPast } from './find.ts'
+import { find, findPast, findPastSources, findSources } from './find.ts'
 import type { readQuery } from './key-route.ts'
+import type { ShownValue } from './render.ts'
 
 interface Reply {
-  header: (name: 'changewell-revision', value: number) => unknown
+  header: (name: 'changewell-revision' | 'changewell-inherit', value: number | string) => unknown
 }
 
 /**
@@ -18,13 +20,14 @@ interface Reply {
  *
  * @throws Problem KEY_NOT_FOUND, and as `find`
  */
-export async function readKey (app: FastifyInstance, request: FastifyRequest, reply: Reply): Promise<StoredValue> {
+export async function readKey (app: FastifyInstance, request: FastifyRequest, reply: Reply): Promise<ShownValue> {
   const { database, raft } = app
   const query = request.query as Static<typeof readQuery>
   const { key } = request.params as { key: string }
   rejectConditions(request, ['if-match'])
   if (query.consistency === 'linearizable') await raft.readBarrier()
   const revision = await pastRevisionOf(database, query)
+  if (confirmInherit(query, reply)) return await readEffectiveKey(app, request, reply, revision)
   const { tenant, collection } = revision === null ? find(app, request) : await findPast(app, request, revision)
   // The tenant can get a hidden name during the read.
   const { name } = tenant
@@ -34,5 +37,22 @@ export async function readKey (app: FastifyInstance, request: FastifyRequest, re
     : await readPastValue(database.store, { tenant: tenant.id, collection: collection.id }, key, revision)
   if (revision !== null) assertReadable(database, revision, tenant.id)
   if (found === null) throw new Problem('KEY_NOT_FOUND', { tenant: name, collection: collection.name, key })
+  return found
+}
+
+async function readEffectiveKey (
+  app: FastifyInstance, request: FastifyRequest, reply: Reply, past: number | null
+): Promise<ShownValue> {
+  const { database } = app
+  const { collection, key } = request.params as { collection: string, key: string }
+  const { tenant, sources } = past === null
+    ? findSources(app, request, true)
+    : await findPastSources(app, request, past)
+  const { name } = tenant
+  const revision = past ?? database.revision
+  reply.header('changewell-revision', revision)
+  const found = await readEffectiveValue(database, sources, key, revision)
+  if (past !== null) assertReadable(database, past, tenant.id, sources)
+  if (found === null) throw new Problem('KEY_NOT_FOUND', { tenant: name, collection, key })
   return found
 }

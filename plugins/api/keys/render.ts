@@ -1,21 +1,31 @@
+import { crc32c } from '@node-rs/crc32'
 import { timestampText } from '../../../model/json/raw-json.ts'
 import type { StoredValue } from '../../../model/types.ts'
+
+/** A value with the members of an `EffectiveValue`, if the request has `inherit=true`. */
+export type ShownValue = StoredValue & { from?: string | undefined, overrides?: string | undefined }
 
 const closing = Buffer.from('}')
 const comma = Buffer.from(',')
 
 /** Returns the start of the JSON text of a key: all fields except `data`. */
-export function keyHead ({ key, revision, timestamp }: StoredValue): string {
-  return `{"key":${JSON.stringify(key)},"revision":${revision},"timestamp":"${timestampText(timestamp)}"`
+export function keyHead (value: ShownValue): string {
+  const { key, revision, timestamp } = value
+  return `{"key":${JSON.stringify(key)}${originOf(value)},"revision":${revision},"timestamp":"${timestampText(timestamp)}"`
+}
+
+function originOf ({ from, overrides }: ShownValue): string {
+  if (from === undefined) return ''
+  return `,"from":${JSON.stringify(from)}${overrides === undefined ? '' : `,"overrides":${JSON.stringify(overrides)}`}`
 }
 
 /** Renders a key with its value as JSON. Copies the stored bytes of the value without parsing them. */
-export function renderKey (value: StoredValue, withData = true): Buffer {
+export function renderKey (value: ShownValue, withData = true): Buffer {
   const head = keyHead(value)
   return withData ? Buffer.concat([Buffer.from(`${head},"data":`), value.data, closing]) : Buffer.from(`${head}}`)
 }
 
-export function renderKeys (values: StoredValue[], next: string | null, withData: boolean): Buffer {
+export function renderKeys (values: ShownValue[], next: string | null, withData: boolean): Buffer {
   const parts: Buffer[] = [Buffer.from('{"keys":[')]
   values.forEach((value, at) => {
     if (at > 0) parts.push(comma)
@@ -28,4 +38,9 @@ export function renderKeys (values: StoredValue[], next: string | null, withData
 /** The entity tag of a key is the revision of its value. */
 export function etagOf (revision: number): string {
   return `"${revision}"`
+}
+
+/** The entity tag of `renderKey`. The members `from` and `overrides` can change while the revision stays the same. */
+export function etagOfKey (value: ShownValue): string {
+  return value.from === undefined ? etagOf(value.revision) : `"${value.revision}.${crc32c(originOf(value))}"`
 }

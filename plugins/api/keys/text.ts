@@ -8,12 +8,19 @@ import { Type } from '../../../model/schema-type.ts'
 import type { Operation } from '../../../model/types.ts'
 import { useRawBodies } from '../../http/raw-bodies.ts'
 import { accepted, ackQuery, etag, keyParams, problems, withHeaders, written } from '../../http/schemas.ts'
+import { inheritHeader } from '../inherit.ts'
 import { compareOf, isKnown, notModified, readConditions, writeConditions } from './conditions.ts'
 import { keyRoute, namesInUrl, notesOf, notesQuery, readQuery, valueBytesMax } from './key-route.ts'
 import { readKey } from './read-key.ts'
 import { etagOf } from './render.ts'
 
 const plainText = Type.Unsafe<Buffer>({ type: 'string', description: 'Any text in UTF-8.', examples: ['worker_processes 4;\n'] })
+
+const readHeaders = {
+  ...etag,
+  ...inheritHeader,
+  'Changewell-From': Type.String({ description: 'With `inherit=true`: name of the source tenant, percent-encoded.', examples: ['acme'] }),
+}
 
 /** A browser must not run a text as a page, script or style sheet with the origin of the console. */
 const textHeaders = {
@@ -36,14 +43,15 @@ async function textRoutes (instance: FastifyInstance): Promise<void> {
       querystring: readQuery,
       headers: readConditions,
       produces: ['text/plain'],
-      response: { 200: withHeaders(plainText, etag), 304: notModified, ...problems },
+      response: { 200: withHeaders(plainText, readHeaders), 304: notModified, ...problems },
     },
   }, async (request, reply) => {
-    const { key, revision, data } = await readKey(instance, request, reply)
+    const { key, from, revision, data } = await readKey(instance, request, reply)
     const text = textOfValue(data)
     if (text === null) throw new Problem('VALUE_NOT_TEXT', { key })
     reply.header('etag', etagOf(revision)).header('cache-control', 'no-cache')
-    if (isKnown(request.headers['if-none-match'], revision)) return reply.code(304).send(undefined)
+    if (from !== undefined) reply.header('changewell-from', encodeURIComponent(from))
+    if (isKnown(request.headers['if-none-match'], etagOf(revision))) return reply.code(304).send(undefined)
     return reply.headers(textHeaders).send(text)
   })
 

@@ -15,8 +15,9 @@ declare module 'fastify' {
 
 /** Response headers that scripts can read, in addition to the default ones such as `Content-Type`. */
 const exposedHeaders = [
-  'Accept', 'Accept-Patch', 'Allow', 'Changewell-Cluster-Id', 'Changewell-Heartbeat-Seconds', 'Changewell-Revision',
-  'Changewell-Rights', 'ETag', 'Link', 'Location', 'Retry-After', 'Server-Timing', 'WWW-Authenticate', 'X-Request-Id',
+  'Accept', 'Accept-Patch', 'Allow', 'Changewell-Cluster-Id', 'Changewell-From', 'Changewell-Heartbeat-Seconds',
+  'Changewell-Inherit', 'Changewell-Revision', 'Changewell-Rights', 'ETag',
+  'Link', 'Location', 'Retry-After', 'Server-Timing', 'WWW-Authenticate', 'X-Request-Id',
 ].join(', ')
 
 /**

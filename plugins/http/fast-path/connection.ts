@@ -25,6 +25,7 @@ export interface FastResponse {
   cacheControl: string
   /** Revision of the database. */
   revision: number
+  headers?: Record<string, string> | undefined
 }
 
 export interface FastHandler {
@@ -43,7 +44,7 @@ export interface ConnectionOptions {
   headers: string
 }
 
-/** The head of an accepted request, without its path and the value of `Content-Length`. */
+/** The head of an accepted request, without its path and the value of `Content-Length`. It includes the query. */
 interface Template {
   beforePath: string
   afterPath: string
@@ -111,7 +112,7 @@ export class Connection {
   /** Makes the current request a template. */
   allow (handler: FastHandler): void {
     if (this.#isDisabled || !this.#isResponding) return
-    const [, beforePath = '', rest = ''] = /^(\S+ )\S+(.*)$/s.exec(this.#head)!
+    const [, beforePath = '', rest = ''] = /^(\S+ )[^\s?]+(.*)$/s.exec(this.#head)!
     const [, afterPath = rest, afterLength = null] = /^(.*\ncontent-length: *)\d+(.*)$/is.exec(rest) ?? []
     const others = this.#templates.filter((other) => (
       other.beforePath !== beforePath || other.afterPath !== afterPath || other.afterLength !== afterLength))
@@ -176,11 +177,13 @@ export class Connection {
     return true
   }
 
-  #send (requestId: string, { status, text, etag, cacheControl, revision }: FastResponse): void {
+  #send (requestId: string, { status, text, etag, cacheControl, revision, headers }: FastResponse): void {
     if (!this.#socket.writable) return
+    let more = this.#options.headers
+    for (const name in headers) more = `${name}: ${headers[name]}\r\n${more}`
     this.#socket.write(`HTTP/1.1 ${status} ${STATUS_CODES[status]}\r\nx-request-id: ${requestId}\r\n` +
       `cache-control: ${cacheControl}\r\netag: ${etag}\r\ncontent-type: ${jsonType}\r\nchangewell-revision: ${revision}\r\n` +
-      `content-length: ${Buffer.byteLength(text)}\r\nDate: ${httpDate()}\r\n${this.#options.headers}\r\n${text}`)
+      `content-length: ${Buffer.byteLength(text)}\r\nDate: ${httpDate()}\r\n${more}\r\n${text}`)
   }
 }
 

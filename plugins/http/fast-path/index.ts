@@ -23,10 +23,12 @@ declare module 'fastify' {
     addCheck: (check: Check) => void
     runChecks: Check
     /**
-     * Passes later requests of the same connection to a handler if they have the same method and headers as this
-     * request. Call this function only after the request has passed all checks.
+     * Passes later requests of the same connection to a handler if they have the same method, query and headers as
+     * this request. Call this function only after the request has passed all checks.
+     *
+     * @param query the only query that the handler understands, with its question mark. The default is no query.
      */
-    allowFastPath: (request: FastifyRequest, create: HandlerFactory) => void
+    allowFastPath: (request: FastifyRequest, create: HandlerFactory, query?: string) => void
   }
 }
 
@@ -78,9 +80,9 @@ async function fastPath (app: FastifyInstance, { nextRequestId }: Pick<Connectio
     })
   })
   app.decorate('runChecks', (request) => { for (const check of checks) check(request) })
-  app.decorate('allowFastPath', (request, create) => {
+  app.decorate('allowFastPath', (request, create, query = '') => {
     const { headers, socket, url = '' } = request.raw
-    const isPlain = !url.includes('?') && Object.keys(headers).every((name) => plainHeaders.has(name))
+    const isPlain = url.replace(/^[^?]*/, '') === query && Object.keys(headers).every((name) => plainHeaders.has(name))
     if (isPlain) connections.get(socket)?.allow(create(app, request))
   })
   app.addHook('onRequest', (request, reply, next) => {
@@ -88,8 +90,8 @@ async function fastPath (app: FastifyInstance, { nextRequestId }: Pick<Connectio
     if (started === undefined) return next()
     started.response.then((response) => {
       if (response === null) return next()
-      const { status, text, etag, cacheControl } = response
-      reply.code(status).type(jsonType).headers({ etag, 'cache-control': cacheControl }).send(text)
+      const { status, text, etag, cacheControl, headers } = response
+      reply.code(status).type(jsonType).headers({ etag, 'cache-control': cacheControl, ...headers }).send(text)
     }, (error: Error) => {
       // After an error, Fastify skips the hooks that identify the caller.
       request.log = request.log.child(started.logFields)

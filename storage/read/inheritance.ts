@@ -1,0 +1,116 @@
+import { Problem } from '../../model/problem.ts'
+import type { CollectionIds, StoredValue } from '../../model/types.ts'
+import type { RowCache } from '../engine/row-cache.ts'
+import type { Source } from '../rows/sources.ts'
+import type { View } from '../rows/store.ts'
+import { decodeValue, isLive, valueRevision } from '../rows/value.ts'
+import { pastValues, readPastValue } from './past-values.ts'
+import type { ReadableDatabase } from './readable-database.ts'
+import { currentValues, type KeyRange } from './values.ts'
+
+export { sourcesOf } from '../rows/sources.ts'
+
+export type CachedDatabase = ReadableDatabase & { readonly cache: RowCache }
+
+/** The value of the nearest source that has the key. */
+export interface EffectiveValue extends StoredValue {
+  /** Name of the source tenant. */
+  from: string
+  /** Name of the next source tenant that has the key. */
+  overrides: string | undefined
+}
+
+/** Returns the effective value, null if no source has the key, or undefined if the cache lacks a row. */
+export function peekEffectiveValue (
+  cache: RowCache, sources: readonly Source[], key: string
+): EffectiveValue | null | undefined {
+  let found: EffectiveValue | null = null
+  for (const { tenant, collection } of sources) {
+    const row = cache.peek({ tenant: tenant.id, collection: collection.id, key })
+    if (row === undefined) return undefined
+    if (row === null || !isLive(row)) continue
+    if (found !== null) {
+      found.overrides = tenant.name
+      break
+    }
+    found = effective(decodeValue(key, row), tenant.name)
+  }
+  return found
+}
+
+/**
+ * Returns the effective value of a key, or null. Reads all sources at the same revision.
+ *
+ * @param sources the sources at `revision`
+ * @param revision the caller must check afterwards that the history reaches back to an earlier revision
+ */
+export async function readEffectiveValue (
+  database: CachedDatabase, sources: readonly Source[], key: string, revision = database.revision
+): Promise<EffectiveValue | null> {
+  const cached = revision === database.revision ? peekEffectiveValue(database.cache, sources, key) : undefined
+  if (cached !== undefined) return cached
+  const names = namesOf(sources)
+  const values = await Promise.all(sources.map((source) => readValueAt(database, source, key, revision)))
+  const [first, second] = values.flatMap((value, at) => value === null ? [] : [effective(value, names[at]!)])
+  if (first !== undefined) first.overrides = second?.from
+  return first ?? null
+}
+
+/** Reads the history only if the key has changed since the revision. */
+async function readValueAt (
+  database: CachedDatabase, source: Source, key: string, revision: number
+): Promise<StoredValue | null> {
+  const ids = idsOf(source)
+  const row = await database.cache.load({ tenant: ids.tenant, collection: ids.collection, key })
+  const exists = database.catalog.tenantById(ids.tenant)?.collections.get(source.collection.name)?.id === ids.collection
+  if (exists && row === null) return null
+  if (exists && row !== null && valueRevision(row) <= revision) return isLive(row) ? decodeValue(key, row) : null
+  if (database.indexedSince === null) throw new Problem('NOT_READY', { reason: 'the indexes of the history are being built after an upgrade' })
+  return await readPastValue(database.store, ids, key, revision)
+}
+
+/**
+ * Returns the effective values, ordered by the UTF-8 bytes of their keys.
+ *
+ * @param view must not change during the read, unless `revision` is set
+ * @param revision an earlier revision, or null for the newest one of the view
+ */
+export function effectiveValues (
+  view: Omit<View, 'release'>, sources: readonly Source[], range: KeyRange = {}, revision: number | null = null
+): AsyncGenerator<EffectiveValue> {
+  const lists = sources.map(idsOf).map((ids) => (
+    revision === null ? currentValues(view, ids, range) : pastValues(view, ids, revision, range)))
+  return merge(lists, namesOf(sources))
+}
+
+async function * merge (lists: Array<AsyncGenerator<StoredValue>>, names: string[]): AsyncGenerator<EffectiveValue> {
+  const next = async (at: number): Promise<Array<{ at: number, order: Buffer, value: StoredValue }>> => {
+    const { done, value } = await lists[at]!.next()
+    return done === true ? [] : [{ at, order: Buffer.from(value.key), value }]
+  }
+  try {
+    const heads = (await Promise.all(lists.map((_, at) => next(at)))).flat()
+    while (heads.length > 0) {
+      heads.sort((a, b) => a.order.compare(b.order) || a.at - b.at)
+      const { key } = heads[0]!.value
+      const same = heads.splice(0, heads.findLastIndex(({ value }) => value.key === key) + 1)
+      yield effective(same[0]!.value, names[same[0]!.at]!, same[1] === undefined ? undefined : names[same[1].at])
+      for (const { at } of same) heads.push(...await next(at))
+    }
+  } finally {
+    await Promise.all(lists.map((list) => list.return(undefined)))
+  }
+}
+
+function effective ({ key, revision, timestamp, data }: StoredValue, from: string, overrides?: string): EffectiveValue {
+  return { key, revision, timestamp, data, from, overrides }
+}
+
+/** Call this function before a read, because a tenant can get a hidden name during the read. */
+function namesOf (sources: readonly Source[]): string[] {
+  return sources.map(({ tenant }) => tenant.name)
+}
+
+function idsOf ({ tenant, collection }: Source): CollectionIds {
+  return { tenant: tenant.id, collection: collection.id }
+}

@@ -1,0 +1,53 @@
+import { Catalog, rowOf, type Mutation } from '../rows/catalog.ts'
+import { catalogRevisionRange, revisionOfKey } from '../rows/keys.ts'
+import type { ReadableDatabase } from './readable-database.ts'
+
+/** A change to the tenants or collections of a lineage. */
+export interface LineageStep {
+  revision: number
+  mutations: Mutation[]
+}
+
+/** A tenant and its ancestors at one revision. */
+export interface Lineage {
+  /** Contains these tenants, the collections of the last one, and at least the shared collections of the others. */
+  catalog: Catalog
+  /** The later changes, oldest first. Apply their mutations to advance `catalog`. */
+  steps: LineageStep[]
+}
+
+/**
+ * Returns the current lineage of a tenant. Later changes to the database do not affect the result.
+ *
+ * @param path tenant ids from the top level down
+ */
+export function copyLineage (catalog: Catalog, path: readonly number[]): Catalog {
+  const copy = new Catalog()
+  for (const id of path) {
+    const node = catalog.tenantById(id)
+    if (node === null) break
+    copy.mutate({ kind: 'tenant', id, row: rowOf(node) })
+    for (const row of node.collections.values()) {
+      if (id === path.at(-1) || row.shared === true) copy.mutate({ kind: 'collection', tenant: id, name: row.name, row })
+    }
+  }
+  return copy
+}
+
+/** Returns the lineage of a tenant at a revision. The history must contain all changes since. */
+export async function readLineage (
+  database: ReadableDatabase, path: readonly number[], revision: number
+): Promise<Lineage> {
+  const catalog = copyLineage(database.catalog, path)
+  const steps: LineageStep[] = []
+  const range = catalogRevisionRange(revision + 1, database.revision + 1)
+  for await (const rows of database.store.scanChunks('history', range, { reverse: true })) {
+    for (const { key, value } of rows) {
+      const undo = (JSON.parse(value.toString()) as Mutation[])
+        .filter((mutation) => path.includes(mutation.kind === 'tenant' ? mutation.id : mutation.tenant))
+      const mutations = undo.map((mutation) => catalog.mutate(mutation)).reverse()
+      if (mutations.length > 0) steps.push({ revision: revisionOfKey(key), mutations })
+    }
+  }
+  return { catalog, steps: steps.reverse() }
+}

@@ -1,0 +1,44 @@
+import type { Collection } from '../../model/types.ts'
+import type { Catalog, CollectionRow, TenantNode } from './catalog.ts'
+
+/** A collection from which a tenant gets values. */
+export interface Source {
+  tenant: TenantNode
+  collection: CollectionRow
+}
+
+/** Returns the tenant's own collection of this name, then the shared ones of its ancestors, nearest first. */
+export function sourcesOf (catalog: Catalog, tenant: TenantNode, name: string): Source[] {
+  const sources: Source[] = []
+  for (let node: TenantNode | null = tenant; node !== null; node = catalog.tenantById(node.parent)) {
+    const collection = node.collections.get(name)
+    if (collection === undefined) continue
+    if (node === tenant || collection.shared === true) sources.push({ tenant: node, collection })
+  }
+  return sources
+}
+
+/** Returns the nearest source of each collection that a tenant has or inherits, sorted by name. */
+export function effectiveCollections (catalog: Catalog, tenant: TenantNode): Source[] {
+  const nearest = new Map<string, Source>()
+  for (const id of tenant.path) {
+    const node = catalog.tenantById(id)!
+    for (const collection of node.collections.values()) {
+      if (node === tenant || collection.shared === true) nearest.set(collection.name, { tenant: node, collection })
+    }
+  }
+  return [...nearest.values()].sort((a, b) => a.collection.name < b.collection.name ? -1 : 1)
+}
+
+export interface CollectionJson extends Omit<Collection, 'id'> {
+  id: string
+  shared?: true
+  from?: string
+}
+
+/** Returns a collection as the API shows it to the readers of a tenant. */
+export function describeCollection ({ tenant, collection }: Source, reader: TenantNode): CollectionJson {
+  const json = { id: String(collection.id), name: collection.name, tenant: reader.name, revision: collection.revision }
+  if (tenant !== reader) return { ...json, from: tenant.name }
+  return collection.shared === true ? { ...json, shared: true } : json
+}
