@@ -5,7 +5,10 @@ import { readFile } from 'node:fs/promises'
 import { createInterface } from 'node:readline'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
-import { openReplica, RawJson, type Index, type Replica, type Step, type Transaction, type WriteOptions } from '../src/index.ts'
+import {
+  ChangewellError, Client, openReplica, RawJson, type ConsumerOptions, type Index, type Replica, type Step,
+  type Transaction, type WriteOptions,
+} from '../src/index.ts'
 
 interface Call {
   id: number
@@ -14,6 +17,8 @@ interface Call {
   urls: string[]
   tenant: string
   folder?: string
+  inherit?: boolean
+  consumer?: false | ConsumerOptions
   token?: string
   tokenFile?: string
   ca?: string
@@ -27,6 +32,7 @@ interface Call {
   value: unknown
   fault: 'throw' | 'block' | 'slow'
   revision: number
+  reason: string
   text: string
   ifRevision?: number
   message?: string
@@ -69,7 +75,8 @@ async function answer (call: Call): Promise<void> {
     outcome = { result: await calls[call.call]!(call) }
   } catch (error) {
     const { code, name, message } = error as Error & { code?: string }
-    outcome = { error: { code: typeof code === 'string' ? code : name, message } }
+    const violations = error instanceof ChangewellError ? error.violations : []
+    outcome = { error: { code: typeof code === 'string' ? code : name, message, violations } }
   }
   process.stdout.write(`${JSON.stringify({ id: call.id, ...outcome })}\n`)
 }
@@ -86,7 +93,10 @@ const calls: Record<string, (call: Call) => unknown> = {
       url: urls,
       tenant,
       folder,
-      token: token ?? fileOf(tokenFile),
+      token,
+      tokenFile,
+      inherit: call.inherit,
+      consumer: call.consumer,
       ca: fileOf(ca),
       cert: fileOf(cert),
       key: fileOf(key),
@@ -108,8 +118,8 @@ const calls: Record<string, (call: Call) => unknown> = {
     return {
       revision,
       collections: toObject([...collections].map(([name, view]) => [name, toObject([...view.keys()].map((key) => {
-        const { text, revision, timestamp } = view.entry(key)!
-        return [key, { text, revision, timestamp }]
+        const { text, revision, timestamp, from } = view.entry(key)!
+        return [key, { text, revision, timestamp, from }]
       }))])),
     }
   },
@@ -117,6 +127,21 @@ const calls: Record<string, (call: Call) => unknown> = {
   get ({ replica, collection, key }) {
     const keys = find(replica).replica.collection(collection)
     return keys.has(key!) ? { value: keys.get(key!) } : null
+  },
+
+  async fetch ({ urls, tenant, collection, key }) {
+    const entry = await new Client({ url: urls, tenant, inherit: true }).get(collection, key!)
+    return entry === undefined ? null : { text: entry.text, revision: entry.revision, from: entry.from }
+  },
+
+  confirm ({ replica, revision }) {
+    find(replica).replica.confirm(revision)
+    return null
+  },
+
+  reject ({ replica, revision, reason }) {
+    find(replica).replica.reject(revision, reason)
+    return null
   },
 
   index ({ replica: name, collection, member, value }) {

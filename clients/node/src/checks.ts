@@ -1,3 +1,5 @@
+import { inspect } from 'node:util'
+
 // JSON omits members that are undefined. A write without its key or condition would then have a different meaning, so
 // these functions check what TypeScript cannot check at run time.
 
@@ -13,6 +15,11 @@ export function assertDefined (members: object): void {
     const solution = name === 'ifRevision' ? 'Use 0 if the key must not exist.' : 'Omit it, or set a value.'
     throw new TypeError(`${name} must not be undefined. ${solution}`)
   }
+}
+
+/** @throws TypeError unless the value is an integer */
+export function assertInteger (what: string, value: unknown): void {
+  if (!Number.isSafeInteger(value)) throw new TypeError(`${what} must be an integer, but it is ${inspect(value)}`)
 }
 
 /** @throws RangeError if a timer does not support this time */

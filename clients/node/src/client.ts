@@ -29,10 +29,15 @@ function newIdempotencyKey (): string {
 export class TenantRequests {
   readonly #http: Http
   readonly #tenant: () => [string, (string | undefined)?]
+  readonly #inherit: boolean
   readonly #writes: SharedWrites
 
-  /** @param tenant returns the name and the id of the tenant, the preferred one first. The second can be missing. */
-  constructor (http: Http, tenant: () => [string, (string | undefined)?]) {
+  /**
+   * @param tenant returns the name and the id of the tenant, the preferred one first. The second can be missing.
+   * @param inherit if true, `get` and `patch` also use inherited values
+   */
+  constructor (http: Http, tenant: () => [string, (string | undefined)?], inherit = false) {
+    this.#inherit = inherit
     this.#http = http
     this.#tenant = tenant
     this.#writes = new SharedWrites(http)
@@ -55,7 +60,8 @@ export class TenantRequests {
 
   /**
    * Changes a part of a value, atomically. The server applies the patch to the current value, so concurrent patches
-   * lose no update. To apply a patch after another write, await that write first.
+   * lose no update. To apply a patch after another write, await that write first. With the option `inherit`, a patch
+   * of an inherited value stores the result as an override.
    *
    * @param patch an object is a JSON Merge Patch (RFC 7396): it sets its fields, and null removes a field. An array is
    *   a JSON Patch (RFC 6902). A `RawJson` can contain either.
@@ -72,7 +78,9 @@ export class TenantRequests {
     const body = jsonTextOf(patch)
     const headers: Record<string, string> = { 'content-type': patchTypeOf(body), 'idempotency-key': idempotencyKey }
     if (ifRevision !== undefined) headers['if-match'] = ifRevision === '*' ? '*' : `"${ifRevision}"`
-    const query = message === undefined ? '' : `?message=${encodeURIComponent(message)}`
+    const parameters = message === undefined ? [] : [`message=${encodeURIComponent(message)}`]
+    if (this.#inherit) parameters.push('inherit=true')
+    const query = parameters.length === 0 ? '' : `?${parameters.join('&')}`
     return writtenOf(JSON.parse(await this.#withTenant((tenant) => (
       this.#request(keyPath(tenant, collection, key) + query, { method: 'PATCH', headers, body }, timeoutMs)))))
   }
@@ -115,9 +123,9 @@ export class TenantRequests {
   ): Promise<StoredValue<Value> | undefined> {
     assertNames(collection, key)
     try {
-      const text = await this.#request(keyPath(this.#tenant()[0], collection, key), {}, timeoutMs)
-      const { head: { revision, timestamp }, text: data } = parseLine(Buffer.from(text))
-      return storedValueOf(new Entry(key, data, revision, Date.parse(timestamp)))
+      const path = keyPath(this.#tenant()[0], collection, key)
+      const { head, text } = parseLine(Buffer.from(await this.#request(path, { inherit: this.#inherit }, timeoutMs)))
+      return storedValueOf(new Entry(key, text, head.revision, Date.parse(head.timestamp), head.from))
     } catch (error) {
       if ((error as ChangewellError).code === 'KEY_NOT_FOUND') return undefined
       throw error
@@ -196,6 +204,8 @@ function assertNames (collection: string, key: string): void {
 export interface ClientOptions extends ConnectionOptions {
   /** Name or id of the tenant. */
   tenant: string
+  /** If true, `get` and `patch` also use the values that ancestors share. Default: false. */
+  inherit?: boolean | undefined
 }
 
 /** A client without a local copy, for programs that write or read only a few keys. */
@@ -203,6 +213,6 @@ export class Client extends TenantRequests {
   /** @throws TypeError if an option is invalid */
   constructor (options: ClientOptions) {
     assertName('The option "tenant"', options.tenant)
-    super(new Http(options), () => [options.tenant])
+    super(new Http(options), () => [options.tenant], options.inherit === true)
   }
 }

@@ -50,7 +50,7 @@ export class Copy {
         if (before === null && entry === null) return
         // If the update replaces the complete copy, most values are the same as before.
         const isSameText = update.tenant !== null && before?.text === entry?.text
-        if (isSameText && before?.revision === entry?.revision) return
+        if (isSameText && before?.revision === entry?.revision && before?.from === entry?.from) return
         table.set(key, entry)
         if (!isSameText) changes.push(new Change(name, key, before, entry))
       }

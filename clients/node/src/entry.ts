@@ -18,15 +18,18 @@ export class Entry {
   readonly revision: number
   /** Time of the write, in milliseconds since 1970. */
   readonly timestamp: number
+  /** The tenant that has the value. Undefined without inheritance. */
+  readonly from: string | undefined
   /** The text, or the members of a slice. A second object for each key would make garbage collections slower. */
   #text: string | Buffer
   readonly #start: number
   readonly #end: number
 
-  constructor (key: string, text: string | TextSlice, revision: number, timestamp: number) {
+  constructor (key: string, text: string | TextSlice, revision: number, timestamp: number, from?: string) {
     this.key = key
     this.revision = revision
     this.timestamp = timestamp
+    this.from = from
     const isDecoded = typeof text === 'string'
     this.#text = isDecoded ? text : text.bytes
     this.#start = isDecoded ? 0 : text.start
@@ -57,14 +60,17 @@ const numbersEach = 5
  * block the event loop twice as long.
  */
 export class EntryList implements EntrySource {
-  /** Each buffer with its number of entries that were not released. */
-  readonly #buffers: Array<{ bytes: Buffer, entries: number } | null> = []
+  /** Consecutive entries with the same buffer and source tenant, and the number of those that were not released. */
+  readonly #buffers: Array<{ bytes: Buffer, from: string | undefined, entries: number } | null> = []
   #numbers = new Float64Array(numbersEach)
   #length = 0
 
   /** Returns the position of the entry. */
-  add ({ bytes, start, end }: TextSlice, revision: number, timestamp: number): number {
-    if (this.#buffers.at(-1)?.bytes !== bytes) this.#buffers.push({ bytes, entries: 0 })
+  add ({ bytes, start, end }: TextSlice, revision: number, timestamp: number, from?: string): number {
+    const last = this.#buffers.at(-1)
+    if (last?.bytes !== bytes || last.from !== from) {
+      this.#buffers.push({ bytes, from, entries: 0 })
+    }
     this.#buffers.at(-1)!.entries++
     const position = this.#length
     if (position === this.#numbers.length) {
@@ -84,9 +90,9 @@ export class EntryList implements EntrySource {
 
   read (position: number, key: string): Entry {
     const numbers = this.#numbers
-    const { bytes } = this.#buffers[numbers[position]!]!
+    const { bytes, from } = this.#buffers[numbers[position]!]!
     const text = { bytes, start: numbers[position + 1]!, end: numbers[position + 2]! }
-    return new Entry(key, text, numbers[position + 3]!, numbers[position + 4]!)
+    return new Entry(key, text, numbers[position + 3]!, numbers[position + 4]!, from)
   }
 
   release (position: number): void {

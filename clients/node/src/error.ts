@@ -11,6 +11,26 @@ export interface ErrorFacts extends ErrorOptions {
   retryAfterMs?: number
 }
 
+/** A part of a value that does not match a schema. */
+export interface Violation {
+  readonly tenant: string
+  readonly collection: string
+  readonly key: string
+  /** JSON Pointer (RFC 6901) to the part of the value. It is empty for the whole value. */
+  readonly pointer: string
+  /** The keyword of the schema, such as `type` or `maximum`. */
+  readonly rule: string
+  readonly message: string
+  /** The part of the value. */
+  readonly value?: unknown
+  /** The start of the JSON text of the part. Replaces `value` if that is long, or has a number with too many digits. */
+  readonly excerpt?: string
+  /** The key pattern of the schema. */
+  readonly pattern: string
+  /** The tenant that has the schema. */
+  readonly from: string
+}
+
 /** An error response of a node, or a failed request. */
 export class ChangewellError extends Error {
   override readonly name = 'ChangewellError'
@@ -20,6 +40,7 @@ export class ChangewellError extends Error {
    * - `UNREACHABLE`: the connection failed. A write with this error was not sent.
    * - `INVALID_RESPONSE`: the response is not from a Changewell node, or it is damaged
    * - `OUTCOME_UNKNOWN`: the time limit of a write ended, and the write may have been applied
+   * - `INHERITANCE_UNSUPPORTED`: the option `inherit` needs a newer node
    * - `CLOSED`: the replica was closed
    */
   readonly code: string
@@ -36,6 +57,11 @@ export class ChangewellError extends Error {
     this.status = status
     this.details = details
     this.retryAfterMs = retryAfterMs
+  }
+
+  /** The first 100 reasons for `SCHEMA_VIOLATED`. Empty for other errors. */
+  get violations (): readonly Violation[] {
+    return Array.isArray(this.details.violations) ? this.details.violations : []
   }
 
   /** Converts an error response (RFC 9457). */

@@ -58,7 +58,7 @@ interface Line {
 /** The content of a string with only ASCII characters and no escapes. */
 const plain = '[ !#-[\\]-~]*'
 const plainPut = new RegExp(`{"revision":(\\d+),"timestamp":"(${plain})","type":"put","tenant":"${plain}",` +
-  `"collection":"(${plain})","key":"(${plain})("(?:,"writeEnd":\\d+)?(?:,"author":"${plain}")?,"data":)`, 'y')
+  `"collection":"(${plain})","key":"(${plain})("(?:,"from":"(${plain})")?(?:,"writeEnd":\\d+)?(?:,"author":"${plain}")?,"data":)`, 'y')
 
 /**
  * Like `parseLine`, but faster. Returns null unless the line is a put whose names are ASCII without escapes.
@@ -72,10 +72,12 @@ function parsePlainPut (bytes: Buffer, characters: string, start: number, end: n
   const keyEnd = plainPut.lastIndex - match[5]!.length
   // Copies the key, because a substring would keep the whole chunk in memory.
   const key = bytes.toString('latin1', keyEnd - match[4]!.length, keyEnd)
-  return {
-    head: { revision: Number(match[1]), timestamp: match[2]!, type: 'put', collection: match[3]!, key },
-    text: { bytes, start: plainPut.lastIndex, end: end - 1 },
+  const head: LineHead = { revision: Number(match[1]), timestamp: match[2]!, type: 'put', collection: match[3]!, key }
+  if (match[6] !== undefined) {
+    const fromStart = keyEnd + '","from":"'.length
+    head.from = bytes.toString('latin1', fromStart, fromStart + match[6].length)
   }
+  return { head, text: { bytes, start: plainPut.lastIndex, end: end - 1 } }
 }
 
 /**

@@ -5,13 +5,14 @@ import { ChangewellError, isRejection } from './error.ts'
 import { readFeed } from './feed.ts'
 import { bodyOf, type Http } from './http.ts'
 import type { Node } from './nodes.ts'
-import type { Tenant, Update } from './update.ts'
+import { copyNameOf, type Tenant, type Update } from './update.ts'
 
 export interface FollowerOptions {
   http: Http
   copy: Copy
   /** Name or id of the tenant. */
   tenant: string
+  inherit: boolean
   signal: AbortSignal
   /** Called when a node has confirmed the revision. The update contains all changes since the last call. */
   onProgress: (revision: number, update: Update) => void
@@ -27,13 +28,12 @@ interface Cluster {
 }
 
 /** Errors after which the copy must be replaced. */
-const reloadCodes = ['HISTORY_GONE', 'REVISION_LOST', 'RIGHTS_CHANGED']
+const reloadCodes = ['HISTORY_GONE', 'REVISION_LOST', 'RIGHTS_CHANGED', 'INHERITANCE_CHANGED']
 
 /** A rejection usually remains until an administrator acts. */
 const deniedRetryMsMax = 300_000
 const retryMsMax = 30_000
 const firstRetryMsMax = 1000
-const tokenCheckMs = 30_000
 
 /** Follows the feed of a tenant. Reconnects after all errors, until the signal aborts. */
 export class Follower {
@@ -43,6 +43,8 @@ export class Follower {
   #reloadCode: string | null = null
   /** The number of failed attempts before the first connection. Infinity afterwards. */
   #startFailures = 0
+  /** True if a node has confirmed the copy since the last error. */
+  #isConfirmed = false
 
   constructor (options: FollowerOptions) {
     this.#options = options
@@ -60,6 +62,11 @@ export class Follower {
         if (signal.aborted) return
         const problem = ChangewellError.from(error)
         if (reloadCodes.includes(problem.code)) this.#reloadCode = problem.code
+        const wasConfirmed = this.#isConfirmed
+        this.#isConfirmed = false
+        // A stream ends when its token expires. With a renewed token, this is no failure.
+        if (wasConfirmed && problem.status === 401 && await http.token().catch(() => token) !== token) continue
+        if (signal.aborted) return
         http.nodes.skip(node)
         onProblem(problem)
         // The program may wait for the first connection, so the other URLs and a reload follow without a pause.
@@ -91,11 +98,11 @@ export class Follower {
   }
 
   async #find (node: Node): Promise<Tenant> {
-    const { http, tenant: name, signal } = this.#options
-    const response = await http.send(node, `/tenants/${encodeURIComponent(name)}`, { signal })
+    const { http, tenant, inherit, signal } = this.#options
+    const response = await http.send(node, `/tenants/${encodeURIComponent(tenant)}`, { signal })
     const { id } = JSON.parse(await bodyOf(response)) as { id: string }
     // Only feeds and errors contain the id of the cluster.
-    return { clusterId: '', id, name }
+    return { clusterId: '', id, name: copyNameOf(tenant, inherit) }
   }
 
   /** @param since the revision of the copy, or 0 to replace the copy */
@@ -128,9 +135,9 @@ export class Follower {
 
   /** Opens a stream. Fails if the node belongs to another cluster. An empty id matches all clusters. */
   async #open (node: Node, path: string, clusterId: string): Promise<IncomingMessage> {
-    const { http, signal } = this.#options
+    const { http, inherit, signal } = this.#options
     try {
-      const response = await http.send(node, path, { headers: { accept: 'application/x-ndjson' }, signal })
+      const response = await http.send(node, path, { headers: { accept: 'application/x-ndjson' }, inherit, signal })
       if (isSame(clusterOf(response), clusterId)) return response
       response.destroy()
     } catch (error) {
@@ -152,6 +159,7 @@ export class Follower {
     this.#options.onProgress(revision, update)
     this.#backoff.succeeded()
     this.#startFailures = Infinity
+    this.#isConfirmed = true
   }
 
   async #learnNodes (node: Node): Promise<void> {
@@ -171,7 +179,7 @@ export class Follower {
     const isDenied = isRejection(problem)
     const timer = setInterval(async () => {
       if (isDenied && await http.token().catch(() => token) !== token) for (const shorten of http.pauses) shorten()
-    }, tokenCheckMs).unref()
+    }, http.tokenCheckMs).unref()
     await this.#backoff.pause(problem.retryAfterMs, { randomMsMax: isDenied ? deniedRetryMsMax : retryMsMax, signal })
     clearInterval(timer)
   }

@@ -3,11 +3,14 @@ import https from 'node:https'
 import type { Socket } from 'node:net'
 import { pipeline } from 'node:stream'
 import { parseAddress, withoutCredentials, type Address } from './address.ts'
+import { assertName } from './checks.ts'
 import { connect, needsTunnel, type Certificates } from './connect.ts'
 import { connectionError } from './connection-error.ts'
 import { ChangewellError, closedConnection, isProblem } from './error.ts'
+import { inheritedResponse } from './inheritance.ts'
 import { Nodes, type Node } from './nodes.ts'
 import { assertPem } from './pem.ts'
+import { tokenReader } from './token-file.ts'
 
 /** A text, or a function that returns it. The function is called before each request, so the text can change. */
 export type Source = string | (() => string | Promise<string>)
@@ -21,6 +24,11 @@ export interface ConnectionOptions {
   url: string | readonly string[]
   /** Bearer token. */
   token?: Source | undefined
+  /**
+   * Path of a file with the bearer token, instead of `token`. The client reads the file before each request, and keeps
+   * the last token while the file is missing or empty.
+   */
+  tokenFile?: string | undefined
   /** Certificates of the CAs that the client trusts, as PEM. Default: the CAs of Node.js. */
   ca?: Source | undefined
   /** Client certificate, as PEM. Requires `key`. */
@@ -39,6 +47,8 @@ export interface RequestOptions {
   headers?: OutgoingHttpHeaders
   body?: string | AsyncIterable<unknown>
   signal?: AbortSignal | undefined
+  /** Makes `send` request inherited values, and fail if the node does not support them. */
+  inherit?: boolean
   /** Called just before the request is sent. If the connection fails earlier, no node can have received the request. */
   onSend?: () => void
   /** Replaces the time limits. Called whenever the node is silent for some seconds. False ends the request. */
@@ -60,16 +70,23 @@ export class Http {
   readonly nodes: Nodes
   /** See `Backoff`. */
   readonly pauses = new Set<() => void>()
+  /** Interval in which a rejected replica looks for a new token. A function can be expensive, but a file is not. */
+  readonly tokenCheckMs: number
   readonly #options: ConnectionOptions
+  readonly #tokenFile: Source | undefined
   readonly #proxy: Address | null
   /** A connection to a learnt address is valid only for one cluster, so each cluster has its own pool. */
   readonly #agents = new Map<string, http.Agent>()
 
   /** @throws TypeError if an option is invalid */
   constructor (options: ConnectionOptions) {
-    const { url, cert, key, proxy = '' } = options
+    const { url, token, tokenFile, cert, key, proxy = '' } = options
     this.nodes = new Nodes(url)
     this.#options = options
+    if (tokenFile !== undefined) assertName('The option "tokenFile"', tokenFile)
+    if (tokenFile !== undefined && token !== undefined) throw new TypeError('Set only one of the options "token" and "tokenFile".')
+    this.#tokenFile = tokenFile === undefined ? undefined : tokenReader(tokenFile)
+    this.tokenCheckMs = tokenFile === undefined ? 30_000 : 1000
     this.#proxy = proxy === '' ? null : parseProxy(proxy)
     if ((cert === undefined) !== (key === undefined)) throw new TypeError('Set both options "cert" and "key", or neither.')
     for (const option of pemOptions) {
@@ -80,19 +97,29 @@ export class Http {
 
   /** Returns the current token, or undefined. */
   async token (): Promise<string | undefined> {
-    return (await textOf(this.#options.token))?.trim()
+    return (await textOf(this.#tokenFile ?? this.#options.token))?.trim()
   }
 
   /**
    * Resolves when the headers have arrived. The response fails if the node sends nothing for longer than its heartbeat
-   * interval.
+   * interval. After a 401, the request is repeated once if the token has changed in the meantime.
    *
    * @throws ChangewellError after an error response or a failed connection
    */
-  async send (node: Node, path: string, options: RequestOptions = {}): Promise<IncomingMessage> {
+  send (node: Node, path: string, options: RequestOptions = {}): Promise<IncomingMessage> {
+    if (options.inherit !== true) return this.#send(node, path, options)
+    return inheritedResponse(this.#send(node, `${path}${path.includes('?') ? '&' : '?'}inherit=true`, options))
+  }
+
+  async #send (node: Node, path: string, options: RequestOptions): Promise<IncomingMessage> {
     try {
       const [token, ca, cert, key] = await Promise.all([this.token(), ...pemOptions.map((option) => this.#pem(option))])
-      const response = await this.exchange(node, path, options, { ca, cert, key }, token)
+      let response = await this.exchange(node, path, options, { ca, cert, key }, token)
+      const renewed = response.statusCode === 401 && typeof options.body !== 'object' ? await this.token().catch(() => token) : token
+      if (renewed !== token) {
+        response.destroy()
+        response = await this.exchange(node, path, options, { ca, cert, key }, renewed)
+      }
       if (response.statusCode! < 300) return response
       throw await errorOf(response)
     } catch (error) {

@@ -1,6 +1,7 @@
 export { Client, type ClientOptions } from './client.ts'
 export type { Collection, CollectionView, Range } from './collection.ts'
-export { ChangewellError } from './error.ts'
+export type { ConsumerOptions } from './consumer.ts'
+export { ChangewellError, type Violation } from './error.ts'
 export type { Index } from './field-index.ts'
 export type { ConnectionOptions, Source } from './http.ts'
 export { RawJson } from './json-text.ts'

@@ -1,17 +1,18 @@
 import { EventEmitter } from 'node:events'
-import { inspect } from 'node:util'
-import { assertDelay, assertName } from './checks.ts'
+import { assertDelay, assertInteger, assertName } from './checks.ts'
 import { TenantRequests } from './client.ts'
 import { Collection } from './collection.ts'
+import { Consumer, type ConsumerOptions } from './consumer.ts'
 import { Copy } from './copy.ts'
 import { CopyFile } from './disk/copy-file.ts'
 import { ChangewellError, isRejection } from './error.ts'
 import { Follower } from './follower.ts'
 import { Http, type ConnectionOptions } from './http.ts'
+import { Reporter } from './reporter.ts'
 import type { State, Status } from './status.ts'
 import type { Change, Step } from './step.ts'
 import { StepBuffer } from './step-buffer.ts'
-import { Update } from './update.ts'
+import { copyNameOf, Update } from './update.ts'
 import { View } from './view.ts'
 import { keepAlive } from './wait.ts'
 import { warn, warnOnce } from './warn.ts'
@@ -24,6 +25,10 @@ export interface ReplicaOptions extends ConnectionOptions {
    * then, because writes use this name while the replica is not connected.
    */
   tenant: string
+  /** If true, the replica also contains the values that ancestors share. The nearest tenant wins. Default: false. */
+  inherit?: boolean | undefined
+  /** The replica reports its revision, so that writers can see that a change has arrived. False turns this off. */
+  consumer?: false | ConsumerOptions | undefined
   /**
    * Folder for the copy on disk. With a copy on disk, the replica opens even if no node responds. Several processes and
    * tenants can use the same folder. Without a folder, the copy exists only in memory.
@@ -61,6 +66,8 @@ export class Replica extends EventEmitter<Events> {
   readonly #file: CopyFile | null
   readonly #requests: TenantRequests
   readonly #follower: Follower
+  readonly #consumer: Consumer | null
+  readonly #reporter: Reporter
   readonly #closing = new AbortController()
   readonly #collections = new Map<string, Collection>()
   /** Open change streams. */
@@ -75,18 +82,25 @@ export class Replica extends EventEmitter<Events> {
     assertName('The option "tenant"', options.tenant)
     assertDelay('waitForCurrentMs', options.waitForCurrentMs ?? 0)
     const http = new Http(options)
+    const inherit = options.inherit === true
     this.#options = options
+    const consumer = this.#consumer = options.consumer === false ? null : new Consumer(options.consumer ?? {}, inherit)
+    this.#reporter = new Reporter(http, () => consumer !== null && this.#state === 'current'
+      ? { tenantId: this.#copy.tenant!.id, report: consumer.report(this.#copy.revision) }
+      : null)
     this.#file = options.folder === undefined
       ? null
-      : new CopyFile(options.folder, options.tenant, this.#copy, () => this.#notify('status', this.status))
+      : new CopyFile(options.folder, copyNameOf(options.tenant, inherit), this.#copy, () => this.#notify('status', this.status))
     // The id remains valid if the tenant is renamed. But in another cluster, it can belong to a different tenant, so it
     // is used only while the node of the copy is connected.
     this.#requests = new TenantRequests(http, () => (
-      this.#state === 'current' ? [this.#copy.tenant!.id, options.tenant] : [options.tenant, this.#copy.tenant?.id]))
+      this.#state === 'current' ? [this.#copy.tenant!.id, options.tenant] : [options.tenant, this.#copy.tenant?.id]
+    ), inherit)
     this.#follower = new Follower({
       http,
       copy: this.#copy,
       tenant: options.tenant,
+      inherit,
       signal: this.#closing.signal,
       onProgress: (revision, update) => this.#apply(revision, update),
       onProblem: (problem) => this.#handleProblem(problem),
@@ -109,6 +123,7 @@ export class Replica extends EventEmitter<Events> {
   async #open (): Promise<void> {
     await this.#file?.load()
     if (this.#copy.tenant !== null) this.#state = 'stale'
+    this.#consumer?.start(this.#copy.revision)
     void this.#follower.run()
     await (this.#state === 'stale' ? this.#waitForCurrent() : this.#waitForFirstCopy())
   }
@@ -211,8 +226,33 @@ export class Replica extends EventEmitter<Events> {
    * @throws the reason of the signal when it aborts; ChangewellError `CLOSED` when the replica closes
    */
   async reached (revision: number, { signal }: { signal?: AbortSignal } = {}): Promise<void> {
-    if (!Number.isSafeInteger(revision)) throw new TypeError(`The revision must be an integer, but it is ${inspect(revision)}`)
+    assertInteger('The revision', revision)
     await keepAlive(this.#until(() => this.#copy.revision >= revision, signal))
+  }
+
+  /**
+   * Reports that the program has applied all changes up to a revision, and withdraws a rejection up to this revision.
+   * With `consumer: { manual: true }`, call it for the first copy (`status.revision`) and for each step.
+   *
+   * @throws TypeError if the revision is not a number
+   */
+  confirm (revision: number): void {
+    assertInteger('The revision', revision)
+    this.#consumer?.confirm(revision)
+    this.#reporter.request()
+  }
+
+  /**
+   * Reports that the program cannot use the data of a revision. The copy does not change. The rejection lasts until the
+   * next step, or with `consumer: { manual: true }` until `confirm`.
+   *
+   * @param reason everyone who can read the tenant sees its first 1,000 characters
+   * @throws TypeError if the revision is not a number
+   */
+  reject (revision: number, reason: string): void {
+    assertInteger('The revision', revision)
+    this.#consumer?.reject(revision, String(reason) || 'No reason given')
+    this.#reporter.request()
   }
 
   /** See `Client.put`. */
@@ -240,9 +280,10 @@ export class Replica extends EventEmitter<Events> {
    * `patch`, `delete` and `transaction`.
    */
   async close (): Promise<void> {
+    const reported = this.#reporter.close()
     this.#closing.abort()
     this.#publish('closed', this.#problem)
-    await this.#file?.close()
+    await Promise.all([this.#file?.close(), reported])
   }
 
   [Symbol.asyncDispose] (): Promise<void> {
@@ -255,8 +296,11 @@ export class Replica extends EventEmitter<Events> {
     const { isEmpty } = update
     let changes: Change[] = []
     // While the replica opens, there are no listeners and no collections that refer to tables.
-    if (this.#state === 'starting') this.#copy.load(update, revision)
-    else changes = this.#copy.apply(update, revision)
+    if (this.#state === 'starting') {
+      this.#copy.load(update, revision)
+      this.#consumer?.start(revision)
+    } else changes = this.#copy.apply(update, revision)
+    if (update.hasWrite || this.#state !== 'current') this.#reporter.request()
     this.#copy.confirmedAt = Date.now()
     // The first update is not needed, because the file starts with the complete copy.
     if (!isEmpty) this.#file?.save(this.#state === 'starting' ? new Update() : update)
@@ -283,6 +327,7 @@ export class Replica extends EventEmitter<Events> {
     this.#problem = problem
     if (changes.length > 0) {
       const step: Step = { revision: this.#copy.revision, changes }
+      this.#consumer?.add(step)
       for (const buffer of this.#buffers) buffer.add(step)
       this.#notify('change', step)
     }

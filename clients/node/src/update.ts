@@ -5,8 +5,18 @@ export interface Tenant {
   /** Empty if the server does not report it. */
   clusterId: string
   id: string
-  /** The name with which the replica was opened. */
+  /** The name of the copy: see `copyNameOf`. */
   name: string
+}
+
+/**
+ * Returns the name that identifies a copy on disk. No tenant name contains a line feed, so a copy with inherited values
+ * is never mistaken for one without.
+ *
+ * @param tenant the name with which the replica was opened
+ */
+export function copyNameOf (tenant: string, inherit: boolean): string {
+  return inherit ? `${tenant}\ninherit` : tenant
 }
 
 /** A line of the feed without its `data`. */
@@ -16,6 +26,10 @@ export interface ChangeHead {
   type: string
   collection?: string
   key?: string
+  /** The source tenant, in a feed with inherited values. */
+  from?: string
+  /** The revision of an inherited value that a deletion has uncovered. */
+  valueRevision?: number
 }
 
 export interface CollectionUpdate {
@@ -34,6 +48,8 @@ export class Update {
   tenant: Tenant | null
   /** The values of a complete copy. Null for other updates, because the list keeps all received buffers in memory. */
   readonly list: EntryList | null
+  /** True if the feed has sent a change, even one that does not affect the copy. */
+  hasWrite = false
 
   constructor (tenant: Tenant | null = null) {
     this.tenant = tenant
@@ -45,18 +61,21 @@ export class Update {
   }
 
   /**
-   * Adds a change of the feed. Ignores tenant changes and events.
+   * Adds a change of the feed. Ignores events, and all types that change no key or collection.
    *
    * @param text the JSON text of `data`
    */
-  add ({ revision, timestamp, type, collection, key }: ChangeHead, text: TextSlice): void {
+  add (head: ChangeHead, text: TextSlice): void {
+    const { timestamp, type, collection, key, from } = head
+    this.hasWrite = true
     if (collection === undefined) return
     if (type === 'collection-create') this.reset(collection, true)
     else if (type === 'collection-delete') this.reset(collection, false)
-    else if (key !== undefined && type !== 'put') this.set(collection, key, null)
-    else if (key !== undefined) {
+    else if (key !== undefined && type === 'delete') this.set(collection, key, null)
+    else if (key !== undefined && type === 'put') {
       const time = parseTimestamp(timestamp)
-      const entry = this.list?.add(text, revision, time) ?? new Entry(key, decodeText(text), revision, time)
+      const revision = head.valueRevision ?? head.revision
+      const entry = this.list?.add(text, revision, time, from) ?? new Entry(key, decodeText(text), revision, time, from)
       this.set(collection, key, entry)
     }
   }

@@ -10,11 +10,17 @@ export interface StoredValue<Value = unknown> {
   readonly revision: number
   /** Time of the last write to the key, in milliseconds since 1970. */
   readonly timestamp: number
+  /**
+   * With the option `inherit`: the name of the tenant that has the value, at the time when the client received it. The
+   * revision of a key can go down when its source changes.
+   */
+  readonly from?: string
 }
 
 /** Returns a frozen object, because the application must not change the entry. */
-export function storedValueOf<Value> ({ value, text, revision, timestamp }: Entry): StoredValue<Value> {
-  return Object.freeze({ value: value as Value, text, revision, timestamp })
+export function storedValueOf<Value> ({ value, text, revision, timestamp, from }: Entry): StoredValue<Value> {
+  const stored = { value: value as Value, text, revision, timestamp }
+  return Object.freeze(from === undefined ? stored : { ...stored, from })
 }
 
 interface Entries {

@@ -6,7 +6,8 @@ import { parseTimestamp } from './timestamp.ts'
 export interface WriteOptions {
   /**
    * Writes only if the key is at this revision. 0: only if it does not exist. `'*'`: only if it exists. To change a key
-   * only if it is as in a replica, use `settings.entry(key)?.revision ?? 0`.
+   * only if it is as in a replica, use `settings.entry(key)?.revision ?? 0`. An inherited value matches its
+   * revision, but does not count as existing for 0 and `'*'`.
    */
   ifRevision?: number | '*'
   /** Makes it safe to repeat the write in another process. By default, each call has its own key. */

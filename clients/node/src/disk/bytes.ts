@@ -101,6 +101,11 @@ export class ByteReader {
     return this.#buffer.toString(undefined, this.position - length, this.position)
   }
 
+  skipName (): void {
+    const length = this.u16()
+    this.position += length
+  }
+
   /** Reads a name that is usually the same as in the last call. Comparing bytes is faster than creating a string. */
   repeatedName (): string {
     const length = this.u16()

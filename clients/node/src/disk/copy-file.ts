@@ -49,7 +49,7 @@ export class CopyFile {
   #work: Promise<void> | null = null
 
   /**
-   * @param tenant the name with which the replica was opened
+   * @param tenant the result of `copyNameOf`
    * @param onProblem called when `problem` has changed
    */
   constructor (folder: string, tenant: string, copy: Copy, onProblem: () => void) {

@@ -17,7 +17,7 @@ const blockStartBytes = 17
 const blockBytes = 64 * 1024
 
 const flags = { isContinued: 1, isWhole: 2 }
-const kinds = { tenant: 0, put: 1, delete: 2, collectionCreate: 3, collectionDelete: 4 }
+const kinds = { tenant: 0, put: 1, delete: 2, collectionCreate: 3, collectionDelete: 4, inheritedPut: 5 }
 
 /** Writes one record. */
 export type WriteRecord = (writer: ByteWriter) => void
@@ -43,13 +43,15 @@ export function collectionRecord (name: string, exists: boolean): WriteRecord {
 /** @param entry null deletes the key */
 export function keyRecord (collection: string, key: string, entry: Entry | null): WriteRecord {
   return (writer) => {
-    writer.u8(entry === null ? kinds.delete : kinds.put)
+    const putKind = entry?.from === undefined ? kinds.put : kinds.inheritedPut
+    writer.u8(entry === null ? kinds.delete : putKind)
     writer.name(collection)
     writer.name(key)
     if (entry === null) return
     writer.u64(entry.revision)
     writer.u64(entry.timestamp)
     writer.text(entry.peekText())
+    if (entry.from !== undefined) writer.name(entry.from)
   }
 }
 
@@ -130,25 +132,28 @@ function entriesOf (file: Buffer): EntrySource {
   return {
     read (position) {
       reader.position = position
-      const [key, revision, timestamp] = [reader.name(), reader.u64(), reader.u64()]
-      return new Entry(key, reader.text(), revision, timestamp)
+      const kind = reader.u8()
+      reader.skipName()
+      const [key, revision, timestamp, text] = [reader.name(), reader.u64(), reader.u64(), reader.text()]
+      return new Entry(key, text, revision, timestamp, kind === kinds.inheritedPut ? reader.repeatedName() : undefined)
     },
   }
 }
 
 function readRecord (reader: ByteReader, copy: Copy, source: EntrySource): void {
+  const { position } = reader
   const kind = reader.u8()
   if (kind === kinds.tenant) {
     copy.tenant = { clusterId: reader.name(), id: reader.name(), name: reader.name() }
     return
   }
   const table = copy.table(reader.repeatedName())
-  if (kind === kinds.put) {
-    const { position } = reader
+  if (kind === kinds.put || kind === kinds.inheritedPut) {
     table.entries.setPosition(reader.name(), position, source)
     // Skips the revision, the timestamp and the text.
     reader.position += 16
     reader.text()
+    if (kind === kinds.inheritedPut) reader.skipName()
   } else if (kind === kinds.delete) table.set(reader.name(), null)
   else table.reset(kind === kinds.collectionCreate)
 }

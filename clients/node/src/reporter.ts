@@ -1,0 +1,94 @@
+import type { Report } from './consumer.ts'
+import { ChangewellError } from './error.ts'
+import { bodyOf, type Http } from './http.ts'
+
+const gapMs = 250
+const intervalMsDefault = 30_000
+const intervalMsMax = 3_600_000
+const firstRetryMs = 1000
+/** A node without the route may be upgraded later. */
+const unsupportedMs = 600_000
+const closeMsMax = 500
+
+/** Sends the reports of a consumer, one at a time. Ignores all errors, and does not keep the process running. */
+export class Reporter {
+  readonly #http: Http
+  readonly #next: () => { tenantId: string, report: Report } | null
+  readonly #closed = new AbortController()
+  #timer: NodeJS.Timeout | undefined
+  #request: Promise<void> | null = null
+  #isDue = false
+  #isClosing = false
+  #isSupported = true
+  #failures = 0
+  #intervalMs = intervalMsDefault
+  /** The earliest time of the next request, as in `performance.now()`. */
+  #notBefore = 0
+
+  /** @param next returns the current report, or null while no node confirms the copy */
+  constructor (http: Http, next: () => { tenantId: string, report: Report } | null) {
+    this.#http = http
+    this.#next = next
+  }
+
+  /** Sends a report after the current turn of the event loop, or as soon as the rate allows. */
+  request (): void {
+    if (this.#isDue) return
+    this.#isDue = true
+    if (this.#request === null) this.#schedule()
+  }
+
+  /** Reports that the consumer has stopped. Gives up if the node is slow. */
+  async close (): Promise<void> {
+    if (this.#isClosing) return
+    this.#isClosing = true
+    clearTimeout(this.#timer)
+    const last = this.#next()
+    await new Promise<void>((resolve) => {
+      this.#timer = setTimeout(resolve, closeMsMax)
+      // An earlier report that arrives later would revive the consumer.
+      void Promise.resolve(this.#request).then(async () => {
+        if (last !== null && this.#isSupported) await this.#send(last.tenantId, { ...last.report, stopped: true })
+        resolve()
+      })
+    })
+    clearTimeout(this.#timer)
+    this.#closed.abort()
+  }
+
+  #schedule (): void {
+    if (this.#isClosing) return
+    clearTimeout(this.#timer)
+    const delayMs = Math.max(this.#isDue ? 0 : this.#intervalMs, this.#notBefore - performance.now())
+    this.#timer = setTimeout(() => this.#report(), delayMs).unref()
+  }
+
+  #report (): void {
+    this.#isDue = false
+    const next = this.#next()
+    if (next === null) return
+    this.#notBefore = performance.now() + gapMs
+    this.#request = this.#send(next.tenantId, next.report).then(() => {
+      this.#request = null
+      this.#schedule()
+    })
+  }
+
+  async #send (tenantId: string, report: Report & { stopped?: true }): Promise<void> {
+    try {
+      const response = await this.#http.send(this.#http.nodes.current, `/tenants/${tenantId}/consumers`, {
+        method: 'POST', headers: { 'content-type': 'application/json' }, body: JSON.stringify(report), signal: this.#closed.signal,
+      })
+      const { reportSeconds } = JSON.parse(await bodyOf(response))
+      if (reportSeconds > 0) this.#intervalMs = Math.min(intervalMsMax, reportSeconds * 1000)
+      this.#isSupported = true
+      this.#failures = 0
+    } catch (error) {
+      const { code, status, retryAfterMs } = ChangewellError.from(error)
+      this.#isSupported = code !== 'ROUTE_NOT_FOUND' && status !== 405
+      const retryMs = Math.max(retryAfterMs, Math.min(this.#intervalMs, firstRetryMs * 2 ** this.#failures++))
+      this.#notBefore = performance.now() + (this.#isSupported ? retryMs : unsupportedMs)
+      this.#isDue = true
+    }
+  }
+}
