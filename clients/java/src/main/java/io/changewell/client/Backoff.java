@@ -13,7 +13,6 @@ final class Backoff {
     private static final long PAUSE_MS_MAX = 30_000;
     /** Maximum pause if the credentials or the tenant are not valid. */
     private static final long REJECTED_PAUSE_MS_MAX = 300_000;
-    private static final long TOKEN_INTERVAL_MS = 30_000;
 
     private final Http http;
     private final LongUnaryOperator random;
@@ -40,26 +39,19 @@ final class Backoff {
         // A success before the connection failed does not show that a node is available now.
         if (failures == 0) http.nodes.successes.clear();
         Thread.sleep(problem.retryAfterMs());
-        String token = isRejection ? tokenOrNull() : null;
-        for (long left = randomMs(failures++, maxMs); left > 0; left -= TOKEN_INTERVAL_MS) {
-            if (http.nodes.successes.poll(Math.min(left, TOKEN_INTERVAL_MS), TimeUnit.MILLISECONDS) != null) {
+        String token = isRejection ? http.tokenOrNull() : null;
+        long intervalMs = http.tokenIntervalMs();
+        for (long left = randomMs(failures++, maxMs); left > 0; left -= intervalMs) {
+            if (http.nodes.successes.poll(Math.min(left, intervalMs), TimeUnit.MILLISECONDS) != null) {
                 // If writes succeed but the feed fails, constant writes must not cause constant attempts.
                 Thread.sleep(randomMs(earlyAttempts++, maxMs));
                 return;
             }
-            if (isRejection && !Objects.equals(token, tokenOrNull())) return;
+            if (isRejection && !Objects.equals(token, http.tokenOrNull())) return;
         }
     }
 
     private long randomMs(int attempts, long maxMs) {
         return random.applyAsLong(Math.min(maxMs, PAUSE_MS_MIN << Math.min(attempts, 10)));
-    }
-
-    private String tokenOrNull() {
-        try {
-            return http.token();
-        } catch (ChangewellException unreadable) {
-            return null;
-        }
     }
 }

@@ -27,6 +27,7 @@ final class Blocks {
     private static final int DELETE = 2;
     private static final int CREATE = 3;
     private static final int DROP = 4;
+    private static final int INHERITED_PUT = 5;
 
     private Blocks() {}
 
@@ -90,7 +91,7 @@ final class Blocks {
             writeName(out, identity.tenantId());
             writeName(out, identity.tenant());
         } else if (edit instanceof Edit.Put put) {
-            out.writeByte(put.row() == null ? DELETE : PUT);
+            out.writeByte(put.row() == null ? DELETE : put.row().from == null ? PUT : INHERITED_PUT);
             writeName(out, put.collection());
             writeName(out, put.key());
             if (put.row() == null) return;
@@ -99,6 +100,7 @@ final class Blocks {
             byte[] text = put.row().text.getBytes(StandardCharsets.UTF_8);
             out.writeInt(text.length);
             out.write(text);
+            if (put.row().from != null) writeName(out, put.row().from);
         } else if (edit instanceof Edit.Reset reset) {
             out.writeByte(reset.exists() ? CREATE : DROP);
             writeName(out, reset.collection());
@@ -161,12 +163,14 @@ final class Blocks {
         int kind = content.get();
         return switch (kind) {
             case IDENTITY -> new Edit.Identity(readName(content), readName(content), readName(content));
-            case PUT -> {
+            case PUT, INHERITED_PUT -> {
                 String collection = readName(content);
                 String key = readName(content);
                 long revision = content.getLong();
                 long timestamp = content.getLong();
-                yield new Edit.Put(collection, key, new Row(readText(content, content.getInt()), revision, timestamp));
+                String text = readText(content, content.getInt());
+                String from = kind == PUT ? null : readName(content);
+                yield new Edit.Put(collection, key, new Row(text, revision, timestamp, from));
             }
             case DELETE -> new Edit.Put(readName(content), readName(content), null);
             case CREATE -> new Edit.Reset(readName(content), true);

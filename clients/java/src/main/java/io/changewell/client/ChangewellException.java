@@ -1,5 +1,6 @@
 package io.changewell.client;
 
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletionException;
@@ -75,6 +76,7 @@ public final class ChangewellException extends RuntimeException {
      *     <li>{@code INVALID_CERTIFICATE}: a PEM file is missing or invalid
      *     <li>{@code INVALID_RESPONSE}: the response is not from a Changewell node, or it is damaged
      *     <li>{@code OUTCOME_UNKNOWN}: the time limit of a write ended, and the write may have been applied
+     *     <li>{@code INHERITANCE_UNSUPPORTED}: inherited values need a newer node
      *     <li>{@code CLOSED}: the replica was closed
      *     </ul>
      */
@@ -99,6 +101,16 @@ public final class ChangewellException extends RuntimeException {
      */
     public Map<String, Object> details() {
         return details == null ? Map.of() : details;
+    }
+
+    /**
+     * Returns the first 100 reasons for {@code SCHEMA_VIOLATED}.
+     *
+     * @return an unmodifiable list, which is empty for other errors
+     */
+    public List<Violation> violations() {
+        return details().get("violations") instanceof List<?> violations
+            ? violations.stream().map(Json::members).map(Violation::of).toList() : List.of();
     }
 
     /** Returns the minimum time before a retry in milliseconds. */

@@ -20,6 +20,8 @@ import java.util.concurrent.CompletableFuture;
  * unless they are added with a method such as {@code thenApplyAsync}.
  */
 public final class Client {
+    private static final String INHERIT = "?inherit=true";
+
     final Http http;
     final Writer writer;
 
@@ -59,6 +61,16 @@ public final class Client {
         public Builder token(Callable<String> source) {
             token = source;
             return this;
+        }
+
+        /**
+         * Reads the bearer token from a file before each request, instead of {@link #token(Callable)}.
+         *
+         * @param path a file that can change; while it is missing or empty, the client keeps the last token
+         * @return this builder
+         */
+        public Builder tokenFile(Path path) {
+            return token(new TokenFile(path));
         }
 
         /**
@@ -109,8 +121,24 @@ public final class Client {
      * @return the entry with its JSON text as the value; null if the key does not exist
      */
     public CompletableFuture<Versioned<String>> get(String tenant, String collection, String key) {
-        String path = keyPath(tenant, collection, key);
-        return call(path, null, WriteOptions.DEFAULT).thenApply(Client::entry).exceptionallyCompose(error -> {
+        return orNull(call(keyPath(tenant, collection, key), null, WriteOptions.DEFAULT).thenApply(Client::entry));
+    }
+
+    /**
+     * Reads the latest value of a key, or the value that the nearest ancestor shares if the tenant has none.
+     *
+     * @param tenant the name or id of the tenant
+     * @param collection the name of the collection
+     * @param key the key
+     * @return the value with its source; null if the key does not exist
+     */
+    public CompletableFuture<Effective> getEffective(String tenant, String collection, String key) {
+        return orNull(call(keyPath(tenant, collection, key) + INHERIT, null, WriteOptions.DEFAULT)
+            .thenApply(text -> new Effective(entry(text), (String) FeedLine.membersOf(text).get("from"))));
+    }
+
+    private static <T> CompletableFuture<T> orNull(CompletableFuture<T> read) {
+        return read.exceptionallyCompose(error -> {
             ChangewellException problem = ChangewellException.of(error);
             return problem.code().equals("KEY_NOT_FOUND")
                 ? CompletableFuture.completedFuture(null) : CompletableFuture.failedFuture(problem);
@@ -189,6 +217,12 @@ public final class Client {
      */
     public CompletableFuture<Long> patch(
             String tenant, String collection, String key, String json, WriteOptions options) {
+        return patch(tenant, collection, key, json, options, false);
+    }
+
+    /** @param inherit if true, a patch of an inherited value stores the result as an override */
+    CompletableFuture<Long> patch(
+            String tenant, String collection, String key, String json, WriteOptions options, boolean inherit) {
         Json.check(json);
         char first = json.strip().charAt(0);
         if (first != '{' && first != '[') {
@@ -196,7 +230,8 @@ public final class Client {
                 "The patch must be an object or an array. Use put() to replace the whole value.");
         }
         String type = first == '{' ? "application/merge-patch+json" : "application/json-patch+json";
-        String query = options.message() == null ? "" : "?message=" + Http.escape(options.message());
+        String query = inherit ? INHERIT : "";
+        if (options.message() != null) query += (inherit ? "&" : "?") + "message=" + Http.escape(options.message());
         Body body = new Body("PATCH", type, json, options.ifRevision());
         return call(keyPath(tenant, collection, key) + query, body, options)
             .thenApply(response -> Json.revisionOf(FeedLine.membersOf(response)));
@@ -260,6 +295,7 @@ public final class Client {
                 Retries.run(http.nodes, pending::isDone, node -> {
                     if (body != null && !pending.sending()) return;
                     try (Response response = http.sendShort(node, request(node, path, body, idempotencyKey))) {
+                        if (body == null && path.endsWith(INHERIT)) response.checkInherited();
                         if (response.status >= 300) throw response.problem();
                         String text = response.text().strip();
                         Json.revisionOf(FeedLine.membersOf(text));

@@ -11,6 +11,8 @@ final class FeedLine {
     private static final String PUT = "\",\"type\":\"put\",\"tenant\":\"";
     private static final String COLLECTION = "\",\"collection\":\"";
     private static final String KEY = "\",\"key\":\"";
+    private static final String FROM = ",\"from\":\"";
+    private static final String VALUE_REVISION = ",\"valueRevision\":";
     private static final String DATA = ",\"data\":";
 
     /** The change, or null if the line does not change the copy. */
@@ -75,13 +77,17 @@ final class FeedLine {
         int collection = line.indexOf('"', time + TIME_LENGTH + PUT.length()) + COLLECTION.length();
         int key = line.indexOf('"', collection) + KEY.length();
         int keyEnd = line.indexOf('"', key);
+        int data = line.indexOf(DATA, keyEnd);
         int escape = line.indexOf('\\');
         boolean isPlain = line.startsWith(COLLECTION, collection - COLLECTION.length())
-            && line.startsWith(KEY, key - KEY.length()) && keyEnd > 0 && (escape < 0 || escape > keyEnd)
-            && line.indexOf(DATA, keyEnd) > 0;
+            && line.startsWith(KEY, key - KEY.length()) && keyEnd > 0 && (escape < 0 || escape > keyEnd) && data > 0;
         if (!isPlain) return null;
+        // Most lines have no source tenant, and only those with one can have `valueRevision`.
+        int from = line.lastIndexOf(FROM, data);
+        if (from >= 0 && (escape >= 0 && escape < data || line.lastIndexOf(VALUE_REVISION, data) >= 0)) return null;
+        String source = from < 0 ? null : line.substring(from + FROM.length(), line.indexOf('"', from + FROM.length()));
         long revision = digits(line, REVISION.length(), time - TIME.length());
-        Row row = new Row(dataOf(line), revision, milliseconds(line.substring(time, time + TIME_LENGTH)));
+        Row row = new Row(dataOf(line), revision, milliseconds(line.substring(time, time + TIME_LENGTH)), source);
         Edit put = new Edit.Put(line.substring(collection, key - KEY.length()), line.substring(key, keyEnd), row);
         return new FeedLine(put, revision, false, false);
     }
@@ -89,10 +95,12 @@ final class FeedLine {
     private static Edit edit(Map<String, Object> members, String line) {
         String collection = (String) members.get("collection");
         String key = (String) members.get("key");
+        // A deletion can uncover an inherited value, which keeps its revision.
+        Long revision = (Long) members.getOrDefault("valueRevision", members.get("revision"));
         return switch ((String) members.get("type")) {
             // A put without a key is an event.
-            case "put" -> key == null ? null : new Edit.Put(collection, key,
-                new Row(dataOf(line), (Long) members.get("revision"), milliseconds((String) members.get("timestamp"))));
+            case "put" -> key == null ? null : new Edit.Put(collection, key, new Row(dataOf(line), revision,
+                milliseconds((String) members.get("timestamp")), (String) members.get("from")));
             case "delete" -> new Edit.Put(collection, key, null);
             case "collection-create" -> new Edit.Reset(collection, true);
             case "collection-delete" -> new Edit.Reset(collection, false);

@@ -10,22 +10,31 @@ import java.util.concurrent.ThreadLocalRandom;
 /** Keeps the copy up to date until its thread is interrupted. No error ends it. */
 final class Follower implements Runnable {
     /** After these errors, the copy must be loaded again from the start. */
-    private static final Set<String> RELOAD_CODES = Set.of("HISTORY_GONE", "REVISION_LOST", "RIGHTS_CHANGED");
+    private static final Set<String> RELOAD_CODES =
+        Set.of("HISTORY_GONE", "REVISION_LOST", "RIGHTS_CHANGED", "INHERITANCE_CHANGED");
 
     private final Http http;
     private final String tenant;
+    private final String copyName;
+    private final boolean inherit;
     private final LiveCopy live;
+    private final Reporter reporter;
     private final boolean clearIfForbidden;
     private final Backoff backoff;
     /** The error that requires a reload, or null. */
     private String reloadCode;
     private boolean hasConnected;
+    /** True if a node has confirmed the copy since the last error. */
+    private boolean isConfirmed;
 
-    Follower(Http http, String tenant, LiveCopy live, boolean clearIfForbidden) {
+    Follower(Http http, ReplicaBuilder options, LiveCopy live, Reporter reporter) {
         this.http = http;
-        this.tenant = tenant;
         this.live = live;
-        this.clearIfForbidden = clearIfForbidden;
+        this.reporter = reporter;
+        tenant = options.tenant;
+        copyName = options.copyName();
+        inherit = options.inherit;
+        clearIfForbidden = options.clearIfForbidden;
         backoff = new Backoff(http, max -> ThreadLocalRandom.current().nextLong(max));
     }
 
@@ -34,11 +43,16 @@ final class Follower implements Runnable {
         try {
             for (long attempts = 1; !live.isClosed(); attempts++) {
                 Node node = http.nodes.current();
+                String token = http.tokenOrNull();
                 try {
                     follow(node);
                 } catch (RuntimeException | Error error) {
                     // Also after an OutOfMemoryError, the status must not stay CURRENT.
                     ChangewellException problem = ChangewellException.of(error);
+                    boolean wasConfirmed = isConfirmed;
+                    isConfirmed = false;
+                    // A stream ends when its token expires. With a renewed token, this is no failure.
+                    if (wasConfirmed && problem.status() == 401 && !Objects.equals(token, http.tokenOrNull())) continue;
                     http.nodes.skip(node);
                     handle(problem);
                     // The program may wait for the first connection, so the other URLs and a reload follow at once.
@@ -84,8 +98,10 @@ final class Follower implements Runnable {
         }
         http.nodes.setCluster(copy.identity.clusterId());
         live.publish(copy, isReload);
+        reporter.request();
         reloadCode = null;
         hasConnected = true;
+        isConfirmed = true;
         Mailbox.THREADS.execute(() -> findNodes(node));
         publishSteps(node, "/changes?tenant=" + id + "&since=", copy);
     }
@@ -96,7 +112,7 @@ final class Follower implements Runnable {
      */
     private Copy load(Node node, String path, Copy start) throws InterruptedException {
         List<Edit> edits = new ArrayList<>();
-        try (Response response = get(node, path + start.revision)) {
+        try (Response response = getFeed(node, path + start.revision)) {
             check(response, start);
             while (true) {
                 FeedLine line = next(response);
@@ -113,29 +129,34 @@ final class Follower implements Runnable {
     private void publishSteps(Node node, String path, Copy start) throws InterruptedException {
         Copy copy = start;
         List<Edit> edits = new ArrayList<>();
-        try (Response response = get(node, path + copy.revision)) {
+        boolean hasWrite = false;
+        try (Response response = getFeed(node, path + copy.revision)) {
             check(response, copy);
             while (true) {
                 FeedLine line = next(response);
                 if (line.edit != null) edits.add(line.edit);
+                hasWrite |= !line.isProgress;
                 // Without `atEnd`, the last change can be in the middle of a batch.
                 if (!line.atEnd && !(line.isProgress && edits.isEmpty())) continue;
                 copy = copy.apply(edits, line.revision);
                 edits.clear();
                 backoff.reset();
                 live.publish(copy, false);
+                if (hasWrite) reporter.request();
+                hasWrite = false;
             }
         }
     }
 
     /** Throws ChangewellException if the feed does not continue the copy. */
-    private static void check(Response feed, Copy copy) throws InterruptedException {
+    private void check(Response feed, Copy copy) throws InterruptedException {
         String clusterId = feed.clusterId();
         String expected = copy.identity.clusterId();
         if (clusterId != null && expected != null && !clusterId.equals(expected)) {
             throw new ChangewellException("CLUSTER_CHANGED",
                 "The node belongs to cluster " + clusterId + ", but the copy is from another cluster.", null);
         }
+        if (inherit) feed.checkInherited();
         if (feed.status != 200) throw feed.problem();
     }
 
@@ -143,6 +164,10 @@ final class Follower implements Runnable {
         String line = feed.next();
         if (line == null) throw ChangewellException.connectionClosed();
         return FeedLine.parse(line);
+    }
+
+    private Response getFeed(Node node, String path) throws InterruptedException {
+        return get(node, inherit ? path + "&inherit=true" : path);
     }
 
     private Response get(Node node, String path) throws InterruptedException {
@@ -154,7 +179,7 @@ final class Follower implements Runnable {
             if (response.status == 200) {
                 Object id = Json.readObject(response.text()).get("id");
                 // Only feeds and errors identify the cluster.
-                return new Edit.Identity(null, id.toString(), tenant);
+                return new Edit.Identity(null, id.toString(), copyName);
             }
             ChangewellException problem = response.problem();
             Edit.Identity known = live.view().copy.identity;

@@ -56,9 +56,38 @@ final class Http {
         if (current == null) return null;
         current = current.strip();
         // The error of HttpClient would contain the token.
-        if (current.chars().allMatch(c -> c > ' ' && c < 0x7f)) return current;
+        if (isValidToken(current)) return current;
         throw ChangewellException.notSent("The token is invalid: it contains a space, a line break or a character "
             + "outside of ASCII.", null);
+    }
+
+    static boolean isValidToken(String text) {
+        return text.chars().allMatch(c -> c > ' ' && c < 0x7f);
+    }
+
+    /** Like {@link #token()}, but also returns null if the token cannot be read. */
+    String tokenOrNull() {
+        try {
+            return token();
+        } catch (ChangewellException unreadable) {
+            return null;
+        }
+    }
+
+    /** Returns how often a rejected replica looks for a new token. A function can be expensive, but a file is not. */
+    long tokenIntervalMs() {
+        return token instanceof TokenFile ? 1000 : 30_000;
+    }
+
+    /** After a 401, closes the response and returns true if the request can be repeated with a newer token. */
+    private boolean renewToken(HttpRequest.Builder request, Response response) {
+        String current = response.status == 401 ? tokenOrNull() : null;
+        if (current == null || request.build().headers().allValues("Authorization").contains("Bearer " + current)) {
+            return false;
+        }
+        response.close();
+        request.setHeader("Authorization", "Bearer " + current);
+        return true;
     }
 
     /** Creates a GET request. The caller can change its method and add headers. */
@@ -82,11 +111,17 @@ final class Http {
     }
 
     /**
-     * Waits for the headers of the response, which the caller must close.
+     * Waits for the headers of the response, which the caller must close. After a 401, the request is repeated once if
+     * the token has changed in the meantime.
      *
      * @throws ChangewellException if the connection fails
      */
     Response send(Node node, HttpRequest.Builder request) throws InterruptedException {
+        Response response = sendOnce(node, request);
+        return renewToken(request, response) ? sendOnce(node, request) : response;
+    }
+
+    private Response sendOnce(Node node, HttpRequest.Builder request) throws InterruptedException {
         checkCluster(node);
         CompletableFuture<HttpResponse<Response>> exchange = tls.client(node).sendAsync(request.build(), Response::new);
         try {
@@ -110,6 +145,11 @@ final class Http {
      * request between more threads, and even starts a new thread on a machine with two cores.
      */
     Response sendShort(Node node, HttpRequest.Builder request) throws InterruptedException {
+        Response response = sendShortOnce(node, request);
+        return renewToken(request, response) ? sendShortOnce(node, request) : response;
+    }
+
+    private Response sendShortOnce(Node node, HttpRequest.Builder request) throws InterruptedException {
         checkCluster(node);
         return ofSameCluster(node, exchange(node, request));
     }

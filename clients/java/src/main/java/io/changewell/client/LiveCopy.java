@@ -22,6 +22,12 @@ final class LiveCopy {
     private volatile Status status = new Status(Status.State.STARTING, 0, null, null, null);
     /** Null if the data is only in memory. */
     private Disk disk;
+    /** Null if the replica sends no reports. */
+    final ConsumerState consumer;
+
+    LiveCopy(ConsumerState consumer) {
+        this.consumer = consumer;
+    }
 
     View view() {
         return newest.get();
@@ -37,6 +43,7 @@ final class LiveCopy {
         disk = newDisk;
         Blocks.Saved saved = disk.read();
         if (saved == null) return;
+        if (consumer != null) consumer.start(saved.copy.revision);
         newest.set(view().advance(saved.copy));
         Instant confirmedAt = saved.confirmedAt == 0 ? null : Instant.ofEpochMilli(saved.confirmedAt);
         set(new Status(Status.State.STALE, view().revision(), confirmedAt, null, status.storageProblem()));
@@ -77,12 +84,14 @@ final class LiveCopy {
     }
 
     private void replace(Copy copy, boolean isReload) {
-        List<Change> changes = stepReceivers.isEmpty() ? List.of() : view().copy.changesTo(copy, isReload);
+        boolean isFirst = status.state() == Status.State.STARTING;
+        boolean needsStep = !stepReceivers.isEmpty() || !isFirst && consumer != null && consumer.needsSteps();
+        List<Change> changes = needsStep ? view().copy.changesTo(copy, isReload) : List.of();
+        Step step = changes.isEmpty() ? null : new Step(copy.revision, changes);
+        if (consumer != null && isFirst) consumer.start(copy.revision);
+        else if (consumer != null && step != null) consumer.add(step);
         newest.set(view().advance(copy));
-        if (!changes.isEmpty()) {
-            Step step = new Step(copy.revision, changes);
-            for (Mailbox<Step> receiver : stepReceivers) receiver.add(step);
-        }
+        if (step != null) for (Mailbox<Step> receiver : stepReceivers) receiver.add(step);
         SortedMap<Long, CompletableFuture<Void>> reached = awaited.headMap(copy.revision + 1);
         // On another thread, because the application can add slow actions to the future.
         for (CompletableFuture<Void> future : reached.values()) future.completeAsync(() -> null, Mailbox.THREADS);

@@ -29,7 +29,10 @@ import java.util.function.Function;
 public final class Replica implements AutoCloseable {
     private final Client client;
     private final String tenant;
-    private final LiveCopy live = new LiveCopy();
+    private final String copyName;
+    private final boolean inherit;
+    private final LiveCopy live;
+    private final Reporter reporter;
     private final Follower follower;
     private volatile Thread thread;
 
@@ -39,14 +42,18 @@ public final class Replica implements AutoCloseable {
         }
         tenant = options.tenant;
         client = options.client.build();
-        follower = new Follower(client.http, tenant, live, options.clearIfForbidden);
+        copyName = options.copyName();
+        inherit = options.inherit;
+        live = new LiveCopy(options.reports ? new ConsumerState(options) : null);
+        reporter = new Reporter(client.http, live);
+        follower = new Follower(client.http, options, live, reporter);
     }
 
     /** Completes when data can be read. Closes the replica if the future fails or is cancelled. */
     CompletableFuture<Replica> start(Path folder, Duration waitForCurrent, Duration timeout) {
         long waitMs = waitForCurrent.toMillis();
         thread = Mailbox.daemon(() -> {
-            if (folder != null) live.open(new Disk(folder, tenant, live::setStorageProblem));
+            if (folder != null) live.open(new Disk(folder, copyName, live::setStorageProblem));
             follower.run();
         }, "changewell-replica-" + tenant);
         CompletableFuture<Replica> opened = live.firstCopy
@@ -132,6 +139,30 @@ public final class Replica implements AutoCloseable {
         return live.reached(revision);
     }
 
+    /**
+     * Reports that the program has applied all changes up to a revision, and withdraws a rejection up to this revision.
+     * With {@link ReplicaBuilder#confirmManually()}, call this method for the first view and for each step.
+     *
+     * @param revision the revision of a view or step
+     */
+    public void confirm(long revision) {
+        if (live.consumer != null) live.consumer.confirm(revision);
+        reporter.request();
+    }
+
+    /**
+     * Reports that the program cannot use the data of a revision. The copy does not change. The rejection lasts until
+     * the next step, or with {@link ReplicaBuilder#confirmManually()} until {@link #confirm(long)}. Without that
+     * option, the replica may report the revision as applied before a listener can reject it.
+     *
+     * @param revision the revision of a view or step
+     * @param reason everyone who can read the tenant sees its first 1,000 characters
+     */
+    public void reject(long revision, String reason) {
+        if (live.consumer != null) live.consumer.reject(revision, reason);
+        reporter.request();
+    }
+
     /** Ends the calls of a listener when it is closed. */
     public interface Registration extends AutoCloseable {
         /** Removes the listener. A call that has already started continues. */
@@ -213,7 +244,8 @@ public final class Replica implements AutoCloseable {
     }
 
     /**
-     * Changes a part of a value on the server, atomically.
+     * Changes a part of a value on the server, atomically. With {@link ReplicaBuilder#inherit()}, a patch of an
+     * inherited value stores the result as an override.
      *
      * @param collection the name of the collection
      * @param key the key
@@ -237,7 +269,7 @@ public final class Replica implements AutoCloseable {
      * @throws IllegalArgumentException if the text is not a JSON object or array
      */
     public CompletableFuture<Long> patch(String collection, String key, String json, WriteOptions options) {
-        return write(options, reference -> client.patch(reference, collection, key, json, options));
+        return write(options, reference -> client.patch(reference, collection, key, json, options, inherit));
     }
 
     /**
@@ -293,7 +325,9 @@ public final class Replica implements AutoCloseable {
      */
     @Override
     public void close() {
+        CompletableFuture<Void> reported = reporter.close();
         live.close();
         thread.interrupt();
+        reported.join();
     }
 }

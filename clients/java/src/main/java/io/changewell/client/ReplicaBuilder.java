@@ -2,6 +2,7 @@ package io.changewell.client;
 
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
@@ -12,6 +13,12 @@ public final class ReplicaBuilder {
     String tenant;
     Path folder;
     boolean clearIfForbidden;
+    boolean inherit;
+    boolean reports = true;
+    String consumerName;
+    String consumerInstance;
+    List<String> consumerCollections;
+    boolean confirmsManually;
     private Duration waitForCurrent = Duration.ZERO;
 
     ReplicaBuilder(Client.Builder client) {
@@ -27,6 +34,24 @@ public final class ReplicaBuilder {
     public ReplicaBuilder tenant(String name) {
         tenant = name;
         return this;
+    }
+
+    /**
+     * Adds the values that ancestors of the tenant share. The nearest tenant wins, for a whole key.
+     *
+     * @return this builder
+     */
+    public ReplicaBuilder inherit() {
+        inherit = true;
+        return this;
+    }
+
+    /**
+     * Returns the name that identifies the copy on disk. No tenant name contains a line feed, so a copy with inherited
+     * values is never mistaken for one without.
+     */
+    String copyName() {
+        return inherit ? tenant + "\ninherit" : tenant;
     }
 
     /**
@@ -63,6 +88,79 @@ public final class ReplicaBuilder {
      */
     public ReplicaBuilder token(Callable<String> source) {
         client.token(source);
+        return this;
+    }
+
+    /**
+     * Reads the bearer token from a file before each request, instead of {@link #token(Callable)}.
+     *
+     * @param path a file that can change; while it is missing or empty, the replica keeps the last token
+     * @return this builder
+     */
+    public ReplicaBuilder tokenFile(Path path) {
+        client.tokenFile(path);
+        return this;
+    }
+
+    /**
+     * Sets the name with which the replica reports its revision. The default is the main class or the JAR file.
+     *
+     * @param name the name of the service, with 1 to 128 characters
+     * @return this builder
+     * @throws IllegalArgumentException if the name is empty or too long
+     */
+    public ReplicaBuilder consumer(String name) {
+        consumerName = checkLength("name", name);
+        return this;
+    }
+
+    /**
+     * Sets the name and the instance with which the replica reports its revision.
+     *
+     * @param name the name of the service, with 1 to 128 characters
+     * @param instance distinguishes the processes of the service; the default is the host name and the process id
+     * @return this builder
+     * @throws IllegalArgumentException if a text is empty or has more than 128 characters
+     */
+    public ReplicaBuilder consumer(String name, String instance) {
+        consumerInstance = checkLength("instance", instance);
+        return consumer(name);
+    }
+
+    private static String checkLength(String what, String text) {
+        if (!text.isEmpty() && text.codePointCount(0, text.length()) <= ConsumerState.NAME_LENGTH_MAX) return text;
+        throw new IllegalArgumentException(
+            "The " + what + " of a consumer must have 1 to " + ConsumerState.NAME_LENGTH_MAX + " characters.");
+    }
+
+    /**
+     * Reports that the program uses only some collections. Writers to other collections do not wait for it.
+     *
+     * @param names the names of the collections
+     * @return this builder
+     */
+    public ReplicaBuilder consumerCollections(String... names) {
+        consumerCollections = List.of(names);
+        return this;
+    }
+
+    /**
+     * Reports a step as applied only after {@link Replica#confirm(long)}, instead of as soon as it is in the copy.
+     *
+     * @return this builder
+     */
+    public ReplicaBuilder confirmManually() {
+        confirmsManually = true;
+        return this;
+    }
+
+    /**
+     * Sends no reports, so the replica is not listed as a consumer of the tenant.
+     *
+     * @return this builder
+     */
+    public ReplicaBuilder withoutReports() {
+        reports = false;
         return this;
     }
 

@@ -97,6 +97,18 @@ public final class ReplicaMap<V> extends AbstractMap<String, V> implements Sorte
     }
 
     /**
+     * Returns the tenant that has a value. The revision of a key can go down when its source changes.
+     *
+     * @param key the key
+     * @return its name at the time when the replica received the value; null if the key does not exist, or without
+     *     {@link ReplicaBuilder#inherit()}
+     */
+    public String sourceOf(String key) {
+        Row row = row(key);
+        return row == null ? null : row.from;
+    }
+
+    /**
      * Returns this collection at the revision of a view.
      *
      * @param view the view, from {@link Replica#view()}

@@ -45,6 +45,24 @@ final class Response implements BodySubscriber<Response>, AutoCloseable {
         return headers.firstValue("Changewell-Cluster-Id").orElse(null);
     }
 
+    /**
+     * Checks the response to a request with {@code inherit=true}.
+     *
+     * @throws ChangewellException after an error response; {@code INHERITANCE_UNSUPPORTED} if the node has rejected or
+     *     ignored the parameter
+     */
+    void checkInherited() throws InterruptedException {
+        if (status >= 300) {
+            ChangewellException problem = problem();
+            if (!problem.code().equals("INVALID_FIELD") || !"inherit".equals(problem.details().get("field"))) {
+                throw problem;
+            }
+        } else if (headers.firstValue("Changewell-Inherit").orElse("").equals("true")) return;
+        throw new ChangewellException("INHERITANCE_UNSUPPORTED", 400, "The node does not support inheritance. Upgrade "
+            + "all nodes, or read without it. A proxy must forward the response header Changewell-Inherit.",
+            Map.of(), 0, null);
+    }
+
     /** Returns true if the server closes the connection after this response. */
     boolean isLast() {
         return headers.firstValue("Connection").orElse("").equalsIgnoreCase("close");

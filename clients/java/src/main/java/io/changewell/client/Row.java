@@ -10,6 +10,8 @@ final class Row {
     final String text;
     final long revision;
     final long timestamp;
+    /** The tenant that has the value. Null without inheritance. */
+    final String from;
     /**
      * The last decoder and its object. Written under a lock and read without one, which is safe because this class has
      * only final fields.
@@ -18,9 +20,15 @@ final class Row {
 
     /** @param timestamp time of the write in milliseconds since 1970 */
     Row(String text, long revision, long timestamp) {
+        this(text, revision, timestamp, null);
+    }
+
+    Row(String text, long revision, long timestamp, String from) {
         this.text = text;
         this.revision = revision;
         this.timestamp = timestamp;
+        // Many rows have the same source.
+        this.from = from == null ? null : from.intern();
     }
 
     /** Keeps only the object of the last decoder, because most collections are read with one decoder. */

@@ -19,7 +19,8 @@ public record WriteOptions(Long ifRevision, String idempotencyKey, String messag
     /**
      * Writes only if the key is unchanged. Otherwise, the write fails with {@code PRECONDITION_FAILED}.
      *
-     * @param revision the expected revision of the key, or 0 if the key must not exist
+     * @param revision the expected revision of the key, or 0 if the key must not exist. An inherited value matches its
+     *     revision, and also 0.
      * @return new options
      */
     public WriteOptions ifRevision(long revision) {

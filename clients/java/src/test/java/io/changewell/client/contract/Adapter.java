@@ -2,6 +2,8 @@ package io.changewell.client.contract;
 
 import io.changewell.client.Change;
 import io.changewell.client.ChangewellException;
+import io.changewell.client.Client;
+import io.changewell.client.Effective;
 import io.changewell.client.Index;
 import io.changewell.client.Json;
 import io.changewell.client.Replica;
@@ -11,13 +13,13 @@ import io.changewell.client.Status;
 import io.changewell.client.Step;
 import io.changewell.client.Versioned;
 import io.changewell.client.View;
+import io.changewell.client.Violation;
 import io.changewell.client.WriteOptions;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStreamReader;
 import java.io.PrintStream;
 import java.nio.charset.StandardCharsets;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -61,6 +63,10 @@ public final class Adapter {
     private record Call(Map<?, ?> members) {
         String text(String name) {
             return (String) members.get(name);
+        }
+
+        String[] texts(String name) {
+            return ((List<?>) members.get(name)).toArray(String[]::new);
         }
 
         long number(String name) {
@@ -115,12 +121,37 @@ public final class Adapter {
             if (!(cause instanceof ChangewellException)) cause.printStackTrace();
             String code =
                 cause instanceof ChangewellException problem ? problem.code() : cause.getClass().getSimpleName();
-            answer.put("error", Map.of("code", code, "message", String.valueOf(cause.getMessage())));
+            List<Violation> violations = cause instanceof ChangewellException known ? known.violations() : List.of();
+            answer.put("error", Map.of("code", code, "message", String.valueOf(cause.getMessage()),
+                "violations", violations.stream().map(Adapter::violation).toList()));
         }
         synchronized (OUT) {
             OUT.println(json(answer));
             OUT.flush();
         }
+    }
+
+    private static Map<String, Object> violation(Violation each) {
+        Map<String, Object> result = new LinkedHashMap<>(Map.of("tenant", each.tenant(),
+            "collection", each.collection(), "key", each.key(), "pointer", each.pointer(), "rule", each.rule(),
+            "message", each.message(), "pattern", each.pattern(), "from", each.from()));
+        if (each.excerpt() == null) result.put("value", each.value());
+        else result.put("excerpt", each.excerpt());
+        return result;
+    }
+
+    private static void configure(ReplicaBuilder builder, Call consumer) {
+        if (consumer.has("instance")) builder.consumer(consumer.text("name"), consumer.text("instance"));
+        else if (consumer.has("name")) builder.consumer(consumer.text("name"));
+        if (consumer.has("collections")) builder.consumerCollections(consumer.texts("collections"));
+        if (consumer.has("manual")) builder.confirmManually();
+    }
+
+    private static Object fetch(Call call) {
+        Effective found = Client.at(call.texts("urls")).build()
+            .getEffective(call.text("tenant"), call.text("collection"), call.text("key")).join();
+        if (found == null) return null;
+        return Map.of("text", found.entry().text(), "revision", found.entry().revision(), "from", found.from());
     }
 
     private static CompletableFuture<Object> tryOpen(Call call) {
@@ -132,11 +163,13 @@ public final class Adapter {
     }
 
     private static CompletableFuture<Object> open(Call call) {
-        List<?> urls = (List<?>) call.members.get("urls");
-        ReplicaBuilder builder = Replica.at(urls.toArray(String[]::new)).tenant(call.text("tenant"));
+        ReplicaBuilder builder = Replica.at(call.texts("urls")).tenant(call.text("tenant"));
         if (call.has("folder")) builder.folder(Path.of(call.text("folder")));
         if (call.has("token")) builder.token(() -> call.text("token"));
-        if (call.has("tokenFile")) builder.token(() -> Files.readString(Path.of(call.text("tokenFile"))));
+        if (call.has("tokenFile")) builder.tokenFile(Path.of(call.text("tokenFile")));
+        if (Boolean.TRUE.equals(call.members.get("inherit"))) builder.inherit();
+        if (call.members.get("consumer") instanceof Map<?, ?> consumer) configure(builder, new Call(consumer));
+        else if (call.has("consumer")) builder.withoutReports();
         if (call.has("ca")) builder.ca(Path.of(call.text("ca")));
         if (call.has("cert")) builder.certificate(Path.of(call.text("cert")), Path.of(call.text("key")));
         if ("clear".equals(call.text("onForbidden"))) builder.clearIfForbidden();
@@ -158,6 +191,15 @@ public final class Adapter {
                 Map<String, Object> result = new LinkedHashMap<>();
                 result.put("value", value);
                 yield call.session().map(call.text("collection")).containsKey(call.text("key")) ? result : null;
+            }
+            case "fetch" -> fetch(call);
+            case "confirm" -> {
+                call.replica().confirm(call.number("revision"));
+                yield null;
+            }
+            case "reject" -> {
+                call.replica().reject(call.number("revision"), call.text("reason"));
+                yield null;
             }
             case "index" -> index(call);
             case "steps" -> steps(call.session());
@@ -216,8 +258,10 @@ public final class Adapter {
             Map<String, Object> entries = new LinkedHashMap<>();
             for (String key : map.keySet()) {
                 Versioned<String> entry = map.entry(key);
-                entries.put(key, Map.of("text", entry.text(), "revision", entry.revision(),
-                    "timestamp", entry.timestamp().toEpochMilli()));
+                Map<String, Object> members = new LinkedHashMap<>(Map.of("text", entry.text(),
+                    "revision", entry.revision(), "timestamp", entry.timestamp().toEpochMilli()));
+                if (map.sourceOf(key) != null) members.put("from", map.sourceOf(key));
+                entries.put(key, members);
             }
             collections.put(name, entries);
         }

@@ -1,0 +1,127 @@
+package io.changewell.client;
+
+import java.net.http.HttpRequest.BodyPublishers;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Future;
+import java.util.concurrent.ScheduledThreadPoolExecutor;
+import java.util.concurrent.TimeUnit;
+
+/** Sends the reports of a consumer, one at a time, while a node confirms the copy. Ignores all errors. */
+final class Reporter {
+    private static final long GAP_MS = 250;
+    private static final long INTERVAL_MS_MAX = 3_600_000;
+    private static final long FIRST_RETRY_MS = 1000;
+    /** A node without the route may be upgraded later. */
+    private static final long UNSUPPORTED_MS = 600_000;
+    private static final long CLOSE_MS_MAX = 500;
+    private static final ScheduledThreadPoolExecutor TIMERS =
+        new ScheduledThreadPoolExecutor(1, task -> Mailbox.daemon(task, "changewell-timer"));
+
+    static {
+        TIMERS.setRemoveOnCancelPolicy(true);
+        TIMERS.setKeepAliveTime(10, TimeUnit.SECONDS);
+        TIMERS.allowCoreThreadTimeOut(true);
+    }
+
+    private final Http http;
+    private final LiveCopy live;
+    private Future<?> timer = CompletableFuture.completedFuture(null);
+    /** The last request. */
+    private CompletableFuture<Void> request = CompletableFuture.completedFuture(null);
+    private boolean isSending;
+    private boolean isDue;
+    private boolean isClosing;
+    private volatile boolean isSupported = true;
+    private int failures;
+    private long intervalMs = 30_000;
+    /** The earliest time of the next request. */
+    private long notBeforeMs = nowMs();
+
+    Reporter(Http http, LiveCopy live) {
+        this.http = http;
+        this.live = live;
+    }
+
+    /** Sends a report as soon as the rate allows. */
+    synchronized void request() {
+        if (isDue || live.consumer == null) return;
+        isDue = true;
+        if (!isSending) schedule();
+    }
+
+    /**
+     * Reports that the consumer has stopped. Must be called before the copy is closed.
+     *
+     * @return a future that completes after the report, or soon if the node is slow
+     */
+    synchronized CompletableFuture<Void> close() {
+        Copy copy = isClosing ? null : confirmedCopy();
+        isClosing = true;
+        timer.cancel(false);
+        if (copy == null) return CompletableFuture.completedFuture(null);
+        // An earlier report that arrives later would revive the consumer.
+        return request.thenRunAsync(() -> {
+            if (isSupported) send(copy, true);
+        }, Mailbox.THREADS).completeOnTimeout(null, CLOSE_MS_MAX, TimeUnit.MILLISECONDS).exceptionally(error -> null);
+    }
+
+    /** Returns null if there is nothing to report. */
+    private Copy confirmedCopy() {
+        Copy copy = live.view().copy;
+        boolean isCurrent = live.status().state() == Status.State.CURRENT && copy.identity != null;
+        return isCurrent && live.consumer != null ? copy : null;
+    }
+
+    private void schedule() {
+        if (isClosing) return;
+        timer.cancel(false);
+        long delayMs = Math.max(isDue ? 0 : intervalMs, notBeforeMs - nowMs());
+        timer = TIMERS.schedule(this::report, delayMs, TimeUnit.MILLISECONDS);
+    }
+
+    private synchronized void report() {
+        // A timer that has already started cannot be cancelled.
+        if (isSending || isClosing) return;
+        isDue = false;
+        Copy copy = confirmedCopy();
+        if (copy == null) return;
+        isSending = true;
+        notBeforeMs = nowMs() + GAP_MS;
+        request = CompletableFuture.runAsync(() -> send(copy, false), Mailbox.THREADS);
+    }
+
+    private void send(Copy copy, boolean hasStopped) {
+        Node node = http.nodes.current();
+        String path = "/tenants/" + Http.escape(copy.identity.tenantId()) + "/consumers";
+        byte[] body = Json.encode(live.consumer.report(copy.revision, hasStopped));
+        try (Response response = http.sendShort(node, http.request(node, path)
+                .header("Content-Type", "application/json").POST(BodyPublishers.ofByteArray(body)))) {
+            if (response.status >= 300) throw response.problem();
+            succeeded(Json.readObject(response.text()).get("reportSeconds") instanceof Number seconds
+                ? seconds.doubleValue() : 0);
+        } catch (RuntimeException | InterruptedException error) {
+            failed(ChangewellException.of(error));
+        }
+    }
+
+    private synchronized void succeeded(double reportSeconds) {
+        if (reportSeconds > 0) intervalMs = (long) Math.min(INTERVAL_MS_MAX, reportSeconds * 1000);
+        isSupported = true;
+        failures = 0;
+        isSending = false;
+        schedule();
+    }
+
+    private synchronized void failed(ChangewellException problem) {
+        isSupported = !problem.code().equals("ROUTE_NOT_FOUND") && problem.status() != 405;
+        long retryMs = Math.min(intervalMs, FIRST_RETRY_MS << Math.min(failures++, 20));
+        notBeforeMs = nowMs() + (isSupported ? Math.max(problem.retryAfterMs(), retryMs) : UNSUPPORTED_MS);
+        isDue = true;
+        isSending = false;
+        schedule();
+    }
+
+    private static long nowMs() {
+        return TimeUnit.NANOSECONDS.toMillis(System.nanoTime());
+    }
+}
