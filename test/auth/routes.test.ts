@@ -109,6 +109,8 @@ const table: Record<string, Case[]> = {
   'POST /tenants/:tenant/collections': [{ allowed: writesAcme, url: `${acme}/collections`, body: { name: 'settings' } }],
   'GET /tenants/:tenant/collections/:collection': [{ allowed: readsAcme, url: settings }],
   'DELETE /tenants/:tenant/collections/:collection': [{ allowed: writesAcme, url: settings }],
+  'PUT /tenants/:tenant/collections/:collection/sharing': [{ allowed: writesAcme, url: `${settings}/sharing` }],
+  'DELETE /tenants/:tenant/collections/:collection/sharing': [{ allowed: writesAcme, url: `${settings}/sharing` }],
   'GET /tenants/:tenant/collections/:collection/keys': [{ allowed: readsAcme, url: `${settings}/keys` }],
   'GET /tenants/:tenant/collections/:collection/keys/:key': [{ allowed: readsAcme, url: `${settings}/keys/k` }],
   'PUT /tenants/:tenant/collections/:collection/keys/:key': [{ allowed: writesAcme, url: `${settings}/keys/k`, body: { data: 1 } }],
