@@ -223,6 +223,12 @@ export const errors: ErrorTable = {
     detail: ({ limit }) => `This revert exceeds the limit of ${limit}. Revert single collections or child tenants instead.`,
     example: { limit: '20000 changes' },
   },
+  PROMOTION_TOO_LARGE: {
+    status: 422,
+    title: 'Promotion too large',
+    detail: ({ limit }) => `This promotion exceeds the limit of ${limit}. Nothing was written. Promote single collections or chosen keys instead.`,
+    example: { limit: '10000 changes' },
+  },
   REVISION_AHEAD: {
     status: 409,
     title: 'Requested revision ahead of this node',
@@ -314,7 +320,7 @@ export const errors: ErrorTable = {
   PLAN_OUTDATED: {
     status: 412,
     title: 'Data changed since the preview',
-    detail: ({ revision }) => `The data has changed since the preview and is now at revision ${revision}, so the revert would make ` +
+    detail: ({ revision }) => `The data has changed since the preview and is now at revision ${revision}, so the request would make ` +
       'different changes. Nothing was written. Repeat the dry run, check the changes, and send the new `plan`.',
     example: { revision: 1050 },
   },

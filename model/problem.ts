@@ -44,6 +44,7 @@ export interface Problems {
   /** `oldest` is null if the history is empty. */
   TIME_TRIMMED: { time: string, oldest: string | null }
   REVERT_TOO_LARGE: { limit: string }
+  PROMOTION_TOO_LARGE: { limit: string }
   REVISION_AHEAD: { since: number, revision: number }
   HISTORY_GONE: { firstRevision: number }
   /** `restored` is the last revision before the lost revisions. */

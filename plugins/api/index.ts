@@ -12,7 +12,9 @@ import imports from './imports.ts'
 import keys from './keys/index.ts'
 import locks from './locks.ts'
 import metrics from './metrics.ts'
+import promotions from './promotions.ts'
 import queue from './queue.ts'
+import reach from './reach.ts'
 import receipts from './receipts/index.ts'
 import tenants from './tenants.ts'
 import transactions from './transactions.ts'
@@ -22,7 +24,7 @@ import whoami from './whoami.ts'
 /** In the order of the OpenAPI document. */
 const groups = [
   metrics, health, queue, locks, writeChanges, readChanges, tenants, collections, usage, keys, history, transactions,
-  imports, receipts, downloads, cluster, whoami,
+  imports, promotions, reach, receipts, downloads, cluster, whoami,
 ]
 
 /** Registers the route groups. Each group is encapsulated, so its hooks and decorators do not affect another group. */

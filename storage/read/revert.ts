@@ -28,6 +28,8 @@ export interface RevertTarget {
 export interface PlannedOperation extends Operation {
   /** The current value of the key. */
   before?: Buffer
+  /** Only for a promotion: the value that the key inherits, and the tenant that shares it. */
+  inherited?: { from: string, data: Buffer }
   /** The revision of the newest change in a tenant or collection that the operation deletes. */
   newest?: number
 }

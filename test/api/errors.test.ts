@@ -107,6 +107,12 @@ const requests: Record<ProblemCode, (t: Test) => Promise<Refusal>> = {
     await client.post('/changes', { changes })
     return client.post('/tenants/acme/revert', { revision: 2 })
   },
+  async PROMOTION_TOO_LARGE (t) {
+    const client = await startNodeWithCollection(t)
+    await client.post('/tenants', { name: 'target' })
+    for (const key of 'abcde') await client.put(`/tenants/acme/collections/settings/keys/${key}`, { data: 'x'.repeat(4_000_000) })
+    return client.post('/promotions', { from: 'acme', to: 'target' })
+  },
   REVISION_AHEAD: async (t) => (await startNode(t, { leaderWaitSeconds: 1 })).get('/changes?since=1'),
   HISTORY_GONE: async (t) => (await nodeWithTrimmedHistory(t)).get('/changes'),
   async REVISION_LOST (t) {

@@ -167,6 +167,9 @@ class Run {
     return {
       tenant,
       parent: tenant,
+      from: random.pick([tenant, random.pick(changes).tenant ?? name]),
+      to: tenant,
+      keys: [key],
       collection,
       key,
       revision,
@@ -260,7 +263,7 @@ test('no route reveals hidden data after random renames, deletions and reverts',
 
 /** Routes that read the past get the most calls. Few random patches and imports are valid, so they get more, too. */
 function callsOf ({ operation: { operationId, parameters, requestBody } }: DescribedRoute): number {
-  if (operationId === 'patchKey') return 4
+  if (operationId === 'patchKey' || operationId === 'promoteValues') return 4
   if (operationId === 'importChanges') return 8
   return /"(revision|before|since)"/.test(JSON.stringify([parameters, requestBody])) ? 8 : 1
 }

@@ -90,6 +90,13 @@ const table: Record<string, Case[]> = {
     { allowed: ['all'], body: { changes: [{ ...putKey, ifRevision: 0 }], dryRun: true } },
     { allowed: ['all'], body: { changes: [putKey, { type: 'tenant-create', tenant: 'initech' }] } },
   ],
+  // Requires the read role on both tenants too, because the response contains their values.
+  'POST /promotions': [
+    { allowed: ['all'], body: { from: 'initech', to: 'acme', dryRun: true } },
+    { allowed: ['all'], body: { from: 'acme', to: 'initech', dryRun: true } },
+    { allowed: ['other', 'all'], body: { from: 'initech', to: 'initech' } },
+  ],
+  'POST /tenants/:tenant/collections/:collection/reach': [{ allowed: readsAcme, url: `${settings}/reach`, body: { keys: ['k'] } }],
   // Requires the admin role, and the read role for the data.
   'GET /backup': [{ allowed: [] }],
   'GET /snapshot': [{ allowed: readsSomething }, { allowed: readsAcme, url: '/snapshot?tenant=acme' }],

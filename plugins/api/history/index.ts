@@ -1,26 +1,23 @@
-import { createHash } from 'node:crypto'
 import type { FastifyInstance } from 'fastify'
 import fp from 'fastify-plugin'
 import type { TypeBoxTypeProvider } from '@fastify/type-provider-typebox'
 import { Type } from '../../../model/schema-type.ts'
 import { keyHistory } from '../../../storage/read/past-values.ts'
 import { placesNamed } from '../../../storage/read/place-history.ts'
-import { planRevert, type Revert, type RevertTarget } from '../../../storage/read/revert.ts'
+import { planRevert, type RevertTarget } from '../../../storage/read/revert.ts'
 import type { Change } from '../../../storage/rows/change.ts'
 import type { CollectionRow } from '../../../storage/rows/catalog.ts'
 import { validateMessage, validateReference } from '../../../model/names.ts'
 import { Problem } from '../../../model/problem.ts'
-import { Slices } from '../../../model/slices.ts'
-import type { Operation } from '../../../model/types.ts'
 import { checkFault, checkKey } from '../../http/checks.ts'
 import { keyLimits, referenceLimits } from '../../http/limits.ts'
 import { checkLimit } from '../../http/pages.ts'
 import {
-  change, changeType, data, exampleChange, keyParams, messageHeader, newMessage, problems, revision,
-  tenantParams,
+  change, exampleChange, keyParams, messageHeader, newMessage, problems, revision, tenantParams,
 } from '../../http/schemas.ts'
 import { sendJson } from '../../http/send-json.ts'
 import { assertReadable, pastQuery, pastRevisionOf } from '../past-revision.ts'
+import { messageOf, operationsOf, plannedChange, renderPlan, renderWithChanges, shouldPlanAgain } from '../planned-write.ts'
 import { historyQuery, nextBefore, tenantHistoryRoute } from './tenant-history.ts'
 
 const history = Type.Object({
@@ -48,22 +45,8 @@ const reverted = Type.Object({
   previous: Type.Integer({ minimum: 0, description: 'The revision before the revert. To undo a revert of existing data, revert to this revision.' }),
   revision,
   plan: Type.String({ description: 'Identifies the changes. To make exactly these changes after a dry run, send it with the revert.' }),
-  changes: Type.Array(Type.Object({
-    type: changeType,
-    tenant: Type.String({ description: 'Name of the tenant.' }),
-    collection: Type.Optional(Type.String({ description: 'Name of the collection.' })),
-    key: Type.Optional(Type.String({ description: 'Name of the key.' })),
-    before: Type.Optional(Type.Any({ description: 'The value before the revert. Absent if the key did not exist.' })),
-    data: Type.Optional(data),
-  }), { description: 'The changes of the revert, in order.' }),
+  changes: Type.Array(Type.Object(plannedChange), { description: 'The changes of the revert, in order.' }),
 }, { examples: [{ from: 1042, previous: 1049, revision: 1050, plan: 'k3VZ0d8rT1mQ5yXw', changes: [{ type: 'put', tenant: 'acme', collection: 'settings', key: 'checkout', before: 5, data: 3 }] }] })
-
-/** Attempts of a revert whose data is changed at the same time by other clients. */
-const attemptsMax = 5
-/** Errors of a revert after such a change. */
-const conflicts = [
-  'PRECONDITION_FAILED', 'TENANT_NOT_FOUND', 'TENANT_EXISTS', 'COLLECTION_NOT_FOUND', 'COLLECTION_EXISTS',
-]
 
 /** Routes for the history of a tenant or a key, and for reverting data to an earlier revision. */
 async function historyRoutes (instance: FastifyInstance): Promise<void> {
@@ -165,7 +148,7 @@ async function historyRoutes (instance: FastifyInstance): Promise<void> {
       assertReadable(database, from, id)
       const { revision: current } = database
       const plan = await renderPlan(changes)
-      const then = changes.map(({ before, newest, ...operation }): Operation => operation)
+      const then = operationsOf(changes, messageOf(request, message, `Revert to revision ${from}`))
       // Checks the permissions also for a dry run, because the response contains the current values.
       app.prepareWrite(request, { compare, then })
       // Without changes, the response to an earlier attempt may have been lost.
@@ -173,18 +156,15 @@ async function historyRoutes (instance: FastifyInstance): Promise<void> {
         throw new Problem('PLAN_OUTDATED', { revision: current })
       }
       if (dryRun || changes.length === 0) {
-        return sendJson(reply, renderRevert({ from, previous: current, revision: current }, plan))
+        return sendJson(reply, renderWithChanges({ from, previous: current, revision: current, plan: plan.id }, plan))
       }
-      const text = message ?? (request.headers['changewell-message'] === undefined ? `Revert to revision ${from}` : undefined)
-      if (text !== undefined) for (const operation of then) operation.message = text
       try {
         const write = { compare, then, skipsSchemas: true }
         const done = await app.write(request, reply, write, ({ written, revision: last }) => (
           { from, previous: written[0]!.revision - 1, revision: last })) as Reverted
-        return sendJson(reply, renderRevert(done, plan))
+        return sendJson(reply, renderWithChanges({ ...done, plan: plan.id }, plan))
       } catch (error) {
-        // Another client has changed the data.
-        if (!(error instanceof Problem) || !conflicts.includes(error.code) || attempt === attemptsMax) throw error
+        if (!shouldPlanAgain(error, attempt)) throw error
       }
     }
   })
@@ -198,41 +178,6 @@ interface Reverted {
   from: number
   previous: number
   revision: number
-}
-
-interface Plan {
-  /** Hash of the changes, the current values, and the revisions of deleted tenants and collections. */
-  id: string
-  /** The changes as a JSON array. */
-  text: Buffer
-}
-
-async function renderPlan (changes: Revert['changes']): Promise<Plan> {
-  const slices = new Slices()
-  const hash = createHash('sha256')
-  const parts: Buffer[] = []
-  const add = (part: Buffer): void => {
-    hash.update(part)
-    parts.push(part)
-  }
-  add(Buffer.from('['))
-  for (const [at, { type, tenant, collection, key, before, data: value }] of changes.entries()) {
-    if (slices.isOver) await slices.next()
-    add(Buffer.concat([
-      Buffer.from(`${at === 0 ? '' : ','}${JSON.stringify({ type, tenant, collection, key }).slice(0, -1)}`),
-      ...(before === undefined ? [] : [Buffer.from(',"before":'), before]),
-      ...(value === undefined ? [] : [Buffer.from(',"data":'), value]),
-      Buffer.from('}'),
-    ]))
-  }
-  add(Buffer.from(']'))
-  const deleted = changes.map(({ newest }) => newest ?? '').join()
-  return { id: hash.update(deleted).digest('base64url').slice(0, 16), text: Buffer.concat(parts) }
-}
-
-function renderRevert ({ from, previous, revision }: Reverted, { id, text }: Plan): Buffer {
-  const start = `{"from":${from},"previous":${previous},"revision":${revision},"plan":"${id}","changes":`
-  return Buffer.concat([Buffer.from(start), text, Buffer.from('}')])
 }
 
 const comma = Buffer.from(',')

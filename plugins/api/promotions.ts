@@ -1,0 +1,172 @@
+import type { FastifyInstance, FastifyRequest } from 'fastify'
+import fp from 'fastify-plugin'
+import type { TypeBoxTypeProvider } from '@fastify/type-provider-typebox'
+import type { Static } from 'typebox'
+import { importBytesMax, importChangesMax } from '../../model/import-limits.ts'
+import { validateMessage, validateReference } from '../../model/names.ts'
+import { Problem } from '../../model/problem.ts'
+import { Type } from '../../model/schema-type.ts'
+import { isUpward, keptListedMax, planPromotion, type PromotionScope } from '../../storage/read/promotion.ts'
+import type { TenantNode } from '../../storage/rows/catalog.ts'
+import { checkFault, checkKey } from '../http/checks.ts'
+import { keyLimits, referenceLimits } from '../http/limits.ts'
+import { messageHeader, newMessage, problems } from '../http/schemas.ts'
+import { sendJson } from '../http/send-json.ts'
+import { assertReadable } from './past-revision.ts'
+import { messageOf, operationsOf, plannedChange, renderPlan, renderWithChanges, shouldPlanAgain } from './planned-write.ts'
+
+const examplePlan = 'k3VZ0d8rT1mQ5yXw.Zr1c0aQ9xT4m'
+
+const body = Type.Object({
+  from: Type.String({ description: 'Name or id of the source tenant.', limits: referenceLimits }),
+  to: Type.String({ description: 'Name or id of the target tenant.', limits: referenceLimits }),
+  collection: Type.Optional(Type.String({ description: 'Promotes only this collection.', limits: referenceLimits })),
+  keys: Type.Optional(Type.Array(Type.String({ limits: keyLimits }), {
+    minItems: 1, maxItems: importChangesMax, description: 'Promotes only these keys. Requires `collection`.',
+  })),
+  delete: Type.Optional(Type.Boolean({ description: 'Also deletes the keys that only the target has. Not allowed if the source is a descendant of the target.' })),
+  dryRun: Type.Optional(Type.Boolean({ description: 'Returns the changes without making them. Fails if schemas, validation hooks or quotas would reject them.' })),
+  plan: Type.Optional(Type.String({ description: 'The `plan` of an earlier response. If the promotion would now make other changes, it fails with the code `PLAN_OUTDATED`.', examples: [examplePlan] })),
+  message: Type.Optional(newMessage),
+}, {
+  additionalProperties: false,
+  examples: [{ from: 'acme/deployments', to: 'acme', dryRun: true }],
+  limits: () => ({ dependentRequired: { keys: ['collection'] } }),
+})
+
+type Body = Static<typeof body>
+
+const promoted = Type.Object({
+  previous: Type.Integer({ minimum: 0, description: 'The revision before the promotion. To undo the promotion, revert the target to this revision.' }),
+  revision: Type.Integer({ minimum: 0, description: 'The revision after the promotion. Equals `previous` if nothing was written.' }),
+  plan: Type.String({ description: 'Identifies the changes. To make exactly these changes after a dry run, send it with the promotion.' }),
+  promotedFrom: Type.Object({
+    tenant: Type.String({ description: 'Name of the source tenant.' }),
+    revision: Type.Integer({ minimum: 0, description: 'Revision at which the promotion read the source.' }),
+  }, { description: 'The origin that each change records in the history.' }),
+  unchanged: Type.Integer({ minimum: 0, description: 'Number of keys that already have the value of the source.' }),
+  keptCount: Type.Integer({ minimum: 0, description: 'Number of keys that only the target has, and that `delete` would delete.' }),
+  kept: Type.Array(Type.Object({
+    collection: Type.String({ description: 'Name of the collection.' }),
+    key: Type.String({ description: 'Name of the key.' }),
+  }), { description: `The first ${keptListedMax} of these keys.` }),
+  changes: Type.Array(Type.Object({
+    ...plannedChange,
+    inheritedFrom: Type.Optional(Type.String({ description: 'Name of the tenant that shares the value in `inherited`.' })),
+    inherited: Type.Optional(Type.Any({ description: 'The inherited value that a new key overrides, or that applies again after a deletion.' })),
+  }), { description: 'The changes of the promotion, in order.' }),
+}, {
+  examples: [{
+    previous: 1049,
+    revision: 1050,
+    plan: examplePlan,
+    promotedFrom: { tenant: 'acme/staging', revision: 1049 },
+    unchanged: 12,
+    keptCount: 1,
+    kept: [{ collection: 'settings', key: 'legacy' }],
+    changes: [{ type: 'put', tenant: 'acme/production', collection: 'settings', key: 'checkout', before: 3, data: 5 }],
+  }],
+})
+
+/** The route that copies the values of one tenant to another (docs/decisions/0102). */
+async function promotions (instance: FastifyInstance): Promise<void> {
+  const app = instance.withTypeProvider<TypeBoxTypeProvider>()
+  const { database, config } = app
+
+  app.post('/promotions', {
+    config: { role: 'write', tenant: 'body' },
+    schema: {
+      operationId: 'promoteValues',
+      summary: 'Promote values to another tenant',
+      description: 'Copies the own values of a tenant, a collection or chosen keys to another tenant, in one atomic write. ' +
+        'Creates missing collections. Does not copy inherited values, child tenants, sharing or schemas. ' +
+        'Requires the role `read` on both tenants, and `write` on the target. ' +
+        `A promotion can have ${importChangesMax} changes, with ${importBytesMax / 1024 / 1024} MiB of old and new values. ` +
+        'Send `dryRun` to see the changes first. A request with `plan` is safe to retry. ' +
+        'Returns 404 if a tenant, the collection or a chosen key does not exist.',
+      tags: ['tenants'],
+      headers: Type.Object(messageHeader),
+      querystring: Type.Object({}, { additionalProperties: false }),
+      body,
+      response: { 200: promoted, ...problems },
+    },
+  }, async (request, reply) => {
+    const { dryRun = false, plan: previewed, message } = request.body
+    assertPermissions(request, request.body)
+    checkRequest(request, request.body)
+    for (let attempt = 1; ; attempt++) {
+      await app.raft.readBarrier()
+      const { clusterVersion, revision } = database
+      if (clusterVersion < 2) throw new Problem('CLUSTER_VERSION_TOO_LOW', { required: 2, clusterVersion })
+      const scope = scopeOf(request, request.body)
+      const promotedFrom = { tenant: scope.from.name, revision }
+      // The values come from the history, which can be trimmed during the read.
+      const assertComplete = (): void => {
+        for (const { id } of [scope.from, scope.to]) assertReadable(database, revision, id)
+      }
+      assertComplete()
+      const { changes, compare, sourceHash, unchanged, keptCount, kept } = await planPromotion(database, scope)
+      assertPermissions(request, request.body)
+      const rendered = await renderPlan(changes)
+      const plan = `${rendered.id}.${sourceHash}`
+      // If the target already has the previewed values, the response to an earlier attempt may have been lost.
+      const isRetry = changes.length === 0 && previewed?.endsWith(`.${sourceHash}`) === true
+      if (previewed !== undefined && previewed !== plan && !isRetry) throw new Problem('PLAN_OUTDATED', { revision })
+      const write = { compare, then: operationsOf(changes, { promotedFrom, ...messageOf(request, message) }) }
+      let revisions = { previous: revision, revision }
+      try {
+        assertComplete()
+        if (changes.length > 0 && dryRun) await app.tryWrite(request, write)
+        if (changes.length > 0 && !dryRun) {
+          revisions = await app.write(request, reply, write, ({ written, revision: last }) => (
+            { previous: written[0]!.revision - 1, revision: last })) as typeof revisions
+        }
+      } catch (error) {
+        if (shouldPlanAgain(error, attempt)) continue
+        throw error
+      }
+      const fields = { ...revisions, plan, promotedFrom, unchanged, keptCount, kept }
+      return sendJson(reply, renderWithChanges(fields, rendered))
+    }
+  })
+
+  /** The response contains the values of both tenants. Rights and names can change during each pause. */
+  function assertPermissions (request: FastifyRequest, { from, to }: Body): void {
+    const access = app.access.of(request)
+    access.assert('read', from, '/from')
+    access.assert('write', to, '/to')
+    access.assert('read', to, '/to')
+  }
+
+  /** Checks the whole request before any data is read. */
+  function checkRequest (request: FastifyRequest, { from, to, collection, keys, message }: Body): void {
+    if (request.headers['idempotency-key'] !== undefined) {
+      throw new Problem('INVALID_FIELD', { field: 'idempotency-key', reason: 'is not supported: to retry safely, send the plan of a dry run' })
+    }
+    checkFault(validateReference(from), '/from')
+    checkFault(validateReference(to), '/to')
+    if (collection !== undefined) checkFault(validateReference(collection), '/collection')
+    else if (keys !== undefined) throw new Problem('INVALID_FIELD', { field: '/collection', reason: 'is required for keys' })
+    for (const [at, key] of keys?.entries() ?? []) checkKey(key, config.keyBytesMax, `/keys/${at}`)
+    if (message !== undefined) checkFault(validateMessage(message), '/message')
+    app.prepareWrite(request, { then: [] })
+  }
+
+  function scopeOf (request: FastifyRequest, content: Body): PromotionScope {
+    assertPermissions(request, content)
+    const { collection, keys, delete: deletes = false } = content
+    const scope = { from: findTenant(content.from, '/from'), to: findTenant(content.to, '/to'), collection, keys, deletes }
+    if (!deletes || !isUpward(scope)) return scope
+    throw new Problem('INVALID_FIELD', {
+      field: '/delete', reason: 'is not allowed for a source below the target, because it would delete all keys that the source does not override',
+    })
+  }
+
+  function findTenant (reference: string, pointer: string): TenantNode {
+    const tenant = database.catalog.tenant(reference)
+    if (tenant === null) throw new Problem('TENANT_NOT_FOUND', { tenant: reference }, { pointer })
+    return tenant
+  }
+}
+
+export default fp(promotions, { name: 'api/promotions', fastify: '5.x', encapsulate: true, dependencies: ['storage', 'raft', 'auth', 'writes'] })

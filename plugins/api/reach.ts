@@ -1,0 +1,68 @@
+import type { FastifyInstance } from 'fastify'
+import fp from 'fastify-plugin'
+import type { TypeBoxTypeProvider } from '@fastify/type-provider-typebox'
+import { Problem } from '../../model/problem.ts'
+import { Type } from '../../model/schema-type.ts'
+import { sourcesOf } from '../../storage/read/inheritance.ts'
+import { reachListedMax, reachReadsMax, readReach } from '../../storage/read/reach.ts'
+import { checkKey } from '../http/checks.ts'
+import { keyLimits } from '../http/limits.ts'
+import { collectionParams, consistencyQuery, problems } from '../http/schemas.ts'
+
+const body = Type.Object({
+  keys: Type.Array(Type.String({ limits: keyLimits }), { minItems: 1, maxItems: 100, description: 'Names of the keys. The keys need not exist.' }),
+}, { additionalProperties: false, examples: [{ keys: ['checkout'] }] })
+
+const reach = Type.Object({
+  shared: Type.Boolean({ description: 'False if the collection is not shared. All lists are then empty.' }),
+  keys: Type.Array(Type.Object({
+    key: Type.String({ description: 'Name of the key.' }),
+    reaches: Type.Array(Type.String(), { description: `The first ${reachListedMax} descendants that get the key from this collection.` }),
+    reachesCount: Type.Integer({ minimum: 0, description: 'Number of all these descendants.' }),
+    overriddenBy: Type.Array(Type.String(), { description: `The first ${reachListedMax} descendants that have a value of their own instead.` }),
+    overriddenByCount: Type.Integer({ minimum: 0, description: 'Number of all these descendants.' }),
+  }), {
+    description: `In the order of the request. Each key needs one read for each descendant that has a collection with this name. Keys that exceed ${reachReadsMax} reads in total are omitted, except the first key.`,
+  }),
+}, {
+  examples: [{
+    shared: true,
+    keys: [{ key: 'checkout', reaches: ['acme/dev', 'acme/staging'], reachesCount: 2, overriddenBy: ['acme/production'], overriddenByCount: 1 }],
+  }],
+})
+
+/** The route that shows which tenants a change of a shared value would affect (docs/decisions/0103). */
+async function reachRoute (instance: FastifyInstance): Promise<void> {
+  const app = instance.withTypeProvider<TypeBoxTypeProvider>()
+  const { database, config } = app
+
+  app.post('/tenants/:tenant/collections/:collection/reach', {
+    config: { role: 'read', tenant: 'path' },
+    schema: {
+      operationId: 'getReach',
+      summary: 'List the tenants that inherit keys',
+      description: 'Returns the descendants that a change of each key would affect, and those that override the key. Descendants that inherit the key from a nearer tenant are in neither list. Changes nothing. Returns 404 if the tenant or the collection does not exist.',
+      tags: ['collections'],
+      params: collectionParams(),
+      querystring: consistencyQuery,
+      body,
+      response: { 200: reach, ...problems },
+    },
+  }, async (request) => {
+    const { tenant: reference, collection } = request.params
+    const { keys } = request.body
+    for (const [at, key] of keys.entries()) checkKey(key, config.keyBytesMax, `/keys/${at}`)
+    if (request.query.consistency === 'linearizable') await app.raft.readBarrier()
+    // The tenant may have been renamed during the read barrier.
+    app.access.of(request).assert('read', reference)
+    const tenant = database.catalog.tenant(reference)
+    if (tenant === null) throw new Problem('TENANT_NOT_FOUND', { tenant: reference })
+    if (sourcesOf(database.catalog, tenant, collection).length === 0) {
+      throw new Problem('COLLECTION_NOT_FOUND', { tenant: tenant.name, collection })
+    }
+    const shared = tenant.collections.get(collection)?.shared === true
+    return { shared, keys: await readReach(database, tenant, collection, keys) }
+  })
+}
+
+export default fp(reachRoute, { name: 'api/reach', fastify: '5.x', encapsulate: true, dependencies: ['storage', 'raft', 'auth'] })
