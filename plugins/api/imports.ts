@@ -12,7 +12,7 @@ import { readChange } from '../../storage/read/history.ts'
 import { headOf } from '../../storage/rows/change.ts'
 import { checkFault } from '../http/checks.ts'
 import { collectionNameLimits, keyLimits, referenceLimits, tenantNameLimits, type Limits } from '../http/limits.ts'
-import { data, newMessage, problems, writeHeaders } from '../http/schemas.ts'
+import { data, newMessage, newTags, problems, writeHeaders } from '../http/schemas.ts'
 
 /** The fields of each kind of change, besides `type` and `tenant`. Only `ifRevision` is optional. */
 const fieldsOf = {
@@ -49,6 +49,7 @@ const change = Type.Object({
 
 const body = Type.Object({
   changes: Type.Array(change, { minItems: 1, maxItems: importChangesMax, description: 'The changes to make, in order.' }),
+  tags: Type.Optional(newTags),
   message: Type.Optional(newMessage),
   dryRun: Type.Optional(Type.Boolean({ description: 'Writes nothing, but fails if the import would fail. Validation hooks are called with `"dryRun":true`.' })),
 }, {
@@ -80,20 +81,22 @@ async function imports (instance: FastifyInstance): Promise<void> {
       response: { 200: imported, ...problems },
     },
   }, async (request, reply) => {
-    const { changes, message, dryRun } = request.body
+    const { changes, tags, message, dryRun } = request.body
     if (message !== undefined) checkFault(validateMessage(message), '/message')
     const then = changes.map((one, place) => operationOf(one, `/changes/${place}`, message, bodyBytesMax))
+    if (tags !== undefined) for (const operation of then) operation.tags = tags
     const conditional = [...changes.keys()].filter((place) => changes[place]!.ifRevision !== undefined)
     const compare = conditional.map((place) => {
       const { tenant, collection, key, ifRevision } = changes[place]!
       return { tenant, collection, key, revision: ifRevision } as Compare
     })
     const at = (branch: string, place: number): string => `/changes/${branch === 'compare' ? conditional[place] : place}`
+    const write = { compare, then, at, fields: { tags: '/tags' } }
     if (dryRun === true) {
-      await app.tryWrite(request, { compare, then, at })
+      await app.tryWrite(request, write)
       return { previous: app.database.revision, revision: app.database.revision }
     }
-    const done = await app.write(request, reply, { compare, then, at }, ({ written, revision }) => (
+    const done = await app.write(request, reply, write, ({ written, revision }) => (
       { previous: written[0]!.revision - 1, revision })) as Static<typeof imported>
     // The first put can create an inherited collection, which is an earlier change of the same write.
     const before = await readChange(app.database.store, done.previous)

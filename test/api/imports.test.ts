@@ -13,12 +13,13 @@ test('creates tenants, collections and keys in one write', async (t) => {
   const node = await startNode(t)
   await withVersion2(node)
   const changes = [{ type: 'tenant-create', tenant: 'acme' }, { type: 'collection-create', ...place }, put('a', 'DIGITS')]
-  const body = JSON.stringify({ changes, message: 'Release 42' }).replace('"DIGITS"', '12345678901234567890.10')
+  const body = JSON.stringify({ changes, message: 'Release 42', tags: ['release'] }).replace('"DIGITS"', '12345678901234567890.10')
   const send = () => node.post('/imports', body, { 'idempotency-key': 'first' })
   t.strictSame((await send()).body, { previous: 0, revision: 3 })
   t.strictSame((await send()).body, { previous: 0, revision: 3 }, 'a retry has the same result')
   t.strictSame((await node.newest(3)).map(({ type, message, writeEnd }) => [type, message, writeEnd]),
     [['tenant-create', 'Release 42', 3], ['collection-create', 'Release 42', 3], ['put', 'Release 42', undefined]])
+  t.strictSame((await node.newest(3)).map(({ tags }) => tags), Array(3).fill(['release']))
   t.match((await node.get(`${keysPath}/a`)).text, /"data":12345678901234567890\.10\}/)
 })
 
