@@ -114,6 +114,8 @@ const schemas = {
   authPolicy: Type.String({
     default: '', description: 'Access policy (JSON). Without a policy, authenticated callers have full access. Reloaded on change.',
   }),
+  authStaleSeconds: seconds(300, 2, 604_800,
+    'Time for which a node without contact to the leader still accepts tokens and applies rules. The files always apply.'),
   authFailuresMax: count('failures', 20, 1, 1_000_000,
     'Maximum failed logins per minute from one address. The limit for one user name is ten times higher.'),
 

@@ -102,8 +102,63 @@ export const errors: ErrorTable = {
     title: 'Permission denied',
     detail: ({ identity, role, tenant, certificate }) =>
       `${unnamedCertificate(certificate)}${identity === null ? 'An anonymous caller' : `Identity ${quoted(identity)}`} does not have ` +
-      `${describeRole(role, tenant)}. An administrator can grant the role in the policy file (CHANGEWELL_AUTH_POLICY).`,
+      `${describeRole(role, tenant)}. An administrator can grant the role with a token, a rule or the policy file (CHANGEWELL_AUTH_POLICY).`,
     example: { identity: 'ann', role: 'write', tenant: 'acme' },
+  },
+  CREDENTIAL_EXPIRED: {
+    status: 401,
+    title: 'Credential expired',
+    detail: ({ expiredAt }) => `The token expired at ${expiredAt}. Send a new token. A reader can continue at its last revision.`,
+    headers: () => ({ 'www-authenticate': 'Bearer realm="changewell", error="invalid_token"' }),
+    example: { expiredAt: '2026-11-23T21:45:10.000Z' },
+  },
+  GRANT_REFUSED: {
+    status: 403,
+    title: 'Grant refused',
+    detail: ({ reason }) => `Nothing was changed: ${sentence(reason)}`,
+    example: { reason: 'you do not have the write role on tenant "initech", so you cannot grant it' },
+  },
+  AUTH_NOT_ENABLED: {
+    status: 409,
+    title: 'Authentication is off',
+    detail: () => 'Authentication is off, so every caller has all permissions. Switch it on first with `changewell auth enable`.',
+    example: {},
+  },
+  AUTH_ALREADY_ENABLED: {
+    status: 409,
+    title: 'Authentication is already on',
+    detail: () => 'Authentication is already on for this cluster. Get another token with `changewell tokens create`.',
+    example: {},
+  },
+  ACCESS_CHANGED: {
+    status: 409,
+    title: 'Concurrent changes of access',
+    detail: () => 'Other callers changed tokens or rules during each attempt. Nothing was changed. Send the request again.',
+    example: {},
+  },
+  ACCESS_LIMIT_REACHED: {
+    status: 409,
+    title: 'Too many tokens, rules or issuers',
+    detail: ({ kind, limit }) => `The cluster has the maximum of ${limit} ${kind}. Remove those that are no longer used.`,
+    example: { kind: 'rules', limit: 10_000 },
+  },
+  TOKEN_EXISTS: {
+    status: 409,
+    title: 'Token exists',
+    detail: ({ name }) => `The name ${quoted(name)} is in use. Choose another name, or rotate or revoke that token.`,
+    example: { name: 'deploy' },
+  },
+  TOKEN_NOT_FOUND: {
+    status: 404,
+    title: 'Token not found',
+    detail: ({ name }) => `Token ${quoted(name)} does not exist, or you cannot manage it. \`changewell tokens\` lists your tokens.`,
+    example: { name: 'deploy' },
+  },
+  RULE_NOT_FOUND: {
+    status: 404,
+    title: 'Rule not found',
+    detail: ({ subject }) => `There is no rule for ${quoted(subject)}. \`changewell rules\` lists all rules.`,
+    example: { subject: 'group:corp:payments' },
   },
   TOO_MANY_ATTEMPTS: {
     status: 429,

@@ -1,6 +1,7 @@
 import type { FastifyBaseLogger, FastifyInstance } from 'fastify'
 import api from '../plugins/api/index.ts'
 import auth from '../plugins/auth/index.ts'
+import replicatedAccess from '../plugins/auth/replicated.ts'
 import consoleRoutes from '../plugins/console/index.ts'
 import discovery from '../plugins/discovery/index.ts'
 import feed from '../plugins/feed/index.ts'
@@ -68,6 +69,7 @@ export async function buildServer (config: Config, logger: FastifyBaseLogger): P
     await app.register(overload)
     await app.register(discovery)
     await app.register(raft)
+    await app.register(replicatedAccess)
     await app.register(feed)
     await app.register(minRevision)
     await app.register(nodeMetrics, { version })

@@ -16,7 +16,8 @@ export const supportedClusterVersion = 2
 function versionFor (proposal: Proposal): number {
   // Only `VersionRaiser` can raise the version, because it does not pass this check.
   if (proposal.kind === 'cluster-version') return proposal.version
-  if (proposal.kind !== 'write') return firstClusterVersion
+  if (proposal.kind === 'access' || proposal.kind === 'tokens-used') return 2
+  if (proposal.kind !== 'write') return 'author' in proposal ? 2 : firstClusterVersion
   const { skipsSchemas, then, else: otherwise = [] } = proposal
   return skipsSchemas === true || then.some(needsVersion2) || otherwise.some(needsVersion2) ? 2 : firstClusterVersion
 }

@@ -1,3 +1,4 @@
+import { accessActions, type AccessChange } from './access.ts'
 import { BinaryReader, BinaryWriter } from './binary.ts'
 import { supportedClusterVersion } from './cluster-version.ts'
 import { receiptIdBytes } from './receipt.ts'
@@ -13,7 +14,7 @@ import {
  */
 const kinds = [
   'bootstrap', 'write', 'expire', 'trim', 'settings', 'node', 'node-remove', 'receipted-write', 'reject', 'write-parts',
-  'trim-tenants', 'writes', 'cluster-version',
+  'trim-tenants', 'writes', 'cluster-version', 'authored', 'access', 'tokens-used',
 ] as const
 
 /**
@@ -60,6 +61,8 @@ export class UnknownCommandError extends Error {
 
 export function encodeCommand (command: Command): Buffer {
   const out = new BinaryWriter()
+  // The author precedes a command that the audit log records.
+  if (command.kind !== 'write' && 'author' in command) out.u8(kinds.indexOf('authored')).u64(0).text(command.author)
   out.u8(kindOf(command)).u64(command.timestamp)
   switch (command.kind) {
     case 'write':
@@ -86,6 +89,11 @@ export function encodeCommand (command: Command): Buffer {
       break
     case 'node-remove': out.text(command.id); break
     case 'cluster-version': out.u32(command.version); break
+    case 'access': out.u64(command.epoch).bytes(Buffer.from(JSON.stringify(command.change))); break
+    case 'tokens-used':
+      out.u32(command.uses.length)
+      for (const { name, usedAt } of command.uses) out.text(name).u64(usedAt)
+      break
     case 'writes':
       out.u32(command.writes.length)
       for (const write of command.writes) writeAnyWrite(out, write)
@@ -141,6 +149,17 @@ function readCommand (from: BinaryReader): Command {
       if (version > supportedClusterVersion) throw new UnknownCommandError(`that starts cluster version ${version}`)
       return { kind, timestamp, version }
     }
+    case 'authored': {
+      const [author, command] = [from.text(), readCommand(from)]
+      const { kind } = command
+      if (kind === 'access' || kind === 'settings' || kind === 'node' || kind === 'node-remove') return { ...command, author }
+      throw new UnknownCommandError(`${kind} with an author`)
+    }
+    case 'access': return { kind, timestamp, epoch: from.u64(), change: readAccessChange(from) }
+    case 'tokens-used': {
+      const uses = Array.from({ length: from.u32() }, () => ({ name: from.text(), usedAt: from.u64() }))
+      return { kind, timestamp, uses }
+    }
     default: throw new UnknownCommandError(`of unknown kind ${kindNumber}`)
   }
 }
@@ -163,6 +182,13 @@ function readSettings (from: BinaryReader): Partial<Settings> {
   for (const webhook of settings.webhooks ?? []) assertKnownFields(webhook, webhookNames)
   for (const limits of settings.tenants ?? []) assertKnownFields(limits, tenantLimitNames)
   return settings
+}
+
+function readAccessChange (from: BinaryReader): AccessChange {
+  const change = JSON.parse(from.bytes().toString()) as AccessChange
+  if (!accessActions.includes(change.action)) throw new UnknownCommandError(`with the unknown action ${JSON.stringify(change.action)}`)
+  assertKnownFields(change, { action: 1, token: 1, name: 1, rule: 1, subject: 1, issuer: 1, details: 1 })
+  return change
 }
 
 function assertKnownFields (object: object, known: object): void {

@@ -26,6 +26,16 @@ export interface Problems {
   /** Here and in FORBIDDEN, `certificate` is the subject of a client certificate that does not identify the caller. */
   UNAUTHENTICATED: { reason: string, schemes: string[], certificate?: string | undefined }
   FORBIDDEN: { identity: string | null, role: string, tenant: string | null, certificate?: string | undefined }
+  CREDENTIAL_EXPIRED: { expiredAt: string }
+  /** The caller may not give these rights to others, or may not change this token. */
+  GRANT_REFUSED: { reason: string }
+  AUTH_NOT_ENABLED: Record<never, never>
+  AUTH_ALREADY_ENABLED: Record<never, never>
+  ACCESS_CHANGED: Record<never, never>
+  ACCESS_LIMIT_REACHED: { kind: string, limit: number }
+  TOKEN_EXISTS: { name: string }
+  TOKEN_NOT_FOUND: { name: string }
+  RULE_NOT_FOUND: { subject: string }
   TOO_MANY_ATTEMPTS: { retryAfterSeconds: number }
   HOST_NOT_ALLOWED: { host: string }
   RIGHTS_CHANGED: { identity: string | null, revision?: number | undefined }

@@ -1,3 +1,4 @@
+import type { AccessChange } from './access.ts'
 import type { OperationPlace, ProblemCode, Problems } from './problem.ts'
 
 /** The types of commands and stored data. */
@@ -165,7 +166,29 @@ export interface TrimTenantsCommand {
   revisions: number[]
 }
 
-export interface SettingsCommand {
+/** A command that the audit log records. */
+export interface Audited {
+  /** The identity of the caller. Needs cluster version 2. */
+  author?: string
+}
+
+/** Changes a token, a rule or an issuer. */
+export interface AccessCommand extends Audited {
+  kind: 'access'
+  timestamp: number
+  /** The epoch at which the rights of the author were checked. The command is rejected in a later epoch. */
+  epoch: number
+  change: AccessChange
+}
+
+/** Reports when a node has last accepted some tokens. */
+export interface TokensUsedCommand {
+  kind: 'tokens-used'
+  timestamp: number
+  uses: Array<{ name: string, usedAt: number }>
+}
+
+export interface SettingsCommand extends Audited {
   kind: 'settings'
   timestamp: number
   /** The settings to change. */
@@ -181,7 +204,7 @@ export interface BootstrapCommand {
 }
 
 /** Adds a node to the node list, or changes its role or addresses. */
-export interface NodeCommand {
+export interface NodeCommand extends Audited {
   kind: 'node'
   timestamp: number
   /** 16 hex digits. */
@@ -196,7 +219,7 @@ export interface NodeCommand {
 }
 
 /** Starts the removal of a node. */
-export interface NodeRemoveCommand {
+export interface NodeRemoveCommand extends Audited {
   kind: 'node-remove'
   timestamp: number
   id: string
@@ -214,7 +237,7 @@ export type Command = SingleCommand | WritesCommand
 /** A command with a single outcome. */
 export type SingleCommand =
   BootstrapCommand | WriteCommand | RejectCommand | ExpireCommand | TrimCommand | TrimTenantsCommand |
-  SettingsCommand | NodeCommand | NodeRemoveCommand | ClusterVersionCommand
+  SettingsCommand | NodeCommand | NodeRemoveCommand | ClusterVersionCommand | AccessCommand | TokensUsedCommand
 
 /** Settings of the whole cluster, stored in the database. */
 export interface Settings {

@@ -1,5 +1,6 @@
 import type { FastifyInstance, RouteOptions } from 'fastify'
 import fp from 'fastify-plugin'
+import access from './access/index.ts'
 import readChanges from './changes/read.ts'
 import writeChanges from './changes/write.ts'
 import cluster from './cluster/index.ts'
@@ -24,7 +25,7 @@ import whoami from './whoami.ts'
 /** In the order of the OpenAPI document. */
 const groups = [
   metrics, health, queue, locks, writeChanges, readChanges, tenants, collections, usage, keys, history, transactions,
-  imports, promotions, reach, receipts, downloads, cluster, whoami,
+  imports, promotions, reach, receipts, downloads, cluster, whoami, access,
 ]
 
 /** Registers the route groups. Each group is encapsulated, so its hooks and decorators do not affect another group. */

@@ -2,7 +2,9 @@ import type { Database } from '../../storage/database/database.ts'
 import type { Change } from '../../storage/rows/change.ts'
 import { isDecimal } from '../../model/names.ts'
 import { Problem } from '../../model/problem.ts'
-import type { Identification } from './authenticator.ts'
+import type { Permissions, Standing } from './permissions.ts'
+import type { Principal } from './principal.ts'
+import { usePrecisionMs, type TokenUses } from './token-uses.ts'
 import type { RouteRule } from './rules.ts'
 import { allRights, describeRole, noRights, Rights, type DataRole, type Grant } from './rights.ts'
 import { FeedView, type View } from './view.ts'
@@ -46,13 +48,13 @@ export interface Access {
    */
   assertWritesParent: (reference: string, pointer?: string) => void
   /**
-   * Returns the filter for the changes that the caller can read. Null if access control is disabled.
+   * Returns the filter for the changes that the caller can read.
    *
    * @param tenant id of the requested tenant, or null for all tenants
    * @param known the `readRightsHash` from an earlier response, if the request contains it
    * @throws Problem RIGHTS_CHANGED when the caller now has different read permissions
    */
-  view: (tenant: number | null, known?: string) => View | null
+  view: (tenant: number | null, known?: string) => View
 }
 
 /** The rights of a caller whose credentials were revoked. */
@@ -60,31 +62,45 @@ const revokedRights = new Rights(noRights)
 
 const fullRights = new Rights(allRights)
 
-/** The permissions of each caller when access control is disabled. */
-export const fullAccess: Access = {
-  identity: null,
-  isAdmin: true,
-  seesAll: true,
-  writesAll: true,
-  grant: allRights,
-  readRightsHash: fullRights.readRightsHash,
-  can: () => true,
-  seesTenant: () => true,
-  seesChange: () => true,
-  assert: () => {},
-  assertWritesParent: () => {},
-  view (tenant, known) {
-    if (tenant === null) assertSameRights(null, fullRights, known)
-    return null
-  },
+/**
+ * Returns the permissions of each caller while access control is disabled.
+ *
+ * @param isOn returns true when access control has been enabled, which ends all reads
+ */
+export function openAccess (isOn: () => boolean): Access {
+  const view: View = {
+    isVisible: null,
+    isAccessChange: null,
+    revokedProblem: () => isOn() ? new Problem('RIGHTS_CHANGED', { identity: null }) : null,
+    accessChangeProblem: (revision) => new Problem('RIGHTS_CHANGED', { identity: null, revision }),
+  }
+  return {
+    identity: null,
+    isAdmin: true,
+    seesAll: true,
+    writesAll: true,
+    grant: allRights,
+    readRightsHash: fullRights.readRightsHash,
+    can: () => true,
+    seesTenant: () => true,
+    seesChange: () => true,
+    assert: () => {},
+    assertWritesParent: () => {},
+    view (tenant, known) {
+      if (tenant === null) assertSameRights(null, fullRights, known)
+      return view
+    },
+  }
 }
 
 export interface CallerContext {
   database: () => Database
-  /** Returns the current rights of an identity. */
-  rightsOf: (identity: string | null) => Rights
-  /** Authentication schemes for the `WWW-Authenticate` header. */
-  schemes: readonly string[]
+  permissions: Permissions
+  uses: TokenUses
+  /** Requests a check of all readers at this time. */
+  recheckAt: (time: number) => void
+  /** Returns the authentication schemes for the `WWW-Authenticate` header. */
+  schemes: () => string[]
   /** Receives the problem of each rejected request, so that the metrics can count it. */
   onDenied: (problem: Problem) => void
 }
@@ -92,25 +108,64 @@ export interface CallerContext {
 /**
  * The caller of one request, when access control is enabled. Each check uses the current credentials and policy,
  * because they can change while a request sends its body or waits for a revision.
+ *
+ * The end of a credential or of the lease causes errors, but hides no data. A response would otherwise be incomplete.
  */
 export class Caller implements Access {
   readonly identity: string | null
-  readonly #identification: Identification
+  readonly principal: Principal
   readonly #context: CallerContext
 
-  constructor (identification: Identification, context: CallerContext) {
-    this.identity = identification.identity
-    this.#identification = identification
+  constructor (principal: Principal, context: CallerContext) {
+    this.identity = principal.identity
+    this.principal = principal
     this.#context = context
   }
 
   /** Returns the same caller, but the metrics do not count its denials. */
   uncounted (): Caller {
-    return new Caller(this.#identification, { ...this.#context, onDenied: () => {} })
+    return new Caller(this.principal, { ...this.#context, onDenied: () => {} })
+  }
+
+  /** Null if the credentials were revoked. */
+  get standing (): Standing | null {
+    return this.#context.permissions.standingOf(this.principal)
   }
 
   get #rights (): Rights {
-    return this.#identification.isValid() ? this.#context.rightsOf(this.identity) : revokedRights
+    return this.#rightsOf(this.standing)
+  }
+
+  #rightsOf (standing: Standing | null): Rights {
+    if (standing === null) return revokedRights
+    const { rights, withoutLease } = standing
+    return withoutLease === null || this.#context.permissions.lease.isValid ? rights : withoutLease
+  }
+
+  /** Returns the problem if a token has expired or needs the lease. Otherwise, records the use of the token. */
+  #endProblem (standing: Standing | null): Problem | null {
+    if (standing === null || standing.withoutLease !== null) return null
+    const { permissions: { lease }, uses } = this.#context
+    const { now } = lease
+    if (now >= standing.expiresAt) return new Problem('CREDENTIAL_EXPIRED', { expiredAt: new Date(standing.expiresAt).toISOString() })
+    if (!lease.isValid) return lease.problem
+    if (standing.token !== undefined) uses.add(standing.token, now)
+    return null
+  }
+
+  /** @throws Problem CREDENTIAL_EXPIRED, NOT_READY */
+  #checkedRights (): Rights {
+    const { standing } = this
+    const problem = this.#endProblem(standing)
+    if (problem === null) return this.#rightsOf(standing)
+    this.#context.onDenied(problem)
+    throw problem
+  }
+
+  /** True if a rule gives the caller more than the files, but does not apply because the lease has ended. */
+  get #lacksRule (): boolean {
+    const { standing } = this
+    return standing !== null && !standing.rights.equals(this.#rightsOf(standing))
   }
 
   get #visibility (): Visibility {
@@ -126,7 +181,9 @@ export class Caller implements Access {
   }
 
   get writesAll (): boolean {
-    return this.#rights.coversAll('write')
+    // Writes skip `assert` for such a caller, and an upload can last longer than its token.
+    const { standing } = this
+    return this.#rightsOf(standing).coversAll('write') && this.#endProblem(standing) === null
   }
 
   get grant (): Grant {
@@ -158,15 +215,19 @@ export class Caller implements Access {
     if (rule.tenant === 'path') return this.assert(rule.role, (params as { tenant: string }).tenant)
     if (rule.tenant === 'parent') return this.assertWritesParent((params as { tenant: string }).tenant)
     const { role } = rule
-    if (role === 'any' ? this.#rights.isNone : role !== 'open' && !this.#rights.has(role)) throw this.#denied(role, null)
+    const rights = this.#checkedRights()
+    if (role === 'any' ? rights.isNone : role !== 'open' && !rights.has(role)) throw this.#denied(role, null)
+    // The response would lack the tenants of the rule.
+    if (rule.tenant === 'visible' && !rights.coversAll('read') && this.#lacksRule) throw this.#denied(role, null)
   }
 
   assert (role: DataRole, reference: string | undefined, pointer?: string): void {
-    if (this.#rights.coversAll(role)) return
+    const rights = this.#checkedRights()
+    if (rights.coversAll(role)) return
     if (reference === undefined) throw this.#denied(role, '*', pointer)
     // Rights refer to names, so an id is replaced with the current name of its tenant.
     const name = this.#context.database().catalog.tenant(reference)?.name ?? reference
-    if (!this.#rights.covers(role, name)) throw this.#denied(role, reference, pointer)
+    if (!rights.covers(role, name)) throw this.#denied(role, reference, pointer)
   }
 
   assertWritesParent (reference: string, pointer?: string): void {
@@ -186,18 +247,35 @@ export class Caller implements Access {
       rights,
       catalog: () => this.#context.database().catalog,
       tenant,
-      isValid: () => this.#identification.isValid() && this.#rights.equals(rights),
+      callerProblem: () => this.#readerProblem(rights),
     })
   }
 
+  /** @param rights the rights at the start of the read */
+  #readerProblem (rights: Rights): Problem | null {
+    const { standing } = this
+    const { permissions: { lease }, recheckAt } = this.#context
+    if (standing === null || !this.#rightsOf(standing).equals(rights)) {
+      return this.#lacksRule ? lease.problem : new Problem('RIGHTS_CHANGED', { identity: this.identity })
+    }
+    const problem = this.#endProblem(standing)
+    // An open stream also counts as a use of its token.
+    if (problem === null && standing.withoutLease === null) {
+      recheckAt(Math.min(standing.expiresAt, lease.now + usePrecisionMs))
+    }
+    return problem
+  }
+
   #denied (role: string, tenant: string | null, pointer?: string): Problem {
-    const { schemes, onDenied } = this.#context
-    const { certificate } = this.#identification
+    const { permissions, onDenied } = this.#context
+    if (this.#lacksRule) return permissions.lease.problem
+    const schemes = this.#context.schemes()
+    const certificate = this.principal.kind === 'anonymous' ? this.principal.certificate : undefined
     const reason = this.identity === null
       ? `anonymous callers do not have ${describeRole(role, tenant)}`
-      : this.#identification.isValid() ? null : 'the credentials are no longer valid'
+      : this.standing !== null ? null : 'the credentials are no longer valid'
     const problem = reason !== null && schemes.length > 0
-      ? new Problem('UNAUTHENTICATED', { reason, schemes: [...schemes], certificate }, { pointer: pointer || undefined })
+      ? new Problem('UNAUTHENTICATED', { reason, schemes, certificate }, { pointer: pointer || undefined })
       : new Problem('FORBIDDEN', { identity: this.identity, role, tenant, certificate }, { pointer: pointer || undefined })
     onDenied(problem)
     return problem

@@ -1,26 +1,23 @@
+import type { TLSSocket } from 'node:tls'
 import type { FastifyRequest } from 'fastify'
+import { secretPrefix, tokenIdentity } from '../../model/access.ts'
 import { Problem } from '../../model/problem.ts'
 import { authorizationOf } from '../http/feed-cookie.ts'
 import type { ClientCertificate } from '../tls/client-certificate.ts'
 import { clientNetwork, FailureLimiter } from './failure-limiter.ts'
 import { Passwords, type Hashes } from './passwords.ts'
+import type { Permissions } from './permissions.ts'
+import { anonymous, type Credential, type Principal, type Verifier } from './principal.ts'
 import { digestOf, type Tokens } from './tokens.ts'
-
-/** The caller of a request, according to its credentials. */
-export interface Identification {
-  /** Null for an anonymous caller. */
-  identity: string | null
-  /** Subject of the client certificate. Set only if the certificate contains no name that identifies the caller. */
-  certificate?: string
-  /** Returns true if the credentials are still valid. */
-  isValid: () => boolean
-}
 
 export interface AuthenticatorOptions {
   /** Returns the current password hashes. Null without a password file. */
   hashes: (() => Hashes) | null
   /** Returns the current tokens. Null without a token file. */
   tokens: (() => Tokens) | null
+  permissions: Permissions
+  /** Returns true if the cluster has replicated tokens. */
+  isReplicated: () => boolean
   /** Failed attempts allowed per minute from one address. */
   failuresMax: number
 }
@@ -34,7 +31,7 @@ const nameLimitFactor = 10
 /** Maximum length of an identity. The failure limiter truncates longer names, to limit its memory usage. */
 const nameCharactersMax = 256
 
-const anonymous: Identification = { identity: null, isValid: () => true }
+type FilePrincipal = Extract<Principal, { kind: 'file' }>
 
 /**
  * Identifies the caller of a request. The Authorization header takes precedence over the client certificate. Invalid
@@ -42,32 +39,40 @@ const anonymous: Identification = { identity: null, isValid: () => true }
  * rate limited, so an attacker who tries many passwords cannot lock out an active user.
  */
 export class Authenticator {
-  /** Authentication schemes for the `WWW-Authenticate` header. */
-  readonly schemes: string[]
+  /** Verifies the bearer tokens that are neither in the files nor in the cluster. */
+  verifier: Verifier = () => null
   readonly #options: AuthenticatorOptions
   readonly #passwords: Passwords
   readonly #addressLimiter: FailureLimiter
   readonly #nameLimiter: FailureLimiter
 
   constructor (options: AuthenticatorOptions) {
-    const { hashes, tokens, failuresMax } = options
+    const { hashes, failuresMax } = options
     this.#options = options
-    this.schemes = [...hashes === null ? [] : ['Basic'], ...tokens === null ? [] : ['Bearer']]
     this.#passwords = new Passwords(hashes ?? (() => new Map()))
     this.#addressLimiter = new FailureLimiter(failuresMax)
     this.#nameLimiter = new FailureLimiter(failuresMax * nameLimitFactor)
   }
 
-  /** @throws Problem UNAUTHENTICATED for invalid credentials; TOO_MANY_ATTEMPTS if a limit prevented the check */
-  identify (request: FastifyRequest): Identification | Promise<Identification> {
+  /** Authentication schemes for the `WWW-Authenticate` header. */
+  get schemes (): string[] {
+    const { hashes, tokens, isReplicated } = this.#options
+    return [...hashes === null ? [] : ['Basic'], ...tokens === null && !isReplicated() ? [] : ['Bearer']]
+  }
+
+  /**
+   * @throws Problem UNAUTHENTICATED for invalid credentials; TOO_MANY_ATTEMPTS if a limit prevented the check;
+   * NOT_READY if the tokens of this node may be outdated
+   */
+  identify (request: FastifyRequest): Principal | Promise<Principal> {
     const authorization = authorizationOf(request)
     // Without password and token files, only client certificates identify callers.
     if (authorization === undefined || this.schemes.length === 0) {
       const { clientCertificate } = request
       if (clientCertificate === null) return anonymous
       const identity = certificateIdentity(clientCertificate)
-      if (identity === null) return { ...anonymous, certificate: clientCertificate.subject }
-      return { identity, isValid: () => true }
+      if (identity === null) return { kind: 'anonymous', identity, certificate: clientCertificate.subject }
+      return { kind: 'certificate', identity, validUntil: () => Date.parse((request.raw.socket as TLSSocket).getPeerCertificate()?.valid_to) || 0 }
     }
     const [, scheme = '', credentials = ''] = /^([A-Za-z]+) +(\S+) *$/.exec(authorization) ?? []
     const address = clientNetwork(request.ip)
@@ -76,28 +81,66 @@ export class Authenticator {
     throw this.#unauthenticated('the Authorization header is malformed or has an unsupported scheme')
   }
 
-  #bearer (token: string, address: string): Identification {
-    const { tokens } = this.#options
+  #bearer (token: string, address: string): Principal | Promise<Principal> {
+    const { tokens, permissions: { lease }, isReplicated } = this.#options
     const digest = digestOf(token)
     const identity = tokens?.().identityOf(digest) ?? null
-    if (identity !== null) return { identity, isValid: () => tokens!().identityOf(digest) === identity }
-    throw this.#countFailure(address, 'the token is invalid')
+    if (identity !== null) return { kind: 'file', identity, isValid: () => tokens!().identityOf(digest) === identity }
+    if (token.startsWith(secretPrefix)) {
+      const hash = digest.toString('hex')
+      // This node may not have applied the creation of the token yet.
+      return (lease.isValid ? this.#replicated(hash) : null) ??
+        this.#whenCurrent(() => this.#replicated(hash) ?? this.#accept(null, address))
+    }
+    const needsLease = isReplicated() && !lease.isValid
+    return needsLease ? this.#whenCurrent(() => this.#verify(token, address)) : this.#verify(token, address)
   }
 
-  #basic (credentials: string, address: string): Identification | Promise<Identification> {
+  async #whenCurrent (identify: () => Principal | Promise<Principal>): Promise<Principal> {
+    const { lease } = this.#options.permissions
+    if (!await lease.renew()) throw lease.problem
+    return identify()
+  }
+
+  #replicated (hash: string): Principal | null {
+    const token = this.#options.permissions.records.tokenByHash(hash)
+    return token === undefined ? null : { kind: 'token', identity: tokenIdentity(token.name), hash }
+  }
+
+  #verify (token: string, address: string): Principal | Promise<Principal> {
+    const reject = (error: unknown): never => {
+      const isFailure = error instanceof Problem && error.code === 'UNAUTHENTICATED'
+      throw isFailure ? this.#countFailure(address, (error as Problem<'UNAUTHENTICATED'>).params.reason) : error
+    }
+    let found
+    try {
+      found = this.verifier(token)
+    } catch (error) {
+      return reject(error)
+    }
+    if (found instanceof Promise) return found.then((each) => this.#accept(each, address), reject)
+    return this.#accept(found, address)
+  }
+
+  #accept (credential: Credential | null, address: string): Principal {
+    if (credential === null) throw this.#countFailure(address, 'the token is invalid')
+    return { kind: 'issuer', identity: credential.identity, credential }
+  }
+
+  #basic (credentials: string, address: string): Principal | Promise<Principal> {
     const [, name = null, password = ''] = /^([^:]*):(.*)$/s.exec(Buffer.from(credentials, 'base64').toString()) ?? []
     if (name === null) throw this.#unauthenticated('the Basic credentials have no colon between user name and password')
     const { hashes } = this.#options
     if (hashes === null) throw this.#countFailure(address, 'this node accepts only bearer tokens')
     const hash = hashes().get(name)
-    const identification = { identity: name, isValid: () => hash !== undefined && hashes().get(name) === hash }
+    const identification: FilePrincipal = { kind: 'file', identity: name, isValid: () => hash !== undefined && hashes().get(name) === hash }
     if (this.#passwords.isCached(name, password)) return identification
     return this.#checkPassword(identification, name, password, address)
   }
 
   async #checkPassword (
-    identification: Identification, name: string, password: string, address: string
-  ): Promise<Identification> {
+    identification: FilePrincipal, name: string, password: string, address: string
+  ): Promise<Principal> {
     const isNew = !this.#passwords.isPending(name, password)
     const limitedName = name.slice(0, nameCharactersMax)
     if (isNew) {

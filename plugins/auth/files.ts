@@ -71,6 +71,11 @@ export class AuthFiles {
     return [...new Set(names)].sort()
   }
 
+  /** Returns true if a password or a token in the files has this name. */
+  hasCredentials (name: string): boolean {
+    return this.passwords.value.has(name) || this.tokens.value.identities().has(name)
+  }
+
   /**
    * Loads all files, and starts to poll them for changes.
    *

@@ -1,14 +1,20 @@
 import type { FastifyInstance, FastifyRequest } from 'fastify'
 import fp from 'fastify-plugin'
+import { secretPrefix } from '../../model/access.ts'
 import { Problem } from '../../model/problem.ts'
 import type { CheckedRequest } from '../http/fast-path/index.ts'
-import { Caller, fullAccess, type Access, type CallerContext } from './access.ts'
-import { Authenticator, type Identification } from './authenticator.ts'
+import { Caller, openAccess, type Access, type CallerContext } from './access.ts'
+import { Alarm } from './alarm.ts'
+import { Authenticator } from './authenticator.ts'
 import { AuthFiles } from './files.ts'
 import { hostCheck, isLocal } from './host-check.ts'
+import { Lease } from './lease.ts'
 import { authMetrics, type DeniedCounts } from './metrics.ts'
+import { Permissions } from './permissions.ts'
+import { anonymous, localIdentity, type Principal, type Verifier } from './principal.ts'
 import { allRights, type Grant } from './rights.ts'
 import { ruleOf, type RouteRule, type RouteWithRule } from './rules.ts'
+import { TokenUses } from './token-uses.ts'
 
 declare module 'fastify' {
   interface FastifyInstance {
@@ -21,8 +27,12 @@ declare module 'fastify' {
 }
 
 export interface AccessControl {
-  /** True if access control is enabled. */
-  isOn: boolean
+  /** True if access control is enabled. It can become true at any time. */
+  readonly isOn: boolean
+  /** True if access control is enabled for the whole cluster, and not only by the files of this node. */
+  readonly isReplicated: boolean
+  permissions: Permissions
+  uses: TokenUses
   routes: readonly RouteWithRule[]
   /** Returns the permissions of the caller. */
   of: (request: Pick<FastifyRequest, 'caller'>) => Access
@@ -32,10 +42,13 @@ export interface AccessControl {
    * @throws Problem FORBIDDEN, UNAUTHENTICATED
    */
   recheck: (request: CheckedRequest) => void
-  /** Returns the permissions of all known callers, starting with anonymous callers. */
+  /** Returns the permissions of anonymous callers, and of the callers with credentials in files or certificates. */
   list: () => (Grant & { identity: string | null })[]
   /** Calls the listener after each change of credentials or rights. Returns a function that removes the listener. */
   onChange: (listener: () => void) => () => void
+  /** Calls the listeners. Call this if `Credential.isValid` can have changed without a change of a record. */
+  recheckReaders: () => void
+  setVerifier: (verifier: Verifier) => void
   /** Reloads the password, token and policy files. */
   reload: () => Promise<void>
   /** Identifies the loaded content of these files, by the name of their setting. */
@@ -44,35 +57,80 @@ export interface AccessControl {
 
 /** Authenticates callers and checks their permissions. Throws an error if a later route has no access rule. */
 async function auth (app: FastifyInstance): Promise<void> {
-  const { config } = app
+  const { config, database } = app
   const routes: RouteWithRule[] = []
   const listeners = new Set<() => void>()
-  const denied: DeniedCounts = { UNAUTHENTICATED: 0, FORBIDDEN: 0, TOO_MANY_ATTEMPTS: 0, HOST_NOT_ALLOWED: 0 }
-  const files = new AuthFiles(config, app.log, () => { for (const listener of listeners) listener() })
-  const isOn = files.isConfigured
+  const denied: DeniedCounts = {
+    UNAUTHENTICATED: 0, CREDENTIAL_EXPIRED: 0, FORBIDDEN: 0, TOO_MANY_ATTEMPTS: 0, HOST_NOT_ALLOWED: 0,
+  }
+  const files = new AuthFiles(config, app.log, onRightsChange)
+  const { passwords, tokens, isConfigured: hasFiles } = files
+  const lease = new Lease(config.authStaleSeconds)
+  const permissions = new Permissions(files, () => database.access, lease)
+  const alarm = new Alarm(() => lease.now, recheckReaders)
+  const isReplicated = (): boolean => database.access.isEnabled || lease.cluster?.hasJoinedSecured === true
+  const isOn = (): boolean => hasFiles || isReplicated()
+  const authenticator = new Authenticator({
+    hashes: passwords.isConfigured ? () => passwords.value : null,
+    tokens: tokens.isConfigured ? () => tokens.value : null,
+    permissions,
+    isReplicated,
+    failuresMax: config.authFailuresMax,
+  })
+  const context: CallerContext = {
+    database: () => database,
+    permissions,
+    uses: new TokenUses(),
+    recheckAt: (time) => alarm.set(time),
+    schemes: () => authenticator.schemes,
+    onDenied: ({ code }) => { if (code in denied) denied[code as keyof DeniedCounts]++ },
+  }
+  const fullAccess = openAccess(isOn)
+  // A request has no caller if it started while access control was disabled.
+  const anonymousCaller = new Caller(anonymous, context)
+
+  function recheckReaders (): void {
+    for (const listener of listeners) listener()
+  }
+
+  function onRightsChange (): void {
+    permissions.forget()
+    recheckReaders()
+  }
+
+  database.onAccessChange(onRightsChange)
   app.addHook('onRoute', (route) => { routes.push(ruleOf(route)) })
+  app.addHook('onClose', async () => {
+    alarm.close()
+    await files.close()
+  })
   authMetrics(app.metrics.registry, denied, files.counts)
   app.decorateRequest('caller', null)
   app.decorate('access', {
-    isOn,
+    get isOn () { return isOn() },
+    get isReplicated () { return isReplicated() },
     routes,
-    of (request) {
-      if (!isOn) return fullAccess
-      if (request.caller === null) throw new Error('an open route cannot check the permissions of its caller')
-      return request.caller
-    },
-    recheck (request) {
-      request.caller?.authorize(request.routeOptions.config as RouteRule, request.params)
+    permissions,
+    uses: context.uses,
+    of: (request) => isOn() ? request.caller ?? anonymousCaller : fullAccess,
+    recheck ({ caller, routeOptions, params }) {
+      if (!isOn()) return
+      const rule = routeOptions.config as Partial<RouteRule>
+      // A request for an unknown route has no rule.
+      if (rule.role !== undefined && rule.role !== 'open') (caller ?? anonymousCaller).authorize(rule as RouteRule, params)
     },
     list () {
-      if (!isOn) return [{ identity: null, ...allRights }]
-      const { identities, policy: { value: policy } } = files
-      return [null, ...identities].map((identity) => ({ identity, ...policy.rightsOf(identity).grant }))
+      if (!isOn()) return [{ identity: null, ...allRights }]
+      const inRules = [...database.access.rules.keys()].flatMap((subject) => localIdentity(subject) ?? [])
+      const names = [...new Set([...files.identities, ...inRules])].sort()
+      return [null, ...names].map((identity) => ({ identity, ...permissions.ofLocal(identity).rights.grant }))
     },
     onChange (listener) {
       listeners.add(listener)
       return () => { listeners.delete(listener) }
     },
+    recheckReaders,
+    setVerifier (verifier) { authenticator.verifier = verifier },
     reload: () => files.reload(),
     fileDigests: () => files.digests,
   })
@@ -80,10 +138,12 @@ async function auth (app: FastifyInstance): Promise<void> {
   const hostProblem = hostCheck({
     allowedHosts, listenHost: tlsCert === '' ? host : httpHost, isAllowedOrigin: app.cors.isAllowed,
   })
-  if (isOn) await authenticate(app, files, denied)
+  if (hasFiles) await openFiles(app, files)
+  else if (isOn()) app.log.info('access control enabled')
   else logOpenAccess(app)
+  addAuthHooks(app, authenticator, context)
   app.addHook('onRequest', function checkHost (request, _reply, next) {
-    const isAnonymous = isOn ? request.caller?.identity === null : !isOpen(request)
+    const isAnonymous = isOn() ? request.caller?.identity === null : !isOpen(request)
     const problem = isAnonymous ? hostProblem(request) : null
     if (problem === null) return next()
     denied.HOST_NOT_ALLOWED++
@@ -91,21 +151,9 @@ async function auth (app: FastifyInstance): Promise<void> {
   })
 }
 
-async function authenticate (app: FastifyInstance, files: AuthFiles, denied: DeniedCounts): Promise<void> {
+async function openFiles (app: FastifyInstance, files: AuthFiles): Promise<void> {
   await files.open(app.config.clientCa !== '')
-  app.addHook('onClose', () => files.close())
   const { passwords, tokens, policy } = files
-  const authenticator = new Authenticator({
-    hashes: passwords.isConfigured ? () => passwords.value : null,
-    tokens: tokens.isConfigured ? () => tokens.value : null,
-    failuresMax: app.config.authFailuresMax,
-  })
-  addAuthHooks(app, authenticator, {
-    database: () => app.database,
-    rightsOf: (identity) => policy.value.rightsOf(identity),
-    schemes: authenticator.schemes,
-    onDenied: ({ code }) => { if (code in denied) denied[code as keyof DeniedCounts]++ },
-  })
   const paths = [passwords, tokens, policy].filter(({ isConfigured }) => isConfigured).map(({ path }) => path)
   app.log.info({ paths }, `access control enabled${policy.isConfigured ? '' : ', authenticated callers have full access'}`)
 }
@@ -115,20 +163,29 @@ function isOpen ({ is404, routeOptions: { config } }: FastifyRequest): boolean {
 }
 
 function addAuthHooks (app: FastifyInstance, authenticator: Authenticator, context: CallerContext): void {
+  const { access } = app
   // Runs before the body is read.
   app.addHook('onRequest', function identify (request, _reply, next) {
-    if (isOpen(request)) return next()
-    let identification
-    try {
-      identification = authenticator.identify(request)
-    } catch (error) {
-      return reject(error as Error)
-    }
-    // Most callers are identified without a promise, which makes their requests faster.
-    if (identification instanceof Promise) identification.then(accept, reject)
-    else accept(identification)
+    // Another node may have issued the first token of the cluster a moment ago.
+    const mayBeBehind = !access.isReplicated && request.headers.authorization?.startsWith(`Bearer ${secretPrefix}`) === true &&
+      !isOpen(request) && authenticator.schemes.length === 0
+    if (mayBeBehind) context.permissions.lease.renew().then(start, next)
+    else start()
 
-    function accept (found: Identification): void {
+    function start (): void {
+      if (!access.isOn || isOpen(request)) return next()
+      let principal
+      try {
+        principal = authenticator.identify(request)
+      } catch (error) {
+        return reject(error as Error)
+      }
+      // Most callers are identified without a promise, which makes their requests faster.
+      if (principal instanceof Promise) principal.then(accept, reject)
+      else accept(principal)
+    }
+
+    function accept (found: Principal): void {
       if (found.identity !== null) request.log = request.log.child({ identity: found.identity })
       request.caller = new Caller(found, context)
       next()
@@ -139,10 +196,10 @@ function addAuthHooks (app: FastifyInstance, authenticator: Authenticator, conte
       next(error)
     }
   })
-  app.addCheck(app.access.recheck)
+  app.addCheck(access.recheck)
   // Permissions may have changed while the body was received.
-  app.addHook('preValidation', (request, _reply, next) => {
-    if (request.body !== undefined) app.access.recheck(request)
+  app.addHook('preValidation', function recheck (request, _reply, next) {
+    if (request.body !== undefined) access.recheck(request)
     next()
   })
 }

@@ -3,7 +3,7 @@ import { counter } from '../metrics/collectors.ts'
 import type { ReloadCounts } from './files.ts'
 
 /** Number of rejected requests for each error code. */
-export type DeniedCounts = Record<'UNAUTHENTICATED' | 'FORBIDDEN' | 'TOO_MANY_ATTEMPTS' | 'HOST_NOT_ALLOWED', number>
+export type DeniedCounts = Record<'UNAUTHENTICATED' | 'CREDENTIAL_EXPIRED' | 'FORBIDDEN' | 'TOO_MANY_ATTEMPTS' | 'HOST_NOT_ALLOWED', number>
 
 export function authMetrics (registry: Registry, denied: DeniedCounts, reloads: ReloadCounts): void {
   counter(registry, 'changewell_auth_denied_total', 'Requests rejected by authentication or authorization, by error code', ['code'], () => (

@@ -1,21 +1,13 @@
 import { createHash } from 'node:crypto'
+import type { Grant } from '../../model/access.ts'
 import { segmentsMax } from '../../model/names.ts'
+import { intersectPatterns, patternCovers } from '../../model/tenant-pattern.ts'
+
+export type { Grant }
 
 /** Roles that are granted on tenants. */
 export type DataRole = 'read' | 'write'
 export type Role = DataRole | 'admin' | 'metrics'
-
-/** Rights as written in the policy file. */
-export interface Grant {
-  /**
-   * Names of the tenants on which the role is granted. The role also applies to the child tenants of these tenants. `*`
-   * stands for all tenants and for changes without a tenant.
-   */
-  read: readonly string[]
-  write: readonly string[]
-  admin: boolean
-  metrics: boolean
-}
 
 /** The rights of one identity. A right refers to a tenant by name, and the tenant does not have to exist. */
 export class Rights {
@@ -27,12 +19,15 @@ export class Rights {
    */
   readonly readRightsHash: string
   readonly #tenants: Record<DataRole, ReadonlySet<string>>
+  /** The entries of `#tenants` that contain a star. */
+  readonly #patterns: Record<DataRole, readonly string[]>
   readonly #serialized: string
 
   constructor ({ read, write, admin, metrics }: Grant) {
     this.admin = admin
     this.metrics = metrics
     this.#tenants = { read: new Set(read), write: new Set(write) }
+    this.#patterns = { read: read.filter((name) => name.includes('*')), write: write.filter((name) => name.includes('*')) }
     const readable = this.#tenants.read.has('*') ? ['*'] : [...this.#tenants.read].sort()
     this.readRightsHash = createHash('sha256').update(JSON.stringify(readable)).digest('base64url').slice(0, 16)
     this.#serialized = JSON.stringify(this.grant)
@@ -43,7 +38,7 @@ export class Rights {
     return this.#tenants[role].has('*')
   }
 
-  /** Returns true if the role is granted on this tenant or on one of its ancestors. */
+  /** Returns true if the role is granted on this tenant or on one of its ancestors. `name` can also be a pattern. */
   covers (role: DataRole, name: string): boolean {
     const names = this.#tenants[role]
     if (names.has('*') || names.has(name)) return true
@@ -51,7 +46,24 @@ export class Rights {
     for (let end = 0, left = segmentsMax; left > 0 && (end = name.indexOf('/', end + 1)) !== -1; left--) {
       if (names.has(name.slice(0, end))) return true
     }
-    return false
+    return this.#patterns[role].some((pattern) => patternCovers(pattern, name))
+  }
+
+  /** Describes the first right of a grant that these rights do not include. Returns null if they include all. */
+  missingFrom (grant: Grant): string | null {
+    for (const role of ['read', 'write'] as const) {
+      const missing = grant[role].find((name) => !this.covers(role, name))
+      if (missing !== undefined) return describeRole(role, missing)
+    }
+    const missing = (['admin', 'metrics'] as const).find((role) => grant[role] && !this[role])
+    return missing === undefined ? null : describeRole(missing, null)
+  }
+
+  /** Returns the part of a grant that these rights include. */
+  limit (grant: Grant): Grant {
+    const shared = (role: DataRole): string[] => grant[role].flatMap((name) => (
+      this.covers(role, name) ? [name] : [...this.#tenants[role]].flatMap((own) => intersectPatterns(name, own) ?? [])))
+    return { read: shared('read'), write: shared('write'), admin: grant.admin && this.admin, metrics: grant.metrics && this.metrics }
   }
 
   /** The tenant names on which the role is granted. */

@@ -23,6 +23,8 @@ declare module 'fastify' {
   interface FastifyContextConfig {
     role?: RouteRole
     tenant?: RouteRule['tenant']
+    /** True for the only route that can change access while authentication is off. */
+    enablesAuth?: true
   }
 }
 

@@ -15,6 +15,7 @@ export class Tokens {
    * token.
    */
   readonly #secret = randomBytes(32)
+  readonly #identities = new Set<string>()
 
   get size (): number {
     return this.#tokens.size
@@ -25,16 +26,18 @@ export class Tokens {
     const key = this.#key(digest)
     if (this.#tokens.has(key)) return false
     this.#tokens.set(key, { digest, identity })
+    this.#identities.add(identity)
     return true
   }
 
   identityOf (digest: Buffer): string | null {
+    if (this.#tokens.size === 0) return null
     const found = this.#tokens.get(this.#key(digest))
     return found !== undefined && timingSafeEqual(found.digest, digest) ? found.identity : null
   }
 
-  identities (): Iterable<string> {
-    return new Set([...this.#tokens.values()].map(({ identity }) => identity))
+  identities (): ReadonlySet<string> {
+    return this.#identities
   }
 
   #key (digest: Buffer): string {

@@ -16,7 +16,7 @@ export interface View {
    */
   isAccessChange: ((change: Change) => boolean) | null
   /**
-   * Returns a problem if the rights or credentials of the reader have changed, or if the requested tenant is now
+   * Returns a problem if the rights of the reader have changed, its credentials have ended, or the requested tenant is
    * hidden. If this function returns a problem, the reader must stop. Call this function before you send data after a
    * wait, and after each change of rights or tenants.
    */
@@ -31,8 +31,8 @@ export interface FeedViewOptions {
   catalog: () => Catalog
   /** Id of the requested tenant, which the reader can see. Null if the request is for all tenants. */
   tenant: number | null
-  /** Returns true if credentials and rights are unchanged since the request started. */
-  isValid: () => boolean
+  /** Returns null if the credentials are valid, and the rights are unchanged since the request started. */
+  callerProblem: () => Problem | null
 }
 
 /** Applies `Visibility` to a feed, with the rights that the reader had at the start of the request. */
@@ -56,10 +56,10 @@ export class FeedView implements View {
   }
 
   revokedProblem (): Problem | null {
-    const { identity, rights, catalog, tenant, isValid } = this.#options
+    const { identity, rights, catalog, tenant, callerProblem } = this.#options
     const requested = tenant === null ? null : catalog().tenantById(tenant)
     const isHidden = requested !== null && !rights.covers('read', requested.name)
-    return isValid() && !isHidden ? null : new Problem('RIGHTS_CHANGED', { identity })
+    return isHidden ? new Problem('RIGHTS_CHANGED', { identity }) : callerProblem()
   }
 
   accessChangeProblem (revision: number): Problem {

@@ -1,3 +1,4 @@
+import { patternIsBelow } from '../../model/tenant-pattern.ts'
 import type { Catalog } from '../../storage/rows/catalog.ts'
 import { previousNameOf, tenantNameOf, type Change } from '../../storage/rows/change.ts'
 import type { Rights } from './rights.ts'
@@ -45,7 +46,7 @@ export class Visibility {
     const [wasVisible, isVisible] = [rights.covers('read', before), rights.covers('read', after)]
     if (wasVisible || isVisible) return !(wasVisible && isVisible)
     // A rename also changes the names of child tenants, and the reader may have rights on a child tenant.
-    return [...rights.tenants('read')].some((name) => name.startsWith(`${before}/`) || name.startsWith(`${after}/`))
+    return [...rights.tenants('read')].some((name) => patternIsBelow(name, before) || patternIsBelow(name, after))
   }
 
   #isReadableNow (path: readonly number[]): boolean {

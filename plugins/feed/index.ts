@@ -21,7 +21,7 @@ async function changeFeed (app: FastifyInstance): Promise<void> {
     streamHeartbeatSeconds: config.streamHeartbeatSeconds,
     streamStallSeconds: config.streamStallSeconds,
     streamBufferBytesMax: config.streamBufferBytesMax,
-    isGuarded: app.access.isOn,
+    get isGuarded () { return app.access.isOn },
     renderProblem: (problem, framing) => renderInStream(app.renderProblem(problem).body, framing),
   })
   database.onChanges((published) => feed.publish(published))

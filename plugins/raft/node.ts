@@ -288,6 +288,16 @@ export class RaftNode implements Consensus {
     this.#router.pipeline.add(stage)
   }
 
+  /** The leader refuses a proposal from another node if this function returns a problem. */
+  checkForwarded (check: (proposal: Proposal) => Problem | null): void {
+    this.#router.forwardedRefusal = check
+  }
+
+  /** True if authentication was on when this node joined its cluster. */
+  get hasJoinedSecured (): boolean {
+    return this.#addressBook.joinResponse?.isSecured === true
+  }
+
   /** Call this when all stages are added. Until then, proposals wait for a leader, and the node connects to no peer. */
   start (): void {
     this.#isStarted = true

@@ -1,3 +1,8 @@
+import { auditRecordsMax } from '../../model/access.ts'
+import type { AccessRecords } from '../rows/access-records.ts'
+import { accessKey, auditKey, encodeAccessItem } from '../rows/access.ts'
+import { accessEffects, useEffects, type AccessEffects } from './access.ts'
+import { boundedDetails, memberEvent, settingsEvents, type AuditEvent } from './audit.ts'
 import { type AppliedConfiguration, encodeConfiguration, formatOf, type LostRange } from '../rows/meta.ts'
 import { metaKeys, nodeRowKey } from '../rows/keys.ts'
 import { reconfiguredNodes, leavingNode, updatedNode, type NodeRecord } from './nodes.ts'
@@ -5,11 +10,13 @@ import { firstClusterVersion } from '../../model/cluster-version.ts'
 import { Problem } from '../../model/problem.ts'
 import type { Staging } from './staging.ts'
 import type {
-  BootstrapCommand, ClusterVersionCommand, NodeCommand, NodeRemoveCommand, Settings, SettingsCommand,
+  AccessCommand, Audited, BootstrapCommand, ClusterVersionCommand, NodeCommand, NodeRemoveCommand, Settings,
+  SettingsCommand, TokensUsedCommand,
 } from '../../model/types.ts'
 
 export type ClusterCommand =
-  BootstrapCommand | SettingsCommand | NodeCommand | NodeRemoveCommand | ClusterVersionCommand
+  BootstrapCommand | SettingsCommand | NodeCommand | NodeRemoveCommand | ClusterVersionCommand | AccessCommand |
+  TokensUsedCommand
 
 /** Default settings. They also apply to settings that the data of an earlier release does not contain. */
 export const defaultSettings: Settings = {
@@ -30,11 +37,20 @@ export interface ClusterState {
   /** Null before the first configuration. */
   configuration: AppliedConfiguration | null
   nodes: Map<string, NodeRecord>
+  access: AccessRecords
+  /** 0 if the audit log is empty. */
+  lastAuditId: number
+}
+
+interface Staged {
+  state: Partial<Omit<ClusterState, 'nodes'>>
+  nodes: NodeRecord[]
+  access?: AccessEffects
 }
 
 /**
- * The cluster id and version, settings, Raft configuration and node list. Each command that changes this data runs in
- * its own batch. `publish` makes the changes visible at the end of the batch.
+ * The cluster id and version, settings, Raft configuration, node list, access records and audit log. Each command that
+ * changes this data runs in its own batch. `publish` makes the changes visible at the end of the batch.
  */
 export class Cluster {
   clusterId: string | null = null
@@ -43,18 +59,21 @@ export class Cluster {
   settings = defaultSettings
   configuration: AppliedConfiguration | null = null
   readonly nodes = new Map<string, NodeRecord>()
-  #staged: { state: Partial<Omit<ClusterState, 'nodes'>>, nodes: NodeRecord[] } = { state: {}, nodes: [] }
+  access: AccessRecords
+  lastAuditId = 0
+  #staged: Staged = { state: {}, nodes: [] }
 
   constructor (state: ClusterState) {
+    this.access = state.access
     this.replace(state)
   }
 
-  replace ({ clusterId, version, lostRanges, settings, configuration, nodes }: ClusterState): void {
-    Object.assign(this, { clusterId, version, lostRanges, settings, configuration })
+  replace ({ nodes, ...state }: ClusterState): void {
+    Object.assign(this, state)
     this.#setNodes(nodes)
   }
 
-  /** @throws Problem NODE_REMOVED, MEMBER_NOT_FOUND, LAST_VOTER, INVALID_FIELD */
+  /** @throws Problem NODE_REMOVED, MEMBER_NOT_FOUND, LAST_VOTER, INVALID_FIELD, and those of `accessEffects` */
   execute (staging: Staging, command: ClusterCommand): void {
     const { nodes, configuration } = this
     switch (command.kind) {
@@ -67,6 +86,7 @@ export class Cluster {
         const settings = { ...this.settings, ...command.settings }
         assertTimeouts(settings)
         this.#staged.state.settings = settings
+        this.#audit(staging, command, settingsEvents(this.settings, settings))
         return staging.put('meta', metaKeys.settings, Buffer.from(JSON.stringify(settings)))
       }
       case 'cluster-version': {
@@ -76,8 +96,11 @@ export class Cluster {
         staging.put('meta', metaKeys.format, Buffer.from(String(formatOf(command.version))))
         return staging.put('meta', metaKeys.clusterVersion, Buffer.from(String(command.version)))
       }
-      case 'node': return this.#put(staging, updatedNode(nodes, configuration, command, staging.position))
-      case 'node-remove': return this.#put(staging, leavingNode(nodes, configuration, command.id, staging.position))
+      case 'node': return this.#changeMember(staging, command, updatedNode(nodes, configuration, command, staging.position))
+      case 'node-remove':
+        return this.#changeMember(staging, command, leavingNode(nodes, configuration, command.id, staging.position))
+      case 'access': return this.#changeAccess(staging, command, accessEffects(this.access, command, this.lastAuditId))
+      case 'tokens-used': return this.#changeAccess(staging, {}, useEffects(this.access, command))
     }
   }
 
@@ -89,9 +112,11 @@ export class Cluster {
 
   /** Makes staged changes visible. Returns whether the node list, the configuration or the version changed. */
   publish (): boolean {
-    const { state, nodes } = this.#staged
+    const { state, nodes, access } = this.#staged
     this.#staged = { state: {}, nodes: [] }
     Object.assign(this, state)
+    for (const item of access?.deletes ?? []) this.access.delete(item)
+    for (const item of access?.puts ?? []) this.access.put(item)
     if (nodes.length > 0) this.#setNodes([...this.nodes, ...nodes.map((node) => [node.id, node] as const)])
     return nodes.length > 0 || state.configuration !== undefined || state.version !== undefined
   }
@@ -103,8 +128,33 @@ export class Cluster {
     for (const id of [...byId.keys()].sort()) this.nodes.set(id, byId.get(id)!)
   }
 
-  #put (staging: Staging, node: NodeRecord | null): void {
+  #changeMember (staging: Staging, command: Audited, node: NodeRecord | null): void {
     if (node === null) return
+    this.#put(staging, node)
+    this.#audit(staging, command, [memberEvent(this.nodes.get(node.id), node)])
+  }
+
+  #changeAccess (staging: Staging, command: Audited, effects: AccessEffects): void {
+    this.#staged.access = effects
+    for (const item of effects.deletes) staging.delete('catalog', accessKey(item))
+    for (const item of effects.puts) staging.put('catalog', accessKey(item), encodeAccessItem(item))
+    this.#audit(staging, command, effects.events)
+  }
+
+  #audit (staging: Staging, { author }: Audited, events: readonly AuditEvent[]): void {
+    // Nodes of version 1 would not store the records.
+    if (this.version === firstClusterVersion) return
+    const { timestamp, revision } = staging.position
+    for (const [at, { action, target, details, isAutomatic }] of events.entries()) {
+      const id = this.#staged.state.lastAuditId = this.lastAuditId + 1 + at
+      const identity = isAutomatic === true ? null : author ?? null
+      const audit = { id, timestamp, revision, identity, action, target, details: boundedDetails(details) }
+      staging.put('catalog', auditKey(id), encodeAccessItem({ audit }))
+      if (id > auditRecordsMax) staging.delete('catalog', auditKey(id - auditRecordsMax))
+    }
+  }
+
+  #put (staging: Staging, node: NodeRecord): void {
     this.#staged.nodes.push(node)
     staging.put('catalog', nodeRowKey(node.id), Buffer.from(JSON.stringify(node)))
   }

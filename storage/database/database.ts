@@ -1,5 +1,6 @@
 import { neededRequests, neededRows } from '../apply/command.ts'
 import { commandsOf, executeDryRun, executeEntries, lastTrimmed, splitRuns, type CommittedEntry } from '../apply/entries.ts'
+import type { AccessRecords } from '../rows/access-records.ts'
 import type { Catalog } from '../rows/catalog.ts'
 import { StoredChange } from '../rows/change.ts'
 import { Cluster } from '../apply/cluster.ts'
@@ -100,6 +101,7 @@ export class Database {
   #writingBytes = 0
   #changesListener: (changes: StoredChange[]) => void = () => {}
   readonly #nodesListeners: Array<() => void> = []
+  readonly #accessListeners: Array<() => void> = []
   readonly #restoreListeners: Array<() => void> = []
 
   private constructor (
@@ -149,6 +151,11 @@ export class Database {
 
   get settings (): Settings {
     return this.#cluster.settings
+  }
+
+  /** Tokens, rules and issuers. A restore replaces this object. */
+  get access (): AccessRecords {
+    return this.#cluster.access
   }
 
   /** The current Raft configuration. Null if none has been applied. */
@@ -228,6 +235,11 @@ export class Database {
   /** Called after a batch that changed the node list, the Raft configuration or the cluster version. */
   onNodesChange (listener: () => void): void {
     this.#nodesListeners.push(listener)
+  }
+
+  /** Called after a batch that changed `access.epoch`, and after a restore. */
+  onAccessChange (listener: () => void): void {
+    this.#accessListeners.push(listener)
   }
 
   /** Called after a successful restore. */
@@ -376,7 +388,9 @@ export class Database {
     this.#position = staging.position
     this.#store(staging)
     for (const mutation of staging.mutations) this.catalog.mutate(mutation)
+    const { epoch } = this.access
     const hasNodesChanged = this.#cluster.publish()
+    if (this.access.epoch !== epoch) for (const listener of this.#accessListeners) listener()
     if (staging.changes.length > 0) this.#changesListener(staging.changes)
     if (hasNodesChanged) for (const listener of this.#nodesListeners) listener()
     return outcomes
@@ -463,12 +477,12 @@ export class Database {
       await restoreRows(this.#gate.inner, rows)
       this.#setState(await readState(this.#gate.inner, this.#onUsageProgress))
     } catch (error) {
-      this.#setState(incompleteState())
+      this.#setState(incompleteState(this.access))
       throw error
     }
     this.cache.clear(this.revision)
     this.#gate.unblock()
-    for (const listener of this.#restoreListeners) listener()
+    for (const listener of [...this.#accessListeners, ...this.#restoreListeners]) listener()
   }
 
   /** Rejects new entries, waits until the current batch is stored, and opens the new rows. */

@@ -3,9 +3,11 @@ import type { Settings } from '../../model/types.ts'
 import { defaultSettings, type ClusterState } from '../apply/cluster.ts'
 import type { NodeRecord } from '../apply/nodes.ts'
 import { recoverValues } from '../engine/pending-values.ts'
+import { readAccessRecords, readLastAuditId } from '../read/access.ts'
 import { readCatalog, readGaps } from '../read/catalog.ts'
 import { readChanges } from '../read/history.ts'
 import { computeUsage, readUsage } from '../read/usage.ts'
+import { AccessRecords } from '../rows/access-records.ts'
 import { Catalog } from '../rows/catalog.ts'
 import type { HistoryGap } from '../rows/history-gap.ts'
 import { metaKeys, nodeRows } from '../rows/keys.ts'
@@ -59,13 +61,19 @@ export async function readState (store: Store, onProgress: (rows: number) => voi
       settings: decodeSettings(await store.get('meta', metaKeys.settings)),
       configuration: configuration === null ? null : decodeConfiguration(configuration),
       nodes: await readNodes(store),
+      access: await readAccessRecords(store),
+      lastAuditId: await readLastAuditId(store),
     },
     isIncomplete: false,
   }
 }
 
-/** Returns the empty state of a database whose restore was interrupted. */
-export function incompleteState (): DatabaseState {
+/**
+ * Returns the empty state of a database whose restore was interrupted.
+ *
+ * @param access the previous records. Without them, authentication would be off.
+ */
+export function incompleteState (access = new AccessRecords()): DatabaseState {
   return {
     catalogs: [new Catalog(), new Catalog()],
     position: { ...initialPosition },
@@ -80,6 +88,8 @@ export function incompleteState (): DatabaseState {
       settings: defaultSettings,
       configuration: null,
       nodes: new Map(),
+      access,
+      lastAuditId: 0,
     },
     isIncomplete: true,
   }

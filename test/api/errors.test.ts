@@ -2,7 +2,9 @@ import { execFileSync } from 'node:child_process'
 import type { FastifyInstance } from 'fastify'
 import { test, type Test } from 'tap'
 import { errors } from '../../app/errors.ts'
+import { rulesMax } from '../../model/access.ts'
 import type { ProblemCode } from '../../model/problem.ts'
+import { secure } from '../auth/secured.ts'
 import { bearer, files, tokenOf } from '../auth/files.ts'
 import { Cluster, type ClusterNode } from '../support/cluster/cluster.ts'
 import { matches } from '../support/matches.ts'
@@ -53,6 +55,33 @@ const requests: Record<ProblemCode, (t: Test) => Promise<Refusal>> = {
     const policy = { identities: { ann: { read: ['*'], write: ['acme'] } } }
     return (await startNode(t, files(t, { tokens: ['ann'], policy }).config)).post('/tenants', { name: 'initech' }, bearer('ann'))
   },
+  async CREDENTIAL_EXPIRED (t) {
+    const { node, admin } = await secure(t)
+    await node.post('/tokens/admin/rotate', { overlapSeconds: 0 }, admin)
+    return node.get('/changes', admin)
+  },
+  GRANT_REFUSED: async (t) => (await startNode(t)).post('/auth/enable', {}, { origin: 'http://localhost' }),
+  AUTH_NOT_ENABLED: async (t) => (await startNode(t)).post('/tokens', { name: 'web', admin: true }),
+  AUTH_ALREADY_ENABLED: (t) => secure(t).then(({ node, admin }) => node.post('/auth/enable', {}, admin)),
+  async ACCESS_CHANGED (t) {
+    const { node, admin } = await secure(t)
+    const { raft, database } = node.app
+    const propose = raft.propose.bind(raft)
+    raft.propose = async (proposal) => {
+      await propose({ kind: 'access', epoch: database.access.epoch, change: { action: 'rule-delete', subject: 'user:ann' } })
+      return propose(proposal)
+    }
+    return node.post('/tokens', { name: 'web', admin: true }, admin)
+  },
+  async ACCESS_LIMIT_REACHED (t) {
+    const { node, admin } = await secure(t)
+    const { access } = node.app.database
+    for (let at = 0; at < rulesMax; at++) access.put({ rule: { subject: `user:${at}`, rights: access.tokens.get('admin')!.rights } })
+    return node.put('/rules/user:ann', { admin: true }, admin)
+  },
+  TOKEN_EXISTS: (t) => secure(t).then(({ node, admin }) => node.post('/tokens', { name: 'admin', admin: true }, admin)),
+  TOKEN_NOT_FOUND: (t) => secure(t).then(({ node, admin }) => node.delete('/tokens/web', admin)),
+  RULE_NOT_FOUND: (t) => secure(t).then(({ node, admin }) => node.delete('/rules/user:ann', admin)),
   async TOO_MANY_ATTEMPTS (t) {
     const client = await startNode(t, { ...files(t, { tokens: ['ann'] }).config, authFailuresMax: 1 })
     t.equal((await client.get('/changes', bearer('bob'))).status, 401)

@@ -97,7 +97,12 @@ class Run {
 
   /** Sends a random request, and checks the response. */
   async call (user: User, route: DescribedRoute): Promise<Response> {
-    const request = randomRequest(this.#random, route, this.#values(user))
+    const values = this.#values(user)
+    if (route.path.startsWith('/tokens')) {
+      await this.#send(user, { method: 'POST', url: '/tokens', body: { name: user, ...users[user] } })
+      Object.assign(values, users[user], { name: route.path === '/tokens' ? `t${this.#secrets}` : user, admin: false, metrics: false })
+    }
+    const request = randomRequest(this.#random, route, values)
     const known = decodeURIComponent(JSON.stringify(request)) + (this.#receipts.get(user)?.text ?? '')
     const allowed = [this.#knowledge.secretsOf(users[user]), new Set(secretsIn(known))]
     const response = await this.#send(user, request)
@@ -263,7 +268,7 @@ test('no route reveals hidden data after random renames, deletions and reverts',
 
 /** Routes that read the past get the most calls. Few random patches and imports are valid, so they get more, too. */
 function callsOf ({ operation: { operationId, parameters, requestBody } }: DescribedRoute): number {
-  if (operationId === 'patchKey' || operationId === 'promoteValues') return 4
+  if (operationId === 'patchKey' || operationId === 'promoteValues' || operationId === 'createToken') return 4
   if (operationId === 'importChanges') return 8
   return /"(revision|before|since)"/.test(JSON.stringify([parameters, requestBody])) ? 8 : 1
 }

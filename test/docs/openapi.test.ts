@@ -134,6 +134,8 @@ async function sendExample (client: TestNode, { method, path, operation }: Descr
   }
   const [type, content] = Object.entries(requestBody?.content ?? {})[0] ?? []
   if (type !== undefined) headers['content-type'] = type
+  // Swagger UI runs in a browser.
+  if (method === 'POST') headers.origin = client.url
   const body = content?.example
   return client.request(method as 'GET', query.size === 0 ? url : `${url}?${query}`, body, headers)
 }
@@ -175,6 +177,12 @@ const harmless: Record<string, number> = {
   getMember: 404,
   updateMember: 404,
   removeMember: 404,
+  enableAuthentication: 403,
+  createToken: 409,
+  rotateToken: 409,
+  revokeToken: 409,
+  setRule: 409,
+  deleteRule: 409,
 }
 
 test('keeps existing data and members when the prefilled examples are sent', async (t) => {

@@ -77,7 +77,7 @@ async function cluster (instance: FastifyInstance, { version }: { version: strin
     rejectConditions(request)
     checkWebhooks(request.body.webhooks ?? [])
     checkTenantLimits(request.body.tenants ?? [])
-    const outcome = await raft.propose({ kind: 'settings', settings: request.body })
+    const outcome = await raft.propose({ kind: 'settings', settings: request.body, ...app.authorOf(request) })
     if (!outcome.ok) throw new Problem(outcome.code, outcome.params)
     const missingTenants = missingIn(database.catalog, request.body)
     return { ...database.settings, ...(missingTenants.length === 0 ? {} : { missingTenants }) }
@@ -95,4 +95,4 @@ function missingIn (catalog: Catalog, { tenants = [], webhooks = [] }: Partial<S
   return [...names].filter((name) => name !== undefined && catalog.tenant(name) === null) as string[]
 }
 
-export default fp(cluster, { name: 'api/cluster', fastify: '5.x', encapsulate: true, dependencies: ['storage', 'raft', 'auth', 'readiness'] })
+export default fp(cluster, { name: 'api/cluster', fastify: '5.x', encapsulate: true, dependencies: ['storage', 'raft', 'auth', 'replicated-access', 'readiness'] })

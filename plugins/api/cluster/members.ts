@@ -76,7 +76,7 @@ export function memberRoutes (instance: FastifyInstance): void {
   }, async (request, reply) => {
     const { id, role = 'voter', peerAddress, apiAddress } = request.body
     const isNew = !database.nodes.has(id)
-    await propose({ kind: 'node', id, role, peerAddress, apiAddress })
+    await propose({ kind: 'node', id, role, peerAddress, apiAddress, ...app.authorOf(request) })
     return settle(reply, id, request.query.wait, isNew ? 201 : 200)
   })
 
@@ -98,7 +98,7 @@ export function memberRoutes (instance: FastifyInstance): void {
     const id = idOf(request.params.id)
     await find(id)
     const { role = null, peerAddress = '', apiAddress = '' } = request.body
-    await propose({ kind: 'node', id, role, peerAddress, apiAddress })
+    await propose({ kind: 'node', id, role, peerAddress, apiAddress, ...app.authorOf(request) })
     return settle(reply, id, request.query.wait, 200)
   })
 
@@ -117,7 +117,7 @@ export function memberRoutes (instance: FastifyInstance): void {
     // The name can have moved to another node.
     await withMajority(raft.readBarrier())
     const id = idOf(request.params.id)
-    await propose({ kind: 'node-remove', id })
+    await propose({ kind: 'node-remove', id, ...app.authorOf(request) })
     const isGone = await raft.waitForRole(id, request.query.wait * 1000)
     if (isGone) return reply.code(204).send(null)
     return reply.code(202).send(await find(id))

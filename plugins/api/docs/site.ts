@@ -23,6 +23,7 @@ const tags = [
   { name: 'transactions', description: 'Commit several changes atomically if conditions are met' },
   { name: 'receipts', description: 'Get the outcome of writes that did not wait for their commit' },
   { name: 'cluster', description: 'Manage members, leadership and settings' },
+  { name: 'access', description: 'Manage tokens and rules, and read the audit log' },
   { name: 'health', description: 'Monitor a node, and take it out of service' },
 ]
 

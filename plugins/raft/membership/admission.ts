@@ -72,7 +72,8 @@ export class Admission {
     const outcome = await propose({ kind: 'node', id, role, peerAddress, apiAddress, ...(name === undefined ? {} : { name }) })
     if (!outcome.ok) throw new Problem(outcome.code, outcome.params)
     addresses.learn(id, peerAddress)
-    return { clusterId: database.clusterId!, members: addresses.members }
+    const response = { clusterId: database.clusterId!, members: addresses.members }
+    return database.access.isEnabled ? { ...response, isSecured: true } : response
   }
 
   /** On the leader, handles a join request that another member forwarded. */

@@ -27,6 +27,8 @@ export interface JoinRequest {
 export interface JoinResponse {
   clusterId: string
   members: { id: string, peerAddress: string }[]
+  /** Set if authentication is on, so that the new node requires it before it has all data. */
+  isSecured?: true
 }
 
 export interface JoinOptions {

@@ -43,6 +43,7 @@ const retryMs = 20
  */
 export class Router {
   readonly pipeline = new WritePipeline()
+  forwardedRefusal: (proposal: Proposal) => Problem | null = () => null
   readonly #options: RouterOptions
   readonly #pending: PendingProposals
   #replica: Replica | null = null
@@ -107,8 +108,8 @@ export class Router {
     const replica = this.#replica
     if (replica === null || !replica.isLeader || this.#closed) return { result: 'not-leader' }
     const { clock, database } = this.#options
-    const tooNew = versionRefusal(proposal, database.clusterVersion)
-    if (tooNew !== null) return { result: 'refused', problem: tooNew }
+    const problem = versionRefusal(proposal, database.clusterVersion) ?? this.forwardedRefusal(proposal)
+    if (problem !== null) return { result: 'refused', problem }
     const deadline = proposal.kind === 'write' ? proposal.receipt?.deadline ?? Infinity : Infinity
     // The forwarding node does not report when its caller gives up, so this check uses the deadline of the write.
     const isWanted = (): boolean => !this.#closed && clock.timestamp <= deadline

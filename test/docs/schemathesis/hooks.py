@@ -17,6 +17,13 @@ def before_load_schema(context, raw_schema):
         body_of(raw_schema, path, method)["peerAddress"]["pattern"] = r"^127\.0\.0\.1:9$"
 
 
+@schemathesis.hook
+def before_call(context, case, kwargs):
+    # With authentication, all later requests would fail. The node refuses this request from a web page.
+    if case.path == "/auth/enable":
+        case.headers["Origin"] = "http://localhost"
+
+
 def body_of(raw_schema, path, method):
     return raw_schema["paths"][path][method]["requestBody"]["content"]["application/json"]["schema"]["properties"]
 
@@ -34,6 +41,8 @@ inexpressible = re.compile("|".join([
     "must be host:port",
     # JSON Schema cannot compare two fields.
     "inside the value that is moved",
+    # Rights and subjects have rules that their descriptions state.
+    "must name a tenant, unless", "only as a whole segment", "without control characters",
     # The minimum depends on another setting.
     "must be at least twice heartbeatMs",
     # Schemathesis removes the quotes from the header If-Match.
@@ -55,5 +64,5 @@ def filter_failure(context, failure, case, response):
     if response.status_code < 400:
         return tolerated.search(str(failure)) is None
     problem = response.json()
-    # An earlier request drained the node.
-    return problem["code"] != "DRAINING" and inexpressible.search(problem.get("reason", "")) is None
+    # An earlier request drained the node, or `before_call` added a header.
+    return problem["code"] not in ("DRAINING", "GRANT_REFUSED") and inexpressible.search(problem.get("reason", "")) is None

@@ -1,0 +1,99 @@
+/* The replicated tokens, rules and issuers, and the audit log. Times are in milliseconds since 1970. */
+
+/** A set of rights. */
+export interface Grant {
+  /**
+   * Names or patterns of the tenants on which the role is granted. The role also applies to their child tenants. `*`
+   * stands for all tenants and for changes without a tenant.
+   */
+  read: readonly string[]
+  write: readonly string[]
+  admin: boolean
+  metrics: boolean
+}
+
+/** A caller without a token whose rights limit the tokens that it has created. */
+export interface Sponsor {
+  source: 'file' | 'certificate' | 'issuer'
+  /** The identity in the files or in the certificate, or the name of the issuer. */
+  name: string
+  /** The subjects that had a rule when the token was created. */
+  subjects: string[]
+}
+
+export interface TokenRecord {
+  name: string
+  rights: Grant
+  /** SHA-256 of the secret, as hex digits. */
+  hash: string
+  /** The secret before the last rotation. */
+  previous?: { hash: string, expiresAt: number }
+  expiresAt: number | null
+  /** Identity of the caller that created the token, or that took it over by a rotation. */
+  creator: string | null
+  /** The name of the creator, if it is a token. A token is revoked together with its parent. */
+  parent?: string
+  sponsor?: Sponsor
+  createdAt: number
+  lastUsedAt?: number
+}
+
+export interface RuleRecord {
+  subject: string
+  rights: Grant
+}
+
+export interface IssuerRecord {
+  name: string
+  /** The database does not interpret the settings. */
+  settings: Record<string, unknown>
+}
+
+export type AccessChange =
+  { action: 'auth-enable' | 'token-create' | 'token-rotate', token: TokenRecord } |
+  { action: 'token-revoke' | 'issuer-delete', name: string } |
+  { action: 'rule-set', rule: RuleRecord } |
+  { action: 'rule-delete', subject: string } |
+  /** `details` is for the audit log, and must not contain secrets. */
+  { action: 'issuer-set', issuer: IssuerRecord, details: Record<string, unknown> }
+
+export const accessActions: ReadonlyArray<AccessChange['action']> = [
+  'auth-enable', 'token-create', 'token-rotate', 'token-revoke', 'rule-set', 'rule-delete', 'issuer-set', 'issuer-delete',
+]
+
+export const auditActions = [
+  ...accessActions, 'token-expire', 'settings-update', 'hook-set', 'hook-delete', 'member-add', 'member-update',
+  'member-remove', 'cluster-restore',
+] as const
+
+export interface AuditRecord {
+  /** Counts the records from 1. */
+  id: number
+  timestamp: number
+  /** The revision of the data at that time. */
+  revision: number
+  /** Null for an anonymous caller, and for the cluster itself. */
+  identity: string | null
+  action: typeof auditActions[number]
+  /** The name of the token, issuer, setting or hook, the subject of the rule, or the id of the member. */
+  target: string
+  details: Record<string, unknown>
+}
+
+/** The audit log keeps this many records. */
+export const auditRecordsMax = 100_000
+
+export const tokensMax = 200_000
+export const rulesMax = 10_000
+export const issuersMax = 100
+
+/** Every secret starts with this text, so that scanners can find leaked secrets. */
+export const secretPrefix = 'cw_'
+
+/** The name of the first administrator's token. */
+export const firstTokenName = 'admin'
+
+/** Returns the identity of the callers with this token. */
+export function tokenIdentity (name: string): string {
+  return `token:${name}`
+}

@@ -1,0 +1,127 @@
+import type { Sponsor, TokenRecord } from '../../model/access.ts'
+import type { AccessRecords } from '../../storage/rows/access-records.ts'
+import type { AuthFiles } from './files.ts'
+import type { Lease } from './lease.ts'
+import { localSubject, type Credential, type Principal } from './principal.ts'
+import { mergeGrants, noRights, Rights, type Grant } from './rights.ts'
+
+/** The current rights of a caller. */
+export interface Standing {
+  rights: Rights
+  /** Milliseconds since 1970, or Infinity. */
+  expiresAt: number
+  /** The rights while the lease has ended. Null if the caller is then not accepted. */
+  withoutLease: Rights | null
+  /** The name of the caller's token. */
+  token?: string
+}
+
+const none = new Rights(noRights)
+
+/** Computes the rights of callers from the files, the rules and the tokens. */
+export class Permissions {
+  readonly #files: AuthFiles
+  readonly #records: () => AccessRecords
+  /** By identity in the files or in a certificate. Null is the anonymous caller. */
+  readonly #local = new Map<string | null, Standing>()
+  /** By the hash of a secret. */
+  readonly #tokens = new Map<string, Standing>()
+  #credentials = new WeakMap<Credential, Standing>()
+  readonly lease: Lease
+
+  constructor (files: AuthFiles, records: () => AccessRecords, lease: Lease) {
+    this.#files = files
+    this.#records = records
+    this.lease = lease
+  }
+
+  get records (): AccessRecords {
+    return this.#records()
+  }
+
+  /** Call this after each change of the files or of the epoch. */
+  forget (): void {
+    this.#local.clear()
+    this.#tokens.clear()
+    this.#credentials = new WeakMap()
+  }
+
+  /** Returns null if the credentials were revoked. */
+  standingOf (principal: Principal): Standing | null {
+    switch (principal.kind) {
+      case 'token': return this.#tokens.get(principal.hash) ?? this.#ofSecret(principal.hash)
+      case 'issuer': return principal.credential.isValid() ? this.#ofCredential(principal.credential) : null
+      case 'file': return principal.isValid() ? this.ofLocal(principal.identity) : null
+      default: return this.ofLocal(principal.identity)
+    }
+  }
+
+  /** @param identity a name in the files or in a certificate; null for an anonymous caller */
+  ofLocal (identity: string | null): Standing {
+    let standing = this.#local.get(identity)
+    if (standing === undefined) {
+      // The default policy gives all rights to each certificate, but applies only to nodes that have files.
+      const own = this.#files.isConfigured ? this.#files.policy.value.rightsOf(identity) : none
+      const subjects = identity === null ? [] : [localSubject(identity)]
+      const rights = new Rights(mergeGrants(own.grant, this.#ofSubjects(subjects)))
+      standing = { rights, expiresAt: Infinity, withoutLease: own }
+      this.#local.set(identity, standing)
+    }
+    return standing
+  }
+
+  /** Returns the rights and the expiry of a token, as limited by its ancestors and their sponsor. */
+  ofToken (token: TokenRecord): { grant: Grant, expiresAt: number } {
+    const line = this.records.lineOf(token)
+    if (line.at(-1)!.parent !== undefined) return { grant: noRights, expiresAt: 0 }
+    const { sponsor } = line.at(-1)!
+    const limits = line.slice(1).map(({ rights }) => new Rights(rights))
+    if (sponsor !== undefined) limits.push(this.#ofSponsor(sponsor))
+    return {
+      grant: limits.reduce((grant, rights) => rights.limit(grant), token.rights),
+      expiresAt: Math.min(...line.map(({ expiresAt }) => expiresAt ?? Infinity)),
+    }
+  }
+
+  isInFiles (identity: string): boolean {
+    return this.#files.identities.includes(identity)
+  }
+
+  /** Adds the rights that every caller has. */
+  withAnonymous (grant: Grant): Rights {
+    return new Rights(mergeGrants(this.ofLocal(null).rights.grant, grant))
+  }
+
+  #ofSecret (hash: string): Standing | null {
+    const token = this.records.tokenByHash(hash)
+    if (token === undefined) return null
+    const { grant, expiresAt } = this.ofToken(token)
+    const standing = {
+      rights: this.withAnonymous(grant),
+      expiresAt: hash === token.hash ? expiresAt : Math.min(expiresAt, token.previous!.expiresAt),
+      withoutLease: null,
+      token: token.name,
+    }
+    this.#tokens.set(hash, standing)
+    return standing
+  }
+
+  #ofCredential (credential: Credential): Standing {
+    let standing = this.#credentials.get(credential)
+    if (standing === undefined) {
+      const { subjects, expiresAt } = credential
+      standing = { rights: this.withAnonymous(this.#ofSubjects(subjects)), expiresAt, withoutLease: null }
+      this.#credentials.set(credential, standing)
+    }
+    return standing
+  }
+
+  #ofSponsor ({ source, name, subjects }: Sponsor): Rights {
+    if (source === 'issuer') return this.records.issuers.has(name) ? new Rights(this.#ofSubjects(subjects)) : none
+    return source === 'certificate' || this.#files.hasCredentials(name) ? this.ofLocal(name).rights : none
+  }
+
+  #ofSubjects (subjects: readonly string[]): Grant {
+    return subjects.flatMap((subject) => this.records.rules.get(subject)?.rights ?? []).reduce(mergeGrants, noRights)
+  }
+}

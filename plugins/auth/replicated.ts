@@ -1,0 +1,104 @@
+import type { FastifyInstance, FastifyRequest } from 'fastify'
+import fp from 'fastify-plugin'
+import type { AccessChange } from '../../model/access.ts'
+import { firstClusterVersion } from '../../model/cluster-version.ts'
+import { Problem } from '../../model/problem.ts'
+import type { Audited, Proposal } from '../../model/types.ts'
+
+declare module 'fastify' {
+  interface FastifyInstance {
+    /**
+     * Changes a token, a rule or an issuer, and records the change in the audit log. Resolves when this node has
+     * applied the change.
+     *
+     * @param plan checks the request against the current records, and returns the change. Runs again if the rights of
+     * any caller change before the change is applied.
+     * @throws Problem AUTH_NOT_ENABLED, CLUSTER_VERSION_TOO_LOW, ACCESS_CHANGED; those of `plan` and of a write
+     */
+    changeAccess: <Change extends AccessChange>(request: FastifyRequest, plan: () => Change) => Promise<Change>
+    /** Returns the author for a command that the audit log records. */
+    authorOf: (request: FastifyRequest) => Audited
+  }
+}
+
+const attemptsMax = 20
+const leaseIntervalMs = 500
+const useIntervalMs = 5000
+
+/** Connects access control with Raft. */
+async function replicatedAccess (app: FastifyInstance): Promise<void> {
+  const { access, database, raft } = app
+  const { lease } = access.permissions
+  lease.cluster = raft
+  let retries: Promise<unknown> = Promise.resolve()
+
+  function authorOf (request: FastifyRequest): Audited {
+    const { identity } = access.of(request)
+    return identity === null || database.clusterVersion === firstClusterVersion ? {} : { author: identity }
+  }
+
+  /** Resolves to null if the epoch has changed since the checks. */
+  async function attempt<Change extends AccessChange> (
+    request: FastifyRequest, plan: () => Change
+  ): Promise<Change | null> {
+    await raft.readBarrier()
+    access.recheck(request)
+    // Otherwise, any caller could prepare its own access for the time when authentication is on.
+    if (!access.isOn && request.routeOptions.config.enablesAuth !== true) throw new Problem('AUTH_NOT_ENABLED', {})
+    const change = plan()
+    const outcome = await raft.propose({ kind: 'access', epoch: database.access.epoch, change, ...authorOf(request) })
+    if (outcome.ok) return change
+    if (outcome.code === 'ACCESS_CHANGED') return null
+    throw new Problem(outcome.code, outcome.params)
+  }
+
+  app.decorate('authorOf', authorOf)
+  app.decorate('changeAccess', async <Change extends AccessChange>(request: FastifyRequest, plan: () => Change) => {
+    for (let left = attemptsMax; left > 0; left--) {
+      // Retries take turns, because only one of several concurrent changes would succeed.
+      const attempted = left === attemptsMax ? attempt(request, plan) : retries.then(() => attempt(request, plan))
+      if (left < attemptsMax) retries = attempted.catch(() => {})
+      const change = await attempted
+      if (change !== null) return change
+    }
+    throw new Problem('ACCESS_CHANGED', {})
+  })
+
+  // A node that is behind may not know yet that authentication is on.
+  raft.checkForwarded((proposal) => {
+    const role = database.access.isEnabled ? anonymousRole(proposal) : null
+    if (role === null || access.permissions.ofLocal(null).rights.has(role)) return null
+    return new Problem('UNAUTHENTICATED', { reason: `anonymous callers do not have the ${role} role`, schemes: ['Bearer'] })
+  })
+
+  let hadLease = false
+  const timers = [
+    repeat(leaseIntervalMs, async () => { if (access.isReplicated) await lease.renew() }),
+    repeat(leaseIntervalMs, async () => {
+      if (!access.isReplicated || lease.isValid === hadLease) return
+      hadLease = !hadLease
+      if (!hadLease) app.log.warn('no leader confirms the tokens and rules, accepting only the credentials in the files')
+      access.recheckReaders()
+    }),
+    repeat(useIntervalMs, async () => {
+      const uses = access.uses.due(database.access)
+      if (uses.length > 0) await raft.propose({ kind: 'tokens-used', uses })
+    }),
+  ]
+  app.addHook('preClose', async () => { for (const timer of timers) clearInterval(timer) })
+}
+
+/** Returns the role that a proposal needs, if it comes from an anonymous caller. */
+function anonymousRole (proposal: Proposal): 'write' | 'admin' | null {
+  if ('author' in proposal) return null
+  if (proposal.kind === 'write') return 'write'
+  return ['settings', 'node', 'node-remove'].includes(proposal.kind) ? 'admin' : null
+}
+
+/** Runs a task at intervals, unless it is still running. The next run repeats the work of a failed one. */
+function repeat (intervalMs: number, task: () => Promise<void>): NodeJS.Timeout {
+  let running: Promise<void> | null = null
+  return setInterval(() => { running ??= task().catch(() => {}).finally(() => { running = null }) }, intervalMs).unref()
+}
+
+export default fp(replicatedAccess, { name: 'replicated-access', fastify: '5.x', dependencies: ['auth', 'storage', 'raft'] })

@@ -1,0 +1,86 @@
+import type { IssuerRecord, RuleRecord, TokenRecord } from '../../model/access.ts'
+import type { AccessItem } from './access.ts'
+
+/** The tokens, rules and issuers in memory. A change replaces the object of a record. */
+export class AccessRecords {
+  /** True if authentication is on for the whole cluster. */
+  isEnabled = false
+  /** See `AccessHead.epoch`. */
+  epoch = 0
+  readonly tokens = new Map<string, TokenRecord>()
+  readonly rules = new Map<string, RuleRecord>()
+  readonly issuers = new Map<string, IssuerRecord>()
+  readonly #byHash = new Map<string, TokenRecord>()
+  readonly #children = new Map<string, Set<string>>()
+  #sortedNames: string[] | null = null
+
+  /** The sorted names of all tokens. Later changes do not affect the list. */
+  get tokenNames (): readonly string[] {
+    this.#sortedNames ??= [...this.tokens.keys()].sort()
+    return this.#sortedNames
+  }
+
+  /** Returns the token whose current or previous secret has this hash. */
+  tokenByHash (hash: string): TokenRecord | undefined {
+    return this.#byHash.get(hash)
+  }
+
+  /** Returns the tokens that a token has created, directly or not. The order is the same on all nodes. */
+  descendantsOf (name: string): TokenRecord[] {
+    const names = [name]
+    for (const parent of names) for (const child of this.#children.get(parent) ?? []) names.push(child)
+    return names.slice(1).sort().map((each) => this.tokens.get(each)!)
+  }
+
+  /** Returns the token, its parent, and so on. The line of a revoked token can be incomplete. */
+  lineOf (token: TokenRecord): TokenRecord[] {
+    const line = [token]
+    for (const { parent } of line) {
+      const next = parent === undefined ? undefined : this.tokens.get(parent)
+      if (next !== undefined) line.push(next)
+    }
+    return line
+  }
+
+  put (item: AccessItem): void {
+    if ('access' in item) Object.assign(this, { isEnabled: true, epoch: item.access.epoch })
+    else if ('rule' in item) this.rules.set(item.rule.subject, item.rule)
+    else if ('issuer' in item) this.issuers.set(item.issuer.name, item.issuer)
+    else if ('token' in item) this.#putToken(item.token)
+  }
+
+  delete (item: AccessItem): void {
+    if ('rule' in item) this.rules.delete(item.rule.subject)
+    else if ('issuer' in item) this.issuers.delete(item.issuer.name)
+    else if ('token' in item) this.#deleteToken(item.token.name)
+  }
+
+  #putToken (token: TokenRecord): void {
+    const { name, hash, previous, parent } = token
+    if (!this.#unindex(name)) this.#sortedNames = null
+    this.tokens.set(name, token)
+    this.#byHash.set(hash, token)
+    if (previous !== undefined) this.#byHash.set(previous.hash, token)
+    if (parent !== undefined) this.#children.set(parent, (this.#children.get(parent) ?? new Set<string>()).add(name))
+  }
+
+  #deleteToken (name: string): void {
+    this.#unindex(name)
+    this.tokens.delete(name)
+    this.#sortedNames = null
+  }
+
+  /** Returns false if the token does not exist. */
+  #unindex (name: string): boolean {
+    const token = this.tokens.get(name)
+    if (token === undefined) return false
+    const { hash, previous, parent } = token
+    this.#byHash.delete(hash)
+    if (previous !== undefined) this.#byHash.delete(previous.hash)
+    if (parent === undefined) return true
+    const siblings = this.#children.get(parent)!
+    siblings.delete(name)
+    if (siblings.size === 0) this.#children.delete(parent)
+    return true
+  }
+}

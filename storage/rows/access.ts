@@ -1,0 +1,52 @@
+import type { AuditRecord, IssuerRecord, RuleRecord, TokenRecord } from '../../model/access.ts'
+import { readU64, writeU64 } from '../../model/binary.ts'
+import { prefixRange } from './keys.ts'
+import type { Range, Row } from './store.ts'
+
+/* The rows of tokens, rules, issuers and the audit log. They are in the family `catalog`, and contain JSON. */
+
+/** Exists since the first change of access. Authentication is then on for the whole cluster. */
+export interface AccessHead {
+  /** Counts the changes that can reduce the rights of a caller. */
+  epoch: number
+}
+
+/** The content of one row. */
+export type AccessItem =
+  { access: AccessHead } | { token: TokenRecord } | { rule: RuleRecord } | { issuer: IssuerRecord } |
+  { audit: AuditRecord }
+
+export const accessRows = prefixRange(Buffer.from('a'))
+export const tokenRows = prefixRange(Buffer.from('at'))
+export const auditRows = prefixRange(Buffer.from('l'))
+
+export function accessKey (item: AccessItem): Buffer {
+  if ('token' in item) return Buffer.from(`at${item.token.name}`)
+  if ('rule' in item) return Buffer.from(`ar${item.rule.subject}`)
+  if ('issuer' in item) return Buffer.from(`ai${item.issuer.name}`)
+  return 'audit' in item ? auditKey(item.audit.id) : Buffer.from('a')
+}
+
+export function auditKey (id: number): Buffer {
+  const key = Buffer.alloc(9, 'l')
+  writeU64(key, id, 1)
+  return key
+}
+
+/** The audit records before the record with this id. */
+export function auditBefore (id: number): Range {
+  return { start: auditRows.start, end: auditKey(id) }
+}
+
+/** @param last the last row of `auditRows` */
+export function lastAuditId (last: Row | null): number {
+  return last === null ? 0 : readU64(last.key, 1)
+}
+
+export function encodeAccessItem (item: AccessItem): Buffer {
+  return Buffer.from(JSON.stringify(item))
+}
+
+export function decodeAccessItem (value: Buffer): AccessItem {
+  return JSON.parse(value.toString()) as AccessItem
+}
