@@ -299,6 +299,13 @@ export const errors: ErrorTable = {
     headers: (_params, requestUrl) => ({ link: `<${referenceTo('/snapshot', requestUrl)}>; rel="alternate"` }),
     example: { firstRevision: 5000 },
   },
+  INHERITANCE_CHANGED: {
+    status: 410,
+    title: 'Inheritance changed',
+    detail: ({ revision }) => `The collections that the tenant inherits changed at revision ${revision}. Read GET /snapshot with ` +
+      'inherit=true, then continue the feed from the revision of the snapshot.',
+    example: { revision: 1042 },
+  },
   REVISION_LOST: {
     status: 410,
     title: 'Revision lost',

@@ -57,6 +57,8 @@ export interface Problems {
   PROMOTION_TOO_LARGE: { limit: string }
   REVISION_AHEAD: { since: number, revision: number }
   HISTORY_GONE: { firstRevision: number }
+  /** `revision` is the last revision of the write that has changed the inheritance. */
+  INHERITANCE_CHANGED: { revision: number }
   /** `restored` is the last revision before the lost revisions. */
   REVISION_LOST: { revision: number, restored: number }
   BACKUP_OUTDATED: { reason: string }

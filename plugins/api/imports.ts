@@ -8,8 +8,7 @@ import { validateMessage } from '../../model/names.ts'
 import { Problem } from '../../model/problem.ts'
 import { Type } from '../../model/schema-type.ts'
 import type { Compare, Operation } from '../../model/types.ts'
-import { readChange } from '../../storage/read/history.ts'
-import { headOf } from '../../storage/rows/change.ts'
+import { writeStartOf } from '../../storage/read/write-bounds.ts'
 import { checkFault } from '../http/checks.ts'
 import { collectionNameLimits, keyLimits, referenceLimits, tenantNameLimits, type Limits } from '../http/limits.ts'
 import { data, newMessage, newTags, problems, writeHeaders } from '../http/schemas.ts'
@@ -99,9 +98,7 @@ async function imports (instance: FastifyInstance): Promise<void> {
     const done = await app.write(request, reply, write, ({ written, revision }) => (
       { previous: written[0]!.revision - 1, revision })) as Static<typeof imported>
     // The first put can create an inherited collection, which is an earlier change of the same write.
-    const before = await readChange(app.database.store, done.previous)
-    if (before !== null && headOf(before.text).writeEnd === done.revision) done.previous--
-    return done
+    return { ...done, previous: await writeStartOf(app.database.store, done.previous + 1) - 1 }
   })
 }
 

@@ -1,8 +1,8 @@
 import { Type } from '../../model/schema-type.ts'
 import type { Database } from '../../storage/database/database.ts'
-import { allChanges, readChange, type Filter } from '../../storage/read/history.ts'
+import { allChanges, type Filter } from '../../storage/read/history.ts'
 import { assertReadableAt, revisionAt } from '../../storage/read/past-catalog.ts'
-import { headOf } from '../../storage/rows/change.ts'
+import { writeEndOf } from '../../storage/read/write-bounds.ts'
 import type { Source } from '../../storage/rows/sources.ts'
 import { Problem } from '../../model/problem.ts'
 
@@ -39,8 +39,7 @@ export async function pastRevisionOf (
   const found = revision ?? await revisionAt(database, Date.parse(at!))
   assertReadableAt(database, found, null)
   // The state between two changes of an atomic write has never existed.
-  const change = await readChange(database.store, found)
-  return (change === null ? undefined : headOf(change.text).writeEnd) ?? found
+  return await writeEndOf(database.store, found)
 }
 
 /** `Date.parse` reads February 30 as March 2. */

@@ -9,6 +9,8 @@ import type { Tail } from './tail.ts'
 /** The changes that a request reads: the global history with a filter, or the feed of one tenant. */
 export interface Source {
   isUnfiltered: boolean
+  /** True if readers get other changes than the stored ones. `matches` then selects all that can affect them. */
+  isDerived?: true
   matches: (change: Change) => boolean
   /**
    * Returns a problem if the tenant or collection of the request was deleted, and null otherwise. Also returns null
@@ -109,14 +111,16 @@ export function tenantSource (
 /** Reading the clock takes as long as reading a change. */
 const changesPerCheck = 256
 
-async function readTail (
-  tail: Tail, since: number, limit: number, limits: ReadLimits, isMatch: (change: Change) => boolean
+/** Reads a page from memory. The tail must cover `since`. */
+export async function readTail (
+  tail: Tail, since: number, limit: number, limits: ReadLimits, isMatch: (change: Change) => boolean,
+  until = tail.lastRevision
 ): Promise<Page> {
   const { restarts } = tail
   const slices = new Slices()
   const changes: Change[] = []
   let bytes = 0
-  const last = Math.min(tail.lastRevision, since + limits.pageScanMax)
+  const last = Math.min(until, since + limits.pageScanMax)
   for (let revision = since + 1; revision <= last; revision++) {
     if ((revision - since) % changesPerCheck === 0 && slices.isOver) {
       await slices.next()

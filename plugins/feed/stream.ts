@@ -71,11 +71,15 @@ export class FeedStream {
 
   /** Sends new changes until the buffer is full. Call this function when there may be new changes. */
   pump (): void {
-    const { tail } = this.#options
+    const { tail, source } = this.#options
     while (this.#isReady() && this.#cursor < tail.lastRevision) {
-      if (!tail.covers(this.#cursor)) {
-        void this.#readFromDisk()
+      if (!tail.covers(this.#cursor) || (source.isDerived && source.matches(tail.frame(this.#cursor + 1).change))) {
+        void this.#readPage()
         return
+      }
+      if (source.isDerived) {
+        this.#cursor++
+        continue
       }
       const chunk = this.#options.chunks.get(this.#cursor, this.#options)
       this.#cursor = chunk.lastRevision
@@ -87,7 +91,7 @@ export class FeedStream {
     }
     // The client must get all earlier changes before it gets an error.
     if (!this.#isReady()) return
-    const problem = this.#aheadProblem() ?? this.#options.source.deletedProblem()
+    const problem = this.#aheadProblem() ?? source.deletedProblem()
     if (problem !== null) this.end('problem', problem)
     else if (!this.#isEndReported) this.#sendProgress()
   }
@@ -145,19 +149,21 @@ export class FeedStream {
     return Math.min(Math.max(bufferBytesMax - response.writableLength, chunkBytes), diskChunkBytesMax)
   }
 
-  async #readFromDisk (): Promise<void> {
-    const { tail } = this.#options
+  async #readPage (): Promise<void> {
+    const { tail, framing } = this.#options
     const { restarts } = tail
     this.#isReading = true
     try {
       const page = await this.#options.source.read(this.#cursor, diskChangesMax, this.#diskChunkBytes())
-      const { changes, lastRevision } = endAtAccessChange(page, this.#options.view)
+      const { changes, lastRevision, atEnd = false } = endAtAccessChange(page, this.#options.view)
       this.#isReading = false
       if (this.#ended) return
       this.#cursor = lastRevision
-      if (changes.length > 0) {
-        this.#write(encodeChanges(changes, this.#options.framing))
-        this.#isEndReported = false
+      if (changes.length > 0 || (atEnd && !this.#isEndReported)) {
+        // During constant writes, each read ends behind the newest revision. The reader could never apply its changes.
+        const bytes = encodeChanges(changes, framing)
+        this.#write(atEnd ? Buffer.concat([bytes, encodeProgress(framing, lastRevision, true)]) : bytes)
+        this.#isEndReported = atEnd
       }
       this.pump()
     } catch (error) {

@@ -1,4 +1,5 @@
 import { escapeLineSeparators } from '../../model/json/raw-json.ts'
+import { isCatalogChange } from '../../model/types.ts'
 import { StoredChange, type Change } from '../../storage/rows/change.ts'
 
 /** Format of a stream: server-sent events, or one JSON object per line. */
@@ -64,11 +65,13 @@ export class Tail {
   readonly #bytesMax: number
   /** Revision of the newest change, even if the tail is empty. */
   lastRevision: number
+  /** No later write has changed a tenant or a collection. */
+  catalogRevision: number
   /** Number of calls of `restart`. */
   restarts = 0
 
   constructor (lastRevision: number, bytesMax: number) {
-    this.lastRevision = lastRevision
+    this.lastRevision = this.catalogRevision = lastRevision
     this.#bytesMax = bytesMax
   }
 
@@ -86,6 +89,7 @@ export class Tail {
         throw new Error(`change ${change.revision} does not follow ${this.lastRevision}`)
       }
       this.lastRevision = change.revision
+      if (isCatalogChange(change.scope.type)) this.catalogRevision = changes.at(-1)!.revision
       this.#slabs.push(change.slab)
       this.#starts.push(change.start)
       this.#ends.push(change.end)
@@ -103,7 +107,7 @@ export class Tail {
   restart (lastRevision: number): void {
     this.#remove(this.#frames.length)
     this.#bytes = 0
-    this.lastRevision = lastRevision
+    this.lastRevision = this.catalogRevision = lastRevision
     this.restarts++
   }
 

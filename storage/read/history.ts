@@ -85,12 +85,16 @@ export interface PageQuery {
   scanMax: number
   /** False if the indexes of the history are missing. The read then scans all changes. The default is true. */
   isIndexed?: boolean
+  /** Skips changes in the list of a tenant without reading them. It must accept all changes that match the filter. */
+  isListed?: (change: ListedChange) => boolean
 }
 
 export interface Page {
   changes: Change[]
   /** All changes up to this revision were read. The next page continues here. */
   lastRevision: number
+  /** True if `lastRevision` was the newest revision when the read started. Not all reads set it. */
+  atEnd?: boolean
 }
 
 /** Reads a page of the global history, ordered by revision. */
@@ -99,11 +103,14 @@ export function readHistory (store: Store, query: PageQuery): Promise<Page> {
   return indexes.length > 0 ? readIndexed(store, indexes, query) : collect(scanHistory(store, query), query)
 }
 
+type TenantFeedQuery = Omit<PageQuery, 'filter'> & { filter?: Filter }
+
 /** Reads a page of the feed of a tenant. This feed contains only the newest change of each key. */
-export function readTenantFeed (store: Store, tenant: number, query: Omit<PageQuery, 'filter'>): Promise<Page> {
-  const { since, until, limit } = query
+export function readTenantFeed (store: Store, tenant: number, query: TenantFeedQuery): Promise<Page> {
+  const { since, until, filter = allChanges } = query
+  const limit = matchesAll(filter) ? query.limit : Infinity
   const rows = scanBySize(store, 'tenant_changes', (from) => tenantChangeRange(tenant, from, until + 1), { since, limit, revisionAt: 8 })
-  return collect(rows, { ...query, filter: allChanges })
+  return collect(rows, { ...query, filter })
 }
 
 /** Returns one change, or null if it is not in the history. */
@@ -193,7 +200,7 @@ interface Index {
 }
 
 /** Returns the indexes that together list all matching changes. An empty list means that every change must be read. */
-function indexesOf ({ filter, isIndexed = true }: PageQuery): Index[] {
+function indexesOf ({ filter, isIndexed = true, isListed }: PageQuery): Index[] {
   const { tenant, descendants, collection, key, tags, isAccessChange } = filter
   const renames = isAccessChange === null ? [] : [tagIndex(renameTag)]
   if (tags.length > 0) return [...new Set(tags)].map(tagIndex).concat(renames)
@@ -208,7 +215,7 @@ function indexesOf ({ filter, isIndexed = true }: PageQuery): Index[] {
     family: 'history',
     range: (from, to) => tenantListRange(tenant, from, to),
     read: (row) => ({
-      revisions: decodeTenantList(row).filter(isMatch).map(({ revision }) => revision),
+      revisions: decodeTenantList(row).filter(isListed ?? isMatch).map(({ revision }) => revision),
       last: lastListed(revisionOfKey(row.key)),
     }),
   }, ...renames]

@@ -144,6 +144,13 @@ const requests: Record<ProblemCode, (t: Test) => Promise<Refusal>> = {
   },
   REVISION_AHEAD: async (t) => (await startNode(t, { leaderWaitSeconds: 1 })).get('/changes?since=1'),
   HISTORY_GONE: async (t) => (await nodeWithTrimmedHistory(t)).get('/changes'),
+  async INHERITANCE_CHANGED (t) {
+    const node = await startNodeWithCollection(t)
+    await node.post('/tenants', { name: 'acme/web' })
+    await waitFor(() => node.app.database.clusterVersion === 2, 'cluster version 2')
+    await node.put('/tenants/acme/collections/settings/sharing', undefined)
+    return node.get('/changes?tenant=acme/web&inherit=true&since=3')
+  },
   async REVISION_LOST (t) {
     const dataDir = tempDir(t)
     await (await startNodeWithCollection(t, { dataDir })).app.close()

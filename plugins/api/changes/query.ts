@@ -3,6 +3,8 @@ import type { Database } from '../../../storage/database/database.ts'
 import { allChanges, type Filter } from '../../../storage/read/history.ts'
 import { findDeleted } from '../../../storage/read/past-catalog.ts'
 import { Problem } from '../../../model/problem.ts'
+import { sourcesOf } from '../../../storage/rows/sources.ts'
+import type { EffectiveQuery } from '../../feed/effective-source.ts'
 import type { Framing } from '../../feed/tail.ts'
 
 export interface FilterQuery {
@@ -22,8 +24,7 @@ export interface FilterQuery {
  */
 export async function filterOf (database: Database, query: FilterQuery): Promise<Filter> {
   const { tenant, descendants, collection, key, tag, author, deleted } = query
-  if (collection !== undefined && tenant === undefined) throw invalid('collection', 'requires tenant')
-  if (key !== undefined && collection === undefined) throw invalid('key', 'requires tenant and collection')
+  checkPlace(query)
   if (descendants === true && tenant === undefined) throw invalid('descendants', 'requires tenant')
   if (descendants === true && collection !== undefined) {
     throw invalid('descendants', 'cannot be combined with collection, because a collection belongs to one tenant')
@@ -41,6 +42,30 @@ export async function filterOf (database: Database, query: FilterQuery): Promise
     ? await findDeletedIds(database, tenant, collection)
     : findIds(database.catalog, tenant, collection)
   return { ...filter, ...ids }
+}
+
+/**
+ * Converts a query with `inherit=true`. It selects the collection by name, because its sources have different ids.
+ *
+ * @throws Problem as `filterOf`
+ */
+export function effectiveQueryOf (catalog: Catalog, query: FilterQuery): EffectiveQuery {
+  const { tenant, collection = null, key = null, tag: tags = [], author = null } = query
+  if (tenant === undefined) throw invalid('inherit', 'requires tenant')
+  checkPlace(query)
+  if (query.descendants === true) throw invalid('inherit', 'cannot be combined with descendants. Read one feed for each tenant')
+  if (query.deleted === true) throw invalid('inherit', 'cannot be combined with deleted')
+  const node = catalog.tenant(tenant)
+  if (node === null) throw new Problem('TENANT_NOT_FOUND', { tenant })
+  if (collection !== null && sourcesOf(catalog, node, collection).length === 0) {
+    throw new Problem('COLLECTION_NOT_FOUND', { tenant: node.name, collection })
+  }
+  return { path: node.path, reference: tenant, collection, key, tags, author, startedAt: 0 }
+}
+
+function checkPlace ({ tenant, collection, key }: FilterQuery): void {
+  if (collection !== undefined && tenant === undefined) throw invalid('collection', 'requires tenant')
+  if (key !== undefined && collection === undefined) throw invalid('key', 'requires tenant and collection')
 }
 
 function findIds (catalog: Catalog, tenant: string, collection: string | undefined): Pick<Filter, 'tenant' | 'collection'> {

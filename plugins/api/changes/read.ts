@@ -13,7 +13,9 @@ import { change, changePage, clusterId, knownRightsHeader, nextPage, problems, r
 import { sendJson } from '../../http/send-json.ts'
 import { endAtAccessChange, newestOfEachKey, renderPage } from '../../feed/page.ts'
 import type { View } from '../../auth/view.ts'
-import { deletedProblem, filterOf, framingOf, sinceOf, waitSecondsOf } from './query.ts'
+import { confirmInherit, inheritHeader } from '../inherit.ts'
+import { deletedProblem, effectiveQueryOf, filterOf, framingOf, sinceOf, waitSecondsOf, type FilterQuery } from './query.ts'
+import { EffectiveSource, type EffectiveQuery } from '../../feed/effective-source.ts'
 import { historySource, tenantSource, type Source } from '../../feed/source.ts'
 
 const sinceLimits: Limits = () => ({ pattern: `^(now|${revisionPattern})$` })
@@ -27,6 +29,10 @@ const feedQuery = {
   })),
   limit: Type.Integer({ minimum: 1, default: 100, description: 'Maximum number of changes on a page. Streams ignore this limit.', limits: pageLimits }),
   block: Type.Optional(Type.Integer({ minimum: 0, description: 'Long poll: seconds to wait for a change if there is none yet.', examples: [30], limits: blockLimits })),
+  inherit: Type.Optional(Type.Boolean({
+    description: 'Returns the changes to the effective values of one tenant, which include inherited ones. Fails with `INHERITANCE_CHANGED` (410) if you must start over. Cannot be combined with `descendants` or `deleted`.',
+    examples: [false],
+  })),
 }
 
 const historyQuery = Type.Object({
@@ -64,6 +70,7 @@ const feedHeaders = Type.Object({
 const feedResponseHeaders = {
   ...nextPage,
   ...clusterId,
+  ...inheritHeader,
   'Changewell-Heartbeat-Seconds': Type.Integer({
     description: 'Only for streams: maximum time between two messages. If you receive nothing for much longer, the connection is dead.',
     examples: [15],
@@ -86,6 +93,9 @@ interface FeedRequest {
   query: { since?: string, limit: number, block?: number }
 }
 
+type OpenFeed = Pick<FeedRequest, 'source' | 'view' | 'rightsHash'>
+type HistoryRequest = FastifyRequest<{ Querystring: FilterQuery, Headers: { 'changewell-rights'?: string } }>
+
 /** Routes that read the feed as pages, long polls or streams. */
 async function readRoutes (instance: FastifyInstance): Promise<void> {
   const app = instance.withTypeProvider<TypeBoxTypeProvider>()
@@ -97,8 +107,10 @@ async function readRoutes (instance: FastifyInstance): Promise<void> {
    * received this revision from another node.
    */
   const waitForStart = async (request: FastifyRequest, reply: FastifyReply): Promise<void> => {
-    const since = startOf(request)
-    if (since === null) return
+    const start = startOf(request)
+    if (start === null) return
+    const { inherit, startedAt = 0 } = request.query as { inherit?: boolean, startedAt?: number }
+    const since = inherit === true && start > 0 ? Math.max(start, startedAt) : start
     database.assertNotLost(since)
     if (since <= database.revision) return
     if (!await feed.reach(since, config.leaderWaitSeconds, reply.raw)) {
@@ -121,8 +133,18 @@ async function readRoutes (instance: FastifyInstance): Promise<void> {
       response: { 200: withHeaders(changePage, { ...feedResponseHeaders, ...rightsHeader }), ...problems },
     },
   }, async (request, reply) => {
+    if (request.query.tenant !== undefined) app.access.of(request).assert('read', request.query.tenant)
+    const distinct = request.query.distinct === 'key'
+    const inherited = confirmInherit(request.query, reply) ? effectiveQueryOf(database.catalog, request.query) : null
+    const { source, view, rightsHash } = inherited === null
+      ? await openHistory(request)
+      : openEffective(request, inherited)
+    if (request.query.cookie === true && app.access.isOn) reply.header('set-cookie', feedCookie(request))
+    return serve(request, reply, { source, view, rightsHash, query: request.query, distinct })
+  })
+
+  async function openHistory (request: HistoryRequest): Promise<OpenFeed> {
     const access = app.access.of(request)
-    if (request.query.tenant !== undefined) access.assert('read', request.query.tenant)
     const requested = await filterOf(database, request.query)
     // A deleted tenant has no current name, so the permissions are checked for each of its changes.
     const isLive = database.catalog.tenantById(requested.tenant) !== null
@@ -136,10 +158,13 @@ async function readRoutes (instance: FastifyInstance): Promise<void> {
       canReadTenant: access.seesAll ? null : (name) => access.can('read', name),
     }
     const deleted = (): Problem | null => deletedProblem(database.catalog, filter, request.query)
-    const source = historySource(database, feed.tail, filter, deleted, limits)
-    if (request.query.cookie === true && app.access.isOn) reply.header('set-cookie', feedCookie(request))
-    return serve(request, reply, { source, view, rightsHash, query: request.query, distinct: request.query.distinct === 'key' })
-  })
+    return { source: historySource(database, feed.tail, filter, deleted, limits), view, rightsHash }
+  }
+
+  function openEffective (request: FastifyRequest, query: EffectiveQuery): OpenFeed {
+    const view = app.access.of(request).view(query.path.at(-1)!)
+    return { source: new EffectiveSource(database, feed.tail, query, limits), view, rightsHash: null }
+  }
 
   app.get('/tenants/:tenant/changes', {
     preHandler: waitForStart,
@@ -159,6 +184,13 @@ async function readRoutes (instance: FastifyInstance): Promise<void> {
     const { tenant } = request.params
     const node = database.catalog.tenant(tenant)
     if (node === null) throw new Problem('TENANT_NOT_FOUND', { tenant })
+    if (confirmInherit(request.query, reply)) {
+      // Inherited values can be older than the tenant, so only revision 0 is the start.
+      const since = startOf(request)
+      const startedAt = since === 0 ? database.revision : since === null ? 0 : request.query.startedAt ?? 0
+      const opened = openEffective(request, { ...effectiveQueryOf(database.catalog, { tenant }), startedAt })
+      return serve(request, reply, { ...opened, query: request.query, distinct: false, startedAt })
+    }
     const isStart = (startOf(request) ?? Infinity) < node.id
     const startedAt = isStart ? database.revision : request.query.startedAt ?? 0
     const source = tenantSource(database, feed.tail, node.id, tenant, startedAt, limits)
@@ -256,7 +288,7 @@ async function readRoutes (instance: FastifyInstance): Promise<void> {
       changes,
       lastRevision: found.lastRevision,
       atStart: since < source.firstRevision,
-      atEnd: found.lastRevision >= feed.tail.lastRevision,
+      atEnd: found.atEnd === true || found.lastRevision >= feed.tail.lastRevision,
     }))
   }
 }

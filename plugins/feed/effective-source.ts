@@ -1,0 +1,218 @@
+import { Problem } from '../../model/problem.ts'
+import { Slices } from '../../model/slices.ts'
+import { firstRevisionOf } from '../../storage/read/history-gaps.ts'
+import { allChanges, matches, readHistory, readTenantFeed, type Filter, type Page } from '../../storage/read/history.ts'
+import type { CachedDatabase } from '../../storage/read/inheritance.ts'
+import { copyLineage, readLineage, type Lineage } from '../../storage/read/lineage.ts'
+import { writeEndOf, writeStartOf } from '../../storage/read/write-bounds.ts'
+import type { Catalog } from '../../storage/rows/catalog.ts'
+import { headOf, type Change } from '../../storage/rows/change.ts'
+import { sourcesOf } from '../../storage/rows/sources.ts'
+import { effectiveChange } from './effective-change.ts'
+import { firstInheritanceChange } from './inheritance-change.ts'
+import { readTail, type ReadLimits, type Source } from './source.ts'
+import type { Tail } from './tail.ts'
+
+export interface EffectiveQuery extends Pick<Filter, 'key' | 'tags' | 'author'> {
+  /** Tenant ids from the top level down to the reader's tenant. */
+  path: number[]
+  /** The name or id of the tenant in the request, for errors. */
+  reference: string
+  /** Name of the collection, or null for all collections. */
+  collection: string | null
+  /** Up to this revision, the feed has only the collections and values that were effective at this revision. */
+  startedAt: number
+}
+
+/** Maps the id of each collection that the tenant inherits to the id of its tenant, from the top level down. */
+type Inherited = Map<number, number>
+
+interface Size {
+  limit: number
+  bytesMax: number
+}
+
+/** Number of changes whose values are read together. Values can be large. */
+const changesPerStep = 32
+
+/**
+ * The changes to the effective values of one tenant. They are derived from the changes of the tenant and its ancestors
+ * when they are read, so a write does no work for descendants (docs/decisions/0098).
+ */
+export class EffectiveSource implements Source {
+  readonly isUnfiltered = false
+  readonly isDerived = true
+  readonly #database: CachedDatabase
+  readonly #tail: Tail
+  readonly #query: EffectiveQuery
+  readonly #limits: ReadLimits
+  readonly #tenant: number
+  /** The lineage since `Tail.catalogRevision`. */
+  #newest: { version: string, catalog: Catalog, inherited: Inherited } | null = null
+
+  constructor (database: CachedDatabase, tail: Tail, query: EffectiveQuery, limits: ReadLimits) {
+    this.#database = database
+    this.#tail = tail
+    this.#query = query
+    this.#limits = limits
+    this.#tenant = query.path.at(-1)!
+  }
+
+  get firstRevision (): number {
+    return this.#query.startedAt > 0 ? 1 : this.#firstRevisionOf(this.#tenant)
+  }
+
+  readonly matches = ({ revision, scope }: Change): boolean => {
+    const { path, startedAt } = this.#query
+    const tenant = scope.tenants.at(-1) ?? 0
+    if (revision <= startedAt || tenant === this.#tenant) return true
+    if (!path.includes(tenant)) return false
+    return revision <= this.#tail.catalogRevision || this.#newestLineage().inherited.has(scope.collection)
+  }
+
+  deletedProblem (): Problem | null {
+    const { catalog, revision } = this.#database
+    const { reference, collection } = this.#query
+    if (this.#tail.lastRevision !== revision) return null
+    const node = catalog.tenantById(this.#tenant)
+    if (node === null) return new Problem('TENANT_NOT_FOUND', { tenant: reference })
+    if (collection === null || sourcesOf(catalog, node, collection).length > 0) return null
+    return new Problem('COLLECTION_NOT_FOUND', { tenant: node.name, collection })
+  }
+
+  assertNoGap (since: number, inherited: Inherited = new Map()): void {
+    const tenants = new Set([this.#tenant, ...inherited.values()])
+    const firstRevision = Math.max(...[...tenants].map((tenant) => this.#firstRevisionOf(tenant)))
+    if (Math.max(since, this.#query.startedAt) + 1 < firstRevision) throw new Problem('HISTORY_GONE', { firstRevision })
+  }
+
+  /** @throws Problem HISTORY_GONE, INHERITANCE_CHANGED */
+  async read (since: number, limit: number, bytesMax = this.#limits.pageBytesMax): Promise<Page> {
+    const { store } = this.#database
+    const { collection, startedAt } = this.#query
+    const { lastRevision } = this.#tail
+    const base = Math.max(since, startedAt)
+    if (base > lastRevision) throw new Problem('REVISION_AHEAD', { since: base, revision: lastRevision })
+    this.assertNoGap(since)
+    const lineage = await this.#lineageBefore(base + 1)
+    this.assertNoGap(since)
+    // The page ends before the whole write, because its other changes belong to the new inheritance.
+    const changed = firstInheritanceChange(lineage, this.#tenant, collection)
+    const unchangedUntil = changed === null ? Infinity : await writeStartOf(store, changed) - 1
+    if (changed !== null && (unchangedUntil <= since || since < startedAt)) {
+      throw new Problem('INHERITANCE_CHANGED', { revision: await writeEndOf(store, changed) })
+    }
+    const inherited = lineage.catalog === this.#newest?.catalog
+      ? this.#newest.inherited
+      : this.#inheritedIn(lineage.catalog)
+    const size = { limit, bytesMax }
+    const written = since < startedAt
+      ? await this.#readState(since, inherited, size)
+      : await this.#readChanges(since, Math.min(lastRevision, unchangedUntil), inherited, size)
+    const page = await this.#derive(written, lineage, size)
+    // The history may have been trimmed during the read.
+    this.assertNoGap(since, inherited)
+    return { ...page, atEnd: page.lastRevision >= lastRevision }
+  }
+
+  #firstRevisionOf (tenant: number): number {
+    return firstRevisionOf(this.#database, { ...allChanges, tenant })
+  }
+
+  /** Returns the lineage before the write that contains a revision. */
+  async #lineageBefore (revision: number): Promise<Lineage> {
+    if (revision > this.#tail.catalogRevision) return { catalog: this.#newestLineage().catalog, steps: [] }
+    return await readLineage(this.#database, this.#query.path, await writeStartOf(this.#database.store, revision) - 1)
+  }
+
+  #newestLineage (): { catalog: Catalog, inherited: Inherited } {
+    const version = `${this.#tail.restarts} ${this.#tail.catalogRevision}`
+    if (this.#newest?.version !== version) {
+      const catalog = copyLineage(this.#database.catalog, this.#query.path)
+      this.#newest = { version, catalog, inherited: this.#inheritedIn(catalog) }
+    }
+    return this.#newest
+  }
+
+  #inheritedIn (catalog: Catalog): Inherited {
+    const { path, collection } = this.#query
+    const inherited: Inherited = new Map()
+    if (catalog.tenantById(this.#tenant) === null) return inherited
+    for (const ancestor of path.slice(0, -1)) {
+      for (const { id, name, shared } of catalog.tenantById(ancestor)!.collections.values()) {
+        if (shared === true && name === (collection ?? name)) inherited.set(id, ancestor)
+      }
+    }
+    return inherited
+  }
+
+  /** Reads the creation of each collection and the newest put of each key, up to `startedAt`. */
+  async #readState (since: number, inherited: Inherited, size: Size): Promise<Page> {
+    const isVisible = ({ scope: { type, tenants, collection, key } }: Change): boolean => (
+      (type === 'collection-create' || (type === 'put' && key !== null)) && (tenants.at(-1) === this.#tenant || inherited.has(collection)))
+    const filter = { ...allChanges, isVisible }
+    const query = { ...size, since, until: this.#query.startedAt, scanMax: this.#limits.pageScanMax, filter }
+    const tenants = new Set([this.#tenant, ...inherited.values()])
+    const pages = await Promise.all([...tenants].map((tenant) => readTenantFeed(this.#database.store, tenant, query)))
+    const lastRevision = Math.min(...pages.map((page) => page.lastRevision))
+    const changes = pages.flatMap((page) => page.changes).filter(({ revision }) => revision <= lastRevision)
+    return { changes: changes.sort((a, b) => a.revision - b.revision), lastRevision }
+  }
+
+  /** Reads the changes of the tenant, and the changes to the keys that it inherits. */
+  #readChanges (since: number, until: number, inherited: Inherited, size: Size): Promise<Page> {
+    const { collection, key, tags, author } = this.#query
+    const own = { ...allChanges, tags, author }
+    const inheritsKeys = tags.length === 0 && author === null
+    const isVisible = (change: Change): boolean => {
+      const { scope } = change
+      if (key !== null && scope.key !== key && (scope.type === 'put' || scope.type === 'delete')) return false
+      const isOwn = scope.tenants.at(-1) === this.#tenant
+      if (!isOwn) return inheritsKeys && scope.key !== null && inherited.has(scope.collection)
+      if (!matches(own, change)) return false
+      return collection === null || scope.type.startsWith('tenant-') || headOf(change.text).collection === collection
+    }
+    const { pageScanMax } = this.#limits
+    if (this.#tail.covers(since)) {
+      return readTail(this.#tail, since, size.limit, { pageScanMax, pageBytesMax: size.bytesMax }, isVisible, until)
+    }
+    // The list of a tenant includes its descendants.
+    const top = [...inherited.values()][0] ?? this.#tenant
+    return readHistory(this.#database.store, {
+      ...size,
+      since,
+      until,
+      filter: { ...allChanges, tenant: top, descendants: true, isVisible },
+      isListed: (listed) => listed.tenant === this.#tenant || inherited.has(listed.collection),
+      scanMax: pageScanMax,
+      isIndexed: this.#database.indexedSince !== null,
+    })
+  }
+
+  /** Converts the changes of a page. A deletion can become a large put, so the page can end earlier. */
+  async #derive (
+    { changes: written, lastRevision }: Page, { catalog, steps }: Lineage, { limit, bytesMax }: Size
+  ): Promise<Page> {
+    const { path, startedAt } = this.#query
+    const slices = new Slices()
+    const changes: Change[] = []
+    let [bytes, step] = [0, 0]
+    for (let at = 0; at < written.length; at += changesPerStep) {
+      if (slices.isOver) await slices.next()
+      const derived = await Promise.all(written.slice(at, at + changesPerStep).map((change) => {
+        const revision = Math.max(change.revision, startedAt)
+        for (; step < steps.length && steps[step]!.revision <= revision; step++) {
+          for (const mutation of steps[step]!.mutations) catalog.mutate(mutation)
+        }
+        return effectiveChange(this.#database, { path, catalog, revision }, change)
+      }))
+      for (const change of derived) {
+        if (change === null) continue
+        if (changes.length === limit || bytes >= bytesMax) return { changes, lastRevision: changes.at(-1)!.revision }
+        changes.push(change)
+        bytes += change.bytes
+      }
+    }
+    return { changes, lastRevision }
+  }
+}
