@@ -1,4 +1,5 @@
 import { patchTypes } from '../model/json/patch/index.ts'
+import { describeViolation } from '../model/schema-violation.ts'
 import { describeRole } from '../plugins/auth/rights.ts'
 import { referenceTo } from '../plugins/http/references.ts'
 import type { ErrorTable } from '../plugins/http/problems/render.ts'
@@ -423,6 +424,33 @@ export const errors: ErrorTable = {
     },
     example: { tenant: 'acme', limit: 'keysMax', max: 1000, current: 998, added: 3 },
   },
+  INVALID_SCHEMA: {
+    status: 422,
+    title: 'Invalid schema',
+    detail: ({ reason }) => `The schema is invalid: ${sentence(reason)}`,
+    example: { reason: '/properties/retries/maximun is not a keyword of JSON Schema. Did you mean "maximum"?' },
+  },
+  SCHEMA_VIOLATED: {
+    status: 422,
+    title: 'Schema violation',
+    detail: ({ violations: [first, ...others], existing }) => `${existing ? 'Existing values violate the new' : 'The write violates a'} schema` +
+      `${first === undefined ? '' : `: ${describeViolation(first)}`}${others.length === 0 ? '' : `, and ${others.length} more in \`violations\``}. ` +
+      `Nothing was written. Correct the values${existing ? ', or set the schema with force=true' : ' or the schema'}.`,
+    example: {
+      violations: [{
+        tenant: 'acme', collection: 'config', key: 'http', pointer: '/timeoutMs', rule: 'type', message: 'must be integer', value: '25O', pattern: 'http', from: 'acme',
+      }],
+    },
+  },
+  SCHEMA_TOO_SLOW: {
+    status: 422,
+    title: 'Schema check too slow',
+    detail: ({ from, collection, pattern, existingSeconds }) => `The check against the schema ${quoted(pattern)} of collection ${quoted(collection)} ` +
+      `of tenant ${quoted(from)} takes too long. Nothing was written. ${existingSeconds === undefined
+        ? 'Simplify its patterns, references and alternatives, or write a smaller value.'
+        : `The existing values need more than ${count(existingSeconds, 'second')}. Check them with a dry run, which has more time, then force the schema.`}`,
+    example: { from: 'acme', collection: 'config', pattern: 'db.*' },
+  },
   WRITE_REJECTED: {
     status: 422,
     title: 'Write rejected by a validation hook',
@@ -486,6 +514,14 @@ export const errors: ErrorTable = {
       'the error persists, an administrator must fix the hook or its settings.',
     headers: () => retryAfter(1),
     example: { hook: 'naming', reason: 'no response within 2000 ms' },
+  },
+  SCHEMA_CHECKS_BUSY: {
+    status: 503,
+    title: 'Too many schema checks',
+    detail: ({ waitSeconds }) => `No worker was available for a schema check within ${count(waitSeconds, 'second')}. Nothing was written. ` +
+      'Retry shortly. If the error persists, simplify the slow schemas.',
+    headers: () => retryAfter(1),
+    example: { waitSeconds: 5 },
   },
   WRITE_TIMEOUT: {
     status: 504,

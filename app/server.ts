@@ -23,6 +23,7 @@ import metrics from '../plugins/metrics/index.ts'
 import nodeMetrics from '../plugins/metrics/node-metrics.ts'
 import queue from '../plugins/queue/index.ts'
 import raft, { assertDataPresent, assertNotRecovering, assertNotRestoring } from '../plugins/raft/index.ts'
+import schemas from '../plugins/schemas/index.ts'
 import storage from '../plugins/storage/index.ts'
 import tls, { Tls } from '../plugins/tls/index.ts'
 import webhooks from '../plugins/webhooks/index.ts'
@@ -76,6 +77,7 @@ export async function buildServer (config: Config, logger: FastifyBaseLogger): P
 
     // The stages of a write
     await app.register(queue)
+    await app.register(schemas)
     await app.register(webhooks)
     await app.register(locks)
     await app.register(writes)

@@ -1,3 +1,5 @@
+import type { Violations } from './schema-violation.ts'
+
 /** Identifies one comparison or operation of a write. */
 export interface OperationPlace {
   branch: 'compare' | 'then' | 'else'
@@ -87,6 +89,11 @@ export interface Problems {
   VALUE_NOT_TEXT: { key: string }
   /** `current` and `added` are set only if the caller can read the tenant. */
   QUOTA_EXCEEDED: { tenant: string, limit: 'keysMax' | 'bytesMax', max: number, current?: number, added?: number }
+  INVALID_SCHEMA: { reason: string }
+  /** `existing` is true if stored values violate a new schema. */
+  SCHEMA_VIOLATED: Violations & { existing?: true }
+  /** `existingSeconds` is the limit that the check of the stored values for a new schema has reached. */
+  SCHEMA_TOO_SLOW: { from: string, collection: string, pattern: string, existingSeconds?: number }
   WRITE_REJECTED: { hook: string, reason: string }
   // Limits, timeouts and failures of the node or the cluster
   TOO_MANY_READERS: { setting: string, limit: number }
@@ -95,6 +102,7 @@ export interface Problems {
   TOO_MANY_WAITERS: { limit: number }
   LOCK_TIMEOUT: { waitSeconds: number }
   HOOK_FAILED: { hook: string, reason: string }
+  SCHEMA_CHECKS_BUSY: { waitSeconds: number }
   QUEUE_FULL: { setting: string, limit: number }
   WRITE_TIMEOUT: { timeoutSeconds: number, receipt?: string }
   WRITE_EXPIRED: { deadline: string }

@@ -17,6 +17,7 @@ import promotions from './promotions.ts'
 import queue from './queue.ts'
 import reach from './reach.ts'
 import receipts from './receipts/index.ts'
+import schemas from './schemas.ts'
 import tenants from './tenants.ts'
 import transactions from './transactions.ts'
 import usage from './usage.ts'
@@ -24,8 +25,8 @@ import whoami from './whoami.ts'
 
 /** In the order of the OpenAPI document. */
 const groups = [
-  metrics, health, queue, locks, writeChanges, readChanges, tenants, collections, usage, keys, history, transactions,
-  imports, promotions, reach, receipts, downloads, cluster, whoami, access,
+  metrics, health, queue, locks, writeChanges, readChanges, tenants, collections, usage, keys, schemas, history,
+  transactions, imports, promotions, reach, receipts, downloads, cluster, whoami, access,
 ]
 
 /** Registers the route groups. Each group is encapsulated, so its hooks and decorators do not affect another group. */

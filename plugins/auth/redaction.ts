@@ -29,5 +29,10 @@ export function redactParams (access: Pick<Access, 'can'>, code: ProblemCode, pa
     const { tenant, limit, max } = params as Problems['QUOTA_EXCEEDED']
     return access.can('read', tenant) ? params : { tenant, limit, max }
   }
+  if (code === 'SCHEMA_VIOLATED') {
+    const { violations } = params as Problems['SCHEMA_VIOLATED']
+    const visible = violations.filter(({ tenant }) => access.can('read', tenant) || access.can('write', tenant))
+    return visible.length === violations.length ? params : { violations: visible, truncated: true }
+  }
   return params
 }

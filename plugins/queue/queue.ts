@@ -202,15 +202,15 @@ export class Queue {
   }
 
   /**
-   * Proposes the write. If a validation hook rejects the write, proposes a `reject` command, which stores the rejection
-   * in the database. The receipt then reports the reason, and delayed duplicates of the write have no effect.
+   * Proposes the write. If a schema or a hook rejects the write, proposes a `reject` command, which stores the
+   * rejection. The receipt then reports the reason, and delayed duplicates of the write have no effect.
    */
   async #propose ({ proposal, origin, queuedAt }: Item): Promise<Outcome> {
     const { raft, log } = this.#options
     try {
       return await raft.propose(proposal, { ...origin, queuedAt })
     } catch (error) {
-      if (!isHookRejection(error)) throw error
+      if (!isFinalRefusal(error)) throw error
       log.info({ err: error, ...origin }, 'queued write rejected')
       const { code, params } = error
       return await raft.propose({ kind: 'reject', receipt: proposal.receipt, code, params }, origin)
@@ -233,8 +233,11 @@ function resultOf (outcome: Outcome): Result {
   return outcome.code === 'WRITE_EXPIRED' ? 'expired' : 'rejected'
 }
 
-function isHookRejection (error: unknown): error is Problem<'WRITE_REJECTED'> {
-  return error instanceof Problem && error.code === 'WRITE_REJECTED'
+/** The refusals of schemas and hooks that a retry would not change. */
+const finalCodes = ['WRITE_REJECTED', 'SCHEMA_VIOLATED', 'SCHEMA_TOO_SLOW', 'INVALID_SCHEMA', 'TENANT_NOT_FOUND', 'TENANT_RENAMED']
+
+function isFinalRefusal (error: unknown): error is Problem {
+  return error instanceof Problem && finalCodes.includes(error.code)
 }
 
 function reasonOf (error: Error): string {

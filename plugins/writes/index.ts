@@ -68,7 +68,7 @@ declare module 'fastify' {
       request: FastifyRequest, reply: Reply, write: WriteRequest, toResponse: (outcome: SuccessfulOutcome) => Result
     ) => Promise<Result | { receipt: string }>
     /**
-     * Makes all checks of `write`, including the validation hooks and the quotas, but changes nothing.
+     * Makes all checks of `write`, including the schemas, the validation hooks and the quotas, but changes nothing.
      *
      * @throws Problem if the write would be rejected
      */
@@ -146,13 +146,14 @@ async function writes (app: FastifyInstance): Promise<void> {
     await app.raft.readBarrier()
     const refusal = versionRefusal(proposal, app.database.clusterVersion)
     if (refusal !== null) throw refusal
+    await app.schemas.dryRun(proposal)
     await app.webhooks.dryRun(proposal, request.id)
     const outcome = await app.database.tryWrite(proposal)
     if (!outcome.ok) throw app.rejectionOf(request, write, outcome)
   })
 }
 
-export default fp(writes, { name: 'writes', fastify: '5.x', dependencies: ['storage', 'raft', 'queue', 'auth', 'trace', 'webhooks'] })
+export default fp(writes, { name: 'writes', fastify: '5.x', dependencies: ['storage', 'raft', 'queue', 'auth', 'trace', 'schemas', 'webhooks'] })
 
 type Headed = Pick<FastifyRequest, 'headers'>
 

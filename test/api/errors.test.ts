@@ -6,6 +6,7 @@ import { rulesMax } from '../../model/access.ts'
 import type { ProblemCode } from '../../model/problem.ts'
 import { secure } from '../auth/secured.ts'
 import { bearer, files, tokenOf } from '../auth/files.ts'
+import { configOf, slowSchema, slowValue, startNodeWithSchema } from '../schemas/support.ts'
 import { Cluster, type ClusterNode } from '../support/cluster/cluster.ts'
 import { matches } from '../support/matches.ts'
 import { checkProblem, checkStandardHeaders } from '../support/responses.ts'
@@ -103,18 +104,14 @@ const requests: Record<ProblemCode, (t: Test) => Promise<Refusal>> = {
   TENANT_NOT_FOUND: async (t) => (await startNode(t)).get('/tenants/acme'),
   COLLECTION_NOT_FOUND: async (t) => (await startNodeWithCollection(t)).get('/tenants/acme/collections/x'),
   KEY_NOT_FOUND: async (t) => (await startNodeWithCollection(t)).get(`${keysPath}/k`),
-  async SCHEMA_NOT_FOUND (t) {
-    const app = await buildNode(t)
-    const place = { tenant: 'acme', collection: 'c' }
-    app.post('/remove', { config: { role: 'admin' } }, async (request, reply) => app.write(request, reply, {
-      then: [
-        { type: 'tenant-create', tenant: 'acme' }, { type: 'collection-create', ...place },
-        { type: 'collection-update', ...place, data: Buffer.from('{"pattern":"k","schema":null}') },
-      ],
-    }, () => ({})))
-    await app.listen({ host: '127.0.0.1', port: 0 })
-    await waitFor(() => app.database.clusterVersion === 2, 'cluster version 2')
-    return new TestNode(app).post('/remove', {})
+  SCHEMA_NOT_FOUND: async (t) => (await startNodeWithCollection(t)).get('/tenants/acme/collections/settings/schemas/k'),
+  INVALID_SCHEMA: async (t) => (await startNodeWithCollection(t)).put('/tenants/acme/collections/settings/schemas/k', { schema: { typ: 'null' } }),
+  SCHEMA_VIOLATED: async (t) => (await startNodeWithSchema(t, false)).put(`${configOf('acme')}/keys/k`, { data: 1 }),
+  SCHEMA_TOO_SLOW: async (t) => (await startNodeWithSchema(t, { $ref: '#' })).put(`${configOf('acme')}/keys/k`, { data: 1 }),
+  async SCHEMA_CHECKS_BUSY (t) {
+    const client = await startNodeWithSchema(t, slowSchema, { writeTimeoutSeconds: 2 })
+    const checks = [1, 2].map(() => client.post(`${configOf('acme')}/keys/k/check`, { data: slowValue }))
+    return (await Promise.all(checks)).find(({ status }) => status === 503)!
   },
   REVISION_NOT_FOUND: async (t) => (await startNode(t)).get('/changes/1'),
   async REVISION_TRIMMED (t) {

@@ -59,6 +59,7 @@ class Run {
       const key = random.chance(0.8) ? 'k' : this.#secret('key')
       await write('POST', `${pathOf(tenant)}/collections`, { name: collection })
       await write('POST', '/changes', { tenant, collection, key, data: this.#secret('value'), tags: [this.#secret('tag')] })
+      await write('PUT', `${pathOf(tenant)}/collections/${collection}/schemas/*`, { schema: true })
     }
     const create = async (parents: string[]): Promise<void> => {
       const name = [...parents, this.#segment()].join('/')
@@ -193,6 +194,10 @@ class Run {
       after: sometimes('a'),
       prefix: sometimes('k'),
       plan: undefined,
+      pattern: '*',
+      // The violations of the last schema contain stored values.
+      schema: random.pick([true, true, { type: 'null' }]),
+      force: false,
       ifRevision: sometimes(revision),
       // Long polls would wait.
       block: 0,

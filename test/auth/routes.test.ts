@@ -129,6 +129,16 @@ const table: Record<string, Case[]> = {
   'GET /tenants/:tenant/collections/:collection/keys/:key/text': [{ allowed: readsAcme, url: `${settings}/keys/k/text` }],
   'PUT /tenants/:tenant/collections/:collection/keys/:key/text': [{ allowed: writesAcme, url: `${settings}/keys/k/text`, body: {}, type: 'text/plain' }],
   'GET /tenants/:tenant/collections/:collection/keys/:key/history': [{ allowed: readsAcme, url: `${settings}/keys/k/history` }],
+  'POST /tenants/:tenant/collections/:collection/keys/:key/check': [{ allowed: writesAcme, url: `${settings}/keys/k/check`, body: { data: 1 } }],
+  'GET /tenants/:tenant/collections/:collection/schemas': [{ allowed: readsAcme, url: `${settings}/schemas` }],
+  'GET /tenants/:tenant/collections/:collection/schemas/:pattern': [{ allowed: readsAcme, url: `${settings}/schemas/k` }],
+  // The check of the existing values requires the read role too.
+  'PUT /tenants/:tenant/collections/:collection/schemas/:pattern': [
+    { allowed: ['all'], url: `${settings}/schemas/k`, body: { schema: true } },
+    { allowed: ['all'], url: `${settings}/schemas/k?force=true&dryRun=true`, body: { schema: true } },
+    { allowed: writesAcme, url: `${settings}/schemas/k?force=true`, body: { schema: true } },
+  ],
+  'DELETE /tenants/:tenant/collections/:collection/schemas/:pattern': [{ allowed: writesAcme, url: `${settings}/schemas/none` }],
   'GET /tenants/:tenant/history': [{ allowed: readsAcme, url: `${acme}/history` }],
   // Requires the read role too, because the response contains current values.
   'POST /tenants/:tenant/revert': [{ allowed: ['all'], url: `${acme}/revert`, body: { revision: 2, dryRun: true } }],

@@ -172,6 +172,7 @@ const harmless: Record<string, number> = {
   deleteCollection: 404,
   patchKey: 404,
   getKeyText: 404,
+  getSchema: 404,
   getReceipt: 404,
   addMember: 400,
   getMember: 404,

@@ -62,8 +62,8 @@ const separatePackages = ['rocksdb-native', '@node-rs/*', 'pino', 'pino-pretty',
 
 /**
  * Code at the start of each file. `moduleUrl` replaces `import.meta.url` in all modules. It is the URL of
- * `plugins/console`, the only module that reads files relative to its source. CommonJS packages need `require` for the
- * modules of Node.js.
+ * `plugins/console`, which reads files relative to its source. The worker for schemas is found from there too. CommonJS
+ * packages need `require` for the modules of Node.js.
  */
 const prelude = `import { createRequire as requireFrom } from 'node:module'
 const moduleUrl = new URL('../plugins/console/index.js', import.meta['url']).href
@@ -72,7 +72,7 @@ const require = requireFrom(moduleUrl)`
 function compile (directory: string): void {
   buildSync({
     absWorkingDir: project,
-    entryPoints: ['app/main.ts', 'app/server.ts', 'discovery/contract.ts'],
+    entryPoints: ['app/main.ts', 'app/server.ts', 'discovery/contract.ts', 'plugins/schemas/worker.ts'],
     outbase: project,
     outdir: directory,
     chunkNames: 'app/[name]-[hash]',

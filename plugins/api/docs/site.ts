@@ -19,6 +19,7 @@ const tags = [
   { name: 'tenants', description: 'Manage tenants, the namespaces for data. Names are paths, such as `acme/deployments`' },
   { name: 'collections', description: 'Manage the collections of a tenant, which contain its keys' },
   { name: 'keys', description: 'Read and write the current values' },
+  { name: 'schemas', description: 'Manage the JSON Schemas that values must satisfy' },
   { name: 'changes', description: 'Write changes, and read the feed as pages, long polls or streams' },
   { name: 'transactions', description: 'Commit several changes atomically if conditions are met' },
   { name: 'receipts', description: 'Get the outcome of writes that did not wait for their commit' },

@@ -3,10 +3,15 @@ import type { Proposal, WriteProposal } from '../../../model/types.ts'
 import type { Replica } from '../replica/replica.ts'
 import type { Origin } from './consensus.ts'
 import type { ProposalResult, WaitFor } from './proposal-result.ts'
+import { ProposedWrites } from './proposed-writes.ts'
 import type { WriteTimer } from './write-timer.ts'
 
-/** The order of the stages. Hooks come first, so that a slow hook holds no locks (docs/decisions/0043). */
-const stageOrder = ['hooks', 'locks'] as const
+/**
+ * The stages in their order, and the phases to which their times count. Hooks come before locks, so that a slow hook
+ * holds no locks (docs/decisions/0043).
+ */
+const timedPhases = { schemas: 'hooks', hooks: 'hooks', locks: 'locks', 'new-schemas': 'locks' } as const
+const stageOrder = Object.keys(timedPhases)
 
 /**
  * A step that each write passes on the leader, such as validation hooks or locks. A write that waits in a stage does
@@ -14,7 +19,7 @@ const stageOrder = ['hooks', 'locks'] as const
  */
 export interface WriteStage {
   /** Determines the position of the stage, and the phase to which its time counts. */
-  phase: typeof stageOrder[number]
+  phase: keyof typeof timedPhases
   /** Calls `pass` or `refuse` of the write once, now or later. */
   admit (write: StagedWrite): void
   /** Called when this node loses leadership or shuts down. Must call `refuse(null)` for each waiting write. */
@@ -38,6 +43,7 @@ export interface PipelineRequest {
  */
 export class WritePipeline {
   readonly #stages: WriteStage[] = []
+  #proposed = new ProposedWrites()
   #isLeader = false
   #isOpen = false
 
@@ -58,7 +64,11 @@ export class WritePipeline {
   }
 
   setLeader (isLeader: boolean): void {
-    if (this.#isLeader && !isLeader) for (const stage of this.#stages) stage.abandon()
+    if (this.#isLeader && !isLeader) {
+      for (const stage of this.#stages) stage.abandon()
+      // The results of these writes may never arrive.
+      this.#proposed = new ProposedWrites()
+    }
     this.#isLeader = isLeader
   }
 
@@ -67,7 +77,7 @@ export class WritePipeline {
     if (!this.#isOpen) return onResult({ result: 'not-leader' })
     // Commands of the cluster itself, such as retention, contain no keys that a hook or lock could refer to.
     if (proposal.kind !== 'write') replica.propose(proposal, waitFor, timer, onResult)
-    else new StagedWrite(this.#stages, replica, proposal, request).start()
+    else new StagedWrite(this.#stages, this.#proposed, replica, proposal, request).start()
   }
 }
 
@@ -75,14 +85,19 @@ export class WritePipeline {
 export class StagedWrite {
   readonly proposal: WriteProposal
   readonly #stages: readonly WriteStage[]
+  readonly #proposed: ProposedWrites
   readonly #replica: Replica
   readonly #request: PipelineRequest
   /** The number of the current stage. */
   #stage = 0
   #releases: Array<() => void> = []
-  #checks: Array<() => boolean> = []
+  #checks: Array<(write: StagedWrite) => boolean> = []
 
-  constructor (stages: readonly WriteStage[], replica: Replica, proposal: WriteProposal, request: PipelineRequest) {
+  constructor (
+    stages: readonly WriteStage[], proposed: ProposedWrites, replica: Replica, proposal: WriteProposal,
+    request: PipelineRequest
+  ) {
+    this.#proposed = proposed
     this.proposal = proposal
     this.#stages = stages
     this.#replica = replica
@@ -98,6 +113,11 @@ export class StagedWrite {
     return this.#request.isWanted()
   }
 
+  /** Resolves when all writes that have passed the last stage so far are applied or have failed. */
+  earlierWrites (): Promise<void> {
+    return this.#proposed.finished()
+  }
+
   start (): void {
     this.#stage = 0
     this.#enter()
@@ -110,7 +130,7 @@ export class StagedWrite {
    * @param isStillValid called just before the write is proposed. If this function returns false, the write starts
    * again at the first stage.
    */
-  pass (release?: () => void, isStillValid?: () => boolean): void {
+  pass (release?: () => void, isStillValid?: (write: StagedWrite) => boolean): void {
     if (release !== undefined) this.#releases = withItem(this.#releases, release)
     if (isStillValid !== undefined) this.#checks = withItem(this.#checks, isStillValid)
     this.#stage++
@@ -128,16 +148,21 @@ export class StagedWrite {
     const { timer, waitFor, onResult } = this.#request
     const stage = this.#stages[this.#stage]
     if (stage !== undefined) {
-      timer.enter(stage.phase)
+      const phase = timedPhases[stage.phase]
+      if (phase !== timer.phase) timer.enter(phase)
       return stage.admit(this)
     }
-    if (!this.#checks.every((isStillValid) => isStillValid())) {
+    if (!this.#checks.every((isStillValid) => isStillValid(this))) {
       this.#release()
       this.#checks = []
       return this.start()
     }
+    const group = this.#proposed.add()
     this.#replica.propose(this.proposal, waitFor, timer, (result) => {
-      if (result.result !== 'appended') this.#release()
+      if (result.result !== 'appended') {
+        this.#proposed.remove(group)
+        this.#release()
+      }
       onResult(result)
     })
   }

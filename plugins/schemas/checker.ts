@@ -1,0 +1,188 @@
+import { performance } from 'node:perf_hooks'
+import { matchesPattern } from '../../model/key-pattern.ts'
+import { Problem } from '../../model/problem.ts'
+import { violationsMax, type Violation, type Violations } from '../../model/schema-violation.ts'
+import { Slices } from '../../model/slices.ts'
+import type { SchemaRow } from '../../storage/rows/catalog.ts'
+import type { BoundValue } from './bindings.ts'
+import { CodeCache } from './code-cache.ts'
+import type { JobResult } from './job.ts'
+import { Lane } from './lane.ts'
+import { parseExactly } from './validator/exact-json.ts'
+import { loadValidator, type Validator } from './validator/runtime.ts'
+
+export interface CheckerOptions {
+  /** Memory limit of each worker. */
+  heapMegabytesMax: number
+  /** Timeout for a job that waits for a worker. */
+  waitSeconds: number
+}
+
+/** The values that one schema applies to, with their positions in the list of all values. */
+interface Batch {
+  schema: SchemaRow
+  from: string
+  values: Array<{ value: BoundValue, place: number }>
+  bytes: number
+}
+
+/** Limits of the main thread. The sizes bound the time between two keywords, in which a validator cannot stop. */
+const inline = {
+  valueBytesMax: 16 * 1024, schemaLengthMax: 16 * 1024, codeLengthMax: 256 * 1024, valueMs: 1, turnMs: 4, pauseMs: 1000,
+}
+
+const quickLaneMs = 250
+const slowLaneMs = 2000
+const slowLaneMsPerByte = 1000 / (1024 * 1024)
+
+/** After a timeout in the quick lane, the jobs of a schema go to the slow lane for this time. */
+const slowForMs = 60_000
+
+/** A job takes no more values once it has this size. */
+const jobBytesMax = 256 * 1024
+
+/**
+ * Checks values against schemas (docs/decisions/0100). The main thread accepts small valid values. Two workers do the
+ * rest: all jobs start in the quick lane, and move to the slow lane if they need more time.
+ */
+export class SchemaChecker {
+  readonly #options: CheckerOptions
+  readonly #lanes: { quick: Lane, slow: Lane }
+  /** `validate` is null if the code is too long for the main thread. */
+  readonly #validators = new CodeCache<{ validate: Validator | null, pausedUntil: number }>(16 * 1024 * 1024)
+  readonly #slowUntil = new WeakMap<SchemaRow, number>()
+  /** Time of the checks on the main thread in this turn of the event loop. */
+  #spentMs = 0
+
+  constructor (options: CheckerOptions) {
+    this.#options = options
+    this.#lanes = { quick: new Lane(options.heapMegabytesMax), slow: new Lane(options.heapMegabytesMax) }
+  }
+
+  /** Number of running and waiting jobs. */
+  get jobs (): number {
+    return this.#lanes.quick.size + this.#lanes.slow.size
+  }
+
+  /** Returns true if all values are valid. False means that only `check` can decide. */
+  acceptsAtOnce (values: readonly BoundValue[]): boolean {
+    if (this.#spentMs >= inline.turnMs) return false
+    if (this.#spentMs === 0) setImmediate(this.#endTurn)
+    const start = performance.now()
+    const end = start + inline.turnMs - this.#spentMs
+    let now = start
+    const isValid = values.every(({ key, data, sources }) => sources.every(({ schemas }) => schemas.every((schema) => {
+      const isAccepted = !matchesPattern(schema.pattern, key) || this.#accepts(schema.text, data, now)
+      now = performance.now()
+      return isAccepted && now < end
+    })))
+    this.#spentMs += now - start + Number.EPSILON
+    return isValid
+  }
+
+  /**
+   * Returns the violations, in the order of the values.
+   *
+   * @param isWanted returns false if the caller no longer waits
+   * @throws Problem SCHEMA_TOO_SLOW, SCHEMA_CHECKS_BUSY, INVALID_SCHEMA
+   */
+  async check (values: readonly BoundValue[], isWanted: () => boolean): Promise<Violations> {
+    const found: Array<{ violation: Violation, place: number }> = []
+    let isTruncated = false
+    for await (const batch of batchesOf(values)) {
+      const { schema: { pattern }, from } = batch
+      const result = await this.#run(batch, batch.values[0]!.value.path, isWanted)
+      if (result.result === 'too-slow') {
+        throw new Problem('SCHEMA_TOO_SLOW', { from, collection: batch.values[0]!.value.collection, pattern })
+      }
+      for (const { line, fault } of result.faults) {
+        const { value: { tenant, collection, key }, place } = batch.values[line]!
+        found.push({ violation: { tenant, collection, key, ...fault, pattern, from }, place })
+      }
+      isTruncated ||= result.isTruncated || found.length > violationsMax
+      if (found.length > violationsMax) break
+    }
+    const violations = found.sort((a, b) => a.place - b.place).slice(0, violationsMax).map(({ violation }) => violation)
+    return isTruncated ? { violations, truncated: true } : { violations }
+  }
+
+  /**
+   * @param path the tenant that sets the schema
+   * @throws Problem INVALID_SCHEMA, SCHEMA_CHECKS_BUSY
+   */
+  async assertCompiles (text: string, path: readonly number[]): Promise<void> {
+    const { result } = await this.#run({ schema: { pattern: '', revision: 0, text }, from: '', values: [], bytes: 0 }, path, () => true)
+    if (result !== 'too-slow') return
+    throw new Problem('INVALID_SCHEMA', { reason: `compiling it takes more than ${slowLaneMs / 1000} seconds. Split it into schemas for single keys` })
+  }
+
+  async close (): Promise<void> {
+    await Promise.all([this.#lanes.quick.close(), this.#lanes.slow.close()])
+  }
+
+  readonly #endTurn = (): void => { this.#spentMs = 0 }
+
+  #accepts (text: string, data: Buffer, now: number): boolean {
+    const entry = this.#validators.get(text)
+    if (entry?.validate == null || now < entry.pausedUntil || data.length > inline.valueBytesMax) return false
+    const deadline = now + inline.valueMs
+    try {
+      const json = parseExactly(data.toString())
+      return json.duplicate === null && entry.validate(json, deadline) === null
+    } catch {
+      // One late check can be a pause of the garbage collector, but a slow schema must not use the time of each turn.
+      if (performance.now() > deadline) entry.pausedUntil = deadline + inline.pauseMs
+      return false
+    }
+  }
+
+  async #run (
+    { schema, values, bytes }: Batch, path: readonly number[], isWanted: () => boolean
+  ): Promise<Exclude<JobResult, { result: 'invalid-schema' }>> {
+    const { text } = schema
+    const runIn = (lane: Lane, limitMs: number): Promise<JobResult | null> => {
+      const deadline = performance.now() + this.#options.waitSeconds * 1000
+      return lane.run(path, () => {
+        if (!isWanted() || performance.now() > deadline) return null
+        const wantsCode = text.length <= inline.schemaLengthMax && this.#validators.get(text) === undefined
+        const lines = Buffer.concat(values.flatMap(({ value }) => [lineEnd, value.data]).slice(1))
+        return { schema: text, values: lines, limitMs, wantsCode }
+      })
+    }
+    const isSlow = performance.now() < (this.#slowUntil.get(schema) ?? 0)
+    let result = isSlow ? null : await runIn(this.#lanes.quick, quickLaneMs)
+    if (result?.result === 'too-slow') this.#slowUntil.set(schema, performance.now() + slowForMs)
+    if (isSlow || result?.result === 'too-slow') result = await runIn(this.#lanes.slow, slowLaneMs + bytes * slowLaneMsPerByte)
+    if (result === null) throw new Problem('SCHEMA_CHECKS_BUSY', { waitSeconds: this.#options.waitSeconds })
+    if (result.result === 'invalid-schema') throw new Problem('INVALID_SCHEMA', { reason: result.reason })
+    if (result.result === 'checked' && result.code !== null) {
+      const { code } = result
+      const validate = code.length <= inline.codeLengthMax ? loadValidator(code) : null
+      this.#validators.set(text, { validate, pausedUntil: 0 }, validate === null ? 0 : code.length)
+    }
+    return result
+  }
+}
+
+const lineEnd = Buffer.from('\n')
+
+async function * batchesOf (values: readonly BoundValue[]): AsyncGenerator<Batch> {
+  const batches = new Map<SchemaRow, Batch>()
+  const slices = new Slices()
+  for (const [place, value] of values.entries()) {
+    for (const { from, schemas } of value.sources) {
+      if (slices.isOver) await slices.next()
+      for (const schema of schemas) {
+        if (!matchesPattern(schema.pattern, value.key)) continue
+        const batch = batches.get(schema) ?? { schema, from, values: [], bytes: 0 }
+        batches.set(schema, batch)
+        batch.values.push({ value, place })
+        batch.bytes += value.data.length
+        if (batch.bytes < jobBytesMax) continue
+        batches.delete(schema)
+        yield batch
+      }
+    }
+  }
+  yield * batches.values()
+}

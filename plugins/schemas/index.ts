@@ -1,0 +1,61 @@
+import type { FastifyInstance } from 'fastify'
+import fp from 'fastify-plugin'
+import { Counter } from 'prom-client'
+import type { WriteProposal } from '../../model/types.ts'
+import { requestKey } from '../../storage/rows/keys.ts'
+import { decodeRequest } from '../../storage/rows/outcomes.ts'
+import { gauge } from '../metrics/collectors.ts'
+import { SchemaChecker } from './checker.ts'
+import { SchemaGuard } from './guard.ts'
+
+declare module 'fastify' {
+  interface FastifyInstance {
+    schemas: {
+      checker: Pick<SchemaChecker, 'acceptsAtOnce' | 'check' | 'assertCompiles'>
+      /**
+       * Checks a write that will not be made. Call it after a read barrier.
+       *
+       * @throws Problem if a schema refuses the write
+       */
+      dryRun: (proposal: WriteProposal) => Promise<void>
+    }
+  }
+}
+
+/** Checks each write against the JSON Schemas of its collections, on the leader. */
+async function schemas (app: FastifyInstance): Promise<void> {
+  const { config, database, raft, metrics: { registry } } = app
+  const checker = new SchemaChecker({
+    waitSeconds: config.writeTimeoutSeconds / 2,
+    // A parsed value can need 40 times its size.
+    heapMegabytesMax: 512 + Math.ceil(40 * config.bodyBytesMax / 1024 / 1024),
+  })
+  const refusals = new Counter({
+    name: 'changewell_schema_refusals_total', help: 'Writes that a schema check refused, by error code', labelNames: ['code'], registers: [registry],
+  })
+  gauge(registry, 'changewell_schema_jobs', 'Schema checks that run in a worker thread or wait for one', () => checker.jobs)
+  const guard = new SchemaGuard({
+    database,
+    checker,
+    catchUp: () => raft.readBarrier(),
+    isRetry,
+    existingSeconds: config.writeTimeoutSeconds / 2,
+    onRefused: ({ code }) => refusals.inc({ code }),
+    onFailure: (err, reqId) => app.log.error({ err, reqId }, 'schema check failed'),
+  })
+
+  async function isRetry ({ idempotency, receipt }: WriteProposal): Promise<boolean> {
+    const row = idempotency === undefined ? null : await database.store.get('requests', requestKey(idempotency.key))
+    if (row === null) return false
+    const { expiresAt, fingerprint } = decodeRequest(row)
+    // The key must still exist at the latest time at which the write can be applied.
+    return expiresAt > (receipt?.deadline ?? Infinity) && fingerprint.equals(idempotency!.fingerprint)
+  }
+
+  raft.addWriteStage({ phase: 'schemas', admit: (write) => guard.checkValues(write), abandon: () => guard.abandon() })
+  raft.addWriteStage({ phase: 'new-schemas', admit: (write) => guard.checkNewSchemas(write), abandon: () => guard.abandon() })
+  app.decorate('schemas', { checker, dryRun: (proposal) => guard.dryRun(proposal, config.requestTimeoutSeconds) })
+  app.addHook('onClose', () => checker.close())
+}
+
+export default fp(schemas, { name: 'schemas', fastify: '5.x', dependencies: ['storage', 'raft', 'metrics'] })
