@@ -9,7 +9,7 @@ export interface ConsumerOptions {
   name?: string | undefined
   /** Distinguishes the processes of a service, with at most 128 characters. Default: host name and process id. */
   instance?: string | undefined
-  /** The collections that the program uses. Writers to other collections do not wait for it. Default: all. */
+  /** Up to 32 collections that the program uses. Writers to other collections do not wait for it. Default: all. */
   collections?: readonly string[] | undefined
   /** If true, a step counts as applied only after `replica.confirm`. Default: as soon as it is in the copy. */
   manual?: boolean | undefined
@@ -26,6 +26,7 @@ export interface Report {
 }
 
 const nameLengthMax = 128
+const collectionsMax = 32
 const reasonLengthMax = 1000
 
 let consumers = 0
@@ -43,14 +44,21 @@ export class Consumer {
   constructor (options: ConsumerOptions, inherit: boolean) {
     const suffix = ++consumers === 1 ? '' : `:${consumers}`
     const {
-      name = shorten(parse(process.argv[1] ?? '').name || 'node', nameLengthMax),
+      name = labelOf(parse(process.argv[1] ?? '').name) || 'node',
       instance = `${shorten(hostname(), nameLengthMax - 30)}:${process.pid}${suffix}`,
       collections,
     } = options
     for (const [option, text] of Object.entries({ name, instance })) {
       assertName(`The option "consumer.${option}"`, text)
-      if (shorten(text, nameLengthMax) !== text) throw new TypeError(`The option "consumer.${option}" must have at most ${nameLengthMax} characters`)
+      if (labelOf(text) !== text) {
+        throw new TypeError(`The option "consumer.${option}" must have at most ${nameLengthMax} characters, and no control characters`)
+      }
     }
+    // A node would refuse each report, and the replica ignores such errors.
+    if (collections !== undefined && !(Array.isArray(collections) && collections.length <= collectionsMax)) {
+      throw new TypeError(`The option "consumer.collections" must be an array of at most ${collectionsMax} names. Omit it for all collections.`)
+    }
+    for (const collection of collections ?? []) assertName('The name of a collection', collection)
     this.#identity = { name, instance, collections, inherit: inherit || undefined }
     this.#isManual = options.manual === true
   }
@@ -88,6 +96,11 @@ export class Consumer {
     const revision = rejected === undefined ? received : Math.max(0, Math.min(received, rejected.revision - 1))
     return { ...this.#identity, revision, rejected }
   }
+}
+
+/** Returns the part of a text that a node accepts as a name. */
+function labelOf (text: string): string {
+  return shorten(text.replace(/\p{Cc}/gu, ''), nameLengthMax)
 }
 
 /** Does not split a surrogate pair. */

@@ -251,7 +251,7 @@ export class Replica extends EventEmitter<Events> {
    */
   reject (revision: number, reason: string): void {
     assertInteger('The revision', revision)
-    this.#consumer?.reject(revision, String(reason) || 'No reason given')
+    this.#consumer?.reject(revision, String(reason))
     this.#reporter.request()
   }
 

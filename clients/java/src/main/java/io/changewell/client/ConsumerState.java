@@ -9,6 +9,7 @@ import java.util.stream.Collectors;
 /** Tracks which revision the program has applied, and which it has rejected. */
 final class ConsumerState {
     static final int NAME_LENGTH_MAX = 128;
+    static final int COLLECTIONS_MAX = 32;
     private static final int REASON_LENGTH_MAX = 1000;
     private static final AtomicInteger COUNT = new AtomicInteger();
 
@@ -58,7 +59,7 @@ final class ConsumerState {
     }
 
     /** Does not split a surrogate pair. */
-    static String shorten(String text, int lengthMax) {
+    private static String shorten(String text, int lengthMax) {
         boolean fits = text.codePointCount(0, text.length()) <= lengthMax;
         return fits ? text : text.substring(0, text.offsetByCodePoints(0, lengthMax));
     }
@@ -93,7 +94,7 @@ final class ConsumerState {
         if (revision < (isManual ? confirmed : step)) return;
         confirmed = Math.max(0, Math.min(confirmed, revision - 1));
         rejected = revision;
-        reason = why == null || why.isEmpty() ? "No reason given" : shorten(why, REASON_LENGTH_MAX);
+        reason = shorten(String.valueOf(why), REASON_LENGTH_MAX);
     }
 
     /**

@@ -107,10 +107,10 @@ public final class ReplicaBuilder {
      *
      * @param name the name of the service, with 1 to 128 characters
      * @return this builder
-     * @throws IllegalArgumentException if the name is empty or too long
+     * @throws IllegalArgumentException if the name is empty, is too long, or has a control character
      */
     public ReplicaBuilder consumer(String name) {
-        consumerName = checkLength("name", name);
+        consumerName = checkLabel("name", name);
         return this;
     }
 
@@ -120,26 +120,32 @@ public final class ReplicaBuilder {
      * @param name the name of the service, with 1 to 128 characters
      * @param instance distinguishes the processes of the service; the default is the host name and the process id
      * @return this builder
-     * @throws IllegalArgumentException if a text is empty or has more than 128 characters
+     * @throws IllegalArgumentException if a text is empty, has more than 128 characters, or has a control character
      */
     public ReplicaBuilder consumer(String name, String instance) {
-        consumerInstance = checkLength("instance", instance);
+        consumerInstance = checkLabel("instance", instance);
         return consumer(name);
     }
 
-    private static String checkLength(String what, String text) {
-        if (!text.isEmpty() && text.codePointCount(0, text.length()) <= ConsumerState.NAME_LENGTH_MAX) return text;
-        throw new IllegalArgumentException(
-            "The " + what + " of a consumer must have 1 to " + ConsumerState.NAME_LENGTH_MAX + " characters.");
+    /** A node would refuse each report, and the replica ignores such errors. */
+    private static String checkLabel(String what, String text) {
+        if (text.matches("\\P{Cc}{1," + ConsumerState.NAME_LENGTH_MAX + "}")) return text;
+        throw new IllegalArgumentException("The " + what + " of a consumer must have 1 to "
+            + ConsumerState.NAME_LENGTH_MAX + " characters, and no control characters.");
     }
 
     /**
      * Reports that the program uses only some collections. Writers to other collections do not wait for it.
      *
-     * @param names the names of the collections
+     * @param names the names of up to 32 collections
      * @return this builder
+     * @throws IllegalArgumentException if there are more names, or if a name is empty
      */
     public ReplicaBuilder consumerCollections(String... names) {
+        if (names.length > ConsumerState.COLLECTIONS_MAX || List.of(names).contains("")) {
+            throw new IllegalArgumentException(
+                "Pass at most " + ConsumerState.COLLECTIONS_MAX + " names of collections, and no empty name.");
+        }
         consumerCollections = List.of(names);
         return this;
     }
