@@ -9,10 +9,12 @@ import { Replica, type OpenOptions } from './replica.ts'
 /** An error that the client library has reported. */
 export class ClientError extends Error {
   readonly code: string
+  readonly violations: unknown
 
-  constructor ({ code, message }: { code: string, message: string }) {
+  constructor ({ code, message, violations }: { code: string, message: string, violations?: unknown }) {
     super(`${code}: ${message}`)
     this.code = code
+    this.violations = violations
   }
 }
 
@@ -51,6 +53,11 @@ export class Adapter {
     const adapter = new Adapter(spawn(program, args, { cwd: project, stdio: 'pipe' }))
     t.teardown(() => adapter.kill())
     return adapter
+  }
+
+  /** The last lines of standard error. */
+  get log (): string {
+    return this.#log.join('\n')
   }
 
   async kill (): Promise<void> {

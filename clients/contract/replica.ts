@@ -5,7 +5,9 @@ export interface OpenOptions {
   urls: string[]
   tenant: string
   folder?: string
-  /** File with the bearer token. The client reads it before each connection. */
+  inherit?: boolean
+  consumer?: false | { name?: string, instance?: string, collections?: string[], manual?: true }
+  /** File with the bearer token. The client reads it before each request. */
   tokenFile?: string
   /** Paths of PEM files. */
   ca?: string

@@ -4,6 +4,7 @@ import { createCollection } from '../support/cluster/clients.ts'
 import { Cluster } from '../support/cluster/cluster.ts'
 import { buildRelease, previousRelease, programIn, withoutHistory as skip } from '../support/release.ts'
 import { runScript } from './commands.ts'
+import { checkNewLibraries } from './libraries.ts'
 import { rollingUpgrade } from './rolling-upgrade.ts'
 import { restartWith, runProgram, waitForVersion } from './steps.ts'
 
@@ -12,6 +13,8 @@ const release = skip ? '' : buildRelease(previousRelease)
 const old = programIn(release)
 
 t.test('upgrades a cluster node by node while it serves', { skip }, (t) => rollingUpgrade(t, release))
+
+t.test('serves the new client libraries, and they report what it lacks', { skip }, (t) => checkNewLibraries(t, old))
 
 t.test('keeps the way back open while CHANGEWELL_CLUSTER_VERSION_MAX is set', { skip }, async (t) => {
   const cluster = new Cluster(t, {}, old)
