@@ -31,7 +31,7 @@ export class Tenant {
   }
 
   async #write (method: 'PUT' | 'DELETE', key: string, body?: object): Promise<number> {
-    const path = `/tenants/${this.name}/collections/settings/keys/${encodeURIComponent(key)}`
+    const path = `/tenants/${encodeURIComponent(this.name)}/collections/settings/keys/${encodeURIComponent(key)}`
     const response = await this.node.request(method, path, body)
     if (response.status >= 300) throw new Error(response.text)
     return response.body.revision
