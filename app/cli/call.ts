@@ -115,7 +115,10 @@ let preferredUrl = ''
  * @throws {ExplainedError} when a certificate or key file is unreadable or invalid
  */
 export async function openCall (urls: string, timeoutMs = 0, isAnonymous = false): Promise<Call> {
-  const send = await openStreamCall(urls, timeoutMs, isAnonymous)
+  return callOf(await openStreamCall(urls, timeoutMs, isAnonymous))
+}
+
+export function callOf (send: StreamCall): Call {
   return async (method, path, body) => {
     const text = body === undefined ? '' : JSON.stringify(body)
     const headers = text === '' ? {} : { 'content-type': 'application/json', 'content-length': Buffer.byteLength(text) }

@@ -5,6 +5,7 @@ import { FaultList } from '../transfer/fault-list.ts'
 import { extensions, formatOf, printWarning } from '../transfer/files/format.ts'
 import type { Target } from '../transfer/files/read-files.ts'
 import { writeFiles } from '../transfer/files/write-files.ts'
+import { inheriting, isTopLevel, ownOption } from '../transfer/inheritance.ts'
 import type { Value } from '../transfer/item.ts'
 import { readDump } from '../transfer/read-dump.ts'
 import { isStandardOutput } from '../transfer/standard-output.ts'
@@ -18,19 +19,21 @@ interface Options {
   url: string
   format: 'json' | 'yaml'
   at?: Moment
+  own?: true
   nest?: true
   text?: true
 }
 
 export default function exportFiles (command: Command): void {
   addNodeOptions(command)
-    .description('Saves the values of a collection as files that `changewell import` reads.')
+    .description('Saves the own and the inherited values of a collection as files that `changewell import` reads.')
     .addArgument(collectionArgument())
     .argument('<path>', `A new folder with one file for each key, a ${extensions} file for all keys, or - for standard output`)
     .addOption(new Option('--format <format>', 'Format of the files in a folder, or of standard output').choices(['json', 'yaml']).default('json'))
     .option('--text', 'In a folder, write each string as a text file with the name of its key')
     .option('--nest', 'In a single file, make nested objects from dotted keys, such as db.port')
     .addOption(momentOption('--at <time>', 'Save the values at an earlier revision or time'))
+    .addOption(ownOption())
     .action(run)
     .addHelpText('after', `
 Examples:
@@ -41,15 +44,15 @@ Examples:
 }
 
 async function run (
-  { tenant, collection }: Target, path: string, { url, at, ...style }: Options, command: Command
+  { tenant, collection }: Target, path: string, { url, at, own, ...style }: Options, command: Command
 ): Promise<void> {
   if (command.getOptionValueSource('format') === 'cli' && (formatOf(path) ?? style.format) !== style.format) {
     printWarning(`--format is ignored, because the name ${path} determines the format`)
   }
-  const send = await openStreamCall(url)
+  const send = inheriting(await openStreamCall(url), own ?? isTopLevel(tenant))
   const { body } = await send('GET', `/snapshot?${new URLSearchParams({ tenant, ...at })}`)
   const warnings = new FaultList()
-  let count = 0
+  let [count, inherited] = [0, 0]
   try {
     await withProgress({ label: 'exporting', unit: 'keys', total: null }, async (update) => {
       async function * values (): AsyncGenerator<Value> {
@@ -61,6 +64,7 @@ async function run (
           if (item.tenant !== name || item.collection !== collection) continue
           exists = true
           if (item.value === undefined) continue
+          if (item.value.from !== undefined) inherited++
           yield item.value
           update(++count)
         }
@@ -72,5 +76,8 @@ async function run (
     throw explainPathFailure(error, path)
   }
   if (warnings.count > 0) for (const warning of warnings.text.split('\n')) printWarning(warning)
+  if (inherited > 0) {
+    printWarning(`${inherited} of the keys ${inherited === 1 ? 'is' : 'are'} inherited. An import would turn them into overrides. To leave them out, add --own`)
+  }
   if (!isStandardOutput(path)) stdout.write(`Saved ${count.toLocaleString('en-GB')} keys in ${path}.\n`)
 }

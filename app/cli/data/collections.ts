@@ -1,17 +1,24 @@
 import { stdout } from 'node:process'
+import { json as jsonOf } from 'node:stream/consumers'
 import type { Command } from 'commander'
+import { ExplainedError } from '../../../model/explained-error.ts'
+import { validateMessage } from '../../../model/names.ts'
 import { count } from '../../error-words.ts'
+import { explainOldNode } from '../failures/old-node.ts'
 import { confirm } from '../terminal/confirm.ts'
 import { printRevision } from '../terminal/print-revision.ts'
 import { printRows } from '../terminal/print-rows.ts'
 import type { Target } from '../transfer/files/read-files.ts'
-import { readList } from '../transfer/raw-json.ts'
-import { collectionArgument } from '../arguments.ts'
+import { inheriting, ownOption } from '../transfer/inheritance.ts'
+import { readJson, readList } from '../transfer/raw-json.ts'
+import { collectionArgument, messageOption } from '../arguments.ts'
 import { addNodeCommand, openCall, openStreamCall } from '../call.ts'
 import { collectionPath, tenantPath } from '../paths.ts'
 
 interface Options {
   url: string
+  own?: true
+  message?: string
   json?: true
 }
 
@@ -20,6 +27,9 @@ interface Collection {
   name: string
   tenant: string
   revision: number
+  shared?: true
+  /** Set if the tenant only inherits the collection. */
+  from?: string
 }
 
 interface Usage {
@@ -34,33 +44,64 @@ export default function collections (command: Command): void {
 Examples:
   changewell collections acme/web
   changewell collections create acme/web/config
+  changewell collections share acme/config
   changewell collections delete acme/web/config --yes`)
 
-  addNodeCommand(command, 'list', 'List the collections of a tenant', true).argument('<tenant>', 'Name or id of the tenant').action(list)
+  addNodeCommand(command, 'list', 'List the own and the inherited collections of a tenant', true).argument('<tenant>', 'Name or id of the tenant')
+    .addOption(ownOption())
+    .action(list)
   addNodeCommand(command, 'create', 'Create a collection').addArgument(collectionArgument())
     .action(async ({ tenant, collection: name }: Target, { url, json }: Options) => {
       printRevision((await (await openCall(url))('POST', `${tenantPath(tenant)}/collections`, { name })).body, json)
     })
+  addNodeCommand(command, 'share', 'Let all descendants of the tenant read and inherit the keys of a collection')
+    .addArgument(collectionArgument()).addOption(messageOption())
+    .action((target: Target, options: Options) => setSharing('PUT', target, options))
+  addNodeCommand(command, 'unshare', 'Stop sharing a collection. Descendants keep only their own keys.')
+    .addArgument(collectionArgument()).addOption(messageOption())
+    .action((target: Target, options: Options) => setSharing('DELETE', target, options))
   addNodeCommand(command, 'delete', 'Delete a collection with all its keys').addArgument(collectionArgument())
     .option('--yes', 'Do not ask for confirmation')
     .action(remove)
 }
 
-async function list (tenant: string, { url, json }: Options): Promise<void> {
+async function list (tenant: string, { url, own, json }: Options): Promise<void> {
   const all: Collection[] = []
-  for await (const found of readList<Collection>(await openStreamCall(url), `${tenantPath(tenant)}/collections`)) all.push(found)
+  const send = inheriting(await openStreamCall(url), own)
+  for await (const found of readList<Collection>(send, `${tenantPath(tenant)}/collections`)) all.push(found)
   if (json) stdout.write(`${JSON.stringify({ collections: all })}\n`)
-  else if (stdout.isTTY) printRows(['COLLECTION', 'ID'], all.map(({ name, id }) => [name, id]))
+  else if (stdout.isTTY) printTable(all)
   else for (const { name } of all) stdout.write(`${name}\n`)
+}
+
+function printTable (all: Collection[]): void {
+  const rows = all.map(({ name, id, shared, from }) => [name, id, from !== undefined ? `inherited from ${from}` : shared ? 'shared' : ''])
+  const columns = rows.some(([,, sharing]) => sharing !== '') ? 3 : 2
+  printRows(['COLLECTION', 'ID', 'SHARING'].slice(0, columns), rows.map((row) => row.slice(0, columns)))
+}
+
+async function setSharing (method: 'PUT' | 'DELETE', target: Target, { url, message, json }: Options): Promise<void> {
+  const fault = message === undefined ? null : validateMessage(message)
+  if (fault !== null) throw new ExplainedError(`--message ${fault}`, 2)
+  // Node.js sends headers as Latin-1, and the node reads their bytes as UTF-8.
+  const headers = message === undefined ? {} : { 'changewell-message': Buffer.from(message).toString('latin1') }
+  const send = await openStreamCall(url)
+  const { body } = await send(method, `${collectionPath(target)}/sharing`, headers).catch(explainOldNode('shared collections'))
+  printRevision(await jsonOf(body), json)
 }
 
 async function remove (target: Target, { url, json, yes }: Options & { yes?: true }): Promise<void> {
   const call = await openCall(url)
   const { tenant, collection } = target
+  // A caller can have the right to delete without the right to read.
+  const send = inheriting(await openStreamCall(url))
+  const { shared, from } = await readJson<Partial<Collection>>(send, collectionPath(target))
+    .catch((): Partial<Collection> => ({}))
+  if (from !== undefined) throw new ExplainedError(`${tenant} only inherits the collection ${collection} from ${from}, and cannot delete it.`)
   if (!yes) {
     const { tenants } = (await call('GET', `/usage?tenant=${encodeURIComponent(tenant)}&limit=1`)).body as Usage
     const keys = tenants[0]!.collections.find(({ name }) => name === collection)?.keys ?? 0
-    await confirm(`Delete the collection ${tenant}/${collection} with ${count(keys, 'key')}?`, 'the deletion')
+    await confirm(`Delete the ${shared ? 'shared ' : ''}collection ${tenant}/${collection} with ${count(keys, 'key')}?`, 'the deletion')
   }
   printRevision((await call('DELETE', `${collectionPath(target)}?recursive=true`)).body, json)
 }

@@ -3,29 +3,32 @@ import type { Command } from 'commander'
 import { RawJson } from '../../../model/json/raw-json.ts'
 import { ExplainedError } from '../../../model/explained-error.ts'
 import { describeDifference, type Difference } from '../terminal/difference.ts'
+import { inheriting, isTopLevel, ownOption } from '../transfer/inheritance.ts'
 import {
   findCurrentPlace, findPastPlace, findRenamed, meaningsOf, readPlace, throwMissing, type Place, type PlaceName,
 } from '../transfer/place.ts'
 import { toJsonText } from '../transfer/raw-json.ts'
 import { jsonPatch } from '../terminal/value-differences.ts'
 import { placeArgument } from '../arguments.ts'
-import { addNodeOptions, openCall, openStreamCall, type Call, type StreamCall } from '../call.ts'
+import { addNodeOptions, callOf, openStreamCall, type Call, type StreamCall } from '../call.ts'
 import { momentOption, type Moment } from '../moment.ts'
 
 interface Options {
   url: string
   from?: Moment
   to?: Moment
+  own?: true
   json?: true
 }
 
 export default function diff (command: Command): void {
   addNodeOptions(command)
-    .description('Compares two tenants or collections, or two revisions of the same one. The exit code is 1 if they differ.')
+    .description('Compares two tenants or collections, or two revisions of the same one, including inherited values. The exit code is 1 if they differ.')
     .addArgument(placeArgument('first'))
     .addArgument(placeArgument('second').argOptional())
     .addOption(momentOption('--from <time>', 'Revision or time of the first argument'))
     .addOption(momentOption('--to <time>', 'Revision or time of the second argument'))
+    .addOption(ownOption())
     .option('--json', 'Print JSON, with the whole values and a JSON Patch (RFC 6902) for each changed key')
     .action(run)
     .addHelpText('after', `
@@ -39,10 +42,12 @@ Examples:
 }
 
 async function run (
-  first: string, second: string | undefined, { url, from: old, to: current, json }: Options, command: Command
+  first: string, second: string | undefined, { url, from: old, to: current, own, json }: Options,
+  command: Command
 ): Promise<void> {
   if (second === undefined && old === undefined) command.error('missing second tenant or collection. Add it, or use --from to compare with an earlier revision.')
-  const [call, send] = [await openCall(url), await openStreamCall(url)]
+  const plain = await openStreamCall(url)
+  const [call, send] = [callOf(plain), inheriting(plain, own)]
   const from = await findSide(call, send, first, old)
   let to = await findSide(call, send, second ?? first, current)
   if (second === undefined && from.place !== null && to.place === null) {
@@ -54,7 +59,9 @@ async function run (
   if (from.meaning && to.meaning && (from.meaning.collection === undefined) !== (to.meaning.collection === undefined)) {
     throw new ExplainedError(`${first} and ${second ?? first} cannot be compared: one is a tenant, and the other is a collection.`, 2)
   }
-  const differences = compare(await readEntries(send, from.place, old), await readEntries(send, to.place, current))
+  const read = ({ place }: Side, moment: Moment | undefined): Promise<Map<string, Entry>> => (
+    readEntries(place?.collection !== undefined && isTopLevel(place.tenant) ? plain : send, place, moment))
+  const differences = compare(await read(from, old), await read(to, current))
   differences.sort((a, b) => a.name < b.name ? -1 : 1)
   if (json) stdout.write(`{"differences":[${differences.map(withPatch).map(toJsonText).join()}]}\n`)
   else for (const difference of differences) stdout.write(describeDifference(difference))
@@ -69,7 +76,7 @@ interface Side {
 }
 
 async function findSide (call: Call, send: StreamCall, name: string, moment: Moment | undefined): Promise<Side> {
-  const now = await findCurrentPlace(call, name)
+  const now = await findCurrentPlace(call, name, { collections: callOf(send) })
   if (moment === undefined) return { meaning: now, place: now }
   const place = await findPastPlace(send, now === null ? meaningsOf(name) : [now], moment)
   return { meaning: now ?? place, place }

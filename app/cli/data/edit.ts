@@ -2,9 +2,7 @@ import { mkdtemp, readFile, rename, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { stderr, stdin } from 'node:process'
-import { buffer } from 'node:stream/consumers'
 import type { Command } from 'commander'
-import { splitMembers } from '../../../model/json/envelope.ts'
 import { indentJson } from '../../../model/json/json-text.ts'
 import { textOfValue } from '../../../model/json/text-value.ts'
 import { ExplainedError } from '../../../model/explained-error.ts'
@@ -13,11 +11,11 @@ import { ask } from '../terminal/ask.ts'
 import { runEditor } from '../terminal/run-editor.ts'
 import { toJson } from '../transfer/files/format.ts'
 import type { Target } from '../transfer/files/read-files.ts'
+import { inheritedFrom, readEffective } from '../transfer/inheritance.ts'
 import { collectionArgument, messageOption, tagOption } from '../arguments.ts'
 import { addNodeOptions, openStreamCall, RejectedError } from '../call.ts'
-import { keyPath } from '../paths.ts'
-import { putValue, type WriteOptions } from './put.ts'
-import { shellWord, textToJson } from './value-input.ts'
+import { putValue, type WriteOptions } from './key-writes.ts'
+import { keyWords, shellWord, textToJson } from './value-input.ts'
 
 /** A value in a temporary file. */
 interface Draft {
@@ -32,7 +30,7 @@ interface Draft {
 export default function edit (command: Command): void {
   addNodeOptions(command)
     .description('Opens a value in the editor that VISUAL or EDITOR names, and writes the result if no one else has changed the key. ' +
-      'Opens a JSON string as text. If the write fails, your version stays in a file.')
+      'Opens a JSON string as text. An edited inherited value becomes an override. If the write fails, your version stays in a file.')
     .addArgument(collectionArgument())
     .argument('<key>', 'Name of the key')
     .addOption(tagOption())
@@ -47,19 +45,22 @@ Examples:
 
 async function run (target: Target, key: string, options: WriteOptions): Promise<void> {
   const send = await openStreamCall(options.url)
-  const stored = splitMembers(await buffer((await send('GET', keyPath(target, key))).body))!
-  const ifRevision = Number(stored.get('revision')!.toString())
+  const stored = await readEffective(send, target, key)
   // The directory is private, because values can be secrets. It survives a signal, so that saved work is not lost.
   const directory = await mkdtemp(join(tmpdir(), 'changewell-edit-'))
     .catch((error: unknown) => { throw explainPathFailure(error, tmpdir()) })
-  const draft = await createDraft(directory, key, stored.get('data')!)
+  const draft = await createDraft(directory, key, stored.data.bytes)
   try {
-    await editAndSave(draft, (data) => putValue(target, key, data, { ...options, ifRevision }))
+    await editAndSave(draft, async (data) => {
+      await putValue(target, key, data, { ...options, ifRevision: stored.revision })
+      const from = inheritedFrom(stored)
+      if (from !== undefined) stderr.write(`changewell: ${target.tenant} now overrides the whole value. Changes in ${from} no longer reach it.\n`)
+    })
   } catch (error) {
     const isUnchanged = await readFile(draft.path).then((content) => content.equals(draft.original), () => false)
     if (isUnchanged) await rm(directory, { recursive: true, force: true })
     if (isUnchanged || !(error instanceof ExplainedError)) throw error
-    throw new ExplainedError(explainFailure(error, draft, target, key, ifRevision))
+    throw new ExplainedError(explainFailure(error, draft, target, key, stored.revision))
   }
   await rm(directory, { recursive: true, force: true })
 }
@@ -111,7 +112,7 @@ async function readDraft ({ path, isText, original, value }: Draft): Promise<Buf
 function explainFailure (
   error: ExplainedError, { path, isText }: Draft, target: Target, key: string, revision: number
 ): string {
-  const place = [`${target.tenant}/${target.collection.replaceAll('/', '%2F')}`, key].map(shellWord).join(' ')
+  const place = keyWords(target, key)
   const put = (at: number): string => `changewell put ${place}${isText ? ' --text' : ''} -f ${shellWord(path)} --if-revision ${at}`
   if (!(error instanceof RejectedError) || error.code !== 'PRECONDITION_FAILED') {
     return `${error.message}\nYour version is in ${path}. To write it, run: ${put(revision)}`

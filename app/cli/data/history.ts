@@ -1,17 +1,22 @@
 import { stdout } from 'node:process'
 import type { Command } from 'commander'
 import type { RawJson } from '../../../model/json/raw-json.ts'
+import { ExplainedError } from '../../../model/explained-error.ts'
+import type { PromotionSource } from '../../../model/types.ts'
 import { describeTexts } from '../terminal/line-differences.ts'
 import { printRows } from '../terminal/print-rows.ts'
 import { timeText } from '../terminal/time.ts'
 import type { Target } from '../transfer/files/read-files.ts'
+import { findSource } from '../transfer/inheritance.ts'
 import { meaningsOf } from '../transfer/place.ts'
 import { readJson, toJsonText } from '../transfer/raw-json.ts'
 import { startOf, valueChanges } from '../terminal/value-differences.ts'
 import { integerOption, placeArgument } from '../arguments.ts'
-import { addNodeOptions, openStreamCall, type StreamCall } from '../call.ts'
+import { addNodeOptions, openStreamCall, RejectedError, type StreamCall } from '../call.ts'
 import { keyPath } from '../paths.ts'
+import { describePromotion } from './listed-changes.ts'
 import { printLog } from './log.ts'
+import { keyWords } from './value-input.ts'
 
 interface Options {
   url: string
@@ -26,6 +31,7 @@ interface Change {
   key?: string
   author?: string
   message?: string
+  promotedFrom?: PromotionSource
   /** Undefined if the key was deleted. */
   data?: RawJson
 }
@@ -60,17 +66,27 @@ async function run (name: string, key: string | undefined, options: Options, com
 }
 
 async function printKeyHistory (target: Target, key: string, { url, limit, json }: Options): Promise<void> {
+  const send = await openStreamCall(url)
   // Reads one more change, because each listed change is compared with the previous change.
-  const changes = await readNewest(await openStreamCall(url), `${keyPath(target, key)}/history`, limit + 1)
+  const changes = await readNewest(send, `${keyPath(target, key)}/history`, limit + 1).catch(async (error: unknown) => {
+    const isMissing = error instanceof RejectedError && error.problem.status === 404
+    const from = isMissing ? await findSource(send, target, key) : undefined
+    if (from === undefined) throw error
+    throw new ExplainedError(`${target.tenant} inherits the key ${key} from ${from}. Run: changewell history ${keyWords({ ...target, tenant: from }, key)}`)
+  })
   const listed = changes.slice(0, limit)
   if (json) {
     stdout.write(`{"changes":[${listed.map(toJsonText).join()}]}\n`)
     return
   }
   const described = listed.map((change, index) => describe(change, changes[index + 1]))
-  const rows = listed.map(({ revision, timestamp, author = '', message = '' }, index) => (
-    [String(revision), timeText(timestamp), author, message, described[index]!.cell]))
+  const rows = listed.map((change, index) => (
+    [String(change.revision), timeText(change.timestamp), change.author ?? '', messageOf(change), described[index]!.cell]))
   printRows(['REVISION', 'TIME', 'AUTHOR', 'MESSAGE', 'CHANGE'], rows, described.map(({ details = '' }) => details))
+}
+
+function messageOf ({ message = '', promotedFrom }: Change): string {
+  return promotedFrom === undefined ? message : `${message} (${describePromotion(promotedFrom)})`.trimStart()
 }
 
 function describe ({ data }: Change, previous: Change | undefined): { cell: string, details?: string } {

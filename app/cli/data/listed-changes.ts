@@ -1,12 +1,15 @@
+import { decodeCollectionUpdate } from '../../../model/collection-update.ts'
 import { splitMembers } from '../../../model/json/envelope.ts'
 import { OpaqueReader } from '../../../model/json/opaque-reader.ts'
 import { RawJson } from '../../../model/json/raw-json.ts'
 import { closeBracket, Scanner } from '../../../model/json/scanner.ts'
-import { describeDifference } from '../terminal/difference.ts'
+import type { PromotionSource } from '../../../model/types.ts'
+import { describeDifference, describeValues } from '../terminal/difference.ts'
+import { inLine } from '../terminal/guard.ts'
 import { nameOf } from '../transfer/item.ts'
 import type { PlaceName } from '../transfer/place.ts'
 
-/** A change in the response to a revert, or in the history of a tenant. */
+/** A change in the response to a revert or a promotion, or in the history of a tenant. */
 export interface ListedChange {
   type: string
   tenant: string
@@ -15,6 +18,9 @@ export interface ListedChange {
   /** Undefined if the key did not exist. */
   before?: RawJson
   data?: RawJson
+  /** The tenant whose shared value a new key overrides, or whose value applies again after a deletion. */
+  inheritedFrom?: string
+  inherited?: RawJson
 }
 
 /** Parses a response with the member `changes`. Keeps the text of their values, because numbers would lose digits. */
@@ -23,7 +29,7 @@ export function parseWithChanges<Body extends { changes: ListedChange[] }> (text
 }
 
 function parseChange (text: Buffer): object {
-  return parseMembers(text, (name, value) => name === 'data' || name === 'before' ? new RawJson(value) : undefined)
+  return parseMembers(text, (name, value) => ['data', 'before', 'inherited'].includes(name) ? new RawJson(value) : undefined)
 }
 
 /** @param parse returns undefined for an ordinary member */
@@ -45,14 +51,32 @@ function elementsOf (array: Buffer): Buffer[] {
 
 /** @param comparesLines see `describeDifference` */
 export function describeChange (change: ListedChange, comparesLines?: boolean): string {
-  const { type, tenant, collection, key, before, data } = change
+  const { type, tenant, collection, key, before, data, inheritedFrom, inherited } = change
   const name = nameOf(tenant, collection, key)
   if (type.endsWith('-create')) return describeDifference({ name: `${name}/`, type: 'added' })
   if (type.endsWith('-delete')) return describeDifference({ name: `${name}/`, type: 'removed' })
   if (type === 'tenant-rename') return `~ ${(JSON.parse(data!.bytes.toString()) as { previous: string }).previous}/ → ${name}/\n`
+  if (type === 'collection-update') return `~ ${inLine(`${name}/: ${describeUpdate(data!)}`)}\n`
+  if (inheritedFrom !== undefined) {
+    const isDeleted = type === 'delete'
+    const head = `${name} (${isDeleted ? 'inherits again from' : 'overrides'} ${inheritedFrom})`
+    const [old, after] = isDeleted ? [before, inherited] : [inherited, data]
+    return describeDifference({ name: head, type: isDeleted ? 'removed' : 'added' }) +
+      (after === undefined ? '' : describeValues(old!, after, comparesLines))
+  }
   if (type === 'delete') return describeDifference({ name, type: 'removed' })
   if (before === undefined) return describeDifference({ name: key === undefined ? `${name}/ (event)` : name, type: 'added', after: data })
   return describeDifference({ name, type: 'changed', before, after: data }, comparesLines)
+}
+
+function describeUpdate (data: RawJson): string {
+  const update = decodeCollectionUpdate(data.bytes)
+  if ('shared' in update) return update.shared ? 'shared' : 'no longer shared'
+  return `schema for ${update.pattern} ${update.schema === null ? 'removed' : 'set'}`
+}
+
+export function describePromotion ({ tenant, revision }: PromotionSource): string {
+  return `promoted from ${tenant} at ${revision}`
 }
 
 /** Returns true if the change creates the place itself. No revert can undo that. */

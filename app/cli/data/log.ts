@@ -1,12 +1,13 @@
 import { stderr, stdout } from 'node:process'
 import { buffer } from 'node:stream/consumers'
+import type { PromotionSource } from '../../../model/types.ts'
 import { inLine, styled } from '../terminal/guard.ts'
 import { timeText } from '../terminal/time.ts'
 import { findCurrentPlace, meaningsOf, throwMissing, unlessMissing, type PlaceName } from '../transfer/place.ts'
 import { toJsonText } from '../transfer/raw-json.ts'
 import { openCall, openStreamCall, type StreamCall } from '../call.ts'
 import { tenantPath } from '../paths.ts'
-import { createsPlace, describeChange, parseWithChanges, type ListedChange } from './listed-changes.ts'
+import { createsPlace, describeChange, describePromotion, parseWithChanges, type ListedChange } from './listed-changes.ts'
 
 interface Change extends ListedChange {
   revision: number
@@ -15,6 +16,7 @@ interface Change extends ListedChange {
   timestamp: string
   author?: string
   message?: string
+  promotedFrom?: PromotionSource
 }
 
 interface Page {
@@ -83,9 +85,10 @@ function jsonOf (changes: Change[]): string {
 }
 
 function describe (changes: Change[], place: PlaceName): string {
-  const { revision, previous, timestamp, author } = changes.at(-1)!
+  const { revision, previous, timestamp, author, promotedFrom } = changes.at(-1)!
+  const origin = promotedFrom === undefined ? undefined : describePromotion(promotedFrom)
   const undo = changes.some((change) => createsPlace(change, place)) ? undefined : `(undo: --at ${previous})`
-  const head = [`revision ${revision}`, timeText(timestamp), author, undo].filter((part) => part !== undefined).join('  ')
+  const head = [`revision ${revision}`, timeText(timestamp), author, origin, undo].filter((part) => part !== undefined).join('  ')
   const messages = new Set(changes.flatMap(({ message }) => message === undefined ? [] : [`"${inLine(message)}"\n`]))
   return `${styled('bold', inLine(head))}\n${[...messages, ...changes.map((change) => describeChange(change, true))].join('')}`
 }

@@ -4,6 +4,7 @@ import type { RawJson } from '../../../model/json/raw-json.ts'
 import { printRows } from '../terminal/print-rows.ts'
 import { timeText } from '../terminal/time.ts'
 import type { Target } from '../transfer/files/read-files.ts'
+import { inheriting, originFilter, ownOption, type Origin } from '../transfer/inheritance.ts'
 import { readList, toJsonText } from '../transfer/raw-json.ts'
 import { collectionArgument } from '../arguments.ts'
 import { addNodeOptions, openStreamCall } from '../call.ts'
@@ -14,10 +15,11 @@ interface Options {
   url: string
   prefix: string
   at?: Moment
+  own?: true
   json?: true
 }
 
-interface Key {
+interface Key extends Origin {
   key: string
   revision: number
   timestamp: string
@@ -26,10 +28,11 @@ interface Key {
 
 export default function ls (command: Command): void {
   addNodeOptions(command)
-    .description('Lists the keys of a collection. A terminal also shows the values. Otherwise, each line contains only one key.')
+    .description('Lists the own and the inherited keys of a collection. A terminal also shows the values and their sources. Otherwise, each line contains only one key.')
     .addArgument(collectionArgument())
     .option('--prefix <text>', 'List only keys that start with this text', '')
     .addOption(momentOption('--at <time>', 'List the keys and values at an earlier revision or time'))
+    .addOption(ownOption())
     .option('--json', 'Print JSON')
     .action(run)
     .addHelpText('after', `
@@ -40,19 +43,28 @@ Examples:
   changewell ls acme/web/config --json | jq '.keys[] | select(.data.timeoutMs > 100) | .key'`)
 }
 
-async function run (target: Target, { url, prefix, at, json }: Options): Promise<void> {
+async function run (target: Target, { url, prefix, at, own, json }: Options): Promise<void> {
   // `isTTY` is undefined if standard output is not a terminal.
   const needsValues = Boolean(json ?? stdout.isTTY)
   const send = await openStreamCall(url)
   const keys: Key[] = []
   const query = { prefix, values: String(needsValues), ...at }
-  for await (const key of readList<Key>(send, `${collectionPath(target)}/keys`, query)) keys.push(key)
+  const withOrigin = await originFilter(send, target.tenant)
+  for await (const key of readList<Key>(inheriting(send, own), `${collectionPath(target)}/keys`, query)) keys.push(withOrigin(key))
   if (json) {
     stdout.write(`{"keys":[${keys.map(toJsonText).join()}]}\n`)
   } else if (stdout.isTTY) {
-    printRows(['KEY', 'REVISION', 'CHANGED', 'VALUE'], keys.map(({ key, revision, timestamp, data }) => (
-      [key, String(revision), timeText(timestamp), data!.bytes.toString()])))
+    const hasSources = keys.some(({ from }) => from !== undefined)
+    printRows(['KEY', 'REVISION', 'CHANGED', ...hasSources ? ['SOURCE'] : [], 'VALUE'], keys.map((value) => [
+      value.key, String(value.revision), timeText(value.timestamp),
+      ...hasSources ? [sourceOf(value)] : [], value.data!.bytes.toString(),
+    ]))
   } else {
     for (const { key } of keys) stdout.write(`${key}\n`)
   }
+}
+
+function sourceOf ({ from, overrides }: Origin): string {
+  if (overrides !== undefined) return `overrides ${overrides}`
+  return from === undefined ? 'own' : `from ${from}`
 }

@@ -1,21 +1,24 @@
 import { json as jsonOf } from 'node:stream/consumers'
 import type { Command } from 'commander'
 import { ExplainedError } from '../../../model/explained-error.ts'
+import { readPatch, type PatchType } from '../../../model/json/patch/index.ts'
+import { Problem } from '../../../model/problem.ts'
 import { printRevision } from '../terminal/print-revision.ts'
 import type { Target } from '../transfer/files/read-files.ts'
+import { inheriting, readEffective } from '../transfer/inheritance.ts'
 import { collectionArgument, integerOption, messageOption, tagOption } from '../arguments.ts'
 import { addNodeOptions, openStreamCall, RejectedError } from '../call.ts'
 import { keyPath } from '../paths.ts'
-import type { WriteOptions } from './put.ts'
+import { dryRunOption, putValue, type WriteOptions } from './key-writes.ts'
 import { readJson } from './value-input.ts'
 
 /** The media type for the first character of a patch. */
-const types: Record<string, string> = { '{': 'application/merge-patch+json', '[': 'application/json-patch+json' }
+const types: Record<string, PatchType> = { '{': 'application/merge-patch+json', '[': 'application/json-patch+json' }
 
 export default function patch (command: Command): void {
   addNodeOptions(command)
     .description('Changes a part of a value, atomically. An object is a JSON Merge Patch (RFC 7396): it sets its fields, and null ' +
-      'removes a field. A list is a JSON Patch (RFC 6902).')
+      'removes a field. A list is a JSON Patch (RFC 6902). The result of patching an inherited value overrides the whole value.')
     .addArgument(collectionArgument())
     .argument('<key>', 'Name of the key')
     .argument('[patch]', 'Patch as JSON, or - for standard input')
@@ -23,6 +26,7 @@ export default function patch (command: Command): void {
     .addOption(integerOption('--if-revision <revision>', 1, Number.MAX_SAFE_INTEGER, 'Write only if the key is still at this revision'))
     .addOption(tagOption())
     .addOption(messageOption())
+    .addOption(dryRunOption())
     .option('--json', 'Print JSON')
     .action(run)
     .addHelpText('after', `
@@ -45,9 +49,28 @@ async function run (
   if (message !== undefined) query.set('message', message)
   const headers = { 'content-type': type, ...(ifRevision === undefined ? {} : { 'if-match': `"${ifRevision}"` }) }
   const send = await openStreamCall(url)
-  const { body } = await send('PATCH', `${keyPath(target, key)}?${query}`, headers, text).catch((error: unknown) => {
+  if (options.dryRun) {
+    const { data, revision } = await readEffective(send, target, key)
+    return await putValue(target, key, await applyPatch(type, text, data.bytes), { ifRevision: revision, ...options })
+  }
+  const { body } = await inheriting(send)('PATCH', `${keyPath(target, key)}?${query}`, headers, text).catch((error: unknown) => {
     if (!(error instanceof RejectedError) || error.code !== 'METHOD_NOT_ALLOWED') throw error
     throw new ExplainedError('the node runs a release without patches. Upgrade it, or run: changewell edit')
   })
   printRevision(await jsonOf(body), json)
+}
+
+/** The highest settings of a node. The node checks its own limits when it gets the result. */
+const limits = { bytesMax: 256 * 1024 * 1024, depthMax: 10_000, operationsMax: Infinity }
+
+/** Only for dry runs, which the route for patches does not offer. */
+async function applyPatch (type: PatchType, text: string, value: Buffer): Promise<Buffer> {
+  try {
+    return await (await readPatch(type, Buffer.from(text), limits)).apply(value)
+  } catch (error) {
+    if (!(error instanceof Problem)) throw error
+    const { field, reason, limit } = error.params as Record<string, string | undefined>
+    const cause = reason === undefined ? `the result exceeds ${limit}` : `${field ?? ''} ${reason}`.trimStart()
+    throw new ExplainedError(`the patch cannot be applied: ${cause}. Nothing was written.`)
+  }
 }

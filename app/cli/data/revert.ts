@@ -7,15 +7,19 @@ import { ExplainedError } from '../../../model/explained-error.ts'
 import { confirm } from '../terminal/confirm.ts'
 import { nameOf } from '../transfer/item.ts'
 import { findPastPlace, findRenamed, findTenant, meaningsOf, unlessMissing, type PlaceName } from '../transfer/place.ts'
+import { describeReach, readReach, withReach } from '../transfer/reach.ts'
 import { messageOption } from '../arguments.ts'
 import { addNodeOptions, openCall, openStreamCall, RejectedError, type Call, type StreamCall } from '../call.ts'
 import { momentOption, type Moment } from '../moment.ts'
 import { tenantPath } from '../paths.ts'
 import { createsPlace, describeChange, parseWithChanges, type ListedChange } from './listed-changes.ts'
+import { shellWord } from './value-input.ts'
 
 interface Options {
   url: string
   at: Moment
+  /** False leaves the child tenants as they are. */
+  children: boolean
   dryRun?: true
   yes?: true
   message?: string
@@ -43,7 +47,8 @@ export default function revert (command: Command): void {
     .argument('<place>', 'A tenant with its child tenants, such as acme/web, or a collection, such as acme/web/config')
     .argument('[key]', 'Revert only this key of the collection')
     .addOption(momentOption('--at <time>', 'Revision or time to revert to').makeOptionMandatory())
-    .option('-n, --dry-run', 'Only print the changes')
+    .option('--no-children', 'Do not revert the child tenants')
+    .option('-n, --dry-run', 'Only print the changes, and the tenants that inherit them')
     .option('--yes', 'Do not ask for confirmation. Only a revert that deletes data asks, and only on a terminal.')
     .addOption(messageOption())
     .option('--json', 'Print JSON, with the whole values')
@@ -61,20 +66,22 @@ Examples:
 const attemptsMax = 5
 
 async function run (name: string, key: string | undefined, options: Options): Promise<void> {
-  const { url, at, dryRun, message, json, yes } = options
+  const { url, at, children, dryRun, message, json, yes } = options
   const [call, send] = [await openCall(url), await openStreamCall(url)]
-  const request = { ...'revision' in at ? { revision: Number(at.revision) } : at, key, message }
+  const request = { ...'revision' in at ? { revision: Number(at.revision) } : at, key, message, ...!children && { descendants: false } }
   const meanings = meaningsOf(name).filter(({ collection }) => key === undefined || collection !== undefined)
   const post = (fields: object): Promise<Result | null> => revertPlace(send, meanings, { ...request, ...fields })
   const asks = stdin.isTTY && stdout.isTTY && !yes && !dryRun
-  const result = asks ? await revertAfterQuestion(post) : await post({ dryRun })
+  const result = asks ? await revertAfterQuestion(url, post) : await post({ dryRun })
   if (result === null) throw new ExplainedError(await explainMissing(call, send, name, meanings, at))
   const { text, answer: { changes, from }, isShown } = result
+  const reach = await readReach(url, dryRun ? changes : [])
   if (json) {
-    stdout.write(`${text.toString()}\n`)
+    stdout.write(`${withReach(text.toString(), reach)}\n`)
     return
   }
   if (!isShown) for (const change of changes) stdout.write(describeChange(change))
+  stdout.write(describeReach(reach))
   const total = `${changes.length} ${changes.length === 1 ? 'change' : 'changes'}`
   if (changes.length === 0) stdout.write(`Nothing to do: the data is the same as at revision ${from}.\n`)
   else if (dryRun) stdout.write(`Nothing was written. Without --dry-run, this command makes ${total}.\n`)
@@ -94,7 +101,9 @@ async function revertPlace (send: StreamCall, meanings: PlaceName[], request: ob
 }
 
 /** Asks if the revert deletes data. Makes only the changes of the dry run. */
-async function revertAfterQuestion (post: (fields: object) => Promise<Result | null>): Promise<Result | null> {
+async function revertAfterQuestion (
+  url: string, post: (fields: object) => Promise<Result | null>
+): Promise<Result | null> {
   for (let attempt = 1; ; attempt++) {
     const preview = await post({ dryRun: true })
     if (preview === null) return null
@@ -103,6 +112,7 @@ async function revertAfterQuestion (post: (fields: object) => Promise<Result | n
     const isShown = deletions.length > 0
     if (isShown) {
       for (const change of changes) stdout.write(describeChange(change))
+      stdout.write(describeReach(await readReach(url, changes)))
       await confirm(`This deletes ${describeDeletions(deletions)}. Continue?`, 'the revert')
     }
     try {
@@ -141,23 +151,18 @@ async function undoHint (
   const first = answer.changes[0]!
   if (await isCreated(call, first, place)) {
     const created = nameOf(first.tenant, first.collection?.replaceAll('/', '%2F'))
-    return ` To undo this, run: changewell ${first.collection === undefined ? 'tenants' : 'collections'} delete ${quoted(created)}`
+    return ` To undo this, run: changewell ${first.collection === undefined ? 'tenants' : 'collections'} delete ${shellWord(created)}`
   }
   // At the previous revision, the name can refer to a newer tenant instead of the collection.
   const isAmbiguous = place.collection !== undefined && key === undefined &&
     await findTenant(call, name).catch(() => null) !== null
   const parent = isAmbiguous ? await findTenant(call, place.tenant).catch(() => null) : null
   if (parent === null) return ` To undo this, run the command with --at ${answer.previous}`
-  return ` To undo this, run: changewell revert ${quoted(parent.tenantId + name.slice(place.tenant.length))} --at ${answer.previous}`
+  return ` To undo this, run: changewell revert ${shellWord(parent.tenantId + name.slice(place.tenant.length))} --at ${answer.previous}`
 }
 
 async function isCreated (call: Call, first: ListedChange, place: PlaceName): Promise<boolean> {
   // An id has no depth. A tenant that is created again gets a new id.
   const isId = first.type === 'tenant-create' && isDecimal(place.tenant)
   return isId ? await findRenamed(call, { ...place, tenantId: place.tenant }) === null : createsPlace(first, place)
-}
-
-/** Returns a word for a shell. */
-function quoted (word: string): string {
-  return /^[\w/%.-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`
 }

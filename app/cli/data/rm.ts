@@ -1,34 +1,51 @@
+import { stderr } from 'node:process'
 import type { Command } from 'commander'
+import { ExplainedError } from '../../../model/explained-error.ts'
 import { printRevision } from '../terminal/print-revision.ts'
 import type { Target } from '../transfer/files/read-files.ts'
+import { findSource } from '../transfer/inheritance.ts'
 import { collectionArgument, messageOption, tagOption } from '../arguments.ts'
-import { addNodeOptions, openCall } from '../call.ts'
+import { addNodeOptions, callOf, openStreamCall, RejectedError } from '../call.ts'
+import { dryRunOption, previewChanges, type WriteOptions } from './key-writes.ts'
+import { keyWords } from './value-input.ts'
 
-interface Options {
-  url: string
-  tag?: string[]
-  message?: string
-  json?: true
-}
+/** After the deletion, the command looks up the inherited values of this many keys. */
+const lookupsMax = 20
 
 export default function rm (command: Command): void {
   addNodeOptions(command)
-    .description('Deletes keys. If one of the keys does not exist, nothing is deleted.')
+    .description('Deletes keys. If one of the keys does not exist, nothing is deleted. If a key overrides an inherited value, that value applies again.')
     .addArgument(collectionArgument())
     .argument('<keys...>', 'Names of the keys')
     .addOption(tagOption())
     .addOption(messageOption())
+    .addOption(dryRunOption())
     .option('--json', 'Print JSON')
     .action(run)
     .addHelpText('after', `
 Examples:
   changewell rm acme/web/config http
-  changewell ls acme/web/config --prefix old/ | xargs -d '\\n' changewell rm acme/web/config`)
+  changewell ls acme/web/config --own --prefix old/ | xargs -d '\\n' changewell rm acme/web/config`)
 }
 
-async function run (target: Target, keys: string[], { url, tag, message, json }: Options): Promise<void> {
-  const call = await openCall(url)
-  const changes = keys.map((key) => ({ type: 'delete', ...target, key, tags: tag, message }))
-  const { body } = await call('POST', '/changes', { changes })
-  printRevision((body as { changes: object[] }).changes.at(-1)!, json)
+async function run (target: Target, keys: string[], options: WriteOptions): Promise<void> {
+  const { url, tag, message, dryRun, json } = options
+  const send = await openStreamCall(url)
+  const changes = keys.map((key) => ({ type: 'delete' as const, ...target, key }))
+  try {
+    if (dryRun) return await previewChanges(changes, options)
+    const { body } = await callOf(send)('POST', '/changes', { changes: changes.map((change) => ({ ...change, tags: tag, message })) })
+    printRevision((body as { changes: object[] }).changes.at(-1)!, json)
+  } catch (error) {
+    if (!(error instanceof RejectedError) || error.problem.status !== 404) throw error
+    const key = error.problem.key ?? keys[0]!
+    const from = await findSource(send, target, key)
+    if (from === undefined) throw error
+    throw new ExplainedError(`${target.tenant} inherits the key ${key} from ${from}, and cannot delete it. Nothing was deleted. ` +
+      `To delete it for all tenants that inherit it, run: changewell rm ${keyWords({ ...target, tenant: from }, key)}`)
+  }
+  for (const key of keys.slice(0, lookupsMax)) {
+    const from = await findSource(send, target, key)
+    if (from !== undefined) stderr.write(`changewell: ${target.tenant} inherits the key ${key} from ${from} again.\n`)
+  }
 }

@@ -1,9 +1,10 @@
 import { stderr, stdout } from 'node:process'
-import type { Command } from 'commander'
+import { Option, type Command } from 'commander'
 import { splitMembers } from '../../../model/json/envelope.ts'
 import { ExplainedError } from '../../../model/explained-error.ts'
 import { timeText } from '../terminal/time.ts'
 import { follow } from '../transfer/follow.ts'
+import { ownOption } from '../transfer/inheritance.ts'
 import { nameOf } from '../transfer/item.ts'
 import { readPosition, savePosition } from '../transfer/position-file.ts'
 import { runUntilSuccess } from '../transfer/run-script.ts'
@@ -14,6 +15,8 @@ interface Options {
   url: string
   exec?: string
   position?: string
+  inherit?: true
+  own?: true
   json?: true
 }
 
@@ -22,26 +25,30 @@ const saveMs = 10_000
 
 export default function watch (command: Command): void {
   addNodeOptions(command)
-    .description('Prints each new change of a tenant or collection, or runs a script for it. Reconnects after errors.')
+    .description('Prints each new change of a tenant or collection, or runs a script for it. Reconnects after errors. ' +
+      'The changes of a collection include those of inherited values.')
     .addArgument(placeArgument())
     .option('--exec <script>', 'Run this shell command for each change, with the change as JSON on standard input. ' +
       'If the command fails, it is repeated until it succeeds.')
     .option('--position <file>', 'Save the position in this file after each change, and continue there after a restart')
+    .addOption(new Option('--inherit', 'For a tenant, include the changes of inherited values instead of those of child tenants').conflicts('own'))
+    .addOption(ownOption())
     .option('--json', 'Print each change as a line of JSON')
     .action(run)
     .addHelpText('after', `
 Examples:
   changewell watch acme/web
   changewell watch acme/web/config --json | jq --unbuffered .key
+  changewell watch acme/production --inherit
   changewell watch acme/web --exec ./reload.sh --position reload.position`)
 }
 
-async function run (name: string, { url, exec, position: path, json }: Options): Promise<void> {
+async function run (name: string, { url, exec, position: path, inherit, own, json }: Options): Promise<void> {
   const saved = path === undefined ? null : await readPosition(path, name)
   let savedAt = -Infinity
   let isStarted = false
   try {
-    for await (const { change, ...position } of follow(url, name, saved)) {
+    for await (const { change, ...position } of follow(url, name, saved, own ? false : inherit)) {
       if (!isStarted) {
         const { revision } = saved ?? position
         stderr.write(`Watching ${name} after revision ${revision}. Press Ctrl-C to stop.\n`)
@@ -63,7 +70,8 @@ async function run (name: string, { url, exec, position: path, json }: Options):
 
 /** Returns a line such as `2026-12-16 18:23:03.120  put  acme/web/config/http  {"timeoutMs":250}`. */
 function describe (change: Buffer): string {
-  const { timestamp, type, tenant = '', collection, key } = JSON.parse(change.toString()) as Record<string, string>
+  const { timestamp, type, tenant = '', collection, key, from } = JSON.parse(change.toString()) as Record<string, string>
+  const source = from === undefined ? [] : [`from ${from}`]
   const data = splitMembers(change)!.get('data')?.toString() ?? ''
-  return `${[timeText(timestamp!), type, nameOf(tenant, collection, key), data].join(stdout.isTTY ? '  ' : '\t').trimEnd()}\n`
+  return `${[timeText(timestamp!), type, nameOf(tenant, collection, key), data, ...source].join(stdout.isTTY ? '  ' : '\t').trimEnd()}\n`
 }

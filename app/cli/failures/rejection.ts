@@ -9,6 +9,7 @@ export interface ProblemBody {
   /** Set if the tenant, the collection or the key does not exist. */
   tenant?: string
   collection?: string
+  key?: string
   /** Set if the tenant or the collection did not exist at this revision, or if this change causes RIGHTS_CHANGED. */
   revision?: number
   /** Set if the code is HISTORY_GONE. */

@@ -8,9 +8,10 @@ import { confirm } from '../terminal/confirm.ts'
 import { collectChanges, isDenied, NotAtomicError, OldNodeError, writeAtomically } from './atomic-write.ts'
 import type { Change } from './changes.ts'
 import { compareWithCluster } from './compare-with-cluster.ts'
-import type { Comparison } from './comparison.ts'
+import type { Comparison, Difference } from './comparison.ts'
 import { describeChanges, listDifferences } from './describe.ts'
 import type { Source } from './item.ts'
+import { describeReach, readReach } from './reach.ts'
 import { writeInParts } from './write-in-parts.ts'
 
 export interface ApplyOptions {
@@ -60,6 +61,8 @@ export async function apply (source: Source, options: ApplyOptions): Promise<voi
     // Programs read the list of names, so values go to standard output only on a terminal.
     if (values !== null && !stdout.isTTY) stderr.write(values)
     stdout.write(`${(stdout.isTTY ? values : null) ?? listDifferences(comparison)}${summary}\n`)
+    const reach = describeReach(await readReach(url, changedKeys(comparison)))
+    if (reach !== '') (stdout.isTTY ? stdout : stderr).write(reach)
     return check(changes, options).catch((error: unknown) => { allowParts(error) })
   }
   if (deleted > 0 && yes !== true) await confirm(`${summary}. Continue?`, 'the deletion of keys')
@@ -78,6 +81,11 @@ async function check (changes: Change[] | null, options: ApplyOptions): Promise<
     if (options.inParts !== undefined || !isDenied(error)) throw error
     stderr.write(`changewell: the cluster has not checked these changes. ${error.message}\n`)
   })
+}
+
+function * changedKeys (comparison: Comparison): Generator<Difference> {
+  yield * comparison.differences()
+  yield * comparison.removals
 }
 
 function countsOf (comparison: Comparison): { added: number, changed: number, deleted: number, unchanged: number } {

@@ -4,8 +4,10 @@ import { ChangewellError, isRejection } from '../../../clients/node/src/error.ts
 import { parseLine } from '../../../clients/node/src/feed.ts'
 import { linesOf } from '../../../clients/node/src/http.ts'
 import { keepAlive } from '../../../clients/node/src/wait.ts'
-import { openCall, openStreamCall, RejectedError } from '../call.ts'
+import { splitMembers } from '../../../model/json/envelope.ts'
+import { callOf, openStreamCall, RejectedError } from '../call.ts'
 import { ExplainedError } from '../../../model/explained-error.ts'
+import { inheriting, seemsToInherit } from './inheritance.ts'
 import { findPlace } from './place.ts'
 import type { Position } from './position-file.ts'
 
@@ -22,11 +24,14 @@ const responseTimeoutMs = 20_000
  * cannot continue at its position.
  *
  * @param position where the feed resumes, or null to start with new changes
+ * @param inherits true to include inherited values, but no child tenants. The default is true for a collection.
  * @throws ExplainedError if the first connection fails, if the place is deleted, or if the caller loses access
  */
-export async function * follow (urls: string, name: string, position: Position | null): AsyncGenerator<Step> {
+export async function * follow (
+  urls: string, name: string, position: Position | null, inherits?: boolean
+): AsyncGenerator<Step> {
   const backoff = new Backoff(new Set(), 1000)
-  let query = await queryOf(urls, name)
+  let query = await queryOf(urls, name, inherits)
   let clusterId = position?.clusterId
   /** The cluster that has answered last. */
   let foundId = clusterId
@@ -39,12 +44,12 @@ export async function * follow (urls: string, name: string, position: Position |
     try {
       if (foundId !== clusterId) {
         // A restore keeps the ids of tenants. In an unrelated cluster, the same id can belong to another tenant.
-        const found = await queryOf(urls, name)
+        const found = await queryOf(urls, name, inherits)
         if (found !== query) since = 'now'
         warn(`this is now cluster ${foundId} instead of ${clusterId}, for example after a restore. Changes may have been missed.`)
         ;[query, clusterId, isForeign] = [found, foundId, true]
       }
-      const send = await openStreamCall(urls, responseTimeoutMs)
+      const send = inheriting(await openStreamCall(urls, responseTimeoutMs), inherits === false || query.includes('descendants='))
       const { headers, body } = await send('GET', `/changes?${query}&since=${since}`, { accept: 'application/x-ndjson' })
       foundId = String(headers['changewell-cluster-id'])
       clusterId ??= foundId
@@ -62,11 +67,18 @@ export async function * follow (urls: string, name: string, position: Position |
           since = progress?.lastRevision ?? revision
           ;[isStarted, isForeign, reported] = [true, false, '']
           backoff.succeeded()
-          yield { clusterId, revision: since, change: progress === undefined ? line : null }
+          yield { clusterId, revision: since, change: progress === undefined ? withoutOwnSource(line) : null }
         }
       }
     } catch (thrown) {
       const error = explained(thrown, urls)
+      if (error instanceof RejectedError && error.code === 'INHERITANCE_CHANGED' && clusterId !== undefined) {
+        // Scripts must run, because many inherited values can have changed.
+        since = error.problem.revision!
+        isStarted = true
+        yield { clusterId, revision: since, change: inheritanceChange(since) }
+        continue
+      }
       if (!isStarted) throw error
       if (error instanceof RejectedError) {
         foundId = error.headers['changewell-cluster-id']?.toString() ?? foundId
@@ -84,9 +96,28 @@ export async function * follow (urls: string, name: string, position: Position |
 }
 
 /** Returns the parameters of `GET /changes`. */
-async function queryOf (urls: string, name: string): Promise<string> {
-  const { tenantId, collection } = await findPlace(await openCall(urls), name)
-  return String(new URLSearchParams({ tenant: tenantId, ...collection === undefined ? { descendants: 'true' } : { collection } }))
+async function queryOf (urls: string, name: string, inherits: boolean | undefined): Promise<string> {
+  const send = await openStreamCall(urls)
+  const collections = callOf(inheriting(send, inherits === false))
+  const { tenant, tenantId, collection } = await findPlace(callOf(send), name, { collections })
+  if (collection === undefined && inherits === undefined && await seemsToInherit(send, tenant)) {
+    warn(`${tenant} inherits values. To see their changes, add --inherit, or watch one collection.`)
+  }
+  const filter = collection !== undefined ? { collection } : inherits === true ? {} : { descendants: 'true' }
+  return String(new URLSearchParams({ tenant: tenantId, ...filter }))
+}
+
+/** The node does not list the values that change when sharing starts or ends. The time is that of this machine. */
+function inheritanceChange (revision: number): Buffer {
+  return Buffer.from(JSON.stringify({ revision, timestamp: new Date().toISOString(), type: 'inheritance-changed' }))
+}
+
+/** Removes `from` from an own change, so that programs get the same text from every release. */
+function withoutOwnSource (change: Buffer): Buffer {
+  const members = splitMembers(change)!
+  if (members.get('from')?.equals(members.get('tenant')!) !== true) return change
+  members.delete('from')
+  return Buffer.from(`{${[...members].map(([name, value]) => `${JSON.stringify(name)}:${value.toString()}`).join()}}`)
 }
 
 /** Returns the revision after which the feed can continue. Prints a warning if changes are missed. */

@@ -15,6 +15,8 @@ export interface Value {
   data: Buffer
   /** Undefined if the value is not from a cluster. */
   revision?: number
+  /** The ancestor that shares the value. Undefined for an own value. */
+  from?: string
 }
 
 /** Each call reads the file from the beginning. Throws ExplainedError if the content is invalid. */

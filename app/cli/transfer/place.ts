@@ -19,13 +19,20 @@ export interface Place extends PlaceName {
   tenantId: string
 }
 
+interface FindOptions {
+  /** Reads the collection. With `inheriting`, it also finds a collection that the tenant only inherits. */
+  collections?: Call
+  /** True if the name cannot refer to a tenant. */
+  isCollection?: boolean
+}
+
 /**
  * Finds a tenant or a collection by its name, such as `acme/web`. If both exist, the tenant is returned.
  *
  * @throws ExplainedError if neither exists
  */
-export async function findPlace (call: Call, name: string): Promise<Place> {
-  return await findCurrentPlace(call, name) ?? throwMissing(name)
+export async function findPlace (call: Call, name: string, options: FindOptions = {}): Promise<Place> {
+  return await findCurrentPlace(call, name, options) ?? throwMissing(name)
 }
 
 export function throwMissing (name: string): never {
@@ -40,13 +47,15 @@ export function meaningsOf (name: string): PlaceName[] {
 }
 
 /** Like `findPlace`, but returns null if the place does not exist. */
-export async function findCurrentPlace (call: Call, name: string): Promise<Place | null> {
-  for (const meaning of meaningsOf(name)) {
+export async function findCurrentPlace (
+  call: Call, name: string, { collections = call, isCollection = false }: FindOptions = {}
+): Promise<Place | null> {
+  for (const meaning of meaningsOf(name).slice(isCollection ? 1 : 0)) {
     const found = await findTenant(call, meaning.tenant)
     if (found === null) continue
     const { collection } = meaning
     if (collection === undefined) return found
-    if (await unlessMissing(call('GET', collectionPath({ ...found, collection }))) !== null) return { ...found, collection }
+    if (await unlessMissing(collections('GET', collectionPath({ ...found, collection }))) !== null) return { ...found, collection }
   }
   return null
 }

@@ -6,7 +6,7 @@ import { Problem } from '../../../model/problem.ts'
 import { dumpVersion } from '../../../storage/snapshots/dump.ts'
 import { checksumText } from '../../../storage/rows/meta.ts'
 import { ExplainedError } from '../../../model/explained-error.ts'
-import type { Item } from './item.ts'
+import type { Item, Value } from './item.ts'
 
 /** One line of a dump: an object with one member. */
 export interface DumpLine {
@@ -114,8 +114,9 @@ function toItem ({ number, kind, content }: DumpLine, name: string): Item {
   }
   if (kind === 'tenant') return { place, tenant: textOf('name') }
   if (kind === 'collection') return { place, tenant: textOf('tenant'), collection: textOf('name') }
-  const { data, revision } = fields as { data?: RawJson, revision?: number }
+  const { data, revision, from } = fields as { data?: RawJson, revision?: number, from?: string }
   if (data === undefined) throw new ExplainedError(`${place}: the field "data" is missing. Correct or delete the line.`)
-  const value = { key: textOf('key'), data: data.bytes, ...(revision === undefined ? {} : { revision }) }
+  const value: Value = { key: textOf('key'), data: data.bytes, ...(revision === undefined ? {} : { revision }) }
+  if (from !== undefined && from !== fields.tenant) value.from = from
   return { place, tenant: textOf('tenant'), collection: textOf('collection'), value }
 }

@@ -1,0 +1,70 @@
+import { stdout } from 'node:process'
+import { json as jsonOf } from 'node:stream/consumers'
+import { Option } from 'commander'
+import { RawJson } from '../../../model/json/raw-json.ts'
+import { explainOldNode } from '../failures/old-node.ts'
+import { printRevision } from '../terminal/print-revision.ts'
+import { renderChange, type Change } from '../transfer/changes.ts'
+import type { Target } from '../transfer/files/read-files.ts'
+import { findEffective, inheritedFrom, type EffectiveValue } from '../transfer/inheritance.ts'
+import { toJsonText } from '../transfer/raw-json.ts'
+import { describeReach, readReach, withReach } from '../transfer/reach.ts'
+import { openStreamCall } from '../call.ts'
+import { keyPath } from '../paths.ts'
+import { describeChange, type ListedChange } from './listed-changes.ts'
+
+/* The writes of put, patch, edit and rm, and their dry runs. */
+
+export interface WriteOptions {
+  url: string
+  ifRevision?: number
+  tag?: string[]
+  message?: string
+  dryRun?: true
+  json?: true
+}
+
+export function dryRunOption (): Option {
+  return new Option('-n, --dry-run', 'Print the change and the tenants that inherit it, and check that the cluster would accept it')
+}
+
+/** Writes JSON text to a key, and prints the revision. */
+export async function putValue (target: Target, key: string, data: Buffer, options: WriteOptions): Promise<void> {
+  const { url, ifRevision, tag, message, dryRun, json } = options
+  if (dryRun) return await previewChanges([{ type: 'put', ...target, key, ...ifRevision !== undefined && { ifRevision }, data }], options)
+  const notes = JSON.stringify({ tags: tag, message }).slice(1)
+  const send = await openStreamCall(url)
+  const headers = { 'content-type': 'application/json', ...conditionOf(ifRevision) }
+  const { body } = await send('PUT', keyPath(target, key), headers, `{"data":${data.toString()}${notes === '}' ? '' : ','}${notes}`)
+  printRevision(await jsonOf(body), json)
+}
+
+function conditionOf (revision: number | undefined): Record<string, string> {
+  if (revision === undefined) return {}
+  return revision === 0 ? { 'if-none-match': '*' } : { 'if-match': `"${revision}"` }
+}
+
+/** Checks that the cluster would accept the changes, and prints them with the tenants that they reach. */
+export async function previewChanges (changes: Change[], options: WriteOptions): Promise<void> {
+  const { url, tag, message, json } = options
+  const send = await openStreamCall(url)
+  const content = `${JSON.stringify({ dryRun: true, tags: tag, message }).slice(0, -1)},"changes":[${changes.map(renderChange).join()}]}`
+  const { body } = await send('POST', '/imports', { 'content-type': 'application/json' }, content).catch(explainOldNode('dry runs'))
+  await jsonOf(body)
+  const listed: ListedChange[] = []
+  for (const { ifRevision, data, ...change } of changes) {
+    const { tenant, collection, key } = change
+    const current = await findEffective(send, { tenant, collection: collection! }, key!)
+    listed.push({ ...change, ...currentFields(current, change.type), ...data && { data: new RawJson(data) } })
+  }
+  const reach = await readReach(url, changes)
+  if (json) stdout.write(`${withReach(`{"changes":[${listed.map(toJsonText).join()}]}`, reach)}\n`)
+  else stdout.write(`${listed.map((change) => describeChange(change)).join('')}${describeReach(reach)}Nothing was written.\n`)
+}
+
+function currentFields (current: EffectiveValue | null, type: Change['type']): Partial<ListedChange> {
+  if (current === null) return {}
+  const from = inheritedFrom(current)
+  if (from !== undefined) return { inheritedFrom: from, inherited: current.data }
+  return { ...type === 'delete' && current.overrides !== undefined && { inheritedFrom: current.overrides }, before: current.data }
+}
