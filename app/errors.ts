@@ -70,7 +70,7 @@ export const errors: ErrorTable = {
     status: 431,
     title: 'Request headers too large',
     detail: ({ limitBytes }) => `The request line and headers are larger than ${limitBytes} bytes. Send fewer or ` +
-      'shorter headers, or a shorter URL.',
+      'shorter headers, or a shorter URL. If a JWT is too large, let its issuer send fewer groups.',
     example: { limitBytes: 16_384 },
   },
   REQUEST_TIMEOUT: {
@@ -168,6 +168,27 @@ export const errors: ErrorTable = {
       `credentials were not checked. Verify them and retry in ${count(retryAfterSeconds, 'second')}.`,
     headers: ({ retryAfterSeconds }) => retryAfter(retryAfterSeconds),
     example: { retryAfterSeconds: 6 },
+  },
+  SIGN_IN_FAILED: {
+    status: 422,
+    title: 'Sign-in failed',
+    detail: ({ issuer, reason }) => `The sign-in at issuer ${quoted(issuer)} failed: ${sentence(reason)} Sign in again. ` +
+      'If the error remains, ask an administrator to check the settings of the issuer.',
+    example: { issuer: 'corp', reason: 'it returned the error "access_denied"' },
+  },
+  ISSUER_NOT_FOUND: {
+    status: 404,
+    title: 'Issuer not found',
+    detail: ({ issuer }) => `Issuer ${quoted(issuer)} does not exist. Check its name.`,
+    example: { issuer: 'corp' },
+  },
+  ISSUER_UNAVAILABLE: {
+    status: 503,
+    title: 'Issuer unavailable',
+    detail: ({ issuer, reason }) => `This node cannot reach issuer ${quoted(issuer)}: ${sentence(reason)} ` +
+      'Your credentials may be valid. Try again later, or use another node.',
+    headers: () => retryAfter(5),
+    example: { issuer: 'corp', reason: 'https://login.example.com/keys returned status 503' },
   },
   HOST_NOT_ALLOWED: {
     status: 421,

@@ -1,6 +1,7 @@
 import type { FastifyBaseLogger, FastifyInstance } from 'fastify'
 import api from '../plugins/api/index.ts'
 import auth from '../plugins/auth/index.ts'
+import jwt from '../plugins/auth/jwt/index.ts'
 import replicatedAccess from '../plugins/auth/replicated.ts'
 import consoleRoutes from '../plugins/console/index.ts'
 import discovery from '../plugins/discovery/index.ts'
@@ -71,6 +72,7 @@ export async function buildServer (config: Config, logger: FastifyBaseLogger): P
     await app.register(discovery)
     await app.register(raft)
     await app.register(replicatedAccess)
+    await app.register(jwt)
     await app.register(feed)
     await app.register(minRevision)
     await app.register(nodeMetrics, { version })

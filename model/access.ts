@@ -54,11 +54,14 @@ export type AccessChange =
   { action: 'token-revoke' | 'issuer-delete', name: string } |
   { action: 'rule-set', rule: RuleRecord } |
   { action: 'rule-delete', subject: string } |
+  /** Creates the key that signs login tokens, unless it exists. */
+  { action: 'login-key-create', key: string } |
   /** `details` is for the audit log, and must not contain secrets. */
   { action: 'issuer-set', issuer: IssuerRecord, details: Record<string, unknown> }
 
 export const accessActions: ReadonlyArray<AccessChange['action']> = [
   'auth-enable', 'token-create', 'token-rotate', 'token-revoke', 'rule-set', 'rule-delete', 'issuer-set', 'issuer-delete',
+  'login-key-create',
 ]
 
 export const auditActions = [

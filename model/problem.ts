@@ -39,6 +39,9 @@ export interface Problems {
   TOKEN_NOT_FOUND: { name: string }
   RULE_NOT_FOUND: { subject: string }
   TOO_MANY_ATTEMPTS: { retryAfterSeconds: number }
+  SIGN_IN_FAILED: { issuer: string, reason: string }
+  ISSUER_NOT_FOUND: { issuer: string }
+  ISSUER_UNAVAILABLE: { issuer: string, reason: string }
   HOST_NOT_ALLOWED: { host: string }
   RIGHTS_CHANGED: { identity: string | null, revision?: number | undefined }
   CERTIFICATE_REFUSED: { reason: string }

@@ -5,6 +5,7 @@ import { Problem } from '../../model/problem.ts'
 import { authorizationOf } from '../http/feed-cookie.ts'
 import type { ClientCertificate } from '../tls/client-certificate.ts'
 import { clientNetwork, FailureLimiter } from './failure-limiter.ts'
+import { loginPrefix, readLoginToken } from './login-token.ts'
 import { Passwords, type Hashes } from './passwords.ts'
 import type { Permissions } from './permissions.ts'
 import { anonymous, type Credential, type Principal, type Verifier } from './principal.ts'
@@ -92,6 +93,11 @@ export class Authenticator {
       return (lease.isValid ? this.#replicated(hash) : null) ??
         this.#whenCurrent(() => this.#replicated(hash) ?? this.#accept(null, address))
     }
+    if (token.startsWith(loginPrefix)) {
+      // Like a password, a login needs no leader once this node has the key.
+      const hasKey = this.#options.permissions.records.loginKey !== null
+      return hasKey ? this.#login(token, address) : this.#whenCurrent(() => this.#login(token, address))
+    }
     const needsLease = isReplicated() && !lease.isValid
     return needsLease ? this.#whenCurrent(() => this.#verify(token, address)) : this.#verify(token, address)
   }
@@ -105,6 +111,16 @@ export class Authenticator {
   #replicated (hash: string): Principal | null {
     const token = this.#options.permissions.records.tokenByHash(hash)
     return token === undefined ? null : { kind: 'token', identity: tokenIdentity(token.name), hash }
+  }
+
+  #login (token: string, address: string): Principal {
+    const { hashes, permissions: { records: { loginKey }, lease } } = this.#options
+    const hashOf = (user: string): string | undefined => hashes?.().get(user)
+    const login = loginKey === null ? null : readLoginToken(token, hashOf, loginKey)
+    if (login === null) throw this.#countFailure(address, 'the login is invalid, for example because the password has changed')
+    const [hash, expiresAt] = [hashOf(login.user), login.expiresAt ?? Infinity]
+    if (lease.now >= expiresAt) throw new Problem('CREDENTIAL_EXPIRED', { expiredAt: new Date(expiresAt).toISOString() })
+    return { kind: 'file', identity: login.user, isValid: () => hashOf(login.user) === hash && lease.now < expiresAt }
   }
 
   #verify (token: string, address: string): Principal | Promise<Principal> {
@@ -133,7 +149,9 @@ export class Authenticator {
     const { hashes } = this.#options
     if (hashes === null) throw this.#countFailure(address, 'this node accepts only bearer tokens')
     const hash = hashes().get(name)
-    const identification: FilePrincipal = { kind: 'file', identity: name, isValid: () => hash !== undefined && hashes().get(name) === hash }
+    const identification: FilePrincipal = {
+      kind: 'file', identity: name, passwordHash: hash, isValid: () => hash !== undefined && hashes().get(name) === hash,
+    }
     if (this.#passwords.isCached(name, password)) return identification
     return this.#checkPassword(identification, name, password, address)
   }

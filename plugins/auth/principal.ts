@@ -28,7 +28,8 @@ export type Verifier = (token: string) => Credential | null | Promise<Credential
 export type Principal =
   /** `certificate` is the subject of a client certificate that contains no name. */
   { kind: 'anonymous', identity: null, certificate?: string } |
-  { kind: 'file', identity: string, isValid: () => boolean } |
+  /** `passwordHash` is set if the request contains the password. */
+  { kind: 'file', identity: string, isValid: () => boolean, passwordHash?: string | undefined } |
   { kind: 'certificate', identity: string, validUntil: () => number } |
   { kind: 'token', identity: string, hash: string } |
   { kind: 'issuer', identity: string, credential: Credential }

@@ -34,7 +34,8 @@ export function accessEffects (
   const isCreation = change.action === 'token-create'
   if (isCreation && (lastAuditId + 1) % sweepInterval === 0) sweep(records, timestamp, effects)
   const keepsRights = isCreation && records.isEnabled && effects.deletes.length === 0
-  if (!keepsRights) effects.puts.push({ access: { epoch: epoch + 1 } })
+  // A login must not switch authentication on for the nodes without files.
+  if (!keepsRights && change.action !== 'login-key-create') effects.puts.push({ access: { epoch: epoch + 1 } })
   return effects
 }
 
@@ -77,6 +78,8 @@ function effectsOf (records: AccessRecords, change: AccessChange): AccessEffects
       assertRoom(records.issuers, issuer.name, 'issuers', issuersMax)
       return effects(issuer.name, details, [{ issuer }])
     }
+    case 'login-key-create':
+      return records.loginKey === null ? effects('', {}, [{ loginKey: change.key }]) : { puts: [], deletes: [], events: [] }
     case 'issuer-delete': {
       const issuer = records.issuers.get(change.name)
       return effects(change.name, {}, [], issuer === undefined ? [] : [{ issuer }])

@@ -7,6 +7,8 @@ export class AccessRecords {
   isEnabled = false
   /** See `AccessHead.epoch`. */
   epoch = 0
+  /** Signs login tokens. Null before the first login. */
+  loginKey: string | null = null
   readonly tokens = new Map<string, TokenRecord>()
   readonly rules = new Map<string, RuleRecord>()
   readonly issuers = new Map<string, IssuerRecord>()
@@ -46,6 +48,7 @@ export class AccessRecords {
     if ('access' in item) Object.assign(this, { isEnabled: true, epoch: item.access.epoch })
     else if ('rule' in item) this.rules.set(item.rule.subject, item.rule)
     else if ('issuer' in item) this.issuers.set(item.issuer.name, item.issuer)
+    else if ('loginKey' in item) this.loginKey = item.loginKey
     else if ('token' in item) this.#putToken(item.token)
   }
 

@@ -14,7 +14,7 @@ export interface AccessHead {
 /** The content of one row. */
 export type AccessItem =
   { access: AccessHead } | { token: TokenRecord } | { rule: RuleRecord } | { issuer: IssuerRecord } |
-  { audit: AuditRecord }
+  { loginKey: string } | { audit: AuditRecord }
 
 export const accessRows = prefixRange(Buffer.from('a'))
 export const tokenRows = prefixRange(Buffer.from('at'))
@@ -24,6 +24,7 @@ export function accessKey (item: AccessItem): Buffer {
   if ('token' in item) return Buffer.from(`at${item.token.name}`)
   if ('rule' in item) return Buffer.from(`ar${item.rule.subject}`)
   if ('issuer' in item) return Buffer.from(`ai${item.issuer.name}`)
+  if ('loginKey' in item) return Buffer.from('ak')
   return 'audit' in item ? auditKey(item.audit.id) : Buffer.from('a')
 }
 

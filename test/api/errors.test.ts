@@ -8,6 +8,7 @@ import { secure } from '../auth/secured.ts'
 import { bearer, files, tokenOf } from '../auth/files.ts'
 import { configOf, slowSchema, slowValue, startNodeWithSchema } from '../schemas/support.ts'
 import { Cluster, type ClusterNode } from '../support/cluster/cluster.ts'
+import { startIssuer } from '../support/issuer.ts'
 import { matches } from '../support/matches.ts'
 import { checkProblem, checkStandardHeaders } from '../support/responses.ts'
 import { convertToNewCluster } from '../support/convert-to-new-cluster.ts'
@@ -83,6 +84,18 @@ const requests: Record<ProblemCode, (t: Test) => Promise<Refusal>> = {
   TOKEN_EXISTS: (t) => secure(t).then(({ node, admin }) => node.post('/tokens', { name: 'admin', admin: true }, admin)),
   TOKEN_NOT_FOUND: (t) => secure(t).then(({ node, admin }) => node.delete('/tokens/web', admin)),
   RULE_NOT_FOUND: (t) => secure(t).then(({ node, admin }) => node.delete('/rules/user:ann', admin)),
+  ISSUER_NOT_FOUND: (t) => secure(t).then(({ node, admin }) => node.delete('/issuers/corp', admin)),
+  async ISSUER_UNAVAILABLE (t) {
+    const [{ node, admin }, issuer] = [await secure(t), await startIssuer(t)]
+    issuer.isDown = true
+    await node.put('/issuers/corp', issuer.settings, admin)
+    return node.get('/changes', { authorization: `Bearer ${await issuer.sign()}` })
+  },
+  async SIGN_IN_FAILED (t) {
+    const [{ node, admin }, issuer] = [await secure(t), await startIssuer(t)]
+    await node.put('/issuers/corp', { ...issuer.settings, clientId: 'changewell' }, admin)
+    return node.post('/auth/sso/corp/device', {})
+  },
   async TOO_MANY_ATTEMPTS (t) {
     const client = await startNode(t, { ...files(t, { tokens: ['ann'] }).config, authFailuresMax: 1 })
     t.equal((await client.get('/changes', bearer('bob'))).status, 401)

@@ -41,5 +41,5 @@ test('starts without packages that only a few commands or requests need', async 
   for (const name of ['chrono-node', 'env-schema', 'fastify', 'yaml']) t.notOk(get.has(name), name)
   const serve = await packagesOf(t, ['serve'], /node started/)
   t.ok(serve.has('fastify'))
-  for (const name of ['@fastify/swagger', 'chrono-node', 'yaml']) t.notOk(serve.has(name), name)
+  for (const name of ['@fastify/swagger', 'chrono-node', 'jose', 'openid-client', 'yaml']) t.notOk(serve.has(name), name)
 })

@@ -184,6 +184,14 @@ const harmless: Record<string, number> = {
   revokeToken: 409,
   setRule: 409,
   deleteRule: 409,
+  setIssuer: 409,
+  refreshIssuer: 404,
+  deleteIssuer: 409,
+  startSignIn: 404,
+  startDeviceSignIn: 404,
+  finishSignIn: 404,
+  endSignIn: 404,
+  logIn: 403,
 }
 
 test('keeps existing data and members when the prefilled examples are sent', async (t) => {

@@ -1,14 +1,20 @@
 import type { FastifyInstance } from 'fastify'
 import fp from 'fastify-plugin'
 import { auditRoute } from './audit.ts'
+import { issuerRoutes } from './issuers.ts'
+import { loginRoute } from './login.ts'
 import { ruleRoutes } from './rules.ts'
+import { ssoRoutes } from './sso.ts'
 import { tokenRoutes } from './tokens.ts'
 
-/** Routes for tokens, rules and the audit log. */
+/** Routes for tokens, rules, issuers, sign-in and the audit log. */
 async function access (app: FastifyInstance): Promise<void> {
   tokenRoutes(app)
   ruleRoutes(app)
+  issuerRoutes(app)
+  ssoRoutes(app)
+  loginRoute(app)
   auditRoute(app)
 }
 
-export default fp(access, { name: 'api/access', fastify: '5.x', encapsulate: true, dependencies: ['auth', 'replicated-access', 'storage', 'raft'] })
+export default fp(access, { name: 'api/access', fastify: '5.x', encapsulate: true, dependencies: ['auth', 'replicated-access', 'jwt', 'storage', 'raft'] })

@@ -15,6 +15,11 @@ def before_load_schema(context, raw_schema):
     del body_of(raw_schema, "/cluster/settings", "put")["webhooks"]
     for path, method in [("/cluster/members", "post"), ("/cluster/members/{id}", "put")]:
         body_of(raw_schema, path, method)["peerAddress"]["pattern"] = r"^127\.0\.0\.1:9$"
+    # The node calls issuers. With this URL and fixed keys, it calls none.
+    issuer = body_of(raw_schema, "/issuers/{name}", "put")
+    issuer["url"]["pattern"] = "^issuer$"
+    for field in ["keysUrl", "clientId"]:
+        del issuer[field]
 
 
 @schemathesis.hook
@@ -43,6 +48,9 @@ inexpressible = re.compile("|".join([
     "inside the value that is moved",
     # Rights and subjects have rules that their descriptions state.
     "must name a tenant, unless", "only as a whole segment", "without control characters",
+    # JSON Schema cannot check keys and certificates, and these fields depend on each other.
+    "must be a public key", "must be a certificate", "must be a URL such as", "cannot be combined with keysUrl", "^requires clientId",
+    "must have callbackUrl", "is already used by the issuer",
     # The minimum depends on another setting.
     "must be at least twice heartbeatMs",
     # Schemathesis removes the quotes from the header If-Match.

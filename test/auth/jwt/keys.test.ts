@@ -1,0 +1,148 @@
+import { once } from 'node:events'
+import { createServer, type RequestListener } from 'node:http'
+import type { AddressInfo } from 'node:net'
+import { decodeJwt, exportJWK, SignJWT } from 'jose'
+import t, { test, type Test } from 'tap'
+import { authority, leaf } from '../../support/certificates.ts'
+import { createKey, startIssuer, type TestIssuer } from '../../support/issuer.ts'
+import { containing, matches } from '../../support/matches.ts'
+import { admin, startJwtNode, withToken } from './node.ts'
+
+const { node, logs, setIssuer, setRule, whoami } = await startJwtNode(t)
+
+async function register (name: string, issuer: TestIssuer, settings = {}): Promise<void> {
+  await setIssuer(name, { ...issuer.settings, ...settings })
+  await setRule(`user:${name}:ann`, { read: ['acme'] })
+}
+
+/** Loads the keys at once, and returns the status of the issuer. */
+async function refresh (name: string): Promise<{ keys: number, failure: string | null }> {
+  return (await node.post(`/issuers/${name}/refresh`, {}, admin)).body.status
+}
+
+async function serve (t: Test, respond: RequestListener): Promise<string> {
+  const server = createServer(respond).listen(0, '127.0.0.1')
+  t.teardown(() => { server.close().closeAllConnections() })
+  await once(server, 'listening')
+  return `http://127.0.0.1:${(server.address() as AddressInfo).port}`
+}
+
+test('follows a rotation with one load for many unknown keys, and calls no URL from a token', async (t) => {
+  const [issuer, stranger] = [await startIssuer(t), await startIssuer(t)]
+  await register('rotation', issuer)
+  const old = await issuer.sign()
+  t.equal((await whoami(old)).status, 200)
+  issuer.keys.unshift(await createKey())
+  const { privateKey, jwk } = stranger.keys[0]!
+  const wrong = await Promise.all(Array.from({ length: 20 }, (_, at) => new SignJWT(decodeJwt(old))
+    .setProtectedHeader({ alg: 'ES256', kid: `key-${at}`, jwk, jku: `${stranger.url}/keys`, x5u: `${stranger.url}/keys` }).sign(privateKey)))
+  const responses = await Promise.all([await issuer.sign(), old, await stranger.sign(), ...wrong].map(whoami))
+  t.strictSame(responses.map(({ status }) => status), [200, 200, 401, ...wrong.map(() => 401)])
+  t.equal(issuer.requests.filter(({ url }) => url === '/keys').length, 2)
+  t.strictSame(stranger.requests, [])
+
+  const stream = await fetch(`${node.url}/changes?since=now`, { headers: { ...withToken(old), accept: 'application/x-ndjson' } })
+  issuer.keys.pop()
+  matches(t, await refresh('rotation'), { keys: 1 })
+  t.match(await stream.text(), /"problem"/, 'a withdrawn key ends the streams of its tokens')
+})
+
+test('keeps the keys during an outage, and reports the outage for a key that it does not know', async (t) => {
+  const issuer = await startIssuer(t)
+  await register('outage', issuer)
+  await refresh('outage')
+  issuer.isDown = true
+  matches(t, await refresh('outage'), { keys: 1, failure: /returned status 503$/ })
+  t.equal((await whoami(await issuer.sign())).status, 200)
+  issuer.keys.unshift(await createKey())
+  const [token, requests] = [await issuer.sign(), issuer.requests.length]
+  matches(t, await whoami(token), { status: 503, headers: { 'retry-after': '5' }, body: { code: 'ISSUER_UNAVAILABLE', issuer: 'outage' } })
+  t.ok(issuer.requests.length <= requests + 1)
+  t.match((await node.get('/metrics', admin)).text, /^changewell_issuer_up\{issuer="outage"\} 0$/m)
+  await refresh('outage')
+  t.equal(logs.filter(({ issuer, msg }) => issuer === 'outage' && msg.startsWith('cannot load')).length, 1, 'logs the outage once')
+  issuer.isDown = false
+  matches(t, await refresh('outage'), { keys: 2, failure: null })
+  t.equal((await whoami(token)).status, 200)
+})
+
+test('loads missing and old keys without a request', async (t) => {
+  const [{ node, setIssuer }, issuer] = [await startJwtNode(t), await startIssuer(t)]
+  await setIssuer('idle', { ...issuer.settings, keysUrl: `${issuer.url}/keys` })
+  const { jwt } = node.app
+  await jwt.refreshKeys()
+  await jwt.refreshKeys()
+  t.equal(issuer.requests.length, 1)
+  const { keyCache } = jwt.issuers.get('idle')!
+  keyCache.loadedAt = new Date(Date.now() - 300_000)
+  keyCache.endPause()
+  await jwt.refreshKeys()
+  t.equal(issuer.requests.length, 2)
+})
+
+test('verifies the issuer with its CA, and sends the token for the keys only to the configured host', async (t) => {
+  const ca = authority()
+  const issuer = await startIssuer(t, leaf(ca))
+  await register('private', issuer)
+  matches(t, await refresh('private'), { keys: 0, failure: /UNABLE_TO_VERIFY_LEAF_SIGNATURE/ })
+  await register('private', issuer, { ca: ca.certificate, keysToken: 'reader' })
+  t.equal((await whoami(await issuer.sign())).status, 200)
+  t.strictSame(issuer.requests.map(({ headers }) => headers.authorization), ['Bearer reader', 'Bearer reader'])
+
+  const url: string = await serve(t, (_request, response) => response.end(JSON.stringify({ issuer: url, jwks_uri: `${issuer.url}/keys` })))
+  await setIssuer('elsewhere', { url, audience: 'changewell', ca: ca.certificate, keysToken: 'reader' })
+  matches(t, await refresh('elsewhere'), { keys: 1 })
+  t.equal(issuer.requests.at(-1)!.headers.authorization, undefined)
+})
+
+test('explains unusable responses of an issuer, and follows no redirect', async (t) => {
+  const other = await startIssuer(t)
+  let respond: RequestListener = () => {}
+  const url = await serve(t, (request, response) => respond(request, response))
+  await setIssuer('broken', { url, audience: 'changewell' })
+  const json = (body: object): RequestListener => (_request, response) => (
+    response.end(JSON.stringify({ issuer: url, jwks_uri: url, ...body })))
+  const cases: Array<[RequestListener, string]> = [
+    [(_request, response) => response.writeHead(302, { location: `${other.url}/keys` }).end(), 'returned status 302'],
+    [(_request, response) => response.end('<html>'), 'returned no JSON'],
+    [(_request, response) => response.end('null'), 'names the issuer null'],
+    [(_request, response) => response.end(' '.repeat(600_000)), 'more than 524288 bytes'],
+    [({ socket }) => socket.destroy(), 'ECONNRESET'],
+    [json({ issuer: `${url}/` }), `names the issuer "${url}/"`],
+    [json({ jwks_uri: 'keys.json' }), 'must be a URL'],
+    [json({}), 'no JSON Web Key Set'],
+    [json({ keys: [null, 1, { kty: 'oct', k: 'c2VjcmV0' }, { kty: 'RSA' }] }), 'no public key'],
+  ]
+  for (const [listener, reason] of cases) {
+    respond = listener
+    matches(t, await refresh('broken'), { keys: 0, failure: containing(reason) }, reason)
+  }
+  t.strictSame(other.requests, [])
+})
+
+test('rejects invalid settings, and never shows secrets', async (t) => {
+  const { settings } = await startIssuer(t)
+  const { privateKey, jwk } = await createKey()
+  const cases: Array<[object, string]> = [
+    [{ audience: undefined }, '/audience'],
+    [{ url: 'login' }, '/url'],
+    [{ url: settings.url.replace('//', '//user:password@') }, '/url'],
+    [{ keysUrl: settings.url.replace('http', 'ftp') }, '/keysUrl'],
+    [{ keys: [await exportJWK(privateKey)] }, '/keys/0'],
+    [{ keys: [jwk], keysUrl: settings.url }, '/keys'],
+    [{ ca: 'ca.pem' }, '/ca'],
+    [{ clientSecret: 'x' }, '/clientSecret'],
+  ]
+  for (const [changes, field] of cases) {
+    matches(t, await node.put('/issuers/new', { ...settings, ...changes }, admin), { status: 400, body: { field } }, field)
+  }
+  for (const name of ['token', 'a:b', 'Corp']) t.equal((await node.put(`/issuers/${name}`, settings, admin)).status, 400, name)
+  const saved = await node.put('/issuers/new', { ...settings, clientId: 'web', clientSecret: 'hush-1', keysToken: 'hush-2' }, admin)
+  matches(t, saved.body, { name: 'new', nameClaim: 'email', hasClientSecret: true, hasKeysToken: true })
+  for (const { text } of [saved, await node.get('/issuers', admin), await node.get('/audit', admin)]) {
+    t.match(text, /"new"/)
+    t.notMatch(text, /hush/)
+  }
+  matches(t, await node.put('/issuers/twin', { ...settings, audience: 'web' }, admin), { status: 400, body: { detail: /issuer "new"/ } })
+  matches(t, await node.delete('/issuers/twin', admin), { status: 404, body: { code: 'ISSUER_NOT_FOUND' } })
+})
