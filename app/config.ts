@@ -213,8 +213,9 @@ export const clientSettings = {
   callCert: file('Client certificate (PEM)'),
   callKey: file('Private key of the client certificate (PEM)'),
   token: Type.String({ default: '', description: 'Bearer token' }),
+  tokenFile: file('File with a bearer token. Commands read it again when it changes.'),
   user: Type.String({ default: '', allowsWhiteSpace: true, description: 'User name and password, separated by a colon. Alternative to a token.' }),
-} as Record<'url' | 'callCa' | 'callCert' | 'callKey' | 'token' | 'user', Setting>
+} as Record<'url' | 'callCa' | 'callCert' | 'callKey' | 'token' | 'tokenFile' | 'user', Setting>
 
 /** The settings of a node, with defaults applied. */
 export type Config = Static<TObject<typeof schemas>>
@@ -224,6 +225,7 @@ export interface CallSettings {
   /** One URL, or several URLs with commas. */
   url: string
   token: string
+  tokenFile: string
   /** Name and password, separated by a colon. */
   user: string
   /** Paths of PEM files. */
@@ -235,9 +237,9 @@ export interface CallSettings {
 /** @throws {SettingsError} */
 export function loadCallSettings (environment: Environment = process.env): CallSettings {
   checkVariables(clientSettings, environment, settings)
-  const { url = '', token = '', user = '', callCa: ca = '', callCert: cert = '', callKey: key = '' } =
+  const { url = '', token = '', tokenFile = '', user = '', callCa: ca = '', callCert: cert = '', callKey: key = '' } =
     textsOf(clientSettings, environment)
-  return { url, token, user, ca, cert, key }
+  return { url, token, tokenFile, user, ca, cert, key }
 }
 
 /**

@@ -46,6 +46,7 @@ add('Cluster', 'settings', 'Show and change the settings of the cluster', () => 
 add('Cluster', 'login', 'Store the URL and your credentials for later commands', () => import('./cli/cluster/login.ts'))
 add('Cluster', 'logout', 'Delete stored credentials', () => import('./cli/cluster/logout.ts'))
 add('Cluster', 'whoami', 'Show your identity and permissions', () => import('./cli/cluster/whoami.ts'))
+add('Cluster', 'issuers', 'Set up single sign-on and JWTs', () => import('./cli/cluster/issuers.ts'))
 add('Cluster', 'member', 'List, add and remove cluster members', () => import('./cli/cluster/member.ts'))
 add('Cluster', 'certs', 'Create CAs, certificates and keys', () => import('./cli/cluster/certs.ts'))
 add('Backup', 'backup', 'Back up a running node or cluster', () => import('./cli/backup/backup.ts'))

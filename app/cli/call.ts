@@ -17,6 +17,7 @@ import { profileOption } from './profile.ts'
 const connectionFlags = {
   url: '--url <url>',
   token: '--token <token>',
+  tokenFile: '--token-file <file>',
   user: '--user <name:password>',
   callCa: '--ca <file>',
   callCert: '--cert <file>',
@@ -102,6 +103,9 @@ export const nodeTimeoutMs = 3000
 /** A node that does not answer a liveness check within this time is frozen. */
 const frozenMs = 10_000
 
+/** A node can need this time for its requests to an issuer. */
+const loginTimeoutMs = 20_000
+
 /** Of several URLs, the one that has answered last. Later requests of this process start with it. */
 let preferredUrl = ''
 
@@ -141,9 +145,12 @@ export async function openStreamCall (urls: string, timeoutMs = 0, isAnonymous =
       const isUsable = target === checked || target === order.at(-1) ||
         await liveness(target, nodeTimeoutMs).then((status) => status < 300, () => false)
       if (!isUsable) continue
+      const token = await target.token?.(postAnonymously)
       let isSent = false
       try {
-        const answer = await send(target, path, { method, headers, onSend: () => { isSent = true } }, body, timeoutMs)
+        const answer = await send(
+          token === undefined ? target : { ...target, authorization: `Bearer ${token}` },
+          path, { method, headers, onSend: () => { isSent = true } }, body, timeoutMs)
         checked = target
         if (targets.length > 1) preferredUrl = target.url
         return answer
@@ -157,6 +164,20 @@ export async function openStreamCall (urls: string, timeoutMs = 0, isAnonymous =
     }
     throw failure
   }
+}
+
+/**
+ * Returns a function for the current token, if the token can change: it comes from a file or from `changewell login`.
+ * The function fits the option `token` of the client library.
+ */
+export async function changingToken (urls: string): Promise<(() => Promise<string>) | undefined> {
+  const { token } = await targetOf(parseUrls(urls)[0]!, false)
+  return token && (() => token(postAnonymously))
+}
+
+/** Renews or ends a login. */
+export async function postAnonymously (urls: string, path: string, body: object): Promise<unknown> {
+  return (await (await openCall(urls, loginTimeoutMs, true))('POST', path, body)).body
 }
 
 function parseUrls (urls: string): string[] {

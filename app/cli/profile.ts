@@ -1,7 +1,8 @@
-import { readFile, rm, stat } from 'node:fs/promises'
+import { mkdir, readFile, rm, stat } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { Readable } from 'node:stream'
 import { buffer } from 'node:stream/consumers'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { InvalidArgumentError, Option } from 'commander'
 import { makeDirectory } from '../../storage/engine/directory.ts'
 import { replaceFile } from '../../storage/engine/draft.ts'
@@ -12,11 +13,21 @@ import { explainPathFailure } from './failures/path-failure.ts'
 /** Settings that are empty or missing are not set. */
 export type PartialSettings = { [Name in keyof CallSettings]?: string | undefined }
 
-/** The settings that `changewell login` stores in a file. */
-export type Profile = PartialSettings & { url: string }
+/** The settings that `changewell login` stores in a file. All values are strings. */
+export interface Profile extends PartialSettings {
+  url: string
+  /** Expiry of `token` by the clock of this machine (ISO 8601). */
+  expiresAt?: string
+  /** Short name of the issuer, if `token` comes from single sign-on. */
+  issuer?: string
+  refreshToken?: string
+}
 
 /** Name of the profile if the option `--profile` is not set. */
 export const defaultProfile = 'default'
+
+/** An older lock of a profile belongs to a command that was killed. */
+const lockMaxAgeMs = 30_000
 
 export function profileOption (description: string): Option {
   return new Option('--profile <name>', description).argParser((name) => {
@@ -81,6 +92,35 @@ export async function deleteProfile (name: string): Promise<boolean> {
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') return false
     throw explainPathFailure(error, path)
+  }
+}
+
+/** Calls `work` while no other command renews, replaces or deletes the profile. */
+export async function withProfileLock<Result> (name: string, work: () => Promise<Result>): Promise<Result> {
+  const path = pathOf(name)
+  if (path === null) return work()
+  const lock = `${path}.lock`
+  while (!await tryLock(lock)) {
+    const ageMs = await stat(lock).then(({ mtimeMs }) => Math.abs(Date.now() - mtimeMs), () => 0)
+    await (ageMs > lockMaxAgeMs ? rm(lock, { recursive: true, force: true }) : sleep(50))
+  }
+  try {
+    return await work()
+  } finally {
+    await rm(lock, { recursive: true, force: true }).catch(() => {})
+  }
+}
+
+async function tryLock (lock: string): Promise<boolean> {
+  try {
+    await mkdir(lock)
+    return true
+  } catch (error) {
+    const { code } = error as NodeJS.ErrnoException
+    if (code === 'EEXIST') return false
+    // Without the directory, there is no profile to protect.
+    if (code === 'ENOENT' || code === 'ENOTDIR') return true
+    throw explainPathFailure(error, lock)
   }
 }
 

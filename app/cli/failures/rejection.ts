@@ -29,6 +29,8 @@ export function explainRejection (problem: ProblemBody, method: string): string 
   switch (code) {
     case 'UNAUTHENTICATED':
       return `${detail?.replace(/ Send valid credentials .*$/, '')} Set --token or --user, or run changewell login.`
+    case 'CREDENTIAL_EXPIRED':
+      return `${detail?.replace(/ Send a new token\..*$/, '')} Use a new token, or run changewell login.`
     case 'TENANT_NOT_FOUND':
       return `the tenant ${tenant} does not exist. ${method === 'GET'
         ? 'To list all tenants, run: changewell tenants'

@@ -5,9 +5,10 @@ import { parseLine } from '../../../clients/node/src/feed.ts'
 import { linesOf } from '../../../clients/node/src/http.ts'
 import { keepAlive } from '../../../clients/node/src/wait.ts'
 import { splitMembers } from '../../../model/json/envelope.ts'
-import { callOf, openStreamCall, RejectedError } from '../call.ts'
+import { callOf, changingToken, openStreamCall, RejectedError } from '../call.ts'
 import { ExplainedError } from '../../../model/explained-error.ts'
 import { inheriting, seemsToInherit } from './inheritance.ts'
+import { SignedOutError } from '../session.ts'
 import { findPlace } from './place.ts'
 import type { Position } from './position-file.ts'
 
@@ -79,8 +80,12 @@ export async function * follow (
         yield { clusterId, revision: since, change: inheritanceChange(since) }
         continue
       }
-      if (!isStarted) throw error
-      if (error instanceof RejectedError) {
+      if (!isStarted || error instanceof SignedOutError) throw error
+      if (error instanceof RejectedError && error.code === 'CREDENTIAL_EXPIRED') {
+        if (await changingToken(urls) === undefined) throw error
+        // The end of a stream is no fault, because the next request has a new token. A rejected request is one.
+        if (error.headers['changewell-cluster-id'] === undefined) continue
+      } else if (error instanceof RejectedError) {
         foundId = error.headers['changewell-cluster-id']?.toString() ?? foundId
         const isOwn = foundId === clusterId
         if (isOwn && (isRejection(error.cause) || error.problem.status === 421)) throw error

@@ -4,7 +4,8 @@ import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
 import { test, type Test } from 'tap'
-import { basic, bearer, files, tokenOf } from '../../auth/files.ts'
+import { Problem } from '../../../model/problem.ts'
+import { basic, bearer, files, passwordLine, tokenOf } from '../../auth/files.ts'
 import { containing, matches } from '../../support/matches.ts'
 import { startNode, startNodeWithCollection } from '../../support/node.ts'
 import { tempDir } from '../../support/temp-dir.ts'
@@ -28,8 +29,8 @@ function runWithText (t: Test, text: string, args: string[], settings: Record<st
 async function recordCredentials (
   t: Test, cluster: () => object = () => ({})
 ): Promise<{ host: string, url: string, received: unknown[] }> {
-  const health = { reasons: [], version: '1', databaseBytes: 0, diskFreeBytes: 0 }
-  const caller = { identity: 'ann', read: [], write: [], admin: false, metrics: false }
+  const health = { nodes: [], reasons: [], version: '1', databaseBytes: 0, diskFreeBytes: 0 }
+  const caller = { identity: 'ann', read: [], write: [], admin: false, metrics: false, token: tokenOf('ann') }
   const received: unknown[] = []
   const server = createServer(({ url, headers }, response) => {
     received.push(headers.authorization)
@@ -60,11 +61,15 @@ test('login stores a token from a pipe for later commands, and logout deletes it
 
 test('login asks for the URL, the user and the password, and hides the password', async (t) => {
   const { url } = await startNode(t, files(t, { users: ['ann'], tokens: ['bob'] }).config)
-  const { settings } = profilesIn(t)
+  const { settings, pathOf } = profilesIn(t)
   const address: [string, string] = ['[http://127.0.0.1:9000]: ', `${url}\r`]
   const asUser = await runInTerminal(t, ['login'], [address, ['User name', 'ann\r'], ['Password: ', 'ann\r']], settings)
   matches(t, asUser, { code: 0, output: /Password: \r\n/ })
   t.match(asUser.output, `logged in to ${url} as ann\r\n`)
+  const profile = JSON.parse(readFileSync(pathOf('default'), 'utf8'))
+  t.strictSame(Object.keys(profile), ['url', 'token', 'expiresAt'])
+  writeFileSync(pathOf('default'), JSON.stringify({ ...profile, expiresAt: new Date(0) }))
+  matches(t, await run(t, ['whoami'], settings), { code: 1, stderr: `changewell: your login has expired. To log in again, run: changewell login ${url}\n` })
   const again: [string, string] = [`[${url}]: `, '\r']
   const asToken = await runInTerminal(t, ['login'], [again, ['User name', '\r'], ['Token: ', `${tokenOf('bob')}\r`]], settings)
   matches(t, asToken, { code: 0, output: / as bob\r\n$/ })
@@ -72,6 +77,29 @@ test('login asks for the URL, the user and the password, and hides the password'
   matches(t, await runInTerminal(t, ['login', url, '--user', 'ann'], [['Password: ', '\x03']], settings), { code: 1, output: /canceled/ })
   t.match((await run(t, ['whoami'], settings)).stdout, /bob/)
   matches(t, await run(t, ['login'], settings), { code: 2, stderr: /missing URL/ })
+})
+
+test('login stores a token instead of the password, and a profile with a password still works', async (t) => {
+  const { config, write } = files(t, { users: ['ann'] })
+  const { url, app } = await startNode(t, config)
+  const { settings, pathOf } = profilesIn(t)
+  matches(t, await runWithText(t, 'ann\n', ['login', url, '--user', 'ann'], settings), { code: 0, stderr: '' })
+  t.strictSame(Object.keys(JSON.parse(readFileSync(pathOf('default'), 'utf8'))), ['url', 'token'])
+  matches(t, await run(t, ['whoami'], settings), { code: 0, stdout: /^identity\tann\n/ })
+  write('passwords', passwordLine('ann', 'new'))
+  await app.access.reload()
+  matches(t, await run(t, ['whoami'], settings), { code: 1, stderr: /the password has changed.* run changewell login/ })
+  writeFileSync(pathOf('default'), JSON.stringify({ url, user: 'ann:new' }))
+  matches(t, await run(t, ['whoami'], settings), { code: 0, stdout: /^identity\tann\n/ })
+})
+
+test('login stores the password for a cluster that cannot create a token', async (t) => {
+  const { url, app } = await startNode(t, files(t, { users: ['ann'] }).config)
+  t.capture(app.raft, 'propose', () => { throw new Problem('CLUSTER_VERSION_TOO_LOW', { required: 2, clusterVersion: 1 }) })
+  const { settings } = profilesIn(t)
+  matches(t, await run(t, ['login', url, '--user', 'ann:ann'], settings), { code: 0, stderr: /the profile stores your password/ })
+  matches(t, await run(t, ['whoami'], settings), { code: 0, stdout: /^identity\tann\n/ })
+  matches(t, await run(t, ['login', url, '--sso'], settings), { code: 1, stderr: /this cluster has no single sign-on/ })
 })
 
 test('login needs no credentials if the node does not use authentication', async (t) => {
@@ -121,10 +149,10 @@ test('sends stored credentials only to the URLs for which they were stored', asy
   t.equal((await run(t, ['whoami'], { ...settings, CHANGEWELL_URL: other.url })).code, 0)
   t.strictSame(other.received, [undefined, undefined, undefined, undefined])
   t.equal((await run(t, ['whoami', '--url', `${own.url}/`], settings)).code, 0)
-  t.strictSame(own.received, [1, 2, 3, 4].map(() => basic('ann').authorization))
+  t.strictSame(own.received, [basic, basic, bearer, bearer, bearer, bearer].map((header) => header('ann').authorization))
   // The address of a member does not get the credentials in the environment either.
-  t.equal((await run(t, ['status'], { ...settings, CHANGEWELL_TOKEN: tokenOf('ann') })).code, 0)
-  t.equal(own.received.at(-1), bearer('ann').authorization)
+  t.equal((await run(t, ['status'], { ...settings, CHANGEWELL_TOKEN: tokenOf('bob') })).code, 0)
+  t.equal(own.received.at(-1), bearer('bob').authorization)
   t.strictSame(other.received.slice(4), [undefined, undefined])
 })
 
