@@ -11,6 +11,7 @@ import { SearchPage } from './pages/search.tsx'
 import { SignInPage } from './pages/sign-in.tsx'
 import { Failure, Notice } from './parts/notice.tsx'
 import { link, useRoute, type Route } from './route.ts'
+import { SignInAgain } from './sso/sign-in-again.tsx'
 
 const pages = { '': 'Overview', data: 'Data', changes: 'Changes', operations: 'Operations' }
 
@@ -76,6 +77,7 @@ export function App () {
         </div>
       </header>
       <main>
+        {caller !== undefined && <SignInAgain onSignIn={loadCaller} />}
         {needsSignIn || location.hash === signInLink
           ? <SignInPage error={needsSignIn ? error : undefined} onSignIn={signIn} />
           : caller === undefined

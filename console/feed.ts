@@ -31,7 +31,8 @@ export async function follow ({ filter, position, signal, onChanges, onConnected
         if (isFinal(error)) throw error
         // A tenant was renamed, and this changes what the caller can read. The feed continues after the rename.
         if (error.code === 'RIGHTS_CHANGED') position.revision = Math.max(position.revision, Number(error.facts.revision ?? 0))
-        else reason = error
+        // The next request renews an expired token.
+        else if (error.code !== 'CREDENTIAL_EXPIRED') reason = error
       }
     }
     if (signal.aborted) return
@@ -82,5 +83,5 @@ export async function follow ({ filter, position, signal, onChanges, onConnected
 
 /** Returns false if a later request can succeed. */
 function isFinal ({ status, code }: ApiError): boolean {
-  return status >= 400 && status < 500 && status !== 429 && !['REVISION_AHEAD', 'RIGHTS_CHANGED'].includes(code)
+  return status >= 400 && status < 500 && status !== 429 && !['REVISION_AHEAD', 'RIGHTS_CHANGED', 'CREDENTIAL_EXPIRED'].includes(code)
 }

@@ -1,6 +1,8 @@
 import { render } from 'preact'
 import { App } from './app.tsx'
 import { markAllText } from './invisible.ts'
+import { finishSignIn } from './sso/flow.ts'
 
 markAllText()
-render(<App />, document.getElementById('app')!)
+const isDone = await finishSignIn()
+render(isDone ? <main>You can close this tab.</main> : <App />, document.getElementById('app')!)

@@ -1,6 +1,8 @@
 import { useState } from 'preact/hooks'
-import { hasCredentials, type ApiError } from '../api.ts'
-import { Notice } from '../parts/notice.tsx'
+import { currentSession, get, hasCredentials, type ApiError } from '../api.ts'
+import { useLoaded } from '../load.ts'
+import { Failure, Notice } from '../parts/notice.tsx'
+import { lastFailure, signInHere } from '../sso/flow.ts'
 
 interface Props {
   /** The response to the last request without valid credentials */
@@ -9,10 +11,15 @@ interface Props {
   onSignIn: (authorization: string) => void
 }
 
-/** Asks for a user and a password, or for a token. Browsers send client certificates without this page. */
+/**
+ * Offers single sign-on, and asks for a user and a password, or for a token. Browsers send client certificates without
+ * this page.
+ */
 export function SignInPage ({ error, onSignIn }: Props) {
   const schemes = error?.facts.schemes as string[] | undefined ?? ['Basic', 'Bearer']
   const [scheme, setScheme] = useState(schemes[0])
+  const issuers = useLoaded((signal) => get<{ issuers: Array<{ name: string }> }>('auth/sso', signal), []).value?.issuers ?? []
+  const [failure, setFailure] = useState(lastFailure)
   const onSubmit = (event: SubmitEvent): void => {
     event.preventDefault()
     const fields = new FormData(event.currentTarget as HTMLFormElement)
@@ -22,6 +29,10 @@ export function SignInPage ({ error, onSignIn }: Props) {
   return (
     <form class='sign-in panel' onSubmit={onSubmit}>
       <h1>Sign in</h1>
+      {issuers.map(({ name }) => (
+        <button key={name} type='button' class='primary' onClick={() => { signInHere(name).catch(setFailure) }}>Continue with {name}</button>
+      ))}
+      <Failure error={failure} />
       {schemes.length > 1 && (
         <div class='tabs' role='group' aria-label='Credentials'>
           <button type='button' aria-pressed={scheme === 'Basic'} onClick={() => setScheme('Basic')}>Password</button>
@@ -38,8 +49,10 @@ export function SignInPage ({ error, onSignIn }: Props) {
       {scheme === undefined && (
         <p>This node accepts only client certificates. Add your certificate to the browser, then reload this page.</p>
       )}
-      {error !== undefined && hasCredentials() && <Notice>The node rejected these credentials.</Notice>}
-      {scheme !== undefined && <button class='primary'>Sign in</button>}
+      {error !== undefined && hasCredentials() && (
+        <Notice>{currentSession() === null ? 'The node rejected these credentials.' : 'Your sign-in has expired.'}</Notice>
+      )}
+      {scheme !== undefined && <button class={issuers.length === 0 ? 'primary' : ''}>Sign in</button>}
     </form>
   )
 }
