@@ -21,6 +21,8 @@ const metaValidators = {
 /** Ajv uses `toString` to tell two expressions apart, and writes a call of `code`. */
 const regExp = Object.assign((source: string) => ({ test: () => true, toString: () => source }), { code: 'runtime.pattern' })
 
+const strayReference = 'a reference points to no part of this schema that is a schema itself. Move its target into $defs'
+
 const options: Options = {
   strict: false,
   logger: false,
@@ -30,7 +32,7 @@ const options: Options = {
   // With these options, the size of the code is proportional to the size of the schema.
   inlineRefs: false,
   loopRequired: 16,
-  code: { source: true, optimize: false, regExp },
+  code: { source: true, optimize: false, regExp, process: corrected },
 }
 
 /**
@@ -53,14 +55,16 @@ export function compileSchema (text: string, allErrors: boolean): string {
   for (const definition of exactKeywords(exactOf, exact.numbers)) {
     ajv.removeKeyword(definition.keyword as string).addKeyword(definition)
   }
-  countSteps(ajv)
+  watchKeywords(ajv, new Set([...subschemasOf(schema)].map(([subschema]) => subschema)))
   try {
-    return withoutPrototypes(standalone.default(ajv, ajv.compile(schema as SchemaObject)))
+    return corrected(standalone.default(ajv, ajv.compile(schema as SchemaObject)))
   } catch (error) {
     if (error instanceof MissingRefError) {
       throw new InvalidSchema(`the reference ${JSON.stringify(error.missingRef)} points to no part of this schema. Other documents ` +
         'are never loaded, so copy the definition into $defs')
     }
+    // Ajv has followed a reference to a member of Object.prototype.
+    if (error instanceof TypeError) throw new InvalidSchema(strayReference)
     throw new InvalidSchema(error instanceof RangeError ? 'it is nested too deeply, or its references form a loop' : (error as Error).message)
   }
 }
@@ -98,18 +102,32 @@ function exposeProto (schema: SchemaObject): void {
   schema.allOf = [...schema.allOf as unknown[] ?? [], condition]
 }
 
-/** Ajv collects the evaluated members in `{}`, where it would also find `constructor`. Strings stay as they are. */
-function withoutPrototypes (code: string): string {
-  return code.replace(/"[^"\\]*(?:\\.[^"\\]*)*"|(\bprops\d+ = (?:props\d+ \|\| )?)\{\}/g,
-    (match, start?: string) => start === undefined ? match : `${start}Object.create(null)`)
+const literal = String.raw`"[^"\\]*(?:\\.[^"\\]*)*"`
+const flaws = new RegExp(String.raw`${literal}|(/\*# sourceURL=(?:${literal}|[^"*])*\*/)|(\bprops\d+ = (?:props\d+ \|\| )?)\{\}`, 'g')
+
+/**
+ * Corrects two flaws in the code from Ajv, and leaves its string literals as they are:
+ *
+ * - Ajv copies `$id` into a comment. An `$id` that ends this comment would run as code.
+ * - Ajv collects the evaluated members in `{}`, where it would also find `constructor`.
+ */
+function corrected (code: string): string {
+  return code.replace(flaws, (match, comment?: string, assignment?: string) => {
+    if (comment !== undefined) return ''
+    return assignment === undefined ? match : `${assignment}Object.create(null)`
+  })
 }
 
-/** Adds a call of `runtime.step` before each keyword, so that a validator can stop at its deadline. */
-function countSteps (ajv: Ajv | Ajv2020): void {
+/**
+ * Adds a call of `runtime.step` before each keyword, so that a validator can stop at its deadline. Refuses keywords
+ * outside of `subschemas`, which a reference can reach although no check has seen them.
+ */
+function watchKeywords (ajv: Ajv | Ajv2020, subschemas: ReadonlySet<unknown>): void {
   for (const rule of Object.values(ajv.RULES.all)) {
     if (typeof rule !== 'object' || !('code' in rule.definition)) continue
     const { code } = rule.definition
     rule.definition.code = (context, type) => {
+      if (!subschemas.has(context.parentSchema)) throw new InvalidSchema(strayReference)
       context.gen.code(_`runtime.step(errors)`)
       code(context, type)
     }

@@ -16,7 +16,9 @@ import { matchCostOf } from './match-cost.ts'
  */
 export type Validator = (json: ExactJson, deadline?: number) => ErrorObject[] | null
 
-export class TooMuchWork extends Error {}
+export class TooMuchWork extends Error {
+  override readonly message = 'too much work'
+}
 
 /** Ajv keeps the errors of all alternatives that it has tried. This limit bounds their memory. */
 const errorsMax = 200_000
