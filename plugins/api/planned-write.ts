@@ -74,7 +74,6 @@ const attemptsMax = 5
 /** Errors of a write after such a change. */
 const conflicts = [
   'PRECONDITION_FAILED', 'TENANT_NOT_FOUND', 'TENANT_EXISTS', 'COLLECTION_NOT_FOUND', 'COLLECTION_EXISTS',
-  'REVISION_TRIMMED',
 ]
 
 /** Returns true if another client has changed the data since the write was planned, and a new plan can succeed. */

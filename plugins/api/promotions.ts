@@ -6,13 +6,16 @@ import { importBytesMax, importChangesMax } from '../../model/import-limits.ts'
 import { validateMessage, validateReference } from '../../model/names.ts'
 import { Problem } from '../../model/problem.ts'
 import { Type } from '../../model/schema-type.ts'
-import { isUpward, keptListedMax, planPromotion, type PromotionScope } from '../../storage/read/promotion.ts'
-import type { TenantNode } from '../../storage/rows/catalog.ts'
+import type { PromotionSource } from '../../model/types.ts'
+import { readCatalog } from '../../storage/read/catalog.ts'
+import { isUpward, keptListedMax, planPromotion, type Promotion, type PromotionScope } from '../../storage/read/promotion.ts'
+import type { Catalog, TenantNode } from '../../storage/rows/catalog.ts'
+import { metaKeys } from '../../storage/rows/keys.ts'
+import { decodePosition } from '../../storage/rows/meta.ts'
 import { checkFault, checkKey } from '../http/checks.ts'
 import { keyLimits, referenceLimits } from '../http/limits.ts'
 import { messageHeader, newMessage, problems } from '../http/schemas.ts'
 import { sendJson } from '../http/send-json.ts'
-import { assertReadable } from './past-revision.ts'
 import { messageOf, operationsOf, plannedChange, renderPlan, renderWithChanges, shouldPlanAgain } from './planned-write.ts'
 
 const examplePlan = 'k3VZ0d8rT1mQ5yXw.Zr1c0aQ9xT4m'
@@ -96,17 +99,10 @@ async function promotions (instance: FastifyInstance): Promise<void> {
     checkRequest(request, request.body)
     for (let attempt = 1; ; attempt++) {
       await app.raft.readBarrier()
-      const { clusterVersion, revision } = database
+      const { clusterVersion } = database
       if (clusterVersion < 2) throw new Problem('CLUSTER_VERSION_TOO_LOW', { required: 2, clusterVersion })
-      const scope = scopeOf(request, request.body)
-      const promotedFrom = { tenant: scope.from.name, revision }
-      // The values come from the history, which can be trimmed during the read.
-      const assertComplete = (): void => {
-        for (const { id } of [scope.from, scope.to]) assertReadable(database, revision, id)
-      }
-      assertComplete()
-      const { changes, compare, sourceHash, unchanged, keptCount, kept } = await planPromotion(database, scope)
-      assertPermissions(request, request.body)
+      const { promotedFrom, changes, compare, sourceHash, unchanged, keptCount, kept } = await readPromotion(request)
+      const { revision } = promotedFrom
       const rendered = await renderPlan(changes)
       const plan = `${rendered.id}.${sourceHash}`
       // If the target already has the previewed values, the response to an earlier attempt may have been lost.
@@ -115,7 +111,6 @@ async function promotions (instance: FastifyInstance): Promise<void> {
       const write = { compare, then: operationsOf(changes, { promotedFrom, ...messageOf(request, message) }) }
       let revisions = { previous: revision, revision }
       try {
-        assertComplete()
         if (changes.length > 0 && dryRun) await app.tryWrite(request, write)
         if (changes.length > 0 && !dryRun) {
           revisions = await app.write(request, reply, write, ({ written, revision: last }) => (
@@ -131,7 +126,7 @@ async function promotions (instance: FastifyInstance): Promise<void> {
   })
 
   /** The response contains the values of both tenants. Rights and names can change during each pause. */
-  function assertPermissions (request: FastifyRequest, { from, to }: Body): void {
+  function assertPermissions (request: FastifyRequest, { from, to }: Pick<Body, 'from' | 'to'>): void {
     const access = app.access.of(request)
     access.assert('read', from, '/from')
     access.assert('write', to, '/to')
@@ -152,21 +147,41 @@ async function promotions (instance: FastifyInstance): Promise<void> {
     app.prepareWrite(request, { then: [] })
   }
 
-  function scopeOf (request: FastifyRequest, content: Body): PromotionScope {
-    assertPermissions(request, content)
-    const { collection, keys, delete: deletes = false } = content
-    const scope = { from: findTenant(content.from, '/from'), to: findTenant(content.to, '/to'), collection, keys, deletes }
-    if (!deletes || !isUpward(scope)) return scope
-    throw new Problem('INVALID_FIELD', {
-      field: '/delete', reason: 'is not allowed for a source below the target, because it would delete all keys that the source does not override',
-    })
+  /** Reads both tenants at one revision. */
+  async function readPromotion (request: FastifyRequest): Promise<Promotion & { promotedFrom: PromotionSource }> {
+    const view = await database.store.view()
+    try {
+      const { revision } = decodePosition(await view.get('meta', metaKeys.applied))
+      const catalog = await readCatalog(view)
+      const content = request.body as Body
+      assertPermissions(request, content)
+      const scope = scopeOf(catalog, content)
+      // An id can have had another name in the view. Errors and the response contain this name.
+      const names = { from: scope.from.name, to: scope.to.name }
+      for (const [name, reference] of [[names.from, content.from], [names.to, content.to]] as const) {
+        if (!app.access.of(request).can('read', name)) throw new Problem('TENANT_RENAMED', { tenant: reference })
+      }
+      const promotion = await planPromotion(view, catalog, scope)
+      assertPermissions(request, names)
+      return { ...promotion, promotedFrom: { tenant: names.from, revision } }
+    } finally {
+      await view.release()
+    }
   }
+}
 
-  function findTenant (reference: string, pointer: string): TenantNode {
-    const tenant = database.catalog.tenant(reference)
-    if (tenant === null) throw new Problem('TENANT_NOT_FOUND', { tenant: reference }, { pointer })
-    return tenant
-  }
+function scopeOf (catalog: Catalog, { from, to, collection, keys, delete: deletes = false }: Body): PromotionScope {
+  const scope = { from: findTenant(catalog, from, '/from'), to: findTenant(catalog, to, '/to'), collection, keys, deletes }
+  if (!deletes || !isUpward(scope)) return scope
+  throw new Problem('INVALID_FIELD', {
+    field: '/delete', reason: 'is not allowed for a source below the target, because it would delete all keys that the source does not override',
+  })
+}
+
+function findTenant (catalog: Catalog, reference: string, pointer: string): TenantNode {
+  const tenant = catalog.tenant(reference)
+  if (tenant === null) throw new Problem('TENANT_NOT_FOUND', { tenant: reference }, { pointer })
+  return tenant
 }
 
 export default fp(promotions, { name: 'api/promotions', fastify: '5.x', encapsulate: true, dependencies: ['storage', 'raft', 'auth', 'writes'] })

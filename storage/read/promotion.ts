@@ -4,10 +4,12 @@ import { Problem } from '../../model/problem.ts'
 import { Slices } from '../../model/slices.ts'
 import type { CollectionIds, Compare, StoredValue } from '../../model/types.ts'
 import type { Catalog, CollectionRow, TenantNode } from '../rows/catalog.ts'
+import { valueKey } from '../rows/keys.ts'
+import type { View } from '../rows/store.ts'
+import { decodeValue, isLive } from '../rows/value.ts'
 import { sourcesOf } from './inheritance.ts'
-import { pastValues, readPastValue } from './past-values.ts'
-import type { ReadableDatabase } from './readable-database.ts'
 import type { PlannedOperation } from './revert.ts'
+import { currentValues } from './values.ts'
 
 /** A promotion lists this many of the keys that only the target has. It counts all of them. */
 export const keptListedMax = 1000
@@ -45,16 +47,15 @@ export function isUpward ({ from, to }: Pick<PromotionScope, 'from' | 'to'>): bo
 }
 
 /**
- * Returns the changes that give the target the own values of the source. Reads both tenants at the revision that the
- * database has when the function is called. Child tenants, sharing and schemas are not promoted.
+ * Returns the changes that give the target the own values of the source. Child tenants, sharing and schemas are not
+ * promoted.
  *
+ * @param catalog the catalog of the view
  * @throws Problem COLLECTION_NOT_FOUND, KEY_NOT_FOUND, PROMOTION_TOO_LARGE
  */
-export async function planPromotion (database: ReadableDatabase, scope: PromotionScope): Promise<Promotion> {
-  // The catalog can change after the first pause.
-  const pairs = collectionNames(database.catalog, scope).map((name) => pairOf(database.catalog, scope, name))
-  const planner = new Planner(database, scope)
-  for (const pair of pairs) await planner.add(pair)
+export async function planPromotion (view: View, catalog: Catalog, scope: PromotionScope): Promise<Promotion> {
+  const planner = new Planner(view, scope)
+  for (const name of collectionNames(catalog, scope)) await planner.add(pairOf(catalog, scope, name))
   return planner.finish()
 }
 
@@ -98,8 +99,7 @@ class Planner {
   readonly #result: Omit<Promotion, 'sourceHash'> = { changes: [], compare: [], unchanged: 0, kept: [], keptCount: 0 }
   readonly #sourceHash = createHash('sha256')
   readonly #slices = new Slices()
-  readonly #store: ReadableDatabase['store']
-  readonly #revision: number
+  readonly #view: View
   readonly #from: string
   readonly #to: string
   readonly #keys: string[] | undefined
@@ -107,9 +107,8 @@ class Planner {
   readonly #isUpward: boolean
   #bytes = 0
 
-  constructor ({ store, revision }: ReadableDatabase, scope: PromotionScope) {
-    this.#store = store
-    this.#revision = revision
+  constructor (view: View, scope: PromotionScope) {
+    this.#view = view
     this.#from = scope.from.name
     this.#to = scope.to.name
     this.#keys = scope.keys === undefined ? undefined : [...new Set(scope.keys)].sort()
@@ -119,6 +118,7 @@ class Planner {
 
   async add (pair: Pair): Promise<void> {
     const { collection } = pair
+    if (this.#slices.isOver) await this.#slices.next()
     if (pair.source !== null && pair.target === null) this.#push({ type: 'collection-create', tenant: this.#to, collection })
     let differing: Sides[] = []
     for await (const sides of this.#keys === undefined ? this.#allKeys(pair) : this.#chosenKeys(pair, this.#keys)) {
@@ -156,7 +156,7 @@ class Planner {
   }
 
   async * #valuesOf (ids: CollectionIds | null): AsyncGenerator<StoredValue> {
-    if (ids !== null) yield * pastValues(this.#store, ids, this.#revision)
+    if (ids !== null) yield * currentValues(this.#view, ids)
   }
 
   async * #chosenKeys ({ source, target }: Pair, keys: string[]): AsyncGenerator<Sides> {
@@ -167,7 +167,8 @@ class Planner {
   }
 
   async #read (ids: CollectionIds | null, key: string): Promise<StoredValue | null> {
-    return ids === null ? null : await readPastValue(this.#store, ids, key, this.#revision)
+    const row = ids === null ? null : await this.#view.get('entries', valueKey(ids.tenant, ids.collection, key))
+    return row !== null && isLive(row) ? decodeValue(key, row) : null
   }
 
   /** Counts the key if it stays as it is. */

@@ -159,6 +159,17 @@ test('promotions', async (t) => {
     await acme.call('PUT', '/cluster/settings', { webhooks: [] })
   })
 
+  t.test('checks the schemas of the target, also for a collection that it creates', async (t) => {
+    const acme = await create('schemas', { 'c/good': '1', 'c/port': '"80"', 'd/port': '"80"' }, { 'c/other': '1' })
+    await acme.put('', { 'd/other': '1' })
+    for (const path of [acme.path('production', 'c'), acme.path('', 'd')]) {
+      await acme.call('PUT', `${path}/schemas/port?force=true`, { schema: { type: 'integer' } })
+    }
+    const violations = ['c', 'd'].map((collection) => ({ tenant: 'schemas/production', collection, key: 'port', rule: 'type' }))
+    for (const dryRun of [true, false]) matches(t, (await acme.promote({ dryRun })).body, { code: 'SCHEMA_VIOLATED', violations })
+    t.strictSame(await acme.values('production'), { 'c/other': '1' })
+  })
+
   t.test('moves the overrides of a canary up, and never deletes the other keys', async (t) => {
     const acme = await create('canary', {}, { 'c/a': '1', 'c/b': '1', 'secrets/key': '1' })
     await acme.put('production/canary', { 'c/a': '2' })
@@ -193,7 +204,7 @@ test('promotions', async (t) => {
     t.equal((await acme.promote({}, bearer('deployer'))).body.changes.length, 2)
   })
 
-  t.test('makes random tenants equal', async (t) => {
+  t.test('makes random tenants equal, and a revert undoes it', async (t) => {
     // UTF-8 and UTF-16 sort the last two keys differently.
     const names = ['a', 'b'].flatMap((collection) => ['a', 'a b', 'ab', 'é', '\uff5e', '😀'].map((key) => `${collection}/${key}`))
     for (let seed = 1; seed <= Number(process.env.SEEDS ?? 10); seed++) {
@@ -201,12 +212,14 @@ test('promotions', async (t) => {
       const pick = (): Values => Object.fromEntries(names.filter(() => random.chance(0.6)).map((name) => [name, random.pick(['1', '1.0', '2'])]))
       const [staging, production, deletes] = [pick(), pick(), random.chance(0.5)]
       const acme = await create(`random-${seed}`, staging, production)
-      const { unchanged, keptCount } = (await acme.promote({ delete: deletes })).body
+      const { unchanged, keptCount, previous } = (await acme.promote({ delete: deletes })).body
       t.strictSame([await acme.values('production'), unchanged, keptCount], [
         { ...deletes ? {} : production, ...staging },
         names.filter((name) => name in staging && staging[name] === production[name]).length,
         deletes ? 0 : names.filter((name) => name in production && !(name in staging)).length,
       ], `seed ${seed}`)
+      await acme.call('POST', `${acme.path('production')}/revert`, { revision: previous })
+      t.strictSame(await acme.values('production'), production)
     }
   })
 
