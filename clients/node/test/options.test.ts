@@ -16,6 +16,7 @@ t.test('rejects options that cannot work', async (t) => {
   t.throws(() => new Client({ ...options, tenant: missing }), { name: 'TypeError', message: /tenant.*undefined/ })
   await t.rejects(openReplica({ ...options, tenant: missing }), { name: 'TypeError', message: /tenant.*undefined/ })
   await t.rejects(openReplica({ ...options, waitForCurrentMs: Infinity }), { name: 'RangeError', message: /waitForCurrentMs/ })
+  t.throws(() => new Client({ ...options, token: 'a', tokenFile: 'b' }), { name: 'TypeError', message: /only one/ })
   t.throws(() => new Client({ ...options, cert: () => '' }), { name: 'TypeError', message: /"cert" and "key"/ })
   t.throws(() => new Client({ ...options, ca: 'certs/ca.pem' }), { name: 'TypeError', message: /PEM.*readFile/ })
 })
