@@ -153,6 +153,7 @@ const schemas = {
   blockSecondsMax: seconds(300, 1, 86_400, 'Maximum duration of a long poll'),
   blockedReadersMax: count('readers', 10_000, 0, 1_000_000, 'Maximum number of waiting long polls'),
   streamsMax: count('streams', 10_000, 0, 1_000_000, 'Maximum number of open streams'),
+  consumersMax: count('consumers', 20_000, 0, 1_000_000, 'Maximum number of consumers whose reports the node keeps'),
   snapshotsMax: count('snapshots', 4, 0, 1000, 'Maximum number of concurrent snapshot downloads'),
   streamHeartbeatSeconds: seconds(15, 1, 3600, 'Heartbeat interval on idle streams'),
   streamStallSeconds: seconds(60, 1, 86_400, 'Timeout for a client that stops reading a stream, page or snapshot'),
@@ -247,10 +248,23 @@ export function loadCallSettings (environment: Environment = process.env): CallS
  * the XDG Base Directory Specification, which ignores relative paths.
  */
 export function configDirectory (environment: Environment = process.env): string | null {
-  const { XDG_CONFIG_HOME: configHome = '', HOME, USERPROFILE } = environment
-  if (isAbsolute(configHome)) return join(configHome, 'changewell')
+  return userDirectory(environment.XDG_CONFIG_HOME, '.config', environment)
+}
+
+/** Like `configDirectory`, but for files that commands can create again. */
+export function cacheDirectory (environment: Environment = process.env): string | null {
+  return userDirectory(environment.XDG_CACHE_HOME, '.cache', environment)
+}
+
+function userDirectory (base: string | undefined, inHome: string, { HOME, USERPROFILE }: Environment): string | null {
+  if (base !== undefined && isAbsolute(base)) return join(base, 'changewell')
   const home = HOME ?? USERPROFILE ?? ''
-  return isAbsolute(home) ? join(home, '.config', 'changewell') : null
+  return isAbsolute(home) ? join(home, inHome, 'changewell') : null
+}
+
+/** Returns the environment of this process with additional variables, for a child process. */
+export function environmentWith (variables: Iterable<readonly [string, string]>): Environment {
+  return { ...process.env, ...Object.fromEntries(variables) }
 }
 
 /** Removes all CHANGEWELL_ variables from an environment. */

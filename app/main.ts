@@ -67,6 +67,7 @@ add('Data', 'watch', 'Print new changes, or run a script for each change', () =>
 add('Data', 'tenants', 'List, create, rename and delete tenants', () => import('./cli/data/tenants.ts'))
 add('Data', 'collections', 'List, create, share and delete collections', () => import('./cli/data/collections.ts'))
 add('Data', 'du', 'Show the size of tenants and collections', () => import('./cli/data/du.ts'))
+add('Delivery', 'consumers', 'Show which programs have applied which revision', () => import('./cli/delivery/consumers.ts'))
 add('Copy data', 'dump', 'Save all values as JSON lines', () => import('./cli/copy/dump.ts'))
 add('Copy data', 'load', 'Write the data of a file to a cluster', () => import('./cli/copy/load.ts'))
 add('Copy data', 'import', 'Write configuration files to a collection', () => import('./cli/copy/import.ts'))

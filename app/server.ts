@@ -4,6 +4,7 @@ import auth from '../plugins/auth/index.ts'
 import jwt from '../plugins/auth/jwt/index.ts'
 import replicatedAccess from '../plugins/auth/replicated.ts'
 import consoleRoutes from '../plugins/console/index.ts'
+import consumers from '../plugins/consumers/index.ts'
 import discovery from '../plugins/discovery/index.ts'
 import feed from '../plugins/feed/index.ts'
 import minRevision from '../plugins/feed/min-revision.ts'
@@ -75,6 +76,7 @@ export async function buildServer (config: Config, logger: FastifyBaseLogger): P
     await app.register(jwt)
     await app.register(feed)
     await app.register(minRevision)
+    await app.register(consumers)
     await app.register(nodeMetrics, { version })
 
     // The stages of a write

@@ -5,6 +5,7 @@ import readChanges from './changes/read.ts'
 import writeChanges from './changes/write.ts'
 import cluster from './cluster/index.ts'
 import collections from './collections.ts'
+import consumers from './consumers.ts'
 import docs, { type DocsOptions } from './docs/index.ts'
 import downloads from './downloads/index.ts'
 import health from './health/index.ts'
@@ -25,8 +26,28 @@ import whoami from './whoami.ts'
 
 /** In the order of the OpenAPI document. */
 const groups = [
-  metrics, health, queue, locks, writeChanges, readChanges, tenants, collections, usage, keys, schemas, history,
-  transactions, imports, promotions, reach, receipts, downloads, cluster, whoami, access,
+  metrics,
+  health,
+  queue,
+  locks,
+  writeChanges,
+  readChanges,
+  tenants,
+  collections,
+  usage,
+  keys,
+  schemas,
+  history,
+  transactions,
+  imports,
+  promotions,
+  reach,
+  receipts,
+  downloads,
+  cluster,
+  whoami,
+  access,
+  consumers,
 ]
 
 /** Registers the route groups. Each group is encapsulated, so its hooks and decorators do not affect another group. */

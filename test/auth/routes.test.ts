@@ -112,6 +112,8 @@ const table: Record<string, Case[]> = {
   ],
   'DELETE /tenants/:tenant': [{ allowed: writesAcme, url: `${acme}%2Fnothing` }, { allowed: ['all'], url: acme }],
   'GET /tenants/:tenant/changes': [{ allowed: readsAcme, url: `${acme}/changes` }],
+  'GET /tenants/:tenant/consumers': [{ allowed: readsAcme, url: `${acme}/consumers` }],
+  'POST /tenants/:tenant/consumers': [{ allowed: readsAcme, url: `${acme}/consumers`, body: { name: 'web', revision: 1 } }],
   'GET /tenants/:tenant/collections': [{ allowed: readsAcme, url: `${acme}/collections` }],
   'POST /tenants/:tenant/collections': [{ allowed: writesAcme, url: `${acme}/collections`, body: { name: 'settings' } }],
   'GET /tenants/:tenant/collections/:collection': [{ allowed: readsAcme, url: settings }],

@@ -21,7 +21,7 @@ const queryTimeoutMs = 5000
 export class LeaderQueries {
   readonly #options: LeaderQueriesOptions
   readonly #handlers = new Map<string, Handler>()
-  readonly #nodeHandlers = new Map<string, () => unknown>()
+  readonly #nodeHandlers = new Map<string, Handler>()
 
   constructor (options: LeaderQueriesOptions) {
     this.#options = options
@@ -33,15 +33,16 @@ export class LeaderQueries {
   }
 
   /** Registers a handler that runs on every node. */
-  handleOnNode (name: string, handler: () => unknown): void {
+  handleOnNode (name: string, handler: Handler): void {
     this.#nodeHandlers.set(name, handler)
   }
 
   /** @throws Error if the node does not respond, or runs a release without this query */
-  async askNode (node: NodeId, name: string, timeoutMs = queryTimeoutMs): Promise<unknown> {
+  async askNode (node: NodeId, name: string, timeoutMs = queryTimeoutMs, query?: unknown): Promise<unknown> {
     const { transport, nodeId } = this.#options
-    if (node === nodeId()) return this.#nodeHandlers.get(name)!()
-    const response = await transport.request(node, methods.query, Buffer.from(JSON.stringify({ name })), timeoutMs)
+    if (node === nodeId()) return this.#nodeHandlers.get(name)!(query)
+    const body = Buffer.from(JSON.stringify({ name, query }))
+    const response = await transport.request(node, methods.query, body, timeoutMs)
     const answer = JSON.parse(response.toString()) as { result?: unknown }
     if (!('result' in answer)) throw new Error(`node ${node} runs a release without the query ${name}`)
     return answer.result
@@ -68,7 +69,7 @@ export class LeaderQueries {
   respond (body: Buffer): Buffer {
     const { name, query } = JSON.parse(body.toString()) as { name: string, query?: unknown }
     const nodeHandler = this.#nodeHandlers.get(name)
-    if (nodeHandler !== undefined) return Buffer.from(JSON.stringify({ result: nodeHandler() }))
+    if (nodeHandler !== undefined) return Buffer.from(JSON.stringify({ result: nodeHandler(query) }))
     try {
       return Buffer.from(JSON.stringify({ result: this.#run(name, query) }))
     } catch (error) {

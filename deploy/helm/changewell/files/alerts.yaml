@@ -180,6 +180,14 @@ groups:
           summary: Clients of {{ $labels.instance }} do not read their streams
           description: The node closes these streams. Check the clients and the proxies in front of the node.
 
+      - alert: ChangewellConsumerStale
+        expr: changewell_consumers_lag_seconds{job=~".*changewell.*"} > 300
+        labels:
+          severity: warning
+        annotations:
+          summary: A consumer has not applied a change for more than 5 minutes
+          description: Run "changewell consumers" to see which program is late, or why it has rejected the change.
+
   - name: changewell-security
     rules:
       - alert: ChangewellAuthFileRefused

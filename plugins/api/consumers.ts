@@ -1,0 +1,143 @@
+import type { FastifyInstance } from 'fastify'
+import fp from 'fastify-plugin'
+import type { TypeBoxTypeProvider } from '@fastify/type-provider-typebox'
+import { consumerStates } from '../../model/consumer.ts'
+import { collectionBytesMax } from '../../model/names.ts'
+import { Problem } from '../../model/problem.ts'
+import { Type } from '../../model/schema-type.ts'
+import type { TenantNode } from '../../storage/rows/catalog.ts'
+import { lagMax } from '../consumers/backlog.ts'
+import { problems, tenantParams } from '../http/schemas.ts'
+
+const revision = (description: string) => Type.Integer({
+  minimum: 0, maximum: Number.MAX_SAFE_INTEGER, description, examples: [3],
+})
+const label = (minLength: number, example: string, description: string) => (
+  Type.String({ minLength, maxLength: 128, pattern: '^[^\\x00-\\x1f\\x7f-\\x9f]*$', description, examples: [example] }))
+
+const reported = {
+  name: label(1, 'checkout', 'Name of the program.'),
+  instance: Type.Optional(label(0, 'web-1', 'Distinguishes the processes of one program, such as a host name.')),
+  revision: revision('The consumer has applied all changes up to this revision.'),
+  collections: Type.Optional(Type.Array(Type.String({ minLength: 1, maxLength: collectionBytesMax, examples: ['config'] }), {
+    maxItems: 32, description: 'The collections that the consumer reads. The default is all collections of the tenant.',
+  })),
+  inherit: Type.Optional(Type.Boolean({ description: 'True if the consumer also reads inherited values.' })),
+  rejected: Type.Optional(Type.Object({
+    revision: revision('The revision that the consumer did not apply.'),
+    reason: Type.String({ maxLength: 1000, description: 'Explains the rejection to people.', examples: ['Unknown directive'] }),
+  }, { additionalProperties: false, description: 'Set until the consumer has applied a later revision.' })),
+}
+
+const example = { name: 'checkout', instance: 'web-1', revision: 1042 }
+
+const report = Type.Object({
+  ...reported,
+  intervalSeconds: Type.Optional(Type.Integer({
+    minimum: 1, maximum: 86_400, description: 'Time until the next report, for a program that does not follow `reportSeconds`.', examples: [60],
+  })),
+  stopped: Type.Optional(Type.Boolean({ description: 'True removes the consumer from the list.' })),
+}, { additionalProperties: false, examples: [example] })
+
+const accepted = Type.Object({
+  reportSeconds: Type.Integer({ description: 'Report again after this time, and after each applied write. A consumer that misses three reports is silent.' }),
+}, { examples: [{ reportSeconds: 5 }] })
+
+const listQuery = Type.Object({
+  descendants: Type.Optional(Type.Boolean({ description: 'Also lists the consumers of child tenants.' })),
+  since: Type.Optional(revision('Lists only consumers that the changes after this revision concern. Their state is then about these changes.')),
+  until: Type.Optional(revision('Ignores later changes. With `since`, selects one write.')),
+  limit: Type.Optional(Type.Integer({ minimum: 0, maximum: 100_000, description: 'Maximum number of listed consumers. The default is 1000.', examples: [100] })),
+}, { additionalProperties: false })
+
+const list = Type.Object({
+  consumers: Type.Array(Type.Object({
+    tenant: Type.String({ description: 'Name of the tenant.' }),
+    ...reported,
+    identity: Type.Optional(Type.String({ description: 'Identity of the consumer. Absent for anonymous callers.' })),
+    state: Type.Enum([...consumerStates], { description: '`late` if the lag is above 0, and `silent` if the consumer has stopped reporting.' }),
+    lag: Type.Integer({ description: `Number of changes that concern the consumer, and that it has not applied. At most ${lagMax}.` }),
+    lagSeconds: Type.Integer({ description: 'Age of the oldest of these changes.' }),
+    reportedAt: Type.String({ format: 'date-time', description: 'Time of the last report.' }),
+  }), { description: 'Sorted by state, with problems first, and then by name.' }),
+  counts: Type.Object({
+    rejected: Type.Integer(), late: Type.Integer(), silent: Type.Integer(), current: Type.Integer(),
+  }, {
+    description: 'Number of consumers in each state, including those beyond `limit`.',
+  }),
+  unreachable: Type.Array(Type.String(), { description: 'Nodes that did not respond. Consumers that report to them are missing.' }),
+}, {
+  examples: [{
+    consumers: [{ tenant: 'acme', ...example, inherit: false, state: 'current', lag: 0, lagSeconds: 0, reportedAt: '2026-11-23T21:45:10.057Z' }],
+    counts: { rejected: 0, late: 0, silent: 0, current: 1 },
+    unreachable: [],
+  }],
+})
+
+async function consumerRoutes (instance: FastifyInstance): Promise<void> {
+  const app = instance.withTypeProvider<TypeBoxTypeProvider>()
+  const { config, consumers, database, feed } = app
+
+  app.post('/tenants/:tenant/consumers', {
+    config: { role: 'read', tenant: 'path' },
+    logLevel: 'warn',
+    schema: {
+      operationId: 'reportConsumer',
+      summary: 'Report an applied revision',
+      description: 'Records which revision a program has applied or rejected. The node keeps the report in memory, so the request needs no leader and creates no revision.',
+      tags: ['changes'],
+      params: tenantParams(),
+      body: report,
+      response: { 200: accepted, ...problems },
+    },
+  }, async (request) => {
+    const { instance: process = '', inherit = false, stopped, intervalSeconds, ...fields } = request.body
+    const { identity } = app.access.of(request)
+    const reportSeconds = intervalSeconds ?? consumers.reports.intervalSeconds
+    consumers.reports.add({
+      ...fields,
+      tenants: find(request.params.tenant).path,
+      instance: process,
+      inherit,
+      intervalSeconds: reportSeconds,
+      ...(identity !== null && { identity }),
+      ...(stopped === true && { stopped }),
+    })
+    return { reportSeconds }
+  })
+
+  app.get('/tenants/:tenant/consumers', {
+    config: { role: 'read', tenant: 'path' },
+    schema: {
+      operationId: 'listConsumers',
+      summary: 'List consumers',
+      description: 'Asks all nodes which programs read the tenant, and which revision each of them has applied.',
+      tags: ['changes'],
+      params: tenantParams(),
+      querystring: listQuery,
+      response: { 200: list, ...problems },
+    },
+  }, async (request, reply) => {
+    const { descendants = false, since, until, limit = 1000 } = request.query
+    // A node that lacks the write would find no consumer that it concerns.
+    const wanted = until ?? since ?? 0
+    if (!await feed.reach(wanted, config.leaderWaitSeconds, reply.raw)) {
+      throw new Problem('REVISION_AHEAD', { since: wanted, revision: database.revision })
+    }
+    app.access.recheck(request)
+    const found = await consumers.list({ tenant: find(request.params.tenant).id, descendants, since, until })
+    const access = app.access.of(request)
+    // A tenant may have been renamed during the wait for the other nodes.
+    return { ...found, consumers: found.consumers.slice(0, limit).filter(({ tenant }) => access.can('read', tenant)) }
+  })
+
+  function find (reference: string): TenantNode {
+    const tenant = database.catalog.tenant(reference)
+    if (tenant === null) throw new Problem('TENANT_NOT_FOUND', { tenant: reference })
+    return tenant
+  }
+}
+
+export default fp(consumerRoutes, {
+  name: 'api/consumers', fastify: '5.x', encapsulate: true, dependencies: ['storage', 'feed', 'auth', 'consumers'],
+})
