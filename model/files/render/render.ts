@@ -27,6 +27,8 @@ export interface FolderStyle {
   format: 'json' | 'yaml'
   /** Writes strings as text files that are named like their keys. */
   text?: boolean | undefined
+  /** With `text`: also for keys such as `app.yaml`. An import would parse such a file instead of storing its text. */
+  keepsExtensions?: boolean | undefined
 }
 
 /**
@@ -53,7 +55,7 @@ export async function * renderFile (flat: Values, format: Format, style: FileSty
 
 /** Renders one file for each value. The paths are relative to the folder, with `/` as the separator. */
 export async function * renderFolder (
-  values: Values, { format, text }: FolderStyle
+  values: Values, { format, text, keepsExtensions = false }: FolderStyle
 ): AsyncGenerator<{ path: string, content: string }> {
   const render = format === 'json' ? (json: string) => `${indentJson(json)}\n` : (await import('./yaml.ts')).renderYaml
   const folders = new Set<string>()
@@ -61,7 +63,8 @@ export async function * renderFolder (
   for await (const { key, data } of values) {
     const [path, json] = [pathOfKey(key), data.toString()]
     for (const { index } of path.matchAll(/\//g)) folders.add(path.slice(0, index))
-    const content = text === true && json.startsWith('"') && isTextFile(path) ? JSON.parse(json) as string : null
+    const isText = text === true && json.startsWith('"') && (keepsExtensions || isTextFile(path))
+    const content = isText ? JSON.parse(json) as string : null
     if (content !== null && !/[\0\p{Surrogate}]/u.test(content)) texts.set(path, content)
     else yield { path: `${path}.${format}`, content: render(json) }
   }

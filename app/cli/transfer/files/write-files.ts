@@ -4,7 +4,7 @@ import { copyAccess, newDraft } from '../../../../storage/engine/draft.ts'
 import { ExplainedError } from '../../../../model/explained-error.ts'
 import type { Value } from '../item.ts'
 import { isStandardOutput, saveOrPrint } from '../standard-output.ts'
-import { extensions, formatOf } from '../../../../model/files/parse/format.ts'
+import { extensions, formatOf, type Format } from '../../../../model/files/parse/format.ts'
 import { renderFile, renderFolder, type FileStyle, type FolderStyle } from '../../../../model/files/render/render.ts'
 
 /** Extensions that only files have. Other names with a dot can be folders, such as `conf.d` or `example.com`. */
@@ -21,21 +21,32 @@ const otherFormat =
 export async function writeFiles (
   path: string, values: AsyncIterable<Value>, style: FileStyle & FolderStyle
 ): Promise<void> {
+  const format = layoutOf(path, style)
+  if (format === null) return writeFolder(resolve(path), renderFolder(values, style))
+  await saveOrPrint(path, bytesOf(renderFile(values, format, style)), async (written) => {
+    for await (const chunk of written) void chunk
+  })
+}
+
+/**
+ * Returns the format of a single file, or null if the path stands for a folder.
+ *
+ * @throws ExplainedError if the style does not fit the path
+ */
+export function layoutOf (path: string, style: FileStyle & FolderStyle): Format | null {
   const format = formatOf(path) ?? (isStandardOutput(path) ? style.format : null)
   if (format === null) {
     const fix = `For a file, choose ${extensions}. For a folder, write ${path}/`
     if (otherFormat.test(path)) throw new ExplainedError(`${path} has an unknown format. ${fix}`, 2)
     if (style.nest === true) throw new ExplainedError(`--nest needs a single file, such as web.yaml, but ${path} would be a folder.`, 2)
     if (/[^/\\]\.[a-z]{2,}$/i.test(path)) style.warn(`${path} becomes a folder. ${fix}`)
-    return writeFolder(resolve(path), renderFolder(values, style))
+    return null
   }
   if (style.text === true) throw new ExplainedError(`--text needs a folder, but ${path} would be a single file.`, 2)
   if (style.nest === true && (format === 'env' || format === 'properties')) {
     throw new ExplainedError(`${path} cannot contain nested objects. Remove --nest, or choose a .json, .yaml or .toml file.`, 2)
   }
-  await saveOrPrint(path, bytesOf(renderFile(values, format, style)), async (written) => {
-    for await (const chunk of written) void chunk
-  })
+  return format
 }
 
 async function * bytesOf (parts: AsyncIterable<string>): AsyncGenerator<Buffer> {
