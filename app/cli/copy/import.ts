@@ -7,10 +7,11 @@ import { printWarning } from '../transfer/files/format.ts'
 import { addFileOptions, openFiles, type FileOptions, type Target } from '../transfer/files/read-files.ts'
 import type { Source } from '../transfer/item.ts'
 import { collectionArgument } from '../arguments.ts'
+import { addWaitOptions, assertCanWait, waitForConsumers, type WaitOptions } from '../delivery/wait.ts'
 import { explainPathFailure } from '../failures/path-failure.ts'
 
 export default function importFiles (command: Command): void {
-  addFileOptions(addApplyOptions(command))
+  addWaitOptions(addFileOptions(addApplyOptions(command)))
     .description('Writes JSON, YAML, TOML, .properties, .env and text files to a collection. The differences are one atomic write.')
     .argument('<path>', 'A folder: each file becomes a key, such as eu/checkout for eu/checkout.json. ' +
       'A file: each member or variable becomes a key.')
@@ -24,7 +25,8 @@ Examples:
   changewell import .env acme/web`)
 }
 
-async function run (path: string, target: Target, options: ApplyOptions & FileOptions): Promise<void> {
+async function run (path: string, target: Target, options: ApplyOptions & FileOptions & WaitOptions): Promise<void> {
+  if (options.inParts && options.revertOnFailure) throw new ExplainedError('--revert-on-failure needs one atomic write. Remove --in-parts.', 2)
   try {
     const { source, warnings, hidden, others } = await openFiles(path, target, options)
     for (const warning of warnings) printWarning(warning)
@@ -34,7 +36,9 @@ async function run (path: string, target: Target, options: ApplyOptions & FileOp
       stderr.write(`changewell: ignored ${ignored.length} hidden files and other formats, such as ${ignored[0]}\n`)
     }
     if (others.length > 0) stderr.write('changewell: to import the other formats and text files, add --all-files\n')
-    await apply(source, options)
+    await assertCanWait(options, target.tenant)
+    const written = await apply(source, options)
+    await waitForConsumers(options, { ...target, ...written })
   } catch (error) {
     throw explainPathFailure(error, (error as NodeJS.ErrnoException).path ?? path)
   }

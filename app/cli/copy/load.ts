@@ -22,5 +22,7 @@ Examples:
 }
 
 async function run (path: string, options: ApplyOptions & SourceOptions): Promise<void> {
-  await useInput(path, (file, name) => useFileSource(file, name, options, (source) => apply(source, options)))
+  await useInput(path, (file, name) => useFileSource(file, name, options, async (source) => {
+    await apply(source, options)
+  }))
 }

@@ -2,6 +2,7 @@ import { stdout } from 'node:process'
 import { json as jsonOf } from 'node:stream/consumers'
 import { Option } from 'commander'
 import { RawJson } from '../../../model/json/raw-json.ts'
+import { assertCanWait, waitForConsumers, type WaitOptions } from '../delivery/wait.ts'
 import { explainOldNode } from '../failures/old-node.ts'
 import { printRevision } from '../terminal/print-revision.ts'
 import { renderChange, type Change } from '../transfer/changes.ts'
@@ -15,8 +16,7 @@ import { describeChange, type ListedChange } from './listed-changes.ts'
 
 /* The writes of put, patch, edit and rm, and their dry runs. */
 
-export interface WriteOptions {
-  url: string
+export interface WriteOptions extends WaitOptions {
   ifRevision?: number
   tag?: string[]
   message?: string
@@ -30,13 +30,21 @@ export function dryRunOption (): Option {
 
 /** Writes JSON text to a key, and prints the revision. */
 export async function putValue (target: Target, key: string, data: Buffer, options: WriteOptions): Promise<void> {
-  const { url, ifRevision, tag, message, dryRun, json } = options
+  const { url, ifRevision, tag, message, dryRun } = options
   if (dryRun) return await previewChanges([{ type: 'put', ...target, key, ...ifRevision !== undefined && { ifRevision }, data }], options)
   const notes = JSON.stringify({ tags: tag, message }).slice(1)
   const send = await openStreamCall(url)
   const headers = { 'content-type': 'application/json', ...conditionOf(ifRevision) }
+  await assertCanWait(options, target.tenant)
   const { body } = await send('PUT', keyPath(target, key), headers, `{"data":${data.toString()}${notes === '}' ? '' : ','}${notes}`)
-  printRevision(await jsonOf(body), json)
+  await finishWrite(target, await jsonOf(body), options)
+}
+
+/** Prints the response to the write of one key, and waits for the consumers if the options ask for it. */
+export async function finishWrite (target: Target, response: unknown, options: WriteOptions): Promise<void> {
+  const { revision } = response as { revision: number }
+  printRevision(response, options.json)
+  await waitForConsumers(options, { ...target, previous: revision - 1, revision })
 }
 
 function conditionOf (revision: number | undefined): Record<string, string> {

@@ -3,20 +3,20 @@ import type { Command } from 'commander'
 import { ExplainedError } from '../../../model/explained-error.ts'
 import { readPatch, type PatchType } from '../../../model/json/patch/index.ts'
 import { Problem } from '../../../model/problem.ts'
-import { printRevision } from '../terminal/print-revision.ts'
+import { addWaitOptions, assertCanWait } from '../delivery/wait.ts'
 import type { Target } from '../transfer/files/read-files.ts'
 import { inheriting, readEffective } from '../transfer/inheritance.ts'
 import { collectionArgument, integerOption, messageOption, tagOption } from '../arguments.ts'
 import { addNodeOptions, openStreamCall, RejectedError } from '../call.ts'
 import { keyPath } from '../paths.ts'
-import { dryRunOption, putValue, type WriteOptions } from './key-writes.ts'
+import { dryRunOption, finishWrite, putValue, type WriteOptions } from './key-writes.ts'
 import { readJson } from './value-input.ts'
 
 /** The media type for the first character of a patch. */
 const types: Record<string, PatchType> = { '{': 'application/merge-patch+json', '[': 'application/json-patch+json' }
 
 export default function patch (command: Command): void {
-  addNodeOptions(command)
+  addWaitOptions(addNodeOptions(command))
     .description('Changes a part of a value, atomically. An object is a JSON Merge Patch (RFC 7396): it sets its fields, and null ' +
       'removes a field. A list is a JSON Patch (RFC 6902). The result of patching an inherited value overrides the whole value.')
     .addArgument(collectionArgument())
@@ -39,7 +39,7 @@ Examples:
 async function run (
   target: Target, key: string, argument: string | undefined, options: WriteOptions & { file?: string }, command: Command
 ): Promise<void> {
-  const { url, file, ifRevision, tag = [], message, json } = options
+  const { url, file, ifRevision, tag = [], message } = options
   if (argument === undefined && file === undefined) command.error('missing patch. Add it as JSON, or use --file.')
   if (argument !== undefined && file !== undefined) command.error('set either a patch or --file')
   const text = (await readJson({ argument, file }, 'patch')).toString()
@@ -53,11 +53,12 @@ async function run (
     const { data, revision } = await readEffective(send, target, key)
     return await putValue(target, key, await applyPatch(type, text, data.bytes), { ifRevision: revision, ...options })
   }
+  await assertCanWait(options, target.tenant)
   const { body } = await inheriting(send)('PATCH', `${keyPath(target, key)}?${query}`, headers, text).catch((error: unknown) => {
     if (!(error instanceof RejectedError) || error.code !== 'METHOD_NOT_ALLOWED') throw error
     throw new ExplainedError('the node runs a release without patches. Upgrade it, or run: changewell edit')
   })
-  printRevision(await jsonOf(body), json)
+  await finishWrite(target, await jsonOf(body), options)
 }
 
 /** The highest settings of a node. The node checks its own limits when it gets the result. */

@@ -3,6 +3,7 @@ import { buffer } from 'node:stream/consumers'
 import type { Command } from 'commander'
 import { ExplainedError } from '../../../model/explained-error.ts'
 import { count } from '../../error-words.ts'
+import { addWaitOptions, assertCanWait, waitForConsumers, type WaitOptions } from '../delivery/wait.ts'
 import { explainOldNode } from '../failures/old-node.ts'
 import { confirm } from '../terminal/confirm.ts'
 import { inLine } from '../terminal/guard.ts'
@@ -16,8 +17,7 @@ import { addNodeOptions, callOf, openStreamCall, RejectedError, type Call, type 
 import { describeChange, parseWithChanges, type ListedChange } from './listed-changes.ts'
 import { shellWord } from './value-input.ts'
 
-interface Options {
-  url: string
+interface Options extends WaitOptions {
   dryRun?: true
   plan?: string
   delete?: true
@@ -30,6 +30,7 @@ interface Promotion {
   /** The response as JSON. */
   text: string
   previous: number
+  revision: number
   plan: string
   unchanged: number
   keptCount: number
@@ -41,7 +42,7 @@ interface Promotion {
 const namesMax = 10
 
 export default function promote (command: Command): void {
-  addNodeOptions(command)
+  addWaitOptions(addNodeOptions(command))
     .description('Copies the own values of a tenant, a collection or chosen keys to another tenant, in one atomic write. ' +
       'Creates missing collections. Does not copy inherited values, child tenants, sharing or schemas.')
     .argument('<source>', 'A tenant, such as acme/staging, or a collection, such as acme/staging/config')
@@ -83,6 +84,7 @@ async function run (sourceName: string, targetName: string, keys: string[], opti
     delete: options.delete,
     message,
   }
+  await assertCanWait(options, target.tenant)
   const children = await describeChildren(call, source, target)
   const asks = !dryRun && !options.yes && options.plan === undefined
   let promotion = await post(send, { ...request, plan: options.plan, dryRun: dryRun ?? asks })
@@ -101,6 +103,8 @@ async function run (sourceName: string, targetName: string, keys: string[], opti
   else if (changes.length === 0) stdout.write(`Nothing to do: ${target.tenant} already has the own values of ${sourceName} (${count(unchanged, 'key')}).\n`)
   else if (dryRun) stdout.write(`Nothing was written. To make exactly ${changes.length === 1 ? 'this change' : `these ${total}`}, replace --dry-run with: --plan ${plan}\n`)
   else stdout.write(`Promoted ${total} to ${target.tenant}. To undo this, run: ${await undoCommand(call, target, promotion)}\n`)
+  const { previous, revision } = promotion
+  await waitForConsumers(options, { tenant: target.tenant, collection: source.collection, previous, revision })
 }
 
 /** Returns the target tenant. The collection of the source need not exist in it. */

@@ -1,5 +1,6 @@
 import { existsSync } from 'node:fs'
 import type { Command } from 'commander'
+import { addWaitOptions } from '../delivery/wait.ts'
 import { printWarning } from '../transfer/files/format.ts'
 import type { Target } from '../transfer/files/read-files.ts'
 import { collectionArgument, integerOption, messageOption, tagOption } from '../arguments.ts'
@@ -8,7 +9,7 @@ import { dryRunOption, putValue, type WriteOptions } from './key-writes.ts'
 import { readJson, readText } from './value-input.ts'
 
 export default function put (command: Command): void {
-  addNodeOptions(command)
+  addWaitOptions(addNodeOptions(command))
     .description('Writes a key. The value is JSON. Enclose it in single quotes, so that the shell does not change it. ' +
       'The value overrides an inherited one.')
     .addArgument(collectionArgument())

@@ -4,6 +4,7 @@ import type { Command } from 'commander'
 import { isDecimal } from '../../../model/names.ts'
 import { count } from '../../error-words.ts'
 import { ExplainedError } from '../../../model/explained-error.ts'
+import { addWaitOptions, assertCanWait, waitForConsumers, type WaitOptions } from '../delivery/wait.ts'
 import { confirm } from '../terminal/confirm.ts'
 import { nameOf } from '../transfer/item.ts'
 import { findPastPlace, findRenamed, findTenant, meaningsOf, unlessMissing, type PlaceName } from '../transfer/place.ts'
@@ -15,8 +16,7 @@ import { tenantPath } from '../paths.ts'
 import { createsPlace, describeChange, parseWithChanges, type ListedChange } from './listed-changes.ts'
 import { shellWord } from './value-input.ts'
 
-interface Options {
-  url: string
+interface Options extends WaitOptions {
   at: Moment
   /** False leaves the child tenants as they are. */
   children: boolean
@@ -34,6 +34,7 @@ interface Result {
     from: number
     /** The revision before the revert. */
     previous: number
+    revision: number
     plan: string
     changes: ListedChange[]
   }
@@ -42,7 +43,7 @@ interface Result {
 }
 
 export default function revert (command: Command): void {
-  addNodeOptions(command)
+  addWaitOptions(addNodeOptions(command))
     .description('Reverts a tenant, a collection or a key to an earlier revision, in one atomic write. Restores deleted data, and deletes keys, collections and child tenants that were created since.')
     .argument('<place>', 'A tenant with its child tenants, such as acme/web, or a collection, such as acme/web/config')
     .argument('[key]', 'Revert only this key of the collection')
@@ -66,14 +67,24 @@ Examples:
 const attemptsMax = 5
 
 async function run (name: string, key: string | undefined, options: Options): Promise<void> {
-  const { url, at, children, dryRun, message, json, yes } = options
+  const { url, at, children, dryRun, message, yes } = options
   const [call, send] = [await openCall(url), await openStreamCall(url)]
   const request = { ...'revision' in at ? { revision: Number(at.revision) } : at, key, message, ...!children && { descendants: false } }
   const meanings = meaningsOf(name).filter(({ collection }) => key === undefined || collection !== undefined)
   const post = (fields: object): Promise<Result | null> => revertPlace(send, meanings, { ...request, ...fields })
+  if (meanings[0] !== undefined) await assertCanWait(options, meanings[0].tenant)
   const asks = stdin.isTTY && stdout.isTTY && !yes && !dryRun
   const result = asks ? await revertAfterQuestion(url, post) : await post({ dryRun })
   if (result === null) throw new ExplainedError(await explainMissing(call, send, name, meanings, at))
+  await print(call, name, key, result, options)
+  const { place, answer: { previous, revision } } = result
+  await waitForConsumers(options, { ...place, previous, revision })
+}
+
+async function print (
+  call: Call, name: string, key: string | undefined, result: Result, options: Options
+): Promise<void> {
+  const { url, dryRun, json } = options
   const { text, answer: { changes, from }, isShown } = result
   const reach = await readReach(url, dryRun ? changes : [])
   if (json) {

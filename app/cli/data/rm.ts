@@ -1,6 +1,7 @@
 import { stderr } from 'node:process'
 import type { Command } from 'commander'
 import { ExplainedError } from '../../../model/explained-error.ts'
+import { addWaitOptions, assertCanWait, waitForConsumers } from '../delivery/wait.ts'
 import { printRevision } from '../terminal/print-revision.ts'
 import type { Target } from '../transfer/files/read-files.ts'
 import { findSource } from '../transfer/inheritance.ts'
@@ -13,7 +14,7 @@ import { keyWords } from './value-input.ts'
 const lookupsMax = 20
 
 export default function rm (command: Command): void {
-  addNodeOptions(command)
+  addWaitOptions(addNodeOptions(command))
     .description('Deletes keys. If one of the keys does not exist, nothing is deleted. If a key overrides an inherited value, that value applies again.')
     .addArgument(collectionArgument())
     .argument('<keys...>', 'Names of the keys')
@@ -32,10 +33,13 @@ async function run (target: Target, keys: string[], options: WriteOptions): Prom
   const { url, tag, message, dryRun, json } = options
   const send = await openStreamCall(url)
   const changes = keys.map((key) => ({ type: 'delete' as const, ...target, key }))
+  await assertCanWait(options, target.tenant)
+  let written: Array<{ revision: number }>
   try {
     if (dryRun) return await previewChanges(changes, options)
     const { body } = await callOf(send)('POST', '/changes', { changes: changes.map((change) => ({ ...change, tags: tag, message })) })
-    printRevision((body as { changes: object[] }).changes.at(-1)!, json)
+    written = (body as { changes: typeof written }).changes
+    printRevision(written.at(-1), json)
   } catch (error) {
     if (!(error instanceof RejectedError) || error.problem.status !== 404) throw error
     const key = error.problem.key ?? keys[0]!
@@ -48,4 +52,5 @@ async function run (target: Target, keys: string[], options: WriteOptions): Prom
     const from = await findSource(send, target, key)
     if (from !== undefined) stderr.write(`changewell: ${target.tenant} inherits the key ${key} from ${from} again.\n`)
   }
+  await waitForConsumers(options, { ...target, previous: written[0]!.revision - 1, revision: written.at(-1)!.revision })
 }

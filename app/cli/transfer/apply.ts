@@ -5,7 +5,7 @@ import { ExplainedError } from '../../../model/explained-error.ts'
 import { messageOption } from '../arguments.ts'
 import { addNodeOptions } from '../call.ts'
 import { confirm } from '../terminal/confirm.ts'
-import { collectChanges, isDenied, NotAtomicError, OldNodeError, writeAtomically } from './atomic-write.ts'
+import { collectChanges, isDenied, NotAtomicError, OldNodeError, writeAtomically, type Revisions } from './atomic-write.ts'
 import type { Change } from './changes.ts'
 import { compareWithCluster } from './compare-with-cluster.ts'
 import type { Comparison, Difference } from './comparison.ts'
@@ -37,9 +37,10 @@ export function addApplyOptions (command: Command): Command {
  * Writes the data of a source to a cluster, except keys that already have the same data there. The changes are one
  * atomic write if they fit into one. Keys that other clients change in the meantime are not overwritten.
  *
+ * @returns the revisions before and after the write, or null if there was no atomic write
  * @throws ExplainedError, before anything is written if the source is invalid
  */
-export async function apply (source: Source, options: ApplyOptions): Promise<void> {
+export async function apply (source: Source, options: ApplyOptions): Promise<Revisions | null> {
   const { url, dryRun, yes, message, inParts } = options
   const fault = message === undefined ? null : validateMessage(message)
   if (fault !== null) throw new ExplainedError(`--message ${fault}`, 2)
@@ -63,12 +64,13 @@ export async function apply (source: Source, options: ApplyOptions): Promise<voi
     stdout.write(`${(stdout.isTTY ? values : null) ?? listDifferences(comparison)}${summary}\n`)
     const reach = describeReach(await readReach(url, changedKeys(comparison)))
     if (reach !== '') (stdout.isTTY ? stdout : stderr).write(reach)
-    return check(changes, options).catch((error: unknown) => { allowParts(error) })
+    return check(changes, options).then(() => null, allowParts)
   }
   if (deleted > 0 && yes !== true) await confirm(`${summary}. Continue?`, 'the deletion of keys')
-  const isWritten = changes !== null && await writeAtomically(url, changes, options).then(() => true, allowParts)
-  if (isWritten !== true) await writeInParts(comparison, source, { url, message, count })
+  const written = changes === null ? null : await writeAtomically(url, changes, options).catch(allowParts)
+  if (written === null && changes?.length !== 0) await writeInParts(comparison, source, { url, message, count })
   stdout.write(`${added} added, ${changed} changed, ${deleted} deleted, ${unchanged} unchanged\n`)
+  return written
 }
 
 /** Asks the cluster whether it would accept the changes. Only `import` fails without the permission to write. */

@@ -1,4 +1,4 @@
-import { text } from 'node:stream/consumers'
+import { json } from 'node:stream/consumers'
 import { importBytesMax, importChangesMax } from '../../../model/import-limits.ts'
 import { ExplainedError } from '../../../model/explained-error.ts'
 import { openStreamCall, RejectedError } from '../call.ts'
@@ -15,6 +15,12 @@ export class NotAtomicError extends ExplainedError {
 
 /** Thrown before anything is written, if the node runs a release without `POST /imports`. */
 export class OldNodeError extends Error {}
+
+/** The revisions before and after a write. */
+export interface Revisions {
+  previous: number
+  revision: number
+}
 
 /** Room for the message and the other fields of the body. */
 const envelopeBytes = 16 * 1024
@@ -46,20 +52,20 @@ export async function collectChanges (comparison: Comparison, source: Source, co
 }
 
 /**
- * Makes all changes or none.
+ * Makes all changes or none. Returns null if there are no changes.
  *
  * @throws NotAtomicError, OldNodeError; ExplainedError if the node rejects a change
  */
 export async function writeAtomically (
   url: string, changes: Change[], options: { message?: string | undefined, dryRun?: true | undefined }
-): Promise<void> {
-  if (changes.length === 0) return
+): Promise<Revisions | null> {
+  if (changes.length === 0) return null
   const fields = JSON.stringify({ message: options.message, dryRun: options.dryRun ?? false }).slice(0, -1)
   const send = await openStreamCall(url)
   try {
     const content = `${fields},"changes":[${changes.map(renderChange).join()}]}`
     const { body } = await send('POST', '/imports', { 'content-type': 'application/json' }, content)
-    await text(body)
+    return await json(body) as Revisions
   } catch (error) {
     throw error instanceof RejectedError ? explain(error, changes) : error
   }

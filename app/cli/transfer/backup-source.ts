@@ -31,7 +31,7 @@ export interface BackupTenant {
  * @throws ExplainedError if the backup is unusable or does not have the tenant; the errors of `use`
  */
 export async function useBackup (
-  file: FileHandle, name: string, selected: BackupTenant | null, use: (source: Source) => Promise<void>
+  file: FileHandle, name: string, selected: BackupTenant | null, use: (source: Source) => Promise<unknown>
 ): Promise<void> {
   const bytes = completeBytes(name, await findLastPartOf(file))
   await useTempDirectory(async (directory) => {

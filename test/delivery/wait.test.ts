@@ -1,0 +1,99 @@
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { test } from 'tap'
+import { files, tokenOf } from '../auth/files.ts'
+import { containing, matches } from '../support/matches.ts'
+import { waitFor } from '../support/wait-for.ts'
+import { production, Site } from './setup.ts'
+
+const config = 'acme/production/config'
+
+function report (site: Site, name: string, revision: number, fields: object = {}): Promise<unknown> {
+  return site.node.post(`${production}/consumers`, { name, instance: 'one', revision, inherit: true, intervalSeconds: 600, ...fields })
+}
+
+/** Starts a command with --wait, and returns when it waits for a consumer. */
+async function startWaiting (site: Site, args: string[]) {
+  const command = site.start([...args, '--wait', '60s'])
+  await waitFor(() => command.output.stderr !== '', 'the progress')
+  return { ...command, revision: await site.node.revision() }
+}
+
+test('each command that writes waits until the consumers have applied its write', async (t) => {
+  const site = await Site.start(t)
+  const start = await site.write({ k: { a: 1 } })
+  await site.write({ promoted: 1 }, 'acme')
+  await report(site, 'elsewhere', 0, { collections: ['other'] })
+  writeFileSync(join(site.folder, 'in.json'), '{"x":1,"y":2}')
+  for (const args of [
+    ['put', 'acme/config', 'inherited', '1'],
+    ['patch', config, 'k', '{"a":2}'],
+    ['import', join(site.folder, 'in.json'), config],
+    ['rm', config, 'x', 'y'],
+    ['promote', 'acme', 'acme/production', '--yes'],
+    ['revert', config, '--at', String(start)],
+  ]) {
+    await report(site, 'web', await site.node.revision())
+    const { ended, revision } = await startWaiting(site, args)
+    await report(site, 'web', revision)
+    const stderr = `0 of 1 consumer have applied revision ${revision}.\n1 of 1 consumer has applied revision ${revision}.\n`
+    matches(t, await ended, { code: 0, stderr }, args[0])
+  }
+  const shadowed = await site.run(['put', 'acme/config', 'k', '1', '--wait', '60s', '--json'])
+  matches(t, shadowed, { code: 0, stderr: containing('No live consumer') })
+  t.equal(JSON.parse(shadowed.stdout).revision, await site.node.revision())
+})
+
+test('fails with the names of late consumers, also of one that falls silent during the wait', async (t) => {
+  const site = await Site.start(t)
+  await report(site, 'gone', 0, { intervalSeconds: 1 })
+  await waitFor(async () => (await site.consumers())[0]!.state === 'silent', 'the silence')
+  await report(site, 'slow', 0)
+  await report(site, 'crashed', 0)
+  const command = site.start(['put', config, 'k', '1', '--wait', '8s'])
+  await waitFor(() => command.output.stderr !== '', 'the progress')
+  await report(site, 'crashed', 1, { intervalSeconds: 1 })
+  const { code, stderr } = await command.ended
+  t.equal(code, 1)
+  t.equal(stderr.split('changewell: ')[1], `2 consumers did not apply revision 6 within 8 s:
+  slow (one) in acme/production: still at revision 0
+  crashed (one) in acme/production: stopped reporting at revision 1
+The write remains. To undo such a write, add --revert-on-failure.\n`)
+})
+
+test('undoes a rejected write, but no write of another client', async (t) => {
+  const site = await Site.start(t)
+  const values = async () => (await site.node.get(`${production}/collections/config/keys`)).body.keys.map(({ key, data }: any) => `${key}=${data}`)
+  const reject = (revision: number) => report(site, 'web', 0, { rejected: { revision, reason: 'unknown directive' } })
+  await report(site, 'web', await site.write({ a: 1 }))
+
+  const put = await startWaiting(site, ['put', config, 'a', '2', '--revert-on-failure'])
+  await site.write({ b: 1 })
+  await reject(put.revision)
+  matches(t, await put.ended, { code: 1, stderr: /rejected revision 7:\n {2}web \(one\) in acme\/production: unknown directive\nThe write was undone at revision 9\.\n$/ })
+  t.strictSame(await values(), ['a=1', 'b=1'])
+
+  const file = join(site.folder, 'in.json')
+  writeFileSync(file, '{"a":3,"c":3}')
+  const imported = await startWaiting(site, ['import', file, config, '--revert-on-failure'])
+  const later = await site.write({ b: 2 })
+  await reject(imported.revision)
+  matches(t, await imported.ended, { code: 1, stderr: containing(`would also undo the later revision ${later}`) })
+  t.strictSame(await values(), ['a=3', 'b=2', 'c=3'])
+  matches(t, await site.run(['import', file, config, '--wait', '60s']), { code: 1, stderr: containing('unknown directive') }, 'a second run fails too')
+
+  const created = await startWaiting(site, ['import', file, 'acme/production/new', '--revert-on-failure'])
+  await reject(created.revision)
+  matches(t, await created.ended, { code: 1, stderr: containing('The write was undone') })
+  t.equal((await site.node.get(`${production}/collections/new`)).status, 404)
+})
+
+test('writes nothing if it cannot wait', async (t) => {
+  const policy = { anonymous: { write: ['*'] }, identities: { writer: {} } }
+  const site = await Site.start(t, files(t, { tokens: ['writer'], policy }).config)
+  const put = (...more: string[]) => site.run(['put', config, 'k', '1', '--token', tokenOf('writer'), ...more])
+  matches(t, await put('--wait', '5s'), { code: 1, stderr: containing('nothing was written, because --wait cannot list') })
+  matches(t, await put('--wait', '5'), { code: 2, stderr: containing('with its unit') })
+  matches(t, await put('--revert-on-failure'), { code: 2, stderr: containing('needs --wait') })
+  t.equal(site.node.app.database.revision, 5)
+})
