@@ -4,6 +4,7 @@ import type { Static } from 'typebox'
 import { issuersMax } from '../../../model/access.ts'
 import { Problem } from '../../../model/problem.ts'
 import { Type } from '../../../model/schema-type.ts'
+import { Delegation } from '../../auth/delegation.ts'
 import { audiencesOf, type Issuer } from '../../auth/jwt/issuer.ts'
 import { keysMax } from '../../auth/jwt/key-cache.ts'
 import { checkSettings, type IssuerSettings } from '../../auth/jwt/settings.ts'
@@ -78,7 +79,7 @@ const issuer = Type.Object({
 /** Routes for the issuers of JWTs. */
 export function issuerRoutes (instance: FastifyInstance): void {
   const app = instance.withTypeProvider<TypeBoxTypeProvider>()
-  const { access, jwt, raft } = app
+  const { access, database, jwt, raft } = app
   const config = { role: 'admin' as const }
   const tags = ['access']
 
@@ -104,7 +105,9 @@ export function issuerRoutes (instance: FastifyInstance): void {
       description: 'Returns the issuers whose JWTs the cluster accepts, ordered by name.',
       tags,
       querystring: consistencyQuery,
-      response: { 200: Type.Object({ issuers: Type.Array(issuer) }, { examples: [{ issuers: [exampleIssuer] }] }), ...problems },
+      response: {
+        200: Type.Object({ issuers: Type.Array(issuer) }, { examples: [{ issuers: [exampleIssuer] }] }), ...problems,
+      },
     },
   }, async (request) => {
     if (request.query.consistency === 'linearizable') await raft.readBarrier()
@@ -119,7 +122,8 @@ export function issuerRoutes (instance: FastifyInstance): void {
       operationId: 'setIssuer',
       summary: 'Set an issuer',
       description: 'Adds an issuer, or replaces all its settings. Rules give rights to its callers. A change of a URL, an audience or a claim ends ' +
-        `their open streams. Returns 409 if authentication is off, or if the cluster has ${issuersMax} issuers.`,
+        'their open streams. Returns 403 unless the caller has the rights of all these rules. ' +
+        `Returns 409 if authentication is off, or if the cluster has ${issuersMax} issuers.`,
       tags,
       params: issuerParams,
       body: settings,
@@ -135,6 +139,11 @@ export function issuerRoutes (instance: FastifyInstance): void {
     const details = { ...open, ...keys !== undefined && { keys: keys.length }, ...ca !== undefined && { hasCa: true } }
     await app.changeAccess(request, () => {
       assertUnique(name, wanted)
+      // A caller that sets the keys can sign a token for each rule of the issuer.
+      const delegation = new Delegation(request.caller!, access.permissions)
+      for (const { subject, rights } of database.access.rules.values()) {
+        if (/^\w+:([^:]+):/.exec(subject)?.[1] === name) delegation.assertHas(rights)
+      }
       return { action: 'issuer-set', issuer: { name, settings: wanted }, details }
     })
     return render(find(name))

@@ -129,6 +129,13 @@ test('lets a caller create a token that outlasts its JWT only if the issuer allo
   t.strictSame([await create(91), await create(90)], [403, 201])
 })
 
+test('lets an administrator set an issuer only with the rights of its rules', async (t) => {
+  const operator = withToken((await node.post('/tokens', { name: 'operator', admin: true }, admin)).body.secret)
+  const settings = { url: 'own', audience: 'changewell', keys: [(await createKey()).jwk] }
+  matches(t, await node.put('/issuers/corp', settings, operator), { status: 403, body: { code: 'GRANT_REFUSED' } })
+  t.equal((await node.put('/issuers/own', settings, operator)).status, 200)
+})
+
 test('verifies a repeated token once, and rejects it on a reused connection after its expiry', async (t) => {
   const agent = new Agent({ keepAlive: true, maxSockets: 1 })
   t.teardown(() => agent.destroy())
