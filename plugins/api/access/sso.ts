@@ -3,14 +3,16 @@ import type { TypeBoxTypeProvider } from '@fastify/type-provider-typebox'
 import { Problem } from '../../../model/problem.ts'
 import { Type } from '../../../model/schema-type.ts'
 import { SignIn, type Proof } from '../../auth/jwt/sign-in.ts'
-import { problems } from '../../http/schemas.ts'
+import { missing, problems } from '../../http/schemas.ts'
 import { issuerParams } from './issuers.ts'
 
 const bodyLimit = 65_536
 
-const text = (description: string) => Type.String({ minLength: 1, maxLength: 16_384, description })
+const text = (description: string) => Type.String({ minLength: 1, maxLength: 16_384, description, examples: [missing] })
 
-const address = (description: string) => Type.String({ pattern: '^https?://', maxLength: 16_384, description })
+const address = (description: string) => Type.String({
+  pattern: '^https?://', maxLength: 16_384, description, examples: ['https://config.example.com/'],
+})
 
 const refreshToken = text('Refresh token from an earlier response.')
 
@@ -20,7 +22,7 @@ const proof = Type.Object({
   verifier: Type.Optional(text('`verifier` from the start of the sign-in.')),
   deviceCode: Type.Optional(text('`deviceCode` from the start of the device flow.')),
   refreshToken: Type.Optional(refreshToken),
-}, { additionalProperties: false, examples: [{ refreshToken: 'does-not-exist' }] })
+}, { additionalProperties: false, examples: [{ refreshToken: missing }] })
 
 const session = Type.Object({
   token: Type.String({ description: 'ID token of the issuer. Send it as a bearer token.' }),
@@ -129,7 +131,7 @@ export function ssoRoutes (instance: FastifyInstance): void {
       operationId: 'endSignIn',
       summary: 'Revoke a refresh token',
       description: `Asks the issuer to revoke a refresh token. The current ID token stays valid until it expires. ${failures}`,
-      body: Type.Object({ refreshToken }, { additionalProperties: false, examples: [{ refreshToken: 'does-not-exist' }] }),
+      body: Type.Object({ refreshToken }, { additionalProperties: false, examples: [{ refreshToken: missing }] }),
       response: {
         200: Type.Object({ revoked: Type.Boolean({ description: 'False if the issuer cannot revoke tokens.' }) }, { examples: [{ revoked: true }] }),
         ...problems,
