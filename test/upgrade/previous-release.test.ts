@@ -1,8 +1,12 @@
 import t from 'tap'
+import { run, start } from '../app/command.ts'
+import { files } from '../auth/files.ts'
 import { program } from '../support/build.ts'
 import { createCollection } from '../support/cluster/clients.ts'
 import { Cluster } from '../support/cluster/cluster.ts'
+import { startNodeProcess } from '../support/node-process.ts'
 import { buildRelease, previousRelease, programIn, withoutHistory as skip } from '../support/release.ts'
+import { tempDir } from '../support/temp-dir.ts'
 import { runScript } from './commands.ts'
 import { checkNewLibraries } from './libraries.ts'
 import { rollingUpgrade } from './rolling-upgrade.ts'
@@ -15,6 +19,16 @@ const old = programIn(release)
 t.test('upgrades a cluster node by node while it serves', { skip }, (t) => rollingUpgrade(t, release))
 
 t.test('serves the new client libraries, and they report what it lacks', { skip }, (t) => checkNewLibraries(t, old))
+
+t.test('logs in with a password across the releases', { skip }, async (t) => {
+  const settings = { CHANGEWELL_AUTH_HTPASSWD: files(t, { users: ['ann'] }).config.authHtpasswd! }
+  await Promise.all([[program(), old], [old, program()]].map(async ([commands, node]) => {
+    const { url } = await startNodeProcess(t, settings, { program: node! })
+    const home = { XDG_CONFIG_HOME: tempDir(t) }
+    await start(t, ['login', url, '--user', 'ann:ann'], home, { program: [process.execPath, commands!], cwd: home.XDG_CONFIG_HOME }).ended
+    t.match((await run(t, ['whoami'], home)).stdout, /^identity\tann\n/)
+  }))
+})
 
 t.test('keeps the way back open while CHANGEWELL_CLUSTER_VERSION_MAX is set', { skip }, async (t) => {
   const cluster = new Cluster(t, {}, old)
