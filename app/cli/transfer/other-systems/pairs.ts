@@ -1,6 +1,7 @@
 import { isUtf8 } from 'node:buffer'
 import { compactJson } from '../../../../model/json/envelope.ts'
 import { ExplainedError } from '../../../../model/explained-error.ts'
+import { splitFlatPath } from '../../../../model/flat-path.ts'
 import type { Item } from '../item.ts'
 
 /** A key and its value in a system without tenants and collections. */
@@ -11,21 +12,14 @@ export interface Pair {
   isTemporary: boolean
 }
 
-/** Collection for keys that have no slash. */
-export const defaultCollection = 'default'
-
-/**
- * Converts pairs to values of a tenant. The first part of a key is the name of the collection: `/web/eu/port` and
- * `web/eu/port` become the key `eu/port` in the collection `web`. Skips the empty entries that Consul creates for
- * folders.
- */
+/** Converts pairs to values of a tenant. Skips the empty entries that Consul creates for folders. */
 export async function * toItems (pairs: AsyncIterable<Pair>, tenant: string): AsyncGenerator<Item> {
   for await (const { key: bytes, value } of pairs) {
     const path = bytes.toString()
     if (!isUtf8(bytes)) throw new ExplainedError(`the key ${JSON.stringify(path)} is not UTF-8 text. Remove it from the source.`)
     if (path.endsWith('/') && value.length === 0) continue
-    const [, collection = defaultCollection, key] = /^\/?(?:([^/]+)\/)?([^]*)$/.exec(path)!
-    yield { place: path, tenant, collection, value: { key: key!, data: toJson(value) } }
+    const { collection, key } = splitFlatPath(path)
+    yield { place: path, tenant, collection, value: { key, data: toJson(value) } }
   }
 }
 
