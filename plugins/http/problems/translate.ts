@@ -33,8 +33,9 @@ const translations: Record<string, (request: FastifyRequest) => Problem> = {
   FST_ERR_CTP_INVALID_JSON_BODY: () => new Problem('INVALID_JSON', { reason: 'the body cannot be parsed' }),
   FST_ERR_CTP_INVALID_CONTENT_LENGTH: () =>
     new Problem('BAD_REQUEST', { reason: 'the length of the body does not match Content-Length' }),
+  // The reason is logged, and the query can contain a token.
   FST_ERR_BAD_URL: ({ url }) =>
-    new Problem('BAD_REQUEST', { reason: `the path ${JSON.stringify(url)} is not valid percent-encoded UTF-8` }),
+    new Problem('BAD_REQUEST', { reason: `the path ${JSON.stringify(url.split('?', 1)[0])} is not valid percent-encoded UTF-8` }),
   FST_ERR_MAX_PARAM_LENGTH: () =>
     new Problem('INVALID_FIELD', { field: 'path', reason: 'has a segment that is too long' }),
 }
