@@ -3,6 +3,7 @@ import { copyFile, readFile, writeFile } from 'node:fs/promises'
 import { delimiter, join } from 'node:path'
 import { promisify } from 'node:util'
 import { test } from 'tap'
+import { dependency, download, springBootParent } from '../../support/maven.ts'
 import { keysPath, startNodeWithCollection } from '../../support/node.ts'
 import { project } from '../../support/project.ts'
 import { skipOutsideCi } from '../../support/requirements.ts'
@@ -14,7 +15,7 @@ const run = promisify(execFile)
 /** The parents define the versions of the dependencies. Micronaut also needs an annotation processor. */
 const frameworks = {
   'spring-boot': {
-    parent: dependency('parent', 'org.springframework.boot', 'spring-boot-starter-parent', '<version>4.2.0</version>'),
+    parent: springBootParent,
     processor: '',
   },
   micronaut: {
@@ -52,20 +53,4 @@ for (const [name, { parent, processor }] of Object.entries(frameworks)) {
     t.match(stdout, /^age: \d/m)
     t.match(stdout, /^at the end: CLOSED$/m)
   })
-}
-
-/** Downloads the dependencies, and writes their paths to the file `jars`. Returns the reason if Maven fails. */
-async function download (folder: string, parent: string, dependencies: string): Promise<string | null> {
-  await writeFile(join(folder, 'pom.xml'), `<project xmlns="http://maven.apache.org/POM/4.0.0">
-    <modelVersion>4.0.0</modelVersion>
-    ${parent}
-    <groupId>test</groupId><artifactId>test</artifactId><version>1</version>
-    <dependencies>${dependencies}</dependencies>
-  </project>`)
-  return run('mvn', ['-B', '-q', 'dependency:build-classpath', '-Dmdep.outputFile=jars'], { cwd: folder, timeout: 300_000 })
-    .then(() => null, (error: Error & { stdout?: string }) => `${error.message} ${error.stdout ?? ''}`)
-}
-
-function dependency (element: string, group: string, artifact: string, version: string): string {
-  return `<${element}><groupId>${group}</groupId><artifactId>${artifact}</artifactId>${version}</${element}>`
 }
