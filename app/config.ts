@@ -40,6 +40,9 @@ const schemas = {
   httpPort: port('Additional port for plain HTTP when CHANGEWELL_PORT uses HTTPS. It never asks for a client certificate. 0 selects a free port.'),
   healthPort: port('Additional port on CHANGEWELL_HOST for /livez, /readyz and /health over plain HTTP. 0 selects a free port.'),
   console: Type.Boolean({ default: true, description: 'Serves the console at / to browsers' }),
+  consulTenant: Type.String({
+    default: '', description: 'Tenant that the key-value API of Consul serves at /v1/kv. If empty, only tokens for one tenant can use this API.',
+  }),
   fastPath: Type.Boolean({
     default: true, description: 'Answers repeated reads and writes of keys without Fastify, which needs less CPU time. false sends all requests through Fastify.',
   }),

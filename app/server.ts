@@ -4,6 +4,7 @@ import auth from '../plugins/auth/index.ts'
 import jwt from '../plugins/auth/jwt/index.ts'
 import replicatedAccess from '../plugins/auth/replicated.ts'
 import consoleRoutes from '../plugins/console/index.ts'
+import consul from '../plugins/consul/index.ts'
 import consumers from '../plugins/consumers/index.ts'
 import discovery from '../plugins/discovery/index.ts'
 import feed from '../plugins/feed/index.ts'
@@ -88,6 +89,7 @@ export async function buildServer (config: Config, logger: FastifyBaseLogger): P
 
     // API
     await app.register(api, { version, errors: explainedErrors() })
+    await app.register(consul)
     await app.register(consoleRoutes, { version })
     await app.register(listeners)
   } catch (error) {

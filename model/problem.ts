@@ -98,6 +98,12 @@ export interface Problems {
   /** `existingSeconds` is the limit that the check of the stored values for a new schema has reached. */
   SCHEMA_TOO_SLOW: { from: string, collection: string, pattern: string, existingSeconds?: number }
   WRITE_REJECTED: { hook: string, reason: string }
+  // The API of Consul
+  CONSUL_UNSUPPORTED: { feature: string }
+  CONSUL_DISABLED: { reason: string }
+  CONSUL_TENANT_MISSING: { tenant: string }
+  CONSUL_KEY_INHERITED: { path: string, from: string }
+  ORIGIN_NOT_ALLOWED: { origin: string }
   // Limits, timeouts and failures of the node or the cluster
   TOO_MANY_READERS: { setting: string, limit: number }
   TOO_MANY_WRITES: { limit: number }

@@ -5,6 +5,8 @@ declare module 'fastify' {
   interface FastifyContextConfig {
     /** True for routes that accept the bearer token from a cookie. */
     acceptsCookie?: boolean
+    /** Returns a bearer token that the clients of a route send in another place than the `Authorization` header. */
+    tokenOf?: (request: FastifyRequest) => string | undefined
   }
 }
 
@@ -28,10 +30,13 @@ export function feedCookie ({ headers }: FastifyRequest): string {
  * Returns the `Authorization` header of a request. If a feed request has no such header, returns the token from the
  * cookie.
  */
-export function authorizationOf ({ method, headers, routeOptions }: FastifyRequest): string | undefined {
+export function authorizationOf (request: FastifyRequest): string | undefined {
+  const { method, headers, routeOptions: { config } } = request
+  const ownToken = config.tokenOf?.(request)
+  if (ownToken !== undefined) return `Bearer ${ownToken}`
   const { authorization, cookie } = headers
   if (authorization !== undefined || cookie === undefined) return authorization
-  if (method !== 'GET' || routeOptions.config.acceptsCookie !== true) return undefined
+  if (method !== 'GET' || config.acceptsCookie !== true) return undefined
   const token = /(?:^|; *)changewell-token=([^;]+)/.exec(cookie)?.[1]
   return token === undefined ? undefined : `Bearer ${token}`
 }

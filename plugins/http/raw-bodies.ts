@@ -9,8 +9,7 @@ const responseListeners = new WeakMap<FastifyRequest, () => void>()
  * UTF-8, and compressed bodies. Do not use this for POST: a form of any web page can send `text/plain` with POST.
  */
 export function useRawBodies (app: FastifyInstance, types: readonly string[]): void {
-  app.removeAllContentTypeParsers()
-  app.addContentTypeParser([...types], { parseAs: 'buffer' }, (_request, body, done) => done(null, body))
+  useBuffers(app, [...types])
   // An async hook would let a pipelined request overtake this one.
   app.addHook('preParsing', (request, _reply, _payload, next) => {
     if (request.method === 'GET' || request.method === 'HEAD') return next()
@@ -21,6 +20,12 @@ export function useRawBodies (app: FastifyInstance, types: readonly string[]): v
     assertPlainUtf8(request, { supported })
     next()
   })
+}
+
+/** Gives the routes of an encapsulated plugin their bodies as buffers, without checks. `*` accepts all types. */
+export function useBuffers (app: FastifyInstance, types: string[] | '*'): void {
+  app.removeAllContentTypeParsers()
+  app.addContentTypeParser(types, { parseAs: 'buffer' }, (_request, body, done) => done(null, body))
   app.addHook('onSend', (request, _reply, _payload, next) => {
     responseListeners.get(request)?.()
     next()

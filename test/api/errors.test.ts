@@ -112,6 +112,18 @@ const requests: Record<ProblemCode, (t: Test) => Promise<Refusal>> = {
     return poll
   },
 
+  CONSUL_UNSUPPORTED: async (t) => (await startNode(t)).put('/v1/session/create', {}),
+  CONSUL_DISABLED: async (t) => (await startNode(t)).get('/v1/kv/port'),
+  CONSUL_TENANT_MISSING: async (t) => (await startNode(t, { consulTenant: 'acme' })).get('/v1/kv/port'),
+  async CONSUL_KEY_INHERITED (t) {
+    const client = await startNodeWithCollection(t, { consulTenant: 'acme/test' })
+    await client.post('/tenants', { name: 'acme/test' })
+    await client.put(`${keysPath}/k`, { data: 1 })
+    await client.put('/tenants/acme/collections/settings/sharing', undefined)
+    return client.delete('/v1/kv/settings/k')
+  },
+  ORIGIN_NOT_ALLOWED: async (t) => (await startNode(t)).get('/v1/kv/port', { origin: 'https://shop.example' }),
+
   ROUTE_NOT_FOUND: async (t) => (await startNode(t)).get('/nowhere'),
   METHOD_NOT_ALLOWED: async (t) => (await startNode(t)).delete('/changes'),
   TENANT_NOT_FOUND: async (t) => (await startNode(t)).get('/tenants/acme'),

@@ -148,6 +148,12 @@ const table: Record<string, Case[]> = {
   'GET /receipts/:id': [{ allowed: any, url: '/receipts/none' }],
   'GET /queue': [{ allowed: admin }],
   'GET /locks': [{ allowed: admin }],
+  'GET /v1/kv/*': [{ allowed: ['reader', 'other', 'all'], url: '/v1/kv/settings/k' }],
+  'PUT /v1/kv/*': [{ allowed: ['writer', 'other', 'all'], url: '/v1/kv/settings/k?flags=none' }],
+  'DELETE /v1/kv/*': [{ allowed: ['writer', 'other', 'all'], url: '/v1/kv/settings/none' }],
+  'GET /v1/agent/self': [{ allowed: any }],
+  'GET /v1/status/leader': [{ allowed: open }],
+
   'GET /cluster': [{ allowed: any }],
   'GET /whoami': [{ allowed: any }],
   'GET /access': [{ allowed: admin }],
@@ -186,7 +192,7 @@ const table: Record<string, Case[]> = {
 
 async function startNodeWithKey (t: Test): Promise<FastifyInstance> {
   const names = Object.keys(policy.identities)
-  const { app } = await startNode(t, files(t, { tokens: names, policy }).config)
+  const { app } = await startNode(t, { ...files(t, { tokens: names, policy }).config, consulTenant: 'acme' })
   const send = async (method: HTTPMethods, url: string, payload: object): Promise<void> => {
     const { statusCode } = await app.inject({ method: method as 'POST', url, payload, headers: bearer('all') })
     t.equal(statusCode, 201, url)

@@ -3,12 +3,14 @@ import { spawnSync } from 'node:child_process'
 /** The programs that tests use, and where to get them. `.ci/run` installs each of them. */
 const packages = {
   chromium: 'Debian package: chromium',
+  consul: 'conda-forge package: consul',
   curl: 'Debian package: curl',
   dnsmasq: 'Debian package: dnsmasq-base',
   'docker-compose': 'conda-forge package: docker-compose',
   etcd: 'conda-forge package: etcd',
   etcdctl: 'conda-forge package: etcd',
   faketime: 'Debian package: faketime',
+  go: 'conda-forge package: go',
   helm: 'conda-forge package: kubernetes-helm',
   ip: 'Debian package: iproute2',
   javac: 'Debian package: default-jdk-headless',
@@ -19,6 +21,7 @@ const packages = {
   nginx: 'Debian package: nginx-light',
   promtool: 'Debian package: prometheus',
   python3: 'Debian package: python3',
+  traefik: 'conda-forge package: traefik',
   varnishd: 'Debian package: varnish',
 }
 

@@ -1,0 +1,66 @@
+import type { FastifyInstance } from 'fastify'
+import { indexesOf, type Indexes, type KnownIndex } from './indexes.ts'
+import type { Selection } from './paths.ts'
+import { scanScope, type Item } from './scan.ts'
+import { Scope } from './scope.ts'
+
+/** The selected keys at one revision. */
+export interface Listing extends Indexes {
+  items: Item[]
+}
+
+/** Number of keys and prefixes whose last index the node remembers. */
+const knownMax = 20_000
+
+/** Reads keys and their index from the copy on this node. */
+export class Reader {
+  readonly #app: FastifyInstance
+  /** By the id of the scope, least recently read first. */
+  readonly #known = new Map<string, KnownIndex>()
+  readonly #running = new Map<string, Promise<Listing>>()
+
+  constructor (app: FastifyInstance) {
+    this.#app = app
+  }
+
+  /**
+   * Concurrent reads of the same keys share their result, because one write can wake thousands of requests.
+   *
+   * @throws Problem CONSUL_TENANT_MISSING, and as `scanScope`
+   */
+  read (tenant: string, selection: Selection): Promise<Listing> {
+    const id = JSON.stringify([this.#app.database.revision, tenant, selection])
+    let listing = this.#running.get(id)
+    if (listing === undefined) {
+      listing = this.#read(tenant, selection).finally(() => this.#running.delete(id))
+      this.#running.set(id, listing)
+    }
+    return listing
+  }
+
+  async #read (tenant: string, selection: Selection): Promise<Listing> {
+    const { database, feed, config } = this.#app
+    for (;;) {
+      const scope = new Scope(database, tenant, selection)
+      const known = this.#known.get(scope.id)
+      const view = await database.store.view()
+      try {
+        // The view must not be newer than a change of the scope.
+        if (!scope.equals(new Scope(database, tenant, selection))) continue
+        const scan = await scanScope(view, scope, config)
+        const indexes = await indexesOf(view, feed.tail, scope, scan, known)
+        this.#remember(scope, indexes.index)
+        return { ...indexes, items: scan.items }
+      } finally {
+        await view.release()
+      }
+    }
+  }
+
+  #remember ({ id, revision }: Scope, index: number): void {
+    const other = this.#known.get(id) ?? { index, revision }
+    this.#known.delete(id)
+    this.#known.set(id, { index: Math.max(index, other.index), revision: Math.max(revision, other.revision) })
+    if (this.#known.size > knownMax) this.#known.delete(this.#known.keys().next().value!)
+  }
+}
