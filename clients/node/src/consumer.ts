@@ -83,8 +83,6 @@ export class Consumer {
   }
 
   reject (revision: number, reason: string): void {
-    // A later step has already replaced the rejected one.
-    if (revision < (this.#isManual ? this.#confirmed : this.#step)) return
     this.#confirmed = Math.max(0, Math.min(this.#confirmed, revision - 1))
     this.#rejected = { revision, reason: shorten(reason, reasonLengthMax) }
   }

@@ -90,8 +90,6 @@ final class ConsumerState {
     }
 
     synchronized void reject(long revision, String why) {
-        // A later step has already replaced the rejected one.
-        if (revision < (isManual ? confirmed : step)) return;
         confirmed = Math.max(0, Math.min(confirmed, revision - 1));
         rejected = revision;
         reason = shorten(String.valueOf(why), REASON_LENGTH_MAX);
