@@ -117,7 +117,6 @@ export function issuerRoutes (instance: FastifyInstance): void {
 
   app.put('/issuers/:name', {
     config,
-    bodyLimit: 262_144,
     schema: {
       operationId: 'setIssuer',
       summary: 'Set an issuer',

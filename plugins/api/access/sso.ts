@@ -6,8 +6,6 @@ import { SignIn, type Proof } from '../../auth/jwt/sign-in.ts'
 import { missing, problems } from '../../http/schemas.ts'
 import { issuerParams } from './issuers.ts'
 
-const bodyLimit = 65_536
-
 const text = (description: string) => Type.String({ minLength: 1, maxLength: 16_384, description, examples: [missing] })
 
 const address = (description: string) => Type.String({
@@ -63,7 +61,6 @@ export function ssoRoutes (instance: FastifyInstance): void {
 
   app.post('/auth/sso/:name/authorize', {
     ...open,
-    bodyLimit,
     schema: {
       ...common,
       operationId: 'startSignIn',
@@ -85,7 +82,6 @@ export function ssoRoutes (instance: FastifyInstance): void {
 
   app.post('/auth/sso/:name/device', {
     ...open,
-    bodyLimit,
     schema: {
       ...common,
       operationId: 'startDeviceSignIn',
@@ -107,7 +103,6 @@ export function ssoRoutes (instance: FastifyInstance): void {
 
   app.post('/auth/sso/:name/token', {
     ...open,
-    bodyLimit,
     schema: {
       ...common,
       operationId: 'finishSignIn',
@@ -125,7 +120,6 @@ export function ssoRoutes (instance: FastifyInstance): void {
 
   app.post('/auth/sso/:name/revoke', {
     ...open,
-    bodyLimit,
     schema: {
       ...common,
       operationId: 'endSignIn',
