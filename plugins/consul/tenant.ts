@@ -13,7 +13,7 @@ export function tenantNameOf (request: FastifyRequest, role: 'read' | 'write'): 
   const access = control.of(request)
   const { read, write } = access.grant
   const granted = access.identity === null ? [] : [...new Set([...read, ...write])]
-  const own = granted.length === 1 && granted[0] !== '*' ? granted[0]! : ''
+  const own = granted.length === 1 && !granted[0]!.split('/').includes('*') ? granted[0]! : ''
   const name = own === '' || access.can('read', consulTenant) || access.can('write', consulTenant) ? consulTenant : own
   if (name === '') {
     const reason = access.identity === null ? 'the request has no valid token' : 'the caller has rights on several tenants'

@@ -1,6 +1,7 @@
 import pino from 'pino'
 import { test } from 'tap'
 import { basic, bearer, files, tokenOf } from '../auth/files.ts'
+import { secure } from '../auth/secured.ts'
 import { matches } from '../support/matches.ts'
 import { startNode } from '../support/node.ts'
 import { Kv, share, waitForWaiters } from './kv.ts'
@@ -105,4 +106,17 @@ for (const consulTenant of ['acme/production', '']) {
 test('rejects an anonymous request with the host name of a web page', async (t) => {
   const node = await startNode(t, { consulTenant: 'acme' })
   t.equal((await node.put('/v1/kv/k', '1', { host: 'shop.example' })).body.code, 'HOST_NOT_ALLOWED')
+})
+
+test('selects the tenant of a replicated token, unless its rights are a pattern', async (t) => {
+  const { node, admin } = await secure(t)
+  await node.post('/tenants', { name: 'shop' }, admin)
+  const withRights = async (name: string, tenant: string): Promise<Kv> => {
+    const { body } = await node.post('/tokens', { name, read: [tenant], write: [tenant] }, admin)
+    return new Kv(node.url, { 'x-consul-token': body.secret })
+  }
+  const kv = await withRights('one', 'shop')
+  await kv.put('web/port', '80')
+  t.equal((await node.get('/tenants/shop/collections/web/keys/port', admin)).body.data, 80)
+  t.equal((await (await withRights('many', 'shop/*')).get('web/port')).body.code, 'CONSUL_DISABLED')
 })
