@@ -1,5 +1,4 @@
 import { Problem } from '../../model/problem.ts'
-import { Slices } from '../../model/slices.ts'
 import { firstRevisionOf } from '../../storage/read/history-gaps.ts'
 import { allChanges, matches, readHistory, readTenantFeed, type Filter, type Page } from '../../storage/read/history.ts'
 import type { CachedDatabase } from '../../storage/read/inheritance.ts'
@@ -10,6 +9,7 @@ import { headOf, type Change } from '../../storage/rows/change.ts'
 import { sourcesOf } from '../../storage/rows/sources.ts'
 import { effectiveChange } from './effective-change.ts'
 import { firstInheritanceChange } from './inheritance-change.ts'
+import { SharedSlices } from './shared-slices.ts'
 import { readTail, type ReadLimits, type Source } from './source.ts'
 import type { Tail } from './tail.ts'
 
@@ -34,6 +34,9 @@ interface Size {
 
 /** Number of changes whose values are read together. Values can be large. */
 const changesPerStep = 32
+
+/** One write to a parent starts a read for each of its descendants. */
+const slices = new SharedSlices()
 
 /**
  * The changes to the effective values of one tenant. They are derived from the changes of the tenant and its ancestors
@@ -90,6 +93,7 @@ export class EffectiveSource implements Source {
   async read (since: number, limit: number, bytesMax = this.#limits.pageBytesMax): Promise<Page> {
     const { store } = this.#database
     const { collection, startedAt } = this.#query
+    while (slices.isOver) await slices.next()
     const { lastRevision } = this.#tail
     const base = Math.max(since, startedAt)
     if (base > lastRevision) throw new Problem('REVISION_AHEAD', { since: base, revision: lastRevision })
@@ -106,6 +110,7 @@ export class EffectiveSource implements Source {
       ? this.#newest.inherited
       : this.#inheritedIn(lineage.catalog)
     const size = { limit, bytesMax }
+    while (slices.isOver) await slices.next()
     const written = since < startedAt
       ? await this.#readState(since, inherited, size)
       : await this.#readChanges(since, Math.min(lastRevision, unchangedUntil), inherited, size)
@@ -194,11 +199,10 @@ export class EffectiveSource implements Source {
     { changes: written, lastRevision }: Page, { catalog, steps }: Lineage, { limit, bytesMax }: Size
   ): Promise<Page> {
     const { path, startedAt } = this.#query
-    const slices = new Slices()
     const changes: Change[] = []
     let [bytes, step] = [0, 0]
     for (let at = 0; at < written.length; at += changesPerStep) {
-      if (slices.isOver) await slices.next()
+      while (slices.isOver) await slices.next()
       const derived = await Promise.all(written.slice(at, at + changesPerStep).map((change) => {
         const revision = Math.max(change.revision, startedAt)
         for (; step < steps.length && steps[step]!.revision <= revision; step++) {

@@ -120,7 +120,7 @@ export async function readTail (
   const slices = new Slices()
   const changes: Change[] = []
   let bytes = 0
-  const last = Math.min(until, since + limits.pageScanMax)
+  const last = Math.min(tail.lastRevision, until, since + limits.pageScanMax)
   for (let revision = since + 1; revision <= last; revision++) {
     if ((revision - since) % changesPerCheck === 0 && slices.isOver) {
       await slices.next()

@@ -11,12 +11,19 @@ const comma = Buffer.from(',')
 /** Returns the start of the JSON text of a key: all fields except `data`. */
 export function keyHead (value: ShownValue): string {
   const { key, revision, timestamp } = value
-  return `{"key":${JSON.stringify(key)}${originOf(value)},"revision":${revision},"timestamp":"${timestampText(timestamp)}"`
+  const origin = value.from === undefined ? '' : originOf(value).text
+  return `{"key":${JSON.stringify(key)}${origin},"revision":${revision},"timestamp":"${timestampText(timestamp)}"`
 }
 
-function originOf ({ from, overrides }: ShownValue): string {
-  if (from === undefined) return ''
-  return `,"from":${JSON.stringify(from)}${overrides === undefined ? '' : `,"overrides":${JSON.stringify(overrides)}`}`
+let lastOrigin = { from: '', overrides: undefined as string | undefined, text: '', hash: 0 }
+
+/** Returns the members `from` and `overrides` as JSON text. Consecutive values often have the same origin. */
+function originOf ({ from = '', overrides }: ShownValue): { text: string, hash: number } {
+  if (from !== lastOrigin.from || overrides !== lastOrigin.overrides) {
+    const text = `,${JSON.stringify({ from, overrides }).slice(1, -1)}`
+    lastOrigin = { from, overrides, text, hash: crc32c(text) }
+  }
+  return lastOrigin
 }
 
 /** Renders a key with its value as JSON. Copies the stored bytes of the value without parsing them. */
@@ -42,5 +49,5 @@ export function etagOf (revision: number): string {
 
 /** The entity tag of `renderKey`. The members `from` and `overrides` can change while the revision stays the same. */
 export function etagOfKey (value: ShownValue): string {
-  return value.from === undefined ? etagOf(value.revision) : `"${value.revision}.${crc32c(originOf(value))}"`
+  return value.from === undefined ? etagOf(value.revision) : `"${value.revision}.${originOf(value).hash}"`
 }
