@@ -16,6 +16,7 @@ const suites: Record<string, () => Promise<(options: SuiteOptions) => Promise<vo
   'etcd-grpc': async () => (await import('./suites/etcd-grpc.ts')).etcdGrpc,
   'fan-out': async () => (await import('./suites/fan-out.ts')).fanOut,
   consumers: async () => (await import('./suites/consumers.ts')).consumers,
+  environments: async () => (await import('./suites/environments.ts')).environments,
   stalls: async () => (await import('./suites/stalls.ts')).stalls,
   scale: async () => (await import('./suites/scale.ts')).scale,
   'long-history': async () => (await import('./suites/scale.ts')).longHistory,
