@@ -91,7 +91,6 @@ export class EffectiveSource implements Source {
 
   /** @throws Problem HISTORY_GONE, INHERITANCE_CHANGED */
   async read (since: number, limit: number, bytesMax = this.#limits.pageBytesMax): Promise<Page> {
-    const { store } = this.#database
     const { collection, startedAt } = this.#query
     while (slices.isOver) await slices.next()
     const { lastRevision } = this.#tail
@@ -100,24 +99,31 @@ export class EffectiveSource implements Source {
     this.assertNoGap(since)
     const lineage = await this.#lineageBefore(base + 1)
     this.assertNoGap(since)
-    // The page ends before the whole write, because its other changes belong to the new inheritance.
     const changed = firstInheritanceChange(lineage, this.#tenant, collection)
-    const unchangedUntil = changed === null ? Infinity : await writeStartOf(store, changed) - 1
-    if (changed !== null && (unchangedUntil <= since || since < startedAt)) {
-      throw new Problem('INHERITANCE_CHANGED', { revision: await writeEndOf(store, changed) })
-    }
+    if (changed !== null && (changed <= since || since < startedAt)) throw await this.#changedProblem(changed)
     const inherited = lineage.catalog === this.#newest?.catalog
       ? this.#newest.inherited
       : this.#inheritedIn(lineage.catalog)
     const size = { limit, bytesMax }
     while (slices.isOver) await slices.next()
-    const written = since < startedAt
+    let written = since < startedAt
       ? await this.#readState(since, inherited, size)
-      : await this.#readChanges(since, Math.min(lastRevision, unchangedUntil), inherited, size)
+      : await this.#readChanges(since, Math.min(lastRevision, (changed ?? Infinity) - 1), inherited, size)
+    // The page ends before the whole write, because its other changes belong to the new inheritance.
+    const end = changed === null ? -1 : written.changes.findIndex(({ text }) => (headOf(text).writeEnd ?? 0) >= changed)
+    const first = written.changes[end]
+    if (first !== undefined) written = { changes: written.changes.slice(0, end), lastRevision: first.revision - 1 }
     const page = await this.#derive(written, lineage, size)
     // The history may have been trimmed during the read.
     this.assertNoGap(since, inherited)
-    return { ...page, atEnd: page.lastRevision >= lastRevision }
+    const isAtChange = changed !== null && (first !== undefined || page.lastRevision === changed - 1)
+    if (isAtChange && page.changes.length === 0) throw await this.#changedProblem(changed)
+    // The state lacks the keys that were written again during the read.
+    return { ...page, atEnd: since >= startedAt && page.lastRevision >= lastRevision }
+  }
+
+  async #changedProblem (revision: number): Promise<Problem> {
+    return new Problem('INHERITANCE_CHANGED', { revision: await writeEndOf(this.#database.store, revision) })
   }
 
   #firstRevisionOf (tenant: number): number {

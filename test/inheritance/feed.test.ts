@@ -151,3 +151,38 @@ t.test('a stream reports complete writes although each read ends behind the newe
   await waitFor(() => stream.changes.length === 4 && stream.progress.at(-1)!.lastRevision === ends[2], 'all changes')
   t.strictSame(stream.progress.slice(-3), ends.map((lastRevision) => ({ lastRevision, atEnd: true })))
 })
+
+t.test('the first page is not the end if a key was written again during the read', async (t) => {
+  const { top, web } = await family()
+  const { store } = database
+  const scanChunks = store.scanChunks.bind(store)
+  let written: Promise<number> | undefined
+  store.scanChunks = async function * (...parameters) {
+    await (written ??= write(put(top, 'a', 2)))
+    yield * scanChunks(...parameters)
+  }
+  const { body } = await read(`/tenants/${encodeURIComponent(web)}/changes?inherit=true`)
+  store.scanChunks = scanChunks
+  matches(t, body, { changes: [{ type: 'collection-create' }], atEnd: false })
+})
+
+t.test('sends no part of a write that changes the sharing, even if the rest was trimmed', async (t) => {
+  const { top, web } = await family()
+  const since = await write(put(web, 'a', 2), share(top, false))
+  const revision = await write(put(web, 'a', 3), put(top, 'a', 4), share(top, true))
+  await raft.propose({ kind: 'trim-tenants', revisions: [revision - 1, revision] })
+  matches(t, (await read(`/changes?tenant=${web}&inherit=true&since=${since}`)).body, { code: 'INHERITANCE_CHANGED' })
+})
+
+t.test('reports trimmed changes of an ancestor only if it shares a collection', async (t) => {
+  const { top, web, url } = await family()
+  const trimmed = await write(put(top, 'a', 2))
+  const since = await write(share(top, false))
+  await raft.propose({ kind: 'trim-tenants', revisions: [trimmed] })
+  matches(t, (await read(url)).body, { code: 'HISTORY_GONE', firstRevision: trimmed + 1 })
+  const key = `/tenants/${encodeURIComponent(web)}/collections/config/keys/a?inherit=true&revision=`
+  t.equal((await read(`${key}${trimmed - 1}`)).body.code, 'REVISION_TRIMMED')
+  t.equal((await read(`${key}${trimmed}`)).body.data, 2)
+  await raft.propose({ kind: 'trim-tenants', revisions: [await write(put(top, 'a', 3))] })
+  t.strictSame(await changesOf(`/changes?tenant=${web}&inherit=true&since=${since}`), [])
+})

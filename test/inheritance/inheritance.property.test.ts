@@ -21,6 +21,15 @@ const collections = ['c', 'd']
 const keys = ['k', 'ka', 'l']
 const depths = [1, 2, 3, 4]
 
+const readerKinds = [
+  { feed: 'history', limit: 3, isFiltered: false },
+  { feed: 'history', limit: null, isFiltered: false },
+  { feed: 'history', limit: 100, isFiltered: true },
+  { feed: 'history', limit: null, isFiltered: true },
+  { feed: 'tenant', limit: 2, isFiltered: false },
+  { feed: 'tenant', limit: null, isFiltered: false },
+] as const
+
 function namesAt (depth: number): string[] {
   return depth === 1 ? segments : namesAt(depth - 1).flatMap((parent) => segments.map((segment) => `${parent}/${segment}`))
 }
@@ -39,7 +48,7 @@ class Run implements World {
   readonly #random: Random
   readonly count: World['count']
   #node!: TestNode
-  #readers: Reader[] = []
+  readonly #readers: Reader[] = []
   #trimmed = 0
   #values = 0
 
@@ -102,17 +111,17 @@ class Run implements World {
     await this.#start()
   }
 
+  /** Keeps one reader of each kind, and replaces some of them. */
   #addReaders (): void {
     const random = this.#random
-    this.#readers = this.#readers.filter(({ isGone }) => !isGone)
-    if (this.#readers.length === 6 && random.chance(0.1)) this.#readers.shift()!.close()
-    while (this.#readers.length < 6) {
-      const feed = random.pick(['history', 'tenant'] as const)
-      const collection = feed === 'history' && random.chance(0.4) ? random.pick(collections) : undefined
-      const key = collection !== undefined && random.chance(0.4) ? random.pick(keys) : undefined
-      const limit = random.pick([1, 3, 100, null, null])
-      this.#readers.push(new Reader(this, { tenant: this.#descendant(), feed, limit, collection, key }))
-    }
+    readerKinds.forEach(({ feed, limit, isFiltered }, at) => {
+      const collection = isFiltered ? random.pick(collections) : undefined
+      const key = isFiltered && random.chance(0.5) ? random.pick(keys) : undefined
+      const options = { tenant: this.#descendant(), feed, limit, collection, key }
+      if (!random.chance(0.02) && this.#readers[at]?.isGone === false) return
+      this.#readers[at]?.close()
+      this.#readers[at] = new Reader(this, options)
+    })
   }
 
   /** Prefers tenants with many ancestors. */
@@ -263,7 +272,7 @@ test('effective reads and feeds equal a model after random changes', async (t) =
   t.comment(JSON.stringify([...counts]))
   const events = [
     'current read', 'earlier read', 'history pages', 'history stream', 'tenant pages', 'tenant stream', 'uncovered value',
-    'HISTORY_GONE', 'INHERITANCE_CHANGED',
+    'INHERITANCE_CHANGED',
   ]
   t.strictSame(events.filter((event) => !counts.has(event)), [], 'each case has occurred')
 })

@@ -117,7 +117,8 @@ export class Model {
   }
 
   #writeOf (revision: number): FeedChange[] {
-    return this.changes.filter((change) => this.writeEnd(change.revision) === this.writeEnd(revision))
+    const end = this.writeEnd(revision)
+    return this.changes.slice(this.changes.findIndex((change) => (change.writeEnd ?? change.revision) === end), end)
   }
 
   /** Returns the collections that a tenant can read, from the top level down. */

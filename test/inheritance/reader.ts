@@ -135,7 +135,7 @@ export class Reader {
     const { tenant, collection } = this.#options
     count(code)
     if (code === 'INHERITANCE_CHANGED') {
-      assert.ok(revision > this.#since && revision === model.writeEnd(revision))
+      assert.ok(revision > this.#since && (revision === model.writeEnd(revision) || revision < trimmed()))
       assert.ok(model.changesInheritance(tenant, revision, collection), `needless restart at ${revision}`)
     } else if (code === 'HISTORY_GONE') assert.ok(trimmed() > Math.max(this.#since, this.#startedAt))
     else if (model.effective(tenant) === null) this.isGone = true
@@ -214,7 +214,7 @@ export function assertNoneMissing (model: Model, selection: Selection, after: nu
 export function assertEffective (model: Model, selection: Selection, change: FeedChange, after: number): void {
   const { revision } = change
   assertNoneMissing(model, selection, after, revision - 1)
-  assert.ok(!model.changesInheritance(selection.tenant, revision, selection.collection), `${revision} is a part of a restart`)
+  assert.ok(!model.changesInheritance(selection.tenant, revision, selection.collection), `${JSON.stringify(change)} is a part of a restart`)
   const written = model.changes[revision - 1]!
   const { timestamp, collection, key, writeEnd } = written
   const { tenant } = model.effective(selection.tenant, revision) ?? model.effective(selection.tenant, revision - 1)!
