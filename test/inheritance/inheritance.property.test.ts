@@ -264,7 +264,7 @@ test('effective reads and feeds equal a model after random changes', async (t) =
     await t.test(`seed ${seed}`, async (t) => {
       // With even seeds, changes and values are read from disk, in short steps.
       const limits = seed % 2 === 0 ? { feedTailBytesMax: 1, cacheBytesMax: 0, pageScanMax: 7, pageBytesMax: 500 } : {}
-      const run = new Run(t, { ...config, ...limits, dataDir: tempDir(t) }, seed, count)
+      const run = new Run(t, { ...config, ...limits, snapshotsMax: 10, dataDir: tempDir(t) }, seed, count)
       await run.run().finally(() => run.close())
       t.pass('every response has exactly the effective values')
     })
