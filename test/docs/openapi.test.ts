@@ -61,6 +61,9 @@ const otherBodyTypes: Record<string, string[]> = {
   putKeyText: ['text/plain'],
 }
 
+/** The URL of these requests says everything. */
+const withoutBody = ['shareCollection']
+
 test('documents the texts, parameters, responses and errors of every route', async (t) => {
   const { document, routes } = await read(t)
   const tags = document.tags.map(({ name }) => name)
@@ -83,7 +86,8 @@ test('documents the texts, parameters, responses and errors of every route', asy
     t.equal(new Set(parameters.map((parameter) => `${parameter.in} ${parameter.name}`)).size, parameters.length, `${route}: no parameter is duplicated`)
     const bodyTypes = otherBodyTypes[operationId] ?? ['application/json']
     if (requestBody !== undefined) t.strictSame(Object.keys(requestBody.content), bodyTypes, `${route}: media types of the body`)
-    t.equal(requestBody !== undefined, ['POST', 'PUT', 'PATCH'].includes(method), `${route} has a request body only if its method is POST, PUT or PATCH`)
+    const hasBody = ['POST', 'PUT', 'PATCH'].includes(method) && !withoutBody.includes(operationId)
+    t.equal(requestBody !== undefined, hasBody, `${route} has a request body only if its method is POST, PUT or PATCH`)
     for (const [status, { description, headers, content }] of Object.entries(responses)) {
       t.match(status, /^([1-5]\d\d|[45]XX)$/, `${route}: ${status}`)
       t.ok(description && description !== 'Default Response', `${route}: ${status} is described`)
@@ -170,6 +174,8 @@ const harmless: Record<string, number> = {
   deleteTenant: 404,
   createCollection: 409,
   deleteCollection: 404,
+  shareCollection: 404,
+  unshareCollection: 404,
   patchKey: 404,
   getKeyText: 404,
   getSchema: 404,
@@ -263,7 +269,8 @@ test('documents the headers of real responses', async (t) => {
     const described = Object.keys(answerOf(operation, status)?.headers ?? {}).map((name) => name.toLowerCase())
     const real = Object.keys(answer.headers).filter((name) => !ofHttp.has(name))
     for (const name of real) t.ok(described.includes(name), `${what}: ${name} is described`)
-    if (status < 400) t.strictSame(real.sort(), described.filter((name) => name !== ofStreams).sort(), what)
+    const absent = url.includes('inherit=true') ? [ofStreams] : [ofStreams, 'changewell-inherit']
+    if (status < 400) t.strictSame(real.sort(), described.filter((name) => !absent.includes(name)).sort(), what)
     else for (const name of real) seen.add(name)
   }
   const keyPattern = '/tenants/{tenant}/collections/{collection}/keys/{key}'
@@ -273,12 +280,14 @@ test('documents the headers of real responses', async (t) => {
   await check(client, 'PUT', key, 201, keyPattern, { data: 1 })
   await check(client, 'PUT', key, 200, keyPattern, { data: 2 })
   await check(client, 'GET', key, 200, keyPattern)
+  await check(client, 'GET', `${key}?inherit=true`, 200, keyPattern)
   await check(client, 'GET', key, 304, keyPattern, undefined, { 'if-none-match': '*' })
   await check(client, 'DELETE', key, 200, keyPattern)
   await check(client, 'POST', '/changes', 201, '/changes', { data: 1 })
   for (const [url, pattern] of [
     ['/changes', '/changes'], ['/tenants/acme/changes', '/tenants/{tenant}/changes'], ['/changes/1', '/changes/{revision}'],
     ['/tenants', '/tenants'], [keysPath, '/tenants/{tenant}/collections/{collection}/keys'], ['/snapshot', '/snapshot'],
+    ['/tenants/acme/changes?inherit=true', '/tenants/{tenant}/changes'], ['/snapshot?tenant=acme&inherit=true', '/snapshot'],
     ['/cluster', '/cluster'], ['/livez', '/livez'], ['/metrics', '/metrics'],
   ] as const) await check(client, 'GET', url, 200, pattern)
   await check(client, 'GET', '/changes?limit=x', 400, '/changes')
