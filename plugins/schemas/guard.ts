@@ -5,6 +5,7 @@ import type { Database } from '../../storage/database/database.ts'
 import { boundValuesOf, haveSameSchemas, type BoundValue } from './bindings.ts'
 import type { SchemaChecker } from './checker.ts'
 import { assertExistingValues, type NewSchema } from './existing-values.ts'
+import { KeyOrder } from './key-order.ts'
 
 export interface SchemaGuardOptions {
   database: Database
@@ -44,11 +45,13 @@ export class SchemaGuard {
   readonly #options: SchemaGuardOptions
   readonly #gates = new Set<Gate>()
   readonly #waiting = new Set<GuardedWrite>()
+  readonly #order: KeyOrder
   #isCaughtUp = false
   #catchingUp: Promise<void> | null = null
 
   constructor (options: SchemaGuardOptions) {
     this.#options = options
+    this.#order = new KeyOrder(() => options.database.catalog)
   }
 
   checkValues (write: GuardedWrite): void {
@@ -56,11 +59,13 @@ export class SchemaGuard {
       return this.#wait(write, this.#catchUp(), () => this.checkValues(write), () => write.refuse(null))
     }
     if (write.proposal.skipsSchemas === true) return write.pass()
+    const earlier = this.#order.earlierThan(write.proposal)
+    if (earlier !== null) return this.#waitInOrder(write, earlier, () => this.checkValues(write))
     const values = this.#valuesOf(write)
     if (values instanceof Problem) return write.refuse(values)
     if (values.length === 0) return write.pass(undefined, this.#isStillUnbound)
     const gate = this.#gateOf(values)
-    if (gate !== undefined) return this.#wait(write, gate.opened, () => this.checkValues(write))
+    if (gate !== undefined) return this.#waitInOrder(write, gate.opened, () => this.checkValues(write))
     const isStillValid = (): boolean => {
       const current = this.#valuesOf(write)
       return !(current instanceof Problem) && this.#gateOf(current) === undefined && haveSameSchemas(values, current)
@@ -70,7 +75,7 @@ export class SchemaGuard {
       if (await this.#options.isRetry(write.proposal)) return true
       throw error
     })
-    this.#wait(write, checking, (isRetry) => write.pass(undefined, isRetry ? undefined : isStillValid))
+    this.#waitInOrder(write, checking, (isRetry) => write.pass(undefined, isRetry ? undefined : isStillValid))
   }
 
   checkNewSchemas (write: GuardedWrite): void {
@@ -116,7 +121,10 @@ export class SchemaGuard {
     this.#gates.clear()
     const waiting = [...this.#waiting]
     this.#waiting.clear()
-    for (const write of waiting) write.refuse(null)
+    for (const write of waiting) {
+      this.#order.leave(write.proposal)
+      write.refuse(null)
+    }
   }
 
   #isWanted (write: GuardedWrite): boolean {
@@ -129,9 +137,17 @@ export class SchemaGuard {
     fail = (error: unknown): void => this.#refuse(write, error)
   ): void {
     this.#waiting.add(write)
-    promise.then(
-      (result) => { if (this.#waiting.delete(write)) next(result) },
-      (error: unknown) => { if (this.#waiting.delete(write)) fail(error) })
+    const resume = (step: () => void): void => {
+      if (!this.#waiting.delete(write)) return
+      step()
+      if (!this.#waiting.has(write)) this.#order.leave(write.proposal)
+    }
+    promise.then((result) => resume(() => next(result)), (error: unknown) => resume(() => fail(error)))
+  }
+
+  #waitInOrder<Result> (write: GuardedWrite, promise: Promise<Result>, next: (result: Result) => void): void {
+    this.#order.enter(write.proposal)
+    this.#wait(write, promise, next)
   }
 
   #refuse (write: GuardedWrite, error: unknown): void {

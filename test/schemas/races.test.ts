@@ -1,6 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import t, { test } from 'tap'
 import type { Problem } from '../../model/problem.ts'
+import type { Operation } from '../../model/types.ts'
 import { SchemaGuard, type GuardedWrite } from '../../plugins/schemas/guard.ts'
 import type { SchemaChecker } from '../../plugins/schemas/checker.ts'
 import type { StagedWrite } from '../../plugins/raft/proposals/write-pipeline.ts'
@@ -55,6 +56,17 @@ test('lets only one succeed if a schema and a put of a descendant are proposed t
     for (const write of isPutFirst ? [held.pop()!, first] : [first, held.pop()!]) write.pass()
     t.strictSame([(await schema).status, (await put).status], [...expected], `${name} first`)
   }
+})
+
+test('keeps the order of writes to one key while a worker checks the first', async (t) => {
+  await addTenants(node, ['order'])
+  await setSchema(node, 'order', 'k', { type: 'string' })
+  const place = { tenant: 'order', collection: 'config', key: 'k' }
+  const put = (length: number): Operation => ({ type: 'put', ...place, data: Buffer.from(`"${'x'.repeat(length)}"`) })
+  const operations: Operation[] = [put(100_000), put(1), put(100_001), { type: 'delete', ...place }, put(2)]
+  const before = await node.revision()
+  const outcomes = await Promise.all(operations.map((one) => node.app.raft.propose({ kind: 'write', compare: [], then: [one] })))
+  t.strictSame(outcomes.map(({ revision }) => revision - before), [1, 2, 3, 4, 5])
 })
 
 test('checks nothing until a new leader has applied the entries of earlier leaders', async (t) => {
