@@ -66,6 +66,7 @@ add('Data', 'diff', 'Compare two tenants, collections or states', () => import('
 add('Data', 'watch', 'Print new changes, or run a script for each change', () => import('./cli/data/watch.ts'))
 add('Data', 'tenants', 'List, create, rename and delete tenants', () => import('./cli/data/tenants.ts'))
 add('Data', 'collections', 'List, create, share and delete collections', () => import('./cli/data/collections.ts'))
+add('Data', 'schema', 'Show, set and remove the JSON Schemas of a collection', () => import('./cli/schema/schema.ts'))
 add('Data', 'du', 'Show the size of tenants and collections', () => import('./cli/data/du.ts'))
 add('Delivery', 'sync', 'Keep files equal to a collection', () => import('./cli/delivery/sync.ts'))
 add('Delivery', 'run', 'Run a program with a collection as its environment', () => import('./cli/delivery/run.ts'))

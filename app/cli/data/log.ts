@@ -1,5 +1,6 @@
 import { stderr, stdout } from 'node:process'
 import { buffer } from 'node:stream/consumers'
+import { decodeCollectionUpdate } from '../../../model/collection-update.ts'
 import type { PromotionSource } from '../../../model/types.ts'
 import { inLine, styled } from '../terminal/guard.ts'
 import { timeText } from '../terminal/time.ts'
@@ -87,8 +88,14 @@ function jsonOf (changes: Change[]): string {
 function describe (changes: Change[], place: PlaceName): string {
   const { revision, previous, timestamp, author, promotedFrom } = changes.at(-1)!
   const origin = promotedFrom === undefined ? undefined : describePromotion(promotedFrom)
-  const undo = changes.some((change) => createsPlace(change, place)) ? undefined : `(undo: --at ${previous})`
+  // A revert keeps the schemas.
+  const isFinal = changes.some((change) => createsPlace(change, place)) || changes.every(isSchemaChange)
+  const undo = isFinal ? undefined : `(undo: --at ${previous})`
   const head = [`revision ${revision}`, timeText(timestamp), author, origin, undo].filter((part) => part !== undefined).join('  ')
   const messages = new Set(changes.flatMap(({ message }) => message === undefined ? [] : [`"${inLine(message)}"\n`]))
   return `${styled('bold', inLine(head))}\n${[...messages, ...changes.map((change) => describeChange(change, true))].join('')}`
+}
+
+function isSchemaChange ({ type, data }: Change): boolean {
+  return type === 'collection-update' && 'pattern' in decodeCollectionUpdate(data!.bytes)
 }

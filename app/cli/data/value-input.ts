@@ -22,7 +22,7 @@ export interface ValueInput {
  *
  * @param noun what the JSON is, for errors
  */
-export async function readJson ({ argument, file }: ValueInput, noun: 'value' | 'patch'): Promise<Buffer> {
+export async function readJson ({ argument, file }: ValueInput, noun: 'value' | 'patch' | 'schema'): Promise<Buffer> {
   if (argument === '-' || file === '-') return toJson(await buffer(stdin), 'json', 'standard input')
   if (file === undefined) return parseArgument(await checked(argument!), noun)
   const format = formatOf(file)
@@ -64,7 +64,7 @@ function parseArgument (text: string, noun: string): Buffer {
   } catch (error) {
     if (!(error instanceof Problem)) throw error
     const { reason } = (error as Problem<'INVALID_JSON'>).params
-    const fix = noun === 'patch' || /^\s*["[{]/.test(text)
+    const fix = noun !== 'value' || /^\s*["[{]/.test(text)
       ? 'Enclose the JSON in single quotes, such as \'{"retries":3}\'.'
       : `If the value is a text, add --text, or write it in double quotes: ${shellWord(JSON.stringify(text))}`
     throw new ExplainedError(`the ${noun} is not valid JSON: ${reason}. ${fix}`, 2)

@@ -1,5 +1,8 @@
+import type { Violations } from '../../../model/schema-violation.ts'
+import { explainViolations } from './violations.ts'
+
 /** The parts of a problem document that commands use. */
-export interface ProblemBody {
+export interface ProblemBody extends Partial<Violations> {
   status?: number
   detail?: string
   code?: string
@@ -41,6 +44,8 @@ export function explainRejection (problem: ProblemBody, method: string): string 
         : `To create it, run: changewell collections create ${place}`}`
     case 'KEY_NOT_FOUND':
       return `${detail?.replace(/ Create it .*$/, '')} To list all keys, run: changewell ls ${place}`
+    case 'SCHEMA_VIOLATED':
+      return explainViolations({ violations: [], ...problem })
     case 'MEMBER_NOT_FOUND':
       return `${detail?.replace(/ GET .*$/, '')} To list all members, run: changewell member list`
     default:

@@ -1,3 +1,5 @@
+import { explainViolations } from '../failures/violations.ts'
+import type { ProblemBody } from '../failures/rejection.ts'
 import type { Comparison } from './comparison.ts'
 import { nameOf, type Source } from './item.ts'
 
@@ -46,7 +48,9 @@ export function renderChange ({ data, ...fields }: Change & { message?: string |
 }
 
 /** Returns why a node has rejected a change, without the advice for HTTP clients. */
-export function reasonOf ({ code, detail = '' }: { code?: string, detail?: string }): string {
+export function reasonOf (problem: ProblemBody): string {
+  const { code, violations } = problem
   if (code === 'PRECONDITION_FAILED') return 'another client has changed this key. Run the command again to compare it again.'
+  const detail = violations === undefined ? problem.detail ?? '' : explainViolations({ ...problem, violations })
   return detail.replace(' Nothing was written.', '')
 }
