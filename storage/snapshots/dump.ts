@@ -120,7 +120,7 @@ async function * dumpRecords (
       : [...catalog.collections(tenant)].map((collection) => ({ tenant, collection }))
     for (const source of collections) {
       const { id, name } = source.collection
-      yield line('collection', JSON.stringify(describeCollection(source, tenant)))
+      yield line('collection', collectionText(source, tenant))
       const place = `"tenant":${JSON.stringify(tenant.name)},"collection":${JSON.stringify(name)}`
       const ids = { tenant: tenant.id, collection: id }
       const values: AsyncIterable<StoredValue & { from?: string }> = inherits
@@ -136,6 +136,15 @@ async function * dumpRecords (
       }
     }
   }
+}
+
+/** Adds the tenant's own schemas, by their patterns. */
+function collectionText (source: Source, tenant: TenantNode): string {
+  const text = JSON.stringify(describeCollection(source, tenant))
+  const { schemas } = source.collection
+  if (schemas === undefined || source.tenant !== tenant) return text
+  const members = schemas.map(({ pattern, text }) => `${JSON.stringify(pattern)}:${text}`)
+  return escapeLineSeparators(Buffer.from(`${text.slice(0, -1)},"schemas":{${members.join()}}}`)).toString()
 }
 
 /** Returns the time of the first change from a revision on. The change of the revision itself may have been trimmed. */

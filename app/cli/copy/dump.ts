@@ -15,7 +15,7 @@ interface Options {
 
 export default function dump (command: Command): void {
   addNodeOptions(command)
-    .description('Saves all current tenants, collections and values as JSON lines, at one revision. A dump has no history. ' +
+    .description('Saves all current tenants, collections, schemas and values as JSON lines, at one revision. A dump has no history. ' +
       'Use `changewell backup` for disaster recovery.')
     .argument('[file]', 'File, or - for standard output', '-')
     .option('--tenant <tenant>', 'Save only this tenant and its child tenants')

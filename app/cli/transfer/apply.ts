@@ -7,6 +7,7 @@ import { addNodeOptions } from '../call.ts'
 import { confirm } from '../terminal/confirm.ts'
 import { collectChanges, isDenied, NotAtomicError, OldNodeError, writeAtomically, type Revisions } from './atomic-write.ts'
 import type { Change } from './changes.ts'
+import { listUpdates, writeUpdates } from './collection-updates.ts'
 import { compareWithCluster } from './compare-with-cluster.ts'
 import type { Comparison, Difference } from './comparison.ts'
 import { describeChanges, listDifferences } from './describe.ts'
@@ -56,12 +57,13 @@ export async function apply (source: Source, options: ApplyOptions): Promise<Rev
     return null
   }
   const changes = await collectChanges(comparison, source, count).catch(allowParts)
+  const updates = comparison.missingUpdates()
   const summary = `${added} to add, ${changed} to change, ${deleted} to delete, ${unchanged} unchanged`
   if (dryRun === true) {
     const values = showsValues && changes !== null ? describeChanges(changes, before) : null
     // Programs read the list of names, so values go to standard output only on a terminal.
     if (values !== null && !stdout.isTTY) stderr.write(values)
-    stdout.write(`${(stdout.isTTY ? values : null) ?? listDifferences(comparison)}${summary}\n`)
+    stdout.write(`${(stdout.isTTY ? values : null) ?? listDifferences(comparison)}${listUpdates(updates)}${summary}\n`)
     const reach = describeReach(await readReach(url, changedKeys(comparison)))
     if (reach !== '') (stdout.isTTY ? stdout : stderr).write(reach)
     return check(changes, options).then(() => null, allowParts)
@@ -69,7 +71,8 @@ export async function apply (source: Source, options: ApplyOptions): Promise<Rev
   if (deleted > 0 && yes !== true) await confirm(`${summary}. Continue?`, 'the deletion of keys')
   const written = changes === null ? null : await writeAtomically(url, changes, options).catch(allowParts)
   if (written === null && changes?.length !== 0) await writeInParts(comparison, source, { url, message, count })
-  stdout.write(`${added} added, ${changed} changed, ${deleted} deleted, ${unchanged} unchanged\n`)
+  await writeUpdates(url, updates, message)
+  stdout.write(`${listUpdates(updates)}${added} added, ${changed} changed, ${deleted} deleted, ${unchanged} unchanged\n`)
   return written
 }
 

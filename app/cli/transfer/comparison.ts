@@ -1,7 +1,9 @@
 import { hash } from 'node:crypto'
+import { isDeepStrictEqual } from 'node:util'
+import type { CollectionUpdate } from '../../../model/collection-update.ts'
 import { escapeLineSeparators } from '../../../model/json/raw-json.ts'
 import { validateCollectionName, validateKey, validateTenantName } from '../../../model/names.ts'
-import type { Item, Value } from './item.ts'
+import type { Item } from './item.ts'
 
 interface Tenant {
   isMissing: boolean
@@ -15,6 +17,14 @@ interface Collection {
    * cluster has different data for a key, the digest is replaced by the revision of the key in the cluster.
    */
   keys: Map<string, string | number>
+  /** The schemas and the sharing that the cluster lacks. */
+  updates: CollectionUpdate[]
+}
+
+export interface MissingUpdate {
+  tenant: string
+  collection: string
+  update: CollectionUpdate
 }
 
 export interface Difference {
@@ -42,24 +52,26 @@ export class Comparison {
   }
 
   /** Adds a wanted item. Returns null, or the reason why the item is invalid. */
-  want ({ tenant, collection, value }: Item): string | null {
+  want (item: Item): string | null {
+    const { tenant, collection } = item
     const { collections } = this.#tenants.get(tenant) ?? {}
     if (collections === undefined) {
       const fault = validateTenantName(tenant)
       if (fault !== null) return `the tenant ${JSON.stringify(tenant)} ${fault}`
       this.#tenants.set(tenant, { isMissing: true, collections: new Map() })
     }
-    return collection === undefined ? null : this.#wantInTenant(this.#tenants.get(tenant)!, collection, value)
+    return collection === undefined ? null : this.#wantInTenant(this.#tenants.get(tenant)!, collection, item)
   }
 
-  #wantInTenant ({ collections }: Tenant, name: string, value: Value | undefined): string | null {
+  #wantInTenant ({ collections }: Tenant, name: string, { value, updates = [] }: Item): string | null {
     let collection = collections.get(name)
     if (collection === undefined) {
       const fault = validateCollectionName(name)
       if (fault !== null) return `the collection ${JSON.stringify(name)} ${fault}`
-      collection = { isMissing: true, keys: new Map() }
+      collection = { isMissing: true, keys: new Map(), updates: [] }
       collections.set(name, collection)
     }
+    collection.updates.push(...updates)
     if (value === undefined) return null
     const { key, data } = value
     // The maximum length is a setting of the node, so only the node can check it.
@@ -73,14 +85,22 @@ export class Comparison {
     return null
   }
 
+  missingUpdates (): MissingUpdate[] {
+    return [...this.#tenants].flatMap(([tenant, { collections }]) => [...collections].flatMap(
+      ([collection, { updates }]) => updates.map((update) => ({ tenant, collection, update }))))
+  }
+
   /** Compares an item of the cluster with the wanted data. Returns true if a wanted key has other data. */
-  found ({ tenant, collection: name, value }: Item): boolean {
+  found ({ tenant, collection: name, value, updates }: Item): boolean {
     const wanted = this.#tenants.get(tenant)
     if (wanted === undefined) return false
     wanted.isMissing = false
     const collection = name === undefined ? undefined : wanted.collections.get(name)
     if (collection === undefined) return false
     collection.isMissing = false
+    for (const found of updates ?? []) {
+      collection.updates = collection.updates.filter((update) => !isDeepStrictEqual(update, found))
+    }
     if (value === undefined) return false
     const { key, data, revision = 0 } = value
     const digest = collection.keys.get(key)

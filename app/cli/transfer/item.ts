@@ -1,3 +1,5 @@
+import type { CollectionUpdate } from '../../../model/collection-update.ts'
+
 /** A tenant, a collection or a value that a file or a cluster contains. */
 export interface Item {
   /** Position in the file, for errors. */
@@ -7,6 +9,8 @@ export interface Item {
   collection?: string
   /** Undefined if the item is a tenant or a collection. */
   value?: Value
+  /** The schemas and the sharing of a collection. */
+  updates?: CollectionUpdate[]
 }
 
 export interface Value {

@@ -1,5 +1,6 @@
 import { crc32c } from '@node-rs/crc32'
-import { parseEnvelope } from '../../../model/json/envelope.ts'
+import type { CollectionUpdate } from '../../../model/collection-update.ts'
+import { parseEnvelope, splitMembers } from '../../../model/json/envelope.ts'
 import { LineSplitter } from '../../../model/line-splitter.ts'
 import type { RawJson } from '../../../model/json/raw-json.ts'
 import { Problem } from '../../../model/problem.ts'
@@ -113,10 +114,21 @@ function toItem ({ number, kind, content }: DumpLine, name: string): Item {
     throw new ExplainedError(`${place}: the field "${field}" is missing or not a string. Correct or delete the line.`)
   }
   if (kind === 'tenant') return { place, tenant: textOf('name') }
-  if (kind === 'collection') return { place, tenant: textOf('tenant'), collection: textOf('name') }
+  if (kind === 'collection') {
+    return { place, tenant: textOf('tenant'), collection: textOf('name'), updates: updatesOf(content, place) }
+  }
   const { data, revision, from } = fields as { data?: RawJson, revision?: number, from?: string }
   if (data === undefined) throw new ExplainedError(`${place}: the field "data" is missing. Correct or delete the line.`)
   const value: Value = { key: textOf('key'), data: data.bytes, ...(revision === undefined ? {} : { revision }) }
   if (from !== undefined && from !== fields.tenant) value.from = from
   return { place, tenant: textOf('tenant'), collection: textOf('collection'), value }
+}
+
+/** Reads the schemas and the sharing from the line of a collection. The schemas keep their text. */
+function updatesOf (content: Buffer, place: string): CollectionUpdate[] {
+  const members = splitMembers(content)!
+  const schemas = splitMembers(members.get('schemas') ?? Buffer.from('{}'))
+  if (schemas === null) throw new ExplainedError(`${place}: the field "schemas" is not an object. Correct or delete the field.`)
+  const updates = [...schemas].map(([pattern, schema]) => ({ pattern, schema: schema.toString() }))
+  return members.get('shared')?.toString() === 'true' ? [...updates, { shared: true }] : updates
 }
