@@ -10,6 +10,7 @@ const suites: Record<string, () => Promise<(options: SuiteOptions) => Promise<vo
   profile: async () => (await import('./suites/profile.ts')).profile,
   'cluster-profile': async () => (await import('./suites/profile.ts')).clusterProfile,
   locks: async () => (await import('./suites/locks.ts')).locks,
+  schemas: async () => (await import('./suites/schemas.ts')).schemas,
   lifecycle: async () => (await import('./suites/lifecycle.ts')).lifecycle,
   history: async () => (await import('./suites/history.ts')).history,
   clients: async () => (await import('./suites/clients.ts')).clients,

@@ -2,11 +2,10 @@ import { mkdir, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { endChildren } from '../children.ts'
 import { Client } from '../load-generator/client.ts'
-import { underLoad, type LoadSample } from '../measure/load-section.ts'
+import { underLoad } from '../measure/load-section.ts'
 import { describeMachine } from '../measure/machine.ts'
-import { median } from '../measure/quantile.ts'
 import { fullSchedule, inRounds, quickSchedule } from '../measure/rounds.ts'
-import { shown, times } from '../report/numbers.ts'
+import { relativeRow } from '../report/relative-row.ts'
 import type { BenchServer } from '../servers/bench-server.ts'
 import { startChangewell } from '../servers/changewell.ts'
 import { dataFolder, keys, value, type SuiteOptions } from './setup.ts'
@@ -32,7 +31,7 @@ export async function locks ({ dist, quick, print }: SuiteOptions): Promise<void
       `Measured with \`npm run bench -- locks\`: puts to one node over ${connections} connections. With 8 keys or one key, puts wait for each other's locks.`, '',
       '| keys | CPU µs per put, median | CPU relative to the first row, median (min to max) | puts per second | rate relative to the first row |',
       '| :-- | --: | --: | --: | --: |',
-      ...[...samples].map(([name, list]) => row(name, list, samples.get('many keys')!)), '',
+      ...[...samples].map(([name, list]) => relativeRow(name, list, samples.get('many keys')!)), '',
       'Machine:', '', ...(await describeMachine(folder)).map((line) => `- ${line}`), '',
     ].join('\n')
     print(page)
@@ -44,21 +43,4 @@ export async function locks ({ dist, quick, print }: SuiteOptions): Promise<void
     await endChildren()
     await rm(folder, { recursive: true, force: true })
   }
-}
-
-function row (name: string, list: LoadSample[], baselines: LoadSample[]): string {
-  const ratios = (of: (sample: LoadSample) => number): number[] => (
-    list.map((one, round) => of(one) / of(baselines[round]!)))
-  const middle = (of: (sample: LoadSample) => number): string => shown(median(list.map(of)))
-  const micros = (sample: LoadSample): number => sample.cpuMicros
-  const rate = (sample: LoadSample): number => sample.perSecond
-  return `| ${name} | ${middle(micros)} | ${range(ratios(micros))} | ${middle(rate)} | ${range(ratios(rate))} |`
-}
-
-function range (ratios: number[]): string {
-  return `${times(median(ratios))} (${spread(ratios)})`
-}
-
-function spread (values: number[]): string {
-  return `${shown(Math.min(...values))} to ${shown(Math.max(...values))}`
 }
