@@ -47,6 +47,7 @@ const separator = '\x1e'
 const pages: Array<{ path: string, tokens: string[], section?: string }> = [
   { path: 'docs/concepts/data-model.md', tokens: [], section: 'Text values' },
   { path: 'docs/concepts/inheritance.md', tokens: [] },
+  { path: 'docs/concepts/schemas.md', tokens: [] },
   { path: 'docs/concepts/writes.md', tokens: [], section: 'Patches' },
   { path: 'docs/operating/command-line.md', tokens: [] },
   { path: 'docs/start/getting-started.md', tokens: [] },
