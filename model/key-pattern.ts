@@ -10,11 +10,12 @@ export function validatePattern (pattern: string): string | null {
 }
 
 export function matchesPattern (pattern: string, key: string): boolean {
-  if (pattern === '*') return true
-  if (!pattern.includes('*')) return pattern === key
+  const first = pattern.indexOf('*')
+  if (first === -1) return pattern === key
+  if (!key.startsWith(pattern.slice(0, first))) return false
+  if (first === pattern.length - 1) return true
   const parts = pattern.split('*')
   const last = parts.pop()!
-  if (!key.startsWith(parts[0]!)) return false
   let end = 0
   for (const part of parts) {
     const at = key.indexOf(part, end)

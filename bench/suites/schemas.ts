@@ -44,8 +44,8 @@ export async function schemas ({ dist, quick, print }: SuiteOptions): Promise<vo
       const path = `/tenants/bench/collections/case-${at}`
       await sendRequest(node, 'POST', '/tenants/bench/collections', { name: `case-${at}` })
       const requests = keys.map((key) => requestBytes('PUT', `${path}/keys/${key}`, { body: `{"data":${value}}` }))
-      await client.send(node, requests)
       if (schema !== null) await sendRequest(node, 'PUT', `${path}/schemas/${schema[0]}`, { schema: schema[1] })
+      await client.send(node, requests)
       measurements.push(underLoad(client, schedule, { ...node, name }, { connections, requests }))
     }
     // Warm up the JIT compiler of the node.

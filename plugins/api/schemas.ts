@@ -230,7 +230,6 @@ async function schemaRoutes (instance: FastifyInstance): Promise<void> {
     if (request.query.consistency === 'linearizable') await raft.readBarrier()
     const tenant = findTenant(request, 'write').name
     const values = boundValuesOf(database.catalog, { then: [{ type: 'put', tenant, collection, key, data: (request.body.data as RawJson).bytes }] })
-    if (schemas.checker.acceptsAtOnce(values)) return { violations: [] }
     return await schemas.checker.check(values, () => !request.socket.destroyed)
   })
 

@@ -2,7 +2,7 @@ import { performance } from 'node:perf_hooks'
 import { matchesPattern } from '../../model/key-pattern.ts'
 import { Problem } from '../../model/problem.ts'
 import { violationsMax, type Violation, type Violations } from '../../model/schema-violation.ts'
-import { Slices } from '../../model/slices.ts'
+import { nextTurn, Slices } from '../../model/slices.ts'
 import type { SchemaRow } from '../../storage/rows/catalog.ts'
 import type { BoundValue } from './bindings.ts'
 import { CodeCache } from './code-cache.ts'
@@ -26,10 +26,22 @@ interface Batch {
   bytes: number
 }
 
+interface InlineValidator {
+  /** Null if the code is too long for the main thread. */
+  validate: Validator | null
+  /** Number of checks in a row that have reached their deadline. */
+  late: number
+  pausedUntil: number
+}
+
 /** Limits of the main thread. The sizes bound the time between two keywords, in which a validator cannot stop. */
 const inline = {
-  valueBytesMax: 16 * 1024, schemaLengthMax: 16 * 1024, codeLengthMax: 256 * 1024, valueMs: 1, turnMs: 4, pauseMs: 1000,
+  valueBytesMax: 16 * 1024, schemaLengthMax: 16 * 1024, codeLengthMax: 256 * 1024, valueMs: 1, turnMs: 4,
 }
+
+/** After this many late checks in a row, the main thread leaves a schema to the workers for `pauseMs`. */
+const lateMax = 4
+const pauseMs = 1000
 
 const quickLaneMs = 250
 const slowLaneMs = 2000
@@ -48,8 +60,7 @@ const jobBytesMax = 256 * 1024
 export class SchemaChecker {
   readonly #options: CheckerOptions
   readonly #lanes: { quick: Lane, slow: Lane }
-  /** `validate` is null if the code is too long for the main thread. */
-  readonly #validators = new CodeCache<{ validate: Validator | null, pausedUntil: number }>(16 * 1024 * 1024)
+  readonly #validators = new CodeCache<InlineValidator>(16 * 1024 * 1024)
   readonly #slowUntil = new WeakMap<SchemaRow, number>()
   /** Time of the checks on the main thread in this turn of the event loop. */
   #spentMs = 0
@@ -87,6 +98,9 @@ export class SchemaChecker {
    * @throws Problem SCHEMA_TOO_SLOW, SCHEMA_CHECKS_BUSY, INVALID_SCHEMA
    */
   async check (values: readonly BoundValue[], isWanted: () => boolean): Promise<Violations> {
+    // A pause of the garbage collector may have used up the time of the last turn.
+    await nextTurn()
+    if (this.acceptsAtOnce(values)) return { violations: [] }
     const found: Array<{ violation: Violation, place: number }> = []
     let isTruncated = false
     for await (const batch of batchesOf(values)) {
@@ -128,10 +142,11 @@ export class SchemaChecker {
     const deadline = now + inline.valueMs
     try {
       const json = parseExactly(data.toString())
-      return json.duplicate === null && entry.validate(json, deadline) === null
+      const isValid = json.duplicate === null && entry.validate(json, deadline) === null
+      entry.late = 0
+      return isValid
     } catch {
-      // One late check can be a pause of the garbage collector, but a slow schema must not use the time of each turn.
-      if (performance.now() > deadline) entry.pausedUntil = deadline + inline.pauseMs
+      if (performance.now() > deadline && ++entry.late >= lateMax) entry.pausedUntil = deadline + pauseMs
       return false
     }
   }
@@ -158,7 +173,7 @@ export class SchemaChecker {
     if (result.result === 'checked' && result.code !== null) {
       const { code } = result
       const validate = code.length <= inline.codeLengthMax ? loadValidator(code) : null
-      this.#validators.set(text, { validate, pausedUntil: 0 }, validate === null ? 0 : code.length)
+      this.#validators.set(text, { validate, late: 0, pausedUntil: 0 }, validate === null ? 0 : code.length)
     }
     return result
   }

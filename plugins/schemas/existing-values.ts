@@ -37,7 +37,6 @@ export async function assertExistingValues (
       truncated = true
       break
     }
-    if (checker.acceptsAtOnce(values)) continue
     const found = await checker.check(values, isWanted)
     violations.push(...found.violations)
     truncated ??= found.truncated

@@ -108,9 +108,8 @@ export class SchemaGuard {
    */
   async dryRun (proposal: WriteProposal, existingSeconds: number): Promise<void> {
     if (proposal.skipsSchemas === true) return
-    const { database, checker } = this.#options
-    const values = boundValuesOf(database.catalog, proposal)
-    if (!checker.acceptsAtOnce(values)) await this.#assertValid(values, () => true)
+    const values = boundValuesOf(this.#options.database.catalog, proposal)
+    if (values.length > 0) await this.#assertValid(values, () => true)
     await this.#assertExistingValues(this.#newSchemasOf(proposal), existingSeconds, () => true)
   }
 

@@ -11,7 +11,7 @@ import { SchemaGuard } from './guard.ts'
 declare module 'fastify' {
   interface FastifyInstance {
     schemas: {
-      checker: Pick<SchemaChecker, 'acceptsAtOnce' | 'check' | 'assertCompiles'>
+      checker: Pick<SchemaChecker, 'check' | 'assertCompiles'>
       /**
        * Checks a write that will not be made. Call it after a read barrier.
        *

@@ -47,7 +47,7 @@ testCases('compares numbers without rounding', [
 ])
 
 testCases('refuses duplicate members', [
-  ['true', ['{"a":{"a":1},"b":[{"a":":"},{"a":"\\":"}]}'], ['{"a":1,"a":1}', '[{"a":1,"\\u0061":2}]', '{"a":{"b":1},"a":1}', '{"__proto__":1,"__proto__":2}']],
+  ['true', ['{"a":{"a":1},"b":[{"a":":"},{"a":"\\":"}]}'], ['{"a":1,"a":1}', '{"a":"\\\\","a":1}', '[{"a":1,"\\u0061":2}]', '{"a":{"b":1},"a":1}', '{"__proto__":1,"__proto__":2}']],
 ])
 
 testCases('treats the members of Object.prototype as names', [

@@ -91,9 +91,12 @@ function isPlainDigit (unit: number): boolean {
 
 /** Returns the position after the closing quote. */
 function endOfString (text: string, start: number): number {
-  let at = start + 1
-  for (let unit; at < text.length && (unit = text.charCodeAt(at)) !== quote;) at += unit === backslash ? 2 : 1
-  return at + 1
+  for (let end = start; (end = text.indexOf('"', end + 1)) !== -1;) {
+    let before = end - 1
+    while (text.charCodeAt(before) === backslash) before--
+    if ((end - before) % 2 === 1) return end + 1
+  }
+  return text.length
 }
 
 function countMembers (value: unknown): number {
