@@ -5,7 +5,7 @@ export interface Job {
   schema: string
   /** One value on each line. */
   values: Uint8Array
-  /** The time for compiling, and again for checking. */
+  /** The time for each step: compiling, checking, finding all faults, and describing them. */
   limitMs: number
   /** True to get the compiled code. */
   wantsCode: boolean

@@ -65,7 +65,7 @@ export class Lane {
 
   async #send (job: Job): Promise<JobResult | null> {
     const ended = new AbortController()
-    const timer = setTimeout(() => ended.abort(), 3 * job.limitMs + graceMs)
+    const timer = setTimeout(() => ended.abort(), 4 * job.limitMs + graceMs)
     const abort = (): void => ended.abort()
     try {
       const worker = this.#worker ??= startWorker(this.#heapMegabytesMax)

@@ -2,7 +2,7 @@ import { performance } from 'node:perf_hooks'
 import { createContext, Script } from 'node:vm'
 import { parentPort } from 'node:worker_threads'
 import type { ErrorObject } from 'ajv'
-import { violationsMax } from '../../model/schema-violation.ts'
+import { violationsMax, type Fault } from '../../model/schema-violation.ts'
 import { CodeCache } from './code-cache.ts'
 import type { Job, JobResult } from './job.ts'
 import { compileSchema } from './validator/compile.ts'
@@ -20,6 +20,9 @@ interface Compiled {
 
 /** Each fault needs memory, so only the first fault of a larger value is reported. */
 const allFaultsLengthMax = 512 * 1024
+
+/** More than `violationsMax`, because Ajv repeats errors. */
+const errorsKeptMax = 1000
 
 const caches = { first: new CodeCache<Compiled>(16 * 1024 * 1024), all: new CodeCache<Compiled>(16 * 1024 * 1024) }
 
@@ -65,18 +68,23 @@ function run ({ schema, values, limitMs, wantsCode }: Job): JobResult {
       if (errors !== null || json.duplicate !== null) invalid.push({ line, json, errors: errors ?? [] })
     }
   })
-  const result: JobResult = { result: 'checked', faults: [], isTruncated: false, code: wantsCode ? code : null }
+  let isTruncated = false
   const end = performance.now() + limitMs
-  for (const { line, json, errors } of invalid) {
-    const room = violationsMax + 1 - result.faults.length
-    if (room <= 0) break
-    const isLarge = lines[line]!.length > allFaultsLengthMax
-    const all = errors.length === 0 ? errors : isLarge ? null : allErrors(schema, json, end)
-    result.isTruncated ||= all === null
-    const faults = [...json.duplicate === null ? [] : [duplicateFault(json)], ...faultsOf(all ?? errors, json, room)]
-    for (const fault of faults) result.faults.push({ line, fault })
+  for (const value of invalid) {
+    if (value.errors.length === 0) continue
+    const all = lines[value.line]!.length > allFaultsLengthMax ? null : allErrors(schema, value.json, end)
+    isTruncated ||= all === null || all.length > errorsKeptMax
+    value.errors = (all ?? value.errors).slice(0, errorsKeptMax)
   }
-  return result
+  const faults: Array<{ line: number, fault: Fault }> = []
+  const describe = (): void => {
+    for (const { line, json, errors } of invalid) {
+      if (json.duplicate !== null) faults.push({ line, fault: duplicateFault(json) })
+      for (const fault of faultsOf(errors, json, violationsMax + 1 - faults.length)) faults.push({ line, fault })
+    }
+  }
+  if (invalid.length > 0) within(limitMs, describe)
+  return { result: 'checked', faults, isTruncated, code: wantsCode ? code : null }
 }
 
 /** Returns null if the search takes until `end`. */

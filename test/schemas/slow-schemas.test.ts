@@ -46,6 +46,12 @@ test('reports only the first violation of a huge value', async (t) => {
   t.strictSame([violationsOf(response), response.body.truncated], [['other k/0 type'], true])
 })
 
+test('describes an error that thousands of alternatives repeat', async (t) => {
+  await setSchema(node, 'slow', 'repeated', { ...doubling('anyOf', integer), $ref: '#/$defs/45' })
+  const response = await put('slow', 'repeated', Object.fromEntries(Array.from({ length: 2000 }, (_, at) => [`k${at}`, 1])))
+  t.strictSame([violationsOf(response), response.body.truncated], [['slow repeated type', 'slow repeated anyOf'], true])
+})
+
 test('lets writes continue after a new schema has failed on an existing value', async (t) => {
   await put('slow', 'stored', 1)
   t.equal((await node.put(`${configOf('slow')}/schemas/stored`, { schema: { $ref: '#' } })).body.code, 'SCHEMA_TOO_SLOW')

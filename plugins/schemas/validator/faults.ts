@@ -9,7 +9,7 @@ const lengthMax = 200
 export function faultsOf (errors: readonly ErrorObject[], json: ExactJson, countMax: number): Fault[] {
   const faults = new Map<string, Fault>()
   for (const { keyword, instancePath, params, message = '', propertyName } of errors) {
-    if (faults.size === countMax) break
+    if (faults.size >= countMax) break
     // `if` only repeats that `then` or `else` has failed. An error of a name is followed by `propertyNames`.
     if (keyword === 'if' || propertyName !== undefined) continue
     const member: string | undefined = params.additionalProperty ?? params.unevaluatedProperty ?? params.propertyName
