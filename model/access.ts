@@ -12,6 +12,8 @@ export interface Grant {
   metrics: boolean
 }
 
+export const allRights: Grant = { read: ['*'], write: ['*'], admin: true, metrics: true }
+
 /** A caller without a token whose rights limit the tokens that it has created. */
 export interface Sponsor {
   source: 'file' | 'certificate' | 'issuer'
@@ -95,6 +97,11 @@ export const secretPrefix = 'cw_'
 
 /** The name of the first administrator's token. */
 export const firstTokenName = 'admin'
+
+/** Returns the token of the first administrator. It does not depend on its creator. */
+export function firstToken (hash: string, creator: string | null, createdAt: number): TokenRecord {
+  return { name: firstTokenName, rights: allRights, hash, expiresAt: null, creator, createdAt }
+}
 
 /** Returns the identity of the callers with this token. */
 export function tokenIdentity (name: string): string {

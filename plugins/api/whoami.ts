@@ -5,7 +5,7 @@ import { Type } from '../../model/schema-type.ts'
 import { problems } from '../http/schemas.ts'
 
 const tenants = (role: string) => Type.Array(Type.String(), {
-  description: `Names of the tenants on which the caller has the \`${role}\` role. It includes their child tenants. \`*\` means all tenants.`,
+  description: `Names or patterns of the tenants on which the caller has the \`${role}\` role. It includes their child tenants. \`*\` means all tenants.`,
 })
 
 const caller = Type.Object({
@@ -17,7 +17,7 @@ const caller = Type.Object({
 }, { examples: [{ identity: 'ann', read: ['acme'], write: ['acme/deployments'], admin: false, metrics: true }] })
 
 const everyone = Type.Object({
-  identities: Type.Array(caller, { description: 'Anonymous callers, followed by all callers in the authentication and policy files of this node.' }),
+  identities: Type.Array(caller, { description: 'Anonymous callers, followed by all callers in the files of this node or with a `user:NAME` rule.' }),
 }, { examples: [{ identities: [{ identity: null, read: [], write: [], admin: false, metrics: true }] }] })
 
 /** Routes for permissions. */
@@ -43,7 +43,8 @@ async function whoami (instance: FastifyInstance): Promise<void> {
     schema: {
       operationId: 'listPermissions',
       summary: 'List the permissions of all callers',
-      description: 'Returns the permissions of each caller as in the files of this node. A caller with a client certificate is listed only if the policy contains its name.',
+      description: 'Returns the permissions that the files of this node and the rules give to each identity in the files. A caller with a client certificate ' +
+        'is listed only if the policy or a rule contains its name. `GET /tokens` and `GET /rules` list the rights of tokens and of the callers of issuers.',
       tags: ['cluster'],
       response: { 200: everyone, ...problems },
     },

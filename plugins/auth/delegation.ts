@@ -1,18 +1,11 @@
-import { randomBytes } from 'node:crypto'
-import { secretPrefix, type Sponsor, type TokenRecord } from '../../model/access.ts'
+import type { Sponsor, TokenRecord } from '../../model/access.ts'
 import { Problem } from '../../model/problem.ts'
 import type { Caller } from './access.ts'
 import type { Permissions } from './permissions.ts'
 import { Rights, type Grant } from './rights.ts'
-import { digestOf } from './tokens.ts'
 
 /** Maximum length of a chain of tokens in which each token has created the next one. */
 export const generationsMax = 8
-
-export function newSecret (): { secret: string, hash: string } {
-  const secret = `${secretPrefix}${randomBytes(32).toString('base64url')}`
-  return { secret, hash: digestOf(secret).toString('hex') }
-}
 
 type Origin = Pick<TokenRecord, 'creator' | 'parent' | 'sponsor'>
 

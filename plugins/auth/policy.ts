@@ -31,7 +31,7 @@ export class Policy {
 /** The policy if there is no policy file: authenticated callers have full access, and anonymous callers have none. */
 export const defaultPolicy = new Policy(noRights, new Map(), allRights)
 
-/** Parses the policy file. docs/operating/access.md describes the format. */
+/** Parses the policy file. docs/operating/access-files.md describes the format. */
 export function parsePolicy (text: string): Parsed<Policy> {
   const reader = new PolicyReader()
   const value = reader.read(text)

@@ -3,7 +3,7 @@ import type { Grant } from '../../model/access.ts'
 import { segmentsMax } from '../../model/names.ts'
 import { intersectPatterns, patternCovers } from '../../model/tenant-pattern.ts'
 
-export type { Grant }
+export { allRights, type Grant } from '../../model/access.ts'
 
 /** Roles that are granted on tenants. */
 export type DataRole = 'read' | 'write'
@@ -92,8 +92,6 @@ export class Rights {
 }
 
 export const noRights: Grant = { read: [], write: [], admin: false, metrics: false }
-
-export const allRights: Grant = { read: ['*'], write: ['*'], admin: true, metrics: true }
 
 export function mergeGrants (a: Grant, b: Grant): Grant {
   return {

@@ -43,9 +43,13 @@ export function settingsEvents (before: Settings, after: Settings): AuditEvent[]
 }
 
 /** The values of the headers and the path of the URL can be secrets. */
-export function hookDetails ({ url, headers, tenant, tag, timeoutMs, onFailure }: Webhook): AuditEvent['details'] & { origin: string } {
-  const origin = /^[^/]*\/\/[^/?#\\]*/.exec(url)?.[0] ?? ''
-  return { origin, headers: Object.keys(headers), tenant, tag, timeoutMs, onFailure }
+function hookDetails ({ url, headers, tenant, tag, timeoutMs, onFailure }: Webhook): AuditEvent['details'] {
+  return { origin: originOf(url), headers: Object.keys(headers), tenant, tag, timeoutMs, onFailure }
+}
+
+/** Does not use `URL`, whose results can differ between versions of Node.js. */
+export function originOf (url: string): string {
+  return /^https?:\/\/[^/?#\\]*/i.exec(url)?.[0] ?? ''
 }
 
 export function memberEvent (before: NodeRecord | undefined, after: NodeRecord): AuditEvent {

@@ -6,6 +6,7 @@ import { expiryKey, requestKey } from '../rows/keys.ts'
 import { decodeRequest } from '../rows/outcomes.ts'
 import { decodeTenantList, tenantListRange } from '../rows/tenant-lists.ts'
 import type { Command, Operation, Outcome } from '../../model/types.ts'
+import type { RestoredAccess } from './access-lines.ts'
 import { decodeLines, type BackupChange, type BackupHeader, type BackupRequest } from './lines.ts'
 import { BackupError } from './members.ts'
 import { putRequest } from './row-writer.ts'
@@ -32,13 +33,14 @@ export class ChangeReplayer {
     return new ChangeReplayer(store, await Database.open(store))
   }
 
-  async write (content: Buffer): Promise<void> {
+  async write (content: Buffer, access: RestoredAccess): Promise<void> {
     const changes: BackupChange[] = []
     const requests: BackupRequest[] = []
     for (const line of decodeLines(content)) {
       if ('change' in line) changes.push(line.change)
       else if ('request' in line) requests.push(line.request)
       else if ('gap' in line) this.#gaps.push(line.gap)
+      else access.add(line)
     }
     const outcomes = await this.#apply(changes.map(commandOf))
     for (const [at, { revision }] of changes.entries()) {

@@ -1,3 +1,4 @@
+import { firstClusterVersion } from '../../model/cluster-version.ts'
 import { Problem } from '../../model/problem.ts'
 import { readU64 } from '../../model/binary.ts'
 import { Slices } from '../../model/slices.ts'
@@ -7,9 +8,10 @@ import { readCatalog, readGaps } from '../read/catalog.ts'
 import { decodeChange, type Scope } from '../rows/change.ts'
 import { changeRange, metaKeys, requestKeyName, requestRows, tenantRange } from '../rows/keys.ts'
 import type { HistoryGap } from '../rows/history-gap.ts'
-import { decodeLostRanges, decodePosition } from '../rows/meta.ts'
+import { decodeLostRanges, decodePosition, readClusterVersion } from '../rows/meta.ts'
 import { decodeRequest } from '../rows/outcomes.ts'
 import { packOutcome } from '../rows/packed-outcome.ts'
+import { accessLines } from './access-lines.ts'
 import { earlierStates } from './earlier-states.ts'
 import {
   backupVersion, encodeChangeLine, encodeLine, type BackupEnd, type BackupHeader,
@@ -35,8 +37,8 @@ export interface Backup {
 }
 
 /**
- * Backs up the database at one revision: tenants, collections, changes, idempotency keys and settings. See
- * docs/internals/backup-format.md.
+ * Backs up the database at one revision: tenants, collections, changes, idempotency keys, settings and access records.
+ * See docs/internals/backup-format.md.
  *
  * The view is released when the caller has read `chunks` or stops reading. A caller that never reads `chunks` must call
  * `discard`.
@@ -85,10 +87,12 @@ async function readHeader (view: View, release: string, since: number | null): P
   const { revision, firstRevision, timestamp, retentionTime, indexedSince } =
     decodePosition(await view.get('meta', metaKeys.applied))
   const settings = await view.get('meta', metaKeys.settings)
+  const clusterVersion = await readClusterVersion(view)
   return {
     version: backupVersion,
     release,
     clusterId: (await view.get('meta', metaKeys.clusterId))?.toString() ?? null,
+    ...(clusterVersion === firstClusterVersion ? {} : { clusterVersion }),
     since,
     revision,
     firstRevision,
@@ -176,7 +180,7 @@ async function * allLines (
     for await (const pieces of earlierStates(view, header, selection, current)) yield { pieces, changes: 0 }
   }
   // A backup of one tenant has no idempotency keys, because the outcome of a write can contain data of other tenants.
-  if (top === null) yield * requestLines(view, 0)
+  if (top === null) yield * clusterLines(view, 0)
 }
 
 async function * newLines (view: View, { revision }: BackupHeader, gaps: HistoryGap[], since: number): Lines {
@@ -185,7 +189,13 @@ async function * newLines (view: View, { revision }: BackupHeader, gaps: History
     const changes = rows.map(({ key, value }) => decodeChange(readU64(key, 0), value))
     yield { pieces: changes.flatMap((change) => encodeChangeLine(change, false)), changes: changes.length }
   }
+  yield * clusterLines(view, since)
+}
+
+/** Returns the lines that belong to no tenant. */
+async function * clusterLines (view: View, since: number): Lines {
   yield * requestLines(view, since)
+  for await (const pieces of accessLines(view, since)) yield { pieces, changes: 0 }
 }
 
 function gapLines (gaps: HistoryGap[]): { pieces: Buffer[], changes: number } {

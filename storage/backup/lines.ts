@@ -1,3 +1,4 @@
+import type { AccessItem } from '../rows/access.ts'
 import type { CollectionRow, Mutation } from '../rows/catalog.ts'
 import { firstPosition } from '../database/new-cluster.ts'
 import { headOf, type Change, type Head, type Scope } from '../rows/change.ts'
@@ -19,6 +20,8 @@ export interface BackupHeader {
   /** The release that created this part. */
   release: string
   clusterId: string | null
+  /** Absent in cluster version 1. */
+  clusterVersion?: number
   /** The part contains the changes after this revision. Null if the part contains all data. */
   since: number | null
   /** Revision of the database at the end of this part. */
@@ -147,7 +150,7 @@ export interface BackupChange {
   isCurrent: boolean
 }
 
-export type BackupLine = { change: BackupChange } | { trimmed: BackupChange } |
+export type BackupLine = { change: BackupChange } | { trimmed: BackupChange } | AccessItem |
   { [Kind in keyof Lines]: { [K in Kind]: Lines[Kind] } }[keyof Lines]
 
 /** Decodes all lines in the content of a gzip member. */

@@ -1,44 +1,62 @@
+import { supportedClusterVersion } from '../../model/cluster-version.ts'
 import type { Store } from '../rows/store.ts'
 import { startNewCluster, type NewCluster } from '../database/new-cluster.ts'
+import { takeOver, type TakenOver, type TakeOverOptions } from '../database/take-over.ts'
 import { metaKeys } from '../rows/keys.ts'
-import { checkFormat, decodePosition } from '../rows/meta.ts'
+import { checkFormat, decodePosition, formatOf } from '../rows/meta.ts'
+import { RestoredAccess } from './access-lines.ts'
 import { ChangeReplayer } from './change-replayer.ts'
 import { positionOf, type BackupHeader } from './lines.ts'
+import { BackupError } from './members.ts'
 import type { BackupItem } from './read.ts'
 import { RowWriter } from './row-writer.ts'
 
 export interface RestoredCluster extends NewCluster {
   /** Set if the backup contains only this tenant and its child tenants. */
   tenant: BackupHeader['tenant']
+  taken: TakenOver
+}
+
+export interface RestoreOptions extends TakeOverOptions {
+  /** Milliseconds since 1970. */
+  now?: number
+  /** False if only the current values are needed, which is faster. */
+  hasPast?: boolean
 }
 
 /**
  * Restores a backup into an empty store, as the data of a new cluster. The first part contains all data and is written
  * as rows. The later parts contain only changes, which are applied again.
  *
- * @param options.now milliseconds since 1970
- * @param options.hasPast false if only the current values are needed, which is faster
  * @throws BackupError, and the error of the store. After an error, the store is unusable.
  */
 export async function restoreBackup (
-  store: Store, items: AsyncIterable<BackupItem>, { now = Date.now(), hasPast = true } = {}
+  store: Store, items: AsyncIterable<BackupItem>, { now = Date.now(), hasPast = true, ...options }: RestoreOptions = {}
 ): Promise<RestoredCluster> {
   await checkFormat(store)
   let last: BackupHeader | null = null
   let replayer: ChangeReplayer | null = null
   let writer: RowWriter | ChangeReplayer | null = null
+  const access = new RestoredAccess()
   for await (const item of items) {
     if (item.kind === 'header') {
       last = item.header
+      assertSupported(last)
+      access.startPart()
       writer = last.since === null ? new RowWriter(store, last, hasPast) : replayer ??= await ChangeReplayer.open(store)
     } else if (item.kind === 'lines') {
-      await writer!.write(item.content)
+      await writer!.write(item.content, access)
     } else {
       await writer!.finish(item.header)
     }
   }
-  const { settings, lostRanges, tenant, revision } = last!
+  const { settings, lostRanges, tenant, revision, clusterVersion } = last!
   const batch = store.batch()
+  access.write(batch)
+  if (clusterVersion !== undefined) {
+    batch.put('meta', metaKeys.format, Buffer.from(String(formatOf(clusterVersion))))
+    batch.put('meta', metaKeys.clusterVersion, Buffer.from(String(clusterVersion)))
+  }
   if (settings !== null) batch.put('meta', metaKeys.settings, Buffer.from(JSON.stringify(settings)))
   // If the backup contains only one tenant, a reader of all tenants must start again. All earlier revisions therefore
   // count as lost.
@@ -48,6 +66,12 @@ export async function restoreBackup (
   const position = { ...positionOf(last!), hasUsage, indexedSince }
   const started = startNewCluster(batch, position, ranges, now)
   await batch.write()
-  await store.flush()
-  return { ...started, tenant }
+  return { ...started, tenant, taken: await takeOver(store, options, now) }
+}
+
+/** This release would ignore the lines of a later cluster version, and they can contain restrictions. */
+function assertSupported ({ clusterVersion = 0, release }: BackupHeader): void {
+  if (clusterVersion <= supportedClusterVersion) return
+  throw new BackupError('BACKUP_VERSION', `the backup has cluster version ${clusterVersion}, but this release supports only version ` +
+    `${supportedClusterVersion}. Use release ${release} or later.`)
 }

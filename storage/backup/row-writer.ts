@@ -10,6 +10,7 @@ import { encodePosition, type Position } from '../rows/meta.ts'
 import { encodeRequest } from '../rows/outcomes.ts'
 import { unpackOutcome } from '../rows/packed-outcome.ts'
 import { encodeTrimmedVersion } from '../rows/versions.ts'
+import type { RestoredAccess } from './access-lines.ts'
 import {
   decodeLines, positionOf, type BackupChange, type BackupCollection, type BackupHeader, type BackupRequest,
   type BackupTenant,
@@ -33,7 +34,7 @@ export class RowWriter {
     this.#header = header
   }
 
-  async write (content: Buffer): Promise<void> {
+  async write (content: Buffer, access: RestoredAccess): Promise<void> {
     const batch = this.#store.batch()
     for (const line of decodeLines(content)) {
       if ('change' in line) this.#change(batch, line.change)
@@ -43,6 +44,7 @@ export class RowWriter {
       else if ('trimmed' in line) putTrimmed(batch, line.trimmed)
       else if ('undo' in line) batch.put('history', catalogRevisionKey(line.undo.revision), json(line.undo.mutations))
       else if ('request' in line) putRequest(batch, line.request)
+      else access.add(line)
     }
     // This write continues while the next lines are decoded.
     await this.#writing

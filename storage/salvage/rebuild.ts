@@ -1,6 +1,7 @@
 import { readU64 } from '../../model/binary.ts'
 import { decodeCollectionUpdate } from '../../model/collection-update.ts'
 import { updatedCollection, type CollectionRow, type TenantRow } from '../rows/catalog.ts'
+import { accessRows, auditRows } from '../rows/access.ts'
 import type { Batch, Family, Row, Store } from '../rows/store.ts'
 import { dataOf, decodeChange, headOf, timestampOf, type Change } from '../rows/change.ts'
 import { putChange } from '../rows/change-rows.ts'
@@ -12,9 +13,9 @@ import { valueRevision } from '../rows/value.ts'
 import { readableRows } from './readable-rows.ts'
 
 /**
- * Copies everything readable from a damaged store to an empty one: settings, tenants, collections, changes and values.
- * Each value is stored up to three times: in the history, in the feed of its tenant, and by key. The result contains
- * the newest readable copy.
+ * Copies everything readable from a damaged store to an empty one: settings, access records, catalog, changes and
+ * values. Each value is stored up to three times: in the history, in the feed of its tenant, and by key. The result
+ * contains the newest readable copy.
  *
  * In a damaged store, some column families can be newer than others. The copy therefore contains only rows up to the
  * stored position, so that the following log entries can be applied to it.
@@ -58,7 +59,11 @@ export async function rebuild (damaged: Store, to: Store, onRead: (rows: number)
       }
     })
   }
-  for await (const rows of rowsOf('catalog')) catalog.addRows(rows, revisionMax)
+  for await (const rows of rowsOf('catalog')) {
+    catalog.addRows(rows, revisionMax)
+    const access = rows.filter(({ key }) => isInRange(key, accessRows) || isInRange(key, auditRows))
+    await write(to, (batch) => { for (const { key, value } of access) batch.put('catalog', key, value) })
+  }
   catalog.removeDuplicates()
   const lostCollections = await removeOrphans(to, catalog)
   if (lostCollections > 0) damage.push(`database: ${lostCollections} collections have no name, so their values were left out`)

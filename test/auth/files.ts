@@ -15,7 +15,7 @@ export function basic (name: string, password = name): { authorization: string }
 
 /** Returns the test token of an identity. */
 export function tokenOf (name: string): string {
-  return `${name}-${'0123456789'.repeat(3)}`
+  return `${name.replaceAll(':', '.')}-${'0123456789'.repeat(3)}`
 }
 
 export function bearer (name: string): { authorization: string } {

@@ -7,9 +7,10 @@ import { ExplainedError } from '../../../model/explained-error.ts'
 import { confirm } from '../terminal/confirm.ts'
 import { withProgress } from '../terminal/progress.ts'
 import { saveReadableData } from './salvage.ts'
+import { addTakeOverOptions, prepareTakeOver, warnIfOpen, type TakeOverFlags } from './take-over.ts'
 import { explainStartFailure } from '../failures/start-failure.ts'
 
-interface Options {
+interface Options extends TakeOverFlags {
   dataDir: string
   dryRun?: true
   yes?: true
@@ -17,7 +18,7 @@ interface Options {
 }
 
 export default function recover (command: Command): void {
-  command
+  addTakeOverOptions(command)
     .description('Turns the data of a stopped node into a new cluster, after a majority of the voters is lost for good.')
     .requiredOption('--data-dir <dir>', 'Data directory of the stopped node')
     .option('--dry-run', 'Print what the directory contains, and change nothing')
@@ -38,7 +39,7 @@ Examples:
     })
 }
 
-async function run ({ dataDir, dryRun, yes, salvage }: Options): Promise<void> {
+async function run ({ dataDir, dryRun, yes, salvage, ...flags }: Options): Promise<void> {
   if (salvage !== undefined) return await saveReadableData(dataDir, salvage)
   const recovery = await ClusterRecovery.open(dataDir)
   try {
@@ -51,7 +52,11 @@ async function run ({ dataDir, dryRun, yes, salvage }: Options): Promise<void> {
     }
     const task = { label: 'applying', unit: 'log entries', total: survivor?.unapplied ?? null }
     let applied = 0
-    stdout.write(nextSteps(await withProgress(task, (update) => recovery.run((entries) => update(applied += entries)))))
+    const takeOver = prepareTakeOver(flags)
+    const recovered = await withProgress(task, (update) => (
+      recovery.run((entries) => update(applied += entries), Date.now(), takeOver.options)))
+    stdout.write(nextSteps(recovered, takeOver.describe(recovered.taken)))
+    warnIfOpen(recovered.taken)
   } finally {
     await recovery.close()
   }
@@ -74,6 +79,8 @@ function consequences ({ nodeId, members, logProblem }: Survivor): string {
 This command starts a new cluster with the data of this node:
 
 - Clients lose all writes that this node has not received, even if the old cluster acknowledged them.
+- The new cluster keeps the tokens and hooks of this node, unless you add --without-tokens or --without-hooks. A token
+  works again if this node has missed its revocation.
 ${logProblem === null ? '' : '- Clients lose all writes in the unusable part of the log.\n'}\
 ${others.length === 0 ? '' : `- The new cluster does not contain these members. Never start them with their old data again:\n${others.join('')}`}\
 
@@ -83,10 +90,10 @@ if the terms are equal.
 `
 }
 
-function nextSteps ({ clusterId, restored, revision, oldFiles }: RecoveredCluster): string {
+function nextSteps ({ clusterId, restored, revision, oldFiles }: RecoveredCluster, taken: string): string {
   return `
 The data up to revision ${restored} is now the cluster ${clusterId}. New changes start after revision ${revision}.
-
+${taken}
 1. Start this node.
 2. Start the other nodes with empty data directories and CHANGEWELL_JOIN, so that they join this node.
 3. When the new cluster works, delete the log and the node id of the old cluster: ${oldFiles}

@@ -11,15 +11,16 @@ import { useBackup } from '../transfer/backup-source.ts'
 import { useInput } from '../transfer/use-input.ts'
 import { completeBytes, readWithProgress } from '../transfer/backup-input.ts'
 import { explainPathFailure } from '../failures/path-failure.ts'
+import { addTakeOverOptions, prepareTakeOver, warnIfOpen, type TakeOverFlags } from './take-over.ts'
 
-interface Options extends ApplyOptions {
+interface Options extends ApplyOptions, TakeOverFlags {
   dataDir?: string
   tenant?: string
   as?: string
 }
 
 export default function restore (command: Command): void {
-  addApplyOptions(command)
+  addTakeOverOptions(addApplyOptions(command))
     .description('Creates the data directory of a new cluster from a backup, or restores one tenant in a running cluster. ' +
       'If the command is interrupted, run it again.')
     .argument('<file>', 'Backup file, or - for standard input')
@@ -30,6 +31,7 @@ export default function restore (command: Command): void {
     .addHelpText('after', `
 Examples:
   changewell restore monday.backup --data-dir data
+  changewell restore monday.backup --data-dir copy --without-tokens --without-hooks
   changewell restore monday.backup --tenant acme --delete --dry-run
   changewell restore monday.backup --tenant acme --as acme-monday
   ssh backup-host cat monday.backup | changewell restore - --data-dir data`)
@@ -37,22 +39,26 @@ Examples:
 
 async function run (path: string, { dataDir, tenant, as, ...options }: Options, command: Command): Promise<void> {
   if (tenant !== undefined && dataDir === undefined) {
+    if (options.withoutTokens || options.withoutHooks) command.error('--without-tokens and --without-hooks require --data-dir')
     return useInput(path, (file, name) => useBackup(file, name, { tenant, as }, (source) => apply(source, options)))
   }
   if (tenant !== undefined || dataDir === undefined) command.error('set either --data-dir or --tenant')
   if (as !== undefined || options.dryRun || options.delete) command.error('--as, --dry-run and --delete require --tenant')
-  await restoreCluster(path, dataDir)
+  await restoreCluster(path, dataDir, options)
 }
 
-async function restoreCluster (path: string, dataDir: string): Promise<void> {
+async function restoreCluster (path: string, dataDir: string, flags: TakeOverFlags): Promise<void> {
+  const { options, describe } = prepareTakeOver(flags)
   const bytes = await bytesOf(path)
   try {
-    const { clusterId, restored, revision, tenant } = await createDataDirectory(dataDir, (store) => (
-      readWithProgress('restoring', path, bytes, (chunks) => restoreBackup(store, readBackup(chunks)))))
+    const { clusterId, restored, revision, tenant, taken } = await createDataDirectory(dataDir, (store) => (
+      readWithProgress('restoring', path, bytes, (chunks) => restoreBackup(store, readBackup(chunks), options))))
     const content = tenant === undefined ? 'all data' : `only tenant ${tenant.name}, because the backup contains no other tenants,`
     stdout.write(`Restored ${content} up to revision ${restored} as cluster ${clusterId}. New changes start after revision ${revision}.\n` +
+      describe(taken) +
       `Start the first node: CHANGEWELL_DATA_DIR=${dataDir} changewell serve\n` +
       'Then start the other nodes with empty data directories and CHANGEWELL_JOIN, so that they join.\n')
+    warnIfOpen(taken)
   } catch (error) {
     throw explainPathFailure(error, error instanceof BackupError ? path : dataDir)
   }

@@ -51,6 +51,9 @@ async function copyReadableData (dataDir: string, path: string): Promise<void> {
       })))
     const report = isPrinted ? stderr : stdout
     report.write(`Saved ${keys.toLocaleString('en-GB')} keys up to revision ${revision} in ${path}.\n`)
+    if (database.access.isEnabled) {
+      report.write('The file contains no tokens, rules or issuers. Before you load it into a new cluster, run: changewell auth enable\n')
+    }
     if (damage.length === 0) return
     throw new ExplainedError(`the saved data can be incomplete, because parts of the directory are damaged:${damagedParts}`, incompleteExitCode)
   } finally {

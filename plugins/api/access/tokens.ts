@@ -1,12 +1,12 @@
 import type { FastifyInstance, FastifyRequest } from 'fastify'
 import type { TypeBoxTypeProvider } from '@fastify/type-provider-typebox'
 import type { Static } from 'typebox'
-import { firstTokenName, tokenIdentity, type TokenRecord } from '../../../model/access.ts'
+import { allRights, firstToken, firstTokenName, tokenIdentity, type TokenRecord } from '../../../model/access.ts'
 import { Problem } from '../../../model/problem.ts'
 import { Type } from '../../../model/schema-type.ts'
 import { Slices } from '../../../model/slices.ts'
-import { Delegation, newSecret } from '../../auth/delegation.ts'
-import { allRights } from '../../auth/rights.ts'
+import { Delegation } from '../../auth/delegation.ts'
+import { newSecret } from '../../auth/secret.ts'
 import { rejectConditions } from '../../http/checks.ts'
 import { consistency, missing, problems } from '../../http/schemas.ts'
 import { grantOf, newRights, renderRights, rights } from './rights.ts'
@@ -78,10 +78,7 @@ export function tokenRoutes (instance: FastifyInstance): void {
     const change = await app.changeAccess(request, () => {
       if (database.access.isEnabled) throw new Problem('AUTH_ALREADY_ENABLED', {})
       if (access.isOn) delegationOf(request).assertHas(allRights)
-      const { identity: creator } = access.of(request)
-      const createdAt = permissions.lease.now
-      const first = { name: firstTokenName, rights: allRights, hash, expiresAt: null, creator, createdAt }
-      return { action: 'auth-enable', token: first }
+      return { action: 'auth-enable', token: firstToken(hash, access.of(request).identity, permissions.lease.now) }
     })
     return reply.code(201).send({ ...render(change.token), secret })
   })

@@ -31,7 +31,7 @@ export function backupRoute (instance: FastifyInstance, downloads: Downloads, { 
     schema: {
       operationId: 'getBackup',
       summary: 'Download a backup',
-      description: 'Returns all data with its history, idempotency keys and settings, for `changewell restore`. The response is a gzip file ' +
+      description: 'Returns all data with its history, idempotency keys, settings, access records and audit log, for `changewell restore`. The response is a gzip file ' +
         'with JSON lines. A backup is complete only if its last line has the field `end`. `changewell backup` downloads and verifies a backup.',
       tags: ['cluster'],
       produces: ['application/gzip'],

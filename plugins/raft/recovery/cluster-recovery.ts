@@ -5,6 +5,7 @@ import { makeDirectory, syncDirectory, writeDurably } from '../../../storage/eng
 import { openRocksStore } from '../../../storage/engine/rocksdb.ts'
 import type { Store } from '../../../storage/rows/store.ts'
 import { firstPosition, newClusterId, startNewCluster, type NewCluster } from '../../../storage/database/new-cluster.ts'
+import { takeOver, type TakenOver, type TakeOverOptions } from '../../../storage/database/take-over.ts'
 import { metaKeys } from '../../../storage/rows/keys.ts'
 import { decodeLostRanges, decodePosition } from '../../../storage/rows/meta.ts'
 import { DataDirectoryError, exists, readIfPresent } from '../data-directory.ts'
@@ -34,6 +35,7 @@ interface Plan {
 export interface RecoveredCluster extends NewCluster {
   /** The directory with the log and the node id of the old cluster. */
   oldFiles: string
+  taken: TakenOver
 }
 
 /**
@@ -109,7 +111,9 @@ export class ClusterRecovery {
    * @param onApplied called with the number of applied log entries
    * @param now milliseconds since 1970
    */
-  async run (onApplied: (entries: number) => void = () => {}, now = Date.now()): Promise<RecoveredCluster> {
+  async run (
+    onApplied: (entries: number) => void = () => {}, now = Date.now(), options: TakeOverOptions = {}
+  ): Promise<RecoveredCluster> {
     const { clusterId, committed, last } = this.#plan
     const marker = join(this.#dataDir, markerName)
     const oldFiles = oldFilesOf(this.#dataDir, this.#plan)
@@ -125,10 +129,11 @@ export class ClusterRecovery {
       convert: (command) => renumber(command, restored, revision), onApplied,
     })
     await this.#database.flush()
+    const taken = await takeOver(this.#store, options, now)
     await createRaftState(this.#dataDir, this.#database.applied)
     await rm(marker)
     await syncDirectory(this.#dataDir)
-    return { clusterId, restored, revision: this.#database.revision, oldFiles }
+    return { clusterId, restored, revision: this.#database.revision, oldFiles, taken }
   }
 
   async close (): Promise<void> {
