@@ -1,0 +1,52 @@
+import t from 'tap'
+import { files, tokenOf } from '../../auth/files.ts'
+import { withSecret } from '../../auth/secured.ts'
+import { matches } from '../../support/matches.ts'
+import { startNode } from '../../support/node.ts'
+import { run, type CommandResult } from '../command.ts'
+
+const node = await startNode(t)
+const enabled = await run(t, ['auth', 'enable', '--url', node.url])
+const as = (secret: string, line: string, url = node.url): Promise<CommandResult> => run(t, line.split(' '), { CHANGEWELL_URL: url, CHANGEWELL_TOKEN: secret.trim() })
+const admin = enabled.stdout
+const onlySecret = /^cw_[\w-]{43}\n$/
+
+t.test('prints the first token once', async (t) => {
+  matches(t, admin, onlySecret)
+  matches(t, await run(t, ['auth', 'enable', '--url', node.url]), { code: 1, stdout: '', stderr: /already on/ })
+})
+
+t.test('creates, lists, rotates and revokes a token', async (t) => {
+  const created = await as(admin, 'tokens create deploy --write acme/staging --read acme --expires 90d')
+  matches(t, created, { code: 0, stdout: onlySecret, stderr: /expires at 20/ })
+  const { createdAt, expiresAt } = node.app.database.access.tokens.get('deploy')!
+  t.equal(expiresAt! - createdAt, 90 * 86_400_000)
+  t.match((await as(created.stdout, 'tokens')).stdout, /^deploy\ttoken:admin\t20\S+Z\t20\S+Z\tread acme; write acme\/staging\n$/)
+  matches(t, await as(admin, 'tokens rotate deploy --overlap 1d'), { stdout: onlySecret, stderr: /previous secret works until/ })
+  matches(t, await as(admin, 'tokens revoke deploy'), { code: 0, stdout: 'revoked deploy\n' })
+})
+
+t.test('explains missing rights and invalid durations', async (t) => {
+  matches(t, await as(admin, 'tokens create web'), { code: 2, stderr: /at least one of --read/ })
+  matches(t, await as(admin, 'tokens create web --admin --expires 90'), { code: 2, stderr: /such as 30m, 12h or 90d/ })
+})
+
+t.test('changes rules, and shows the audit log', async (t) => {
+  const row = 'group:corp:developers\tread *; write */staging\n'
+  t.equal((await as(admin, 'rules set group:corp:developers --read * --write */staging')).stdout, row)
+  t.equal((await as(admin, 'rules')).stdout, row)
+  t.equal((await as(admin, 'rules delete group:corp:developers')).code, 0)
+  t.match((await as(admin, 'audit --limit 2')).stdout, /^20\S+Z\ttoken:admin\trule-delete\tgroup:corp:developers\t\{.*\}\n.*\trule-set\t.*\n$/)
+})
+
+t.test('replaces a lost token with the help of a token file', async (t) => {
+  const { dataDir } = node.app.config
+  const service = (await node.post('/tokens', { name: 'service', read: ['*'] }, withSecret(admin.trim()))).body.secret
+  await node.app.close()
+  const withFile = await startNode(t, { dataDir, ...files(t, { tokens: ['rescue'] }).config })
+  const { stdout } = await as(tokenOf('rescue'), 'tokens rotate admin --overlap 0', withFile.url)
+  await withFile.app.close()
+  const restarted = await startNode(t, { dataDir })
+  const statuses = [stdout, service, admin, tokenOf('rescue')].map(async (secret) => (await restarted.get('/tenants', withSecret(secret.trim()))).status)
+  t.strictSame(await Promise.all(statuses), [200, 200, 401, 401])
+})
