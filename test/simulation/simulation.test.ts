@@ -16,6 +16,7 @@ t.test('keeps all invariants under faults and recovers afterwards', async (t) =>
   }
   t.strictSame(failed, [], 'no violations')
   t.ok(counts.all.reverts! > 0, 'some writes were reverts')
+  t.ok(counts.all['access changes']! > 0, 'some runs changed tokens')
   t.strictSame(faultKinds.filter((kind) => counts.all[kind] === undefined), [], 'every kind of fault occurred')
 })
 

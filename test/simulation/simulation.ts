@@ -13,6 +13,7 @@ import { Counts } from './environment/counts.ts'
 import { Trace, type Environment } from './environment/environment.ts'
 import { Events } from './environment/events.ts'
 import { planOf } from './environment/plan.ts'
+import { changeAccess } from './faults/access-changes.ts'
 import { Faults } from './faults/faults.ts'
 import { Operator } from './faults/operator.ts'
 import { Cluster } from './nodes/cluster.ts'
@@ -76,6 +77,7 @@ async function run (env: Environment): Promise<Result['violation']> {
     auditor.start()
     const operator = new Operator(env, cluster)
     operator.start()
+    if (env.plan.changesAccess) changeAccess(env, cluster)
     const faults = new Faults(env, cluster)
     faults.start()
     let recovery: Recovery | undefined

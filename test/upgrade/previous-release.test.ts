@@ -39,6 +39,9 @@ t.test('keeps the way back open while CHANGEWELL_CLUSTER_VERSION_MAX is set', { 
   const { code, stderr } = await runProgram(t, program(), ['status', '--url', node.url])
   t.equal(code, 0)
   t.match(stderr, `from cluster version 1 to 2 is not complete.\nNode node-1 (${node.id}) supports only version 1.`)
+  const refused = await runProgram(t, program(), ['auth', 'enable', '--url', node.url])
+  t.match(refused.stderr, /needs cluster version 2/)
+  t.equal((await node.call('PUT', '/cluster/settings', { historyDays: 7 })).status, 200)
   await node.kill('SIGKILL')
 
   await restartWith(node, old)

@@ -51,6 +51,7 @@ export async function rollingUpgrade (t: Test, release: string): Promise<void> {
   const waiting = { clusterVersion: 1, to: 2, waitsFor: [[a.id, a.name, 1], [c.id, c.name, 1]] }
   t.strictSame(await upgradeAt(b), waiting, 'a new node reports the upgrade')
   t.strictSame(await upgradeAt(a), waiting, 'the command also detects the upgrade through an old node')
+  t.equal((await b.call('POST', '/auth/enable', {})).body.code, 'CLUSTER_VERSION_TOO_LOW', 'old nodes would stay open')
 
   await c.kill()
   await makeLeader(b)

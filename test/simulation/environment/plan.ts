@@ -2,6 +2,8 @@ import type { Random } from '../../support/random.ts'
 
 /** All parameters of a simulation, derived from its seed. Times are in microseconds of virtual time. */
 export interface Plan {
+  /** True if an administrator changes tokens, rules and issuers. */
+  changesAccess: boolean
   voters: number
   learners: number
   clients: number
@@ -77,7 +79,12 @@ export interface Plan {
 const receiptsEvery = 8
 
 export function planOf (random: Random, seed: number): Plan {
-  const plan = { ...anyPlan(random), receipts: seed % receiptsEvery === 0, pendingValuesMax: seed % 4 === 3 ? 3 : 0 }
+  const plan = {
+    ...anyPlan(random),
+    receipts: seed % receiptsEvery === 0,
+    pendingValuesMax: seed % 4 === 3 ? 3 : 0,
+    changesAccess: seed % 20 === 7,
+  }
   return random.chance(0.25) ? leaderAttackPlan(plan, random) : plan
 }
 
@@ -99,7 +106,7 @@ function leaderAttackPlan (plan: Plan, random: Random): Plan {
   }
 }
 
-function anyPlan (random: Random): Omit<Plan, 'receipts' | 'pendingValuesMax'> {
+function anyPlan (random: Random): Omit<Plan, 'receipts' | 'pendingValuesMax' | 'changesAccess'> {
   const limit = (small: number): number => random.weighted([[2, 1_000_000], [1, small], [1, 1]])
   const weight = (): number => random.weighted([[1, 0], [2, 1], [1, 4]])
   const electionTicks = random.between(4, 10)
