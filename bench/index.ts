@@ -11,6 +11,7 @@ const suites: Record<string, () => Promise<(options: SuiteOptions) => Promise<vo
   'cluster-profile': async () => (await import('./suites/profile.ts')).clusterProfile,
   locks: async () => (await import('./suites/locks.ts')).locks,
   schemas: async () => (await import('./suites/schemas.ts')).schemas,
+  identity: async () => (await import('./suites/identity.ts')).identity,
   lifecycle: async () => (await import('./suites/lifecycle.ts')).lifecycle,
   history: async () => (await import('./suites/history.ts')).history,
   clients: async () => (await import('./suites/clients.ts')).clients,
@@ -29,7 +30,7 @@ Suites: ${Object.keys(suites).join(', ')} (default: single-node)
 
   --quick      run fewer and shorter rounds, and do not update bench/results
   --dist DIR   measure this build instead of building the project
-  --records N  number of records for the suites lifecycle, history, clients, scale and long-history (default: 100000)
+  --records N  number of records for the suites identity, lifecycle, history, clients, scale and long-history (default: 100000)
   --help       print this help
 `
 

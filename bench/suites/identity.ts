@@ -1,0 +1,82 @@
+import { writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { Client } from '../load-generator/client.ts'
+import { requestBytes } from '../load-generator/request.ts'
+import { underLoad, type LoadSample } from '../measure/load-section.ts'
+import { describeMachine } from '../measure/machine.ts'
+import { median } from '../measure/quantile.ts'
+import { fullSchedule, inRounds, quickSchedule } from '../measure/rounds.ts'
+import { shown, times } from '../report/numbers.ts'
+import { sendRequest, type BenchServer } from '../servers/bench-server.ts'
+import { startChangewell } from '../servers/changewell.ts'
+import { keys, value, withDataFolder, type SuiteOptions } from './setup.ts'
+
+const connections = 64
+const readKeys = keys.slice(0, 1000)
+
+/** A node, and the bearer token of its requests. */
+interface Caller {
+  node: BenchServer
+  token: string
+}
+
+/** Measures whether the number of tokens affects the cost of a request. */
+export async function identity ({ dist, quick, records, print }: SuiteOptions): Promise<void> {
+  await withDataFolder(async (folder) => {
+    const client = new Client()
+    const many = quick ? Math.ceil(records / 10) : records
+    const withTokens = async (count: number): Promise<Caller> => (
+      addTokens(client, await startChangewell({ dist, dataDir: join(folder, `tokens-${count}`) }), count))
+    const callers: Record<string, Caller> = {
+      '10 tokens': await withTokens(10),
+      [`${many.toLocaleString('en-GB')} tokens`]: await withTokens(many),
+    }
+    const schedule = quick ? quickSchedule : fullSchedule
+    const rows: string[] = []
+    for (const [path, query] of [['fast path', ''], ['Fastify', '?consistency=local']]) {
+      const load = ([name, { node, token }]: [string, Caller]) => underLoad(client, schedule, { ...node, name }, {
+        connections,
+        requests: readKeys.map((key) => requestBytes('GET', `/tenants/bench/collections/values/keys/${key}${query}`, { headers: bearer(token) })),
+      })
+      const measurements = Object.entries(callers).map(load)
+      // Warm up the JIT compiler of the nodes.
+      for (const { measure } of measurements) await measure()
+      const samples = await inRounds(measurements, schedule.rounds)
+      for (const [name, list] of samples) rows.push(row(`${name} | ${path}`, list, samples.get('10 tokens')!))
+    }
+    const page = [
+      '# Identity', '',
+      `Measured with \`npm run bench -- identity\`: reads of single keys from one node over ${connections} connections.`, '',
+      '| credentials | path | CPU µs per read, median | CPU relative to 10 tokens, median (min to max) |',
+      '| :-- | :-- | --: | --: |', ...rows, '',
+      'Machine:', '', ...(await describeMachine(folder)).map((line) => `- ${line}`), '',
+    ].join('\n')
+    print(page)
+    if (quick) return
+    await writeFile('bench/results/identity.md', page)
+    print('written to bench/results/identity.md')
+  })
+}
+
+function bearer (token: string): Record<string, string> {
+  return { authorization: `Bearer ${token}` }
+}
+
+/** Writes the keys, switches authentication on, and creates tokens until the node has `count` of them. */
+async function addTokens (client: Client, node: BenchServer, count: number): Promise<Caller> {
+  await client.send(node, readKeys.map((key) => node.put(key, value)))
+  const { secret } = JSON.parse(await sendRequest(node, 'POST', '/auth/enable', {})) as { secret: string }
+  const bodyOf = (name: string): string => JSON.stringify({ name, read: ['bench'], expiresSeconds: 86_400 })
+  await client.send(node, Array.from({ length: Math.max(1, count - 2) }, (_, at) => (
+    requestBytes('POST', '/tokens', { body: bodyOf(`token-${at}`), headers: bearer(secret) }))))
+  const response = await fetch(`http://127.0.0.1:${node.port}/tokens`, {
+    method: 'POST', headers: { ...bearer(secret), 'content-type': 'application/json' }, body: bodyOf('reader'),
+  })
+  return { node, token: (await response.json() as { secret: string }).secret }
+}
+
+function row (name: string, list: LoadSample[], baselines: LoadSample[]): string {
+  const ratios = list.map(({ cpuMicros }, round) => cpuMicros / baselines[round]!.cpuMicros)
+  const range = `${shown(Math.min(...ratios))} to ${shown(Math.max(...ratios))}`
+  return `| ${name} | ${shown(median(list.map(({ cpuMicros }) => cpuMicros)))} | ${times(median(ratios))} (${range}) |`
+}
