@@ -22,6 +22,8 @@ import { RevisionSet } from './revision-set.ts'
 export interface BackupOptions {
   /** The version of this program. */
   release: string
+  /** True if this node requires authentication. */
+  isSecured?: boolean
   /** Back up only this tenant and its child tenants. A name or an id. */
   tenant?: string | undefined
   /** Back up only the changes after the end of an existing backup. */
@@ -45,12 +47,15 @@ export interface Backup {
  *
  * @throws Problem TENANT_NOT_FOUND, BACKUP_OTHER_CLUSTER, BACKUP_OUTDATED, REVISION_AHEAD
  */
-export async function createBackup (view: View, { release, tenant, continued = null }: BackupOptions): Promise<Backup> {
+export async function createBackup (
+  view: View, { release, tenant, continued = null, isSecured = false }: BackupOptions
+): Promise<Backup> {
   try {
     const catalog = await readCatalog(view)
     const top = tenant === undefined ? null : catalog.tenant(tenant)
     if (tenant !== undefined && top === null) throw new Problem('TENANT_NOT_FOUND', { tenant })
     const header = await readHeader(view, release, continued?.revision ?? null)
+    if (isSecured) header.secured = true
     if (top !== null) header.tenant = { id: String(top.id), name: top.name }
     const gaps = [...(await readGaps(view)).values()]
     if (continued !== null) assertContinues(header, gaps, continued)

@@ -22,6 +22,8 @@ export interface BackupHeader {
   clusterId: string | null
   /** Absent in cluster version 1. */
   clusterVersion?: number
+  /** Set if the node required authentication, also if only its files did. */
+  secured?: true
   /** The part contains the changes after this revision. Null if the part contains all data. */
   since: number | null
   /** Revision of the database at the end of this part. */

@@ -15,6 +15,8 @@ export interface RestoredCluster extends NewCluster {
   /** Set if the backup contains only this tenant and its child tenants. */
   tenant: BackupHeader['tenant']
   taken: TakenOver
+  /** See `BackupHeader.secured`. */
+  wasSecured: boolean
 }
 
 export interface RestoreOptions extends TakeOverOptions {
@@ -66,7 +68,7 @@ export async function restoreBackup (
   const position = { ...positionOf(last!), hasUsage, indexedSince }
   const started = startNewCluster(batch, position, ranges, now)
   await batch.write()
-  return { ...started, tenant, taken: await takeOver(store, options, now) }
+  return { ...started, tenant, wasSecured: last!.secured === true, taken: await takeOver(store, options, now) }
 }
 
 /** This release would ignore the lines of a later cluster version, and they can contain restrictions. */

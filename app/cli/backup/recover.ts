@@ -7,7 +7,7 @@ import { ExplainedError } from '../../../model/explained-error.ts'
 import { confirm } from '../terminal/confirm.ts'
 import { withProgress } from '../terminal/progress.ts'
 import { saveReadableData } from './salvage.ts'
-import { addTakeOverOptions, prepareTakeOver, warnIfOpen, type TakeOverFlags } from './take-over.ts'
+import { addTakeOverOptions, prepareTakeOver, type TakeOverFlags } from './take-over.ts'
 import { explainStartFailure } from '../failures/start-failure.ts'
 
 interface Options extends TakeOverFlags {
@@ -56,7 +56,6 @@ async function run ({ dataDir, dryRun, yes, salvage, ...flags }: Options): Promi
     const recovered = await withProgress(task, (update) => (
       recovery.run((entries) => update(applied += entries), Date.now(), takeOver.options)))
     stdout.write(nextSteps(recovered, takeOver.describe(recovered.taken)))
-    warnIfOpen(recovered.taken)
   } finally {
     await recovery.close()
   }

@@ -1,5 +1,5 @@
 import { stat } from 'node:fs/promises'
-import { stdout } from 'node:process'
+import { stderr, stdout } from 'node:process'
 import type { Command } from 'commander'
 import { createDataDirectory } from '../../../plugins/raft/new-cluster.ts'
 import { findLastPart } from '../../../storage/backup/file.ts'
@@ -11,7 +11,7 @@ import { useBackup } from '../transfer/backup-source.ts'
 import { useInput } from '../transfer/use-input.ts'
 import { completeBytes, readWithProgress } from '../transfer/backup-input.ts'
 import { explainPathFailure } from '../failures/path-failure.ts'
-import { addTakeOverOptions, prepareTakeOver, warnIfOpen, type TakeOverFlags } from './take-over.ts'
+import { addTakeOverOptions, prepareTakeOver, type TakeOverFlags } from './take-over.ts'
 
 interface Options extends ApplyOptions, TakeOverFlags {
   dataDir?: string
@@ -51,14 +51,17 @@ async function restoreCluster (path: string, dataDir: string, flags: TakeOverFla
   const { options, describe } = prepareTakeOver(flags)
   const bytes = await bytesOf(path)
   try {
-    const { clusterId, restored, revision, tenant, taken } = await createDataDirectory(dataDir, (store) => (
+    const { clusterId, restored, revision, tenant, taken, wasSecured } = await createDataDirectory(dataDir, (store) => (
       readWithProgress('restoring', path, bytes, (chunks) => restoreBackup(store, readBackup(chunks), options))))
     const content = tenant === undefined ? 'all data' : `only tenant ${tenant.name}, because the backup contains no other tenants,`
     stdout.write(`Restored ${content} up to revision ${restored} as cluster ${clusterId}. New changes start after revision ${revision}.\n` +
       describe(taken) +
       `Start the first node: CHANGEWELL_DATA_DIR=${dataDir} changewell serve\n` +
       'Then start the other nodes with empty data directories and CHANGEWELL_JOIN, so that they join.\n')
-    warnIfOpen(taken)
+    if (wasSecured && !taken.isSecured) {
+      stderr.write('changewell: the original required authentication, but the backup contains no tokens. Every caller has all ' +
+        'permissions, unless you set the authentication files or run: changewell auth enable\n')
+    }
   } catch (error) {
     throw explainPathFailure(error, error instanceof BackupError ? path : dataDir)
   }

@@ -1,4 +1,3 @@
-import { stderr } from 'node:process'
 import type { Command } from 'commander'
 import { firstTokenName } from '../../../model/access.ts'
 import { newSecret } from '../../../plugins/auth/secret.ts'
@@ -25,12 +24,6 @@ export function prepareTakeOver (
   const { secret, hash } = newSecret()
   const options = { ...(withoutHooks ? { withoutHooks } : {}), ...(withoutTokens ? { newTokenHash: hash } : {}) }
   return { options, describe: (taken) => [...aboutAccess(taken, secret), ...aboutHooks(taken)].map((line) => `${line}\n`).join('') }
-}
-
-export function warnIfOpen ({ isSecured }: TakenOver): void {
-  if (isSecured) return
-  stderr.write('changewell: the data contains no tokens or rules. Every caller has all permissions, unless you set the ' +
-    'authentication files or run: changewell auth enable\n')
 }
 
 function aboutAccess ({ isSecured, tokens, rules, issuers, withoutTokens }: TakenOver, secret: string): string[] {
