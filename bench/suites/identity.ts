@@ -1,5 +1,8 @@
+import { once } from 'node:events'
 import { writeFile } from 'node:fs/promises'
+import { request, type IncomingMessage } from 'node:http'
 import { join } from 'node:path'
+import { text } from 'node:stream/consumers'
 import { Client } from '../load-generator/client.ts'
 import { requestBytes } from '../load-generator/request.ts'
 import { underLoad, type LoadSample } from '../measure/load-section.ts'
@@ -66,13 +69,19 @@ function bearer (token: string): Record<string, string> {
 async function addTokens (client: Client, node: BenchServer, count: number): Promise<Caller> {
   await client.send(node, readKeys.map((key) => node.put(key, value)))
   const { secret } = JSON.parse(await sendRequest(node, 'POST', '/auth/enable', {})) as { secret: string }
-  const bodyOf = (name: string): string => JSON.stringify({ name, read: ['bench'], expiresSeconds: 86_400 })
-  await client.send(node, Array.from({ length: Math.max(1, count - 2) }, (_, at) => (
-    requestBytes('POST', '/tokens', { body: bodyOf(`token-${at}`), headers: bearer(secret) }))))
-  const response = await fetch(`http://127.0.0.1:${node.port}/tokens`, {
-    method: 'POST', headers: { ...bearer(secret), 'content-type': 'application/json' }, body: bodyOf('reader'),
-  })
-  return { node, token: (await response.json() as { secret: string }).secret }
+  let token = secret
+  let left = count - 1
+  await Promise.all(Array.from({ length: connections }, async () => {
+    while (left > 0) {
+      const body = JSON.stringify({ name: `token-${left--}`, read: ['bench'], expiresSeconds: 86_400 })
+      const headers = { ...bearer(secret), 'content-type': 'application/json' }
+      const outgoing = request({ host: '127.0.0.1', port: node.port, method: 'POST', path: '/tokens', headers }).end(body)
+      const [response] = await once(outgoing, 'response') as [IncomingMessage]
+      if (response.statusCode !== 201) throw new Error(`cannot create a token: ${await text(response)}`)
+      token = (JSON.parse(await text(response)) as { secret: string }).secret
+    }
+  }))
+  return { node, token }
 }
 
 function row (name: string, list: LoadSample[], baselines: LoadSample[]): string {
