@@ -150,6 +150,7 @@ function readCommand (from: BinaryReader): Command {
       return { kind, timestamp, version }
     }
     case 'authored': {
+      if (timestamp !== 0) throw new UnknownCommandError('with unknown fields before its author')
       const [author, command] = [from.text(), readCommand(from)]
       const { kind } = command
       if (kind === 'access' || kind === 'settings' || kind === 'node' || kind === 'node-remove') return { ...command, author }

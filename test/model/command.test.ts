@@ -26,6 +26,9 @@ const commands: Command[] = [
   { kind: 'settings', timestamp, settings: { tenants: [{ tenant: 't', keysMax: 1 }] } },
   { kind: 'node', timestamp, id, role: null, peerAddress: 'a:1', apiAddress: 'a:2', name: 'n' },
   { kind: 'node-remove', timestamp, id },
+  { kind: 'node-remove', timestamp, id, author: 'ann' },
+  { kind: 'access', timestamp, epoch: 1, change: { action: 'token-revoke', name: 'n' }, author: 'ann' },
+  { kind: 'tokens-used', timestamp, uses: [{ name: 'n', usedAt: 1 }] },
 ]
 const unknown = { code: 'UNKNOWN_COMMAND' }
 
