@@ -51,7 +51,10 @@ test('no sequence of grants gives anyone more than the granter has', async (t) =
     async function act (name: string): Promise<void> {
       const caller = random.pick(holders)
       const kind = random.weighted([[6, 'create'], [4, 'rotate'], [1, 'revoke'], [1, 'rule']])
-      const rights = { read: some(), write: some(), admin: random.chance(0.05), metrics: random.chance(0.1) }
+      const any = { read: some(), write: some(), admin: random.chance(0.05), metrics: random.chance(0.1) }
+      // Random rights are mostly refused.
+      const { read, write } = (await node.get('/whoami', caller.credentials)).body
+      const rights = kind === 'create' && random.chance(0.6) ? { read, write } : any
       const { status, body } = await ({
         create: () => node.post('/tokens', { name, ...rights, expiresSeconds: lifetime() }, caller.credentials),
         rotate: () => node.post(`/tokens/${name}/rotate`, { overlapSeconds: random.pick([0, 500]), expiresSeconds: lifetime() }, caller.credentials),
