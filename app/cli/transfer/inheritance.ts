@@ -45,7 +45,8 @@ export function isTopLevel (tenant: string): boolean {
 
 /**
  * Returns a function that removes `from` from the own values of a tenant, unless they override another value. Programs
- * get the same output for these values from every release.
+ * get the same output for these values from every release. An inherited value loses `overrides`, which the node sets if
+ * one ancestor overrides another.
  *
  * @param tenant name or id
  */
@@ -55,8 +56,10 @@ export async function originFilter (
   const name = !isDecimal(tenant)
     ? tenant
     : await readJson<{ name: string }>(send, tenantPath(tenant)).then(({ name }) => name, () => '')
-  return (value) => (
-    value.overrides !== undefined || isAncestor(value.from, name) ? value : { ...value, from: undefined })
+  return (value) => {
+    if (isAncestor(value.from, name)) return { ...value, overrides: undefined }
+    return value.overrides === undefined ? { ...value, from: undefined } : value
+  }
 }
 
 /** Compares only the depths, because an earlier state can contain other names. A tenant never changes its depth. */
