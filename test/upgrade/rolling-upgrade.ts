@@ -38,7 +38,9 @@ export async function rollingUpgrade (t: Test, release: string): Promise<void> {
   }
   t.teardown(() => clients.stop())
   const upgradeAt = async ({ url }: ClusterNode): Promise<unknown> => {
-    const { clusterVersion, upgrade } = JSON.parse((await runProgram(t, current, ['status', '--json', '--url', url])).stdout)
+    const { stdout, stderr } = await runProgram(t, current, ['status', '--json', '--url', url])
+    if (stdout === '') throw new Error(`status failed: ${stderr}`)
+    const { clusterVersion, upgrade } = JSON.parse(stdout)
     return { clusterVersion, to: upgrade?.to, waitsFor: upgrade?.waitsFor.map(Object.values).sort(byName) }
   }
 

@@ -1,4 +1,5 @@
 import type { FastifyInstance } from 'fastify'
+import { firstClusterVersion } from '../../../model/cluster-version.ts'
 import { Type } from '../../../model/schema-type.ts'
 import type { Static } from 'typebox'
 import { Health, healthOf } from '../health/report.ts'
@@ -36,6 +37,8 @@ export function clusterHealthRoute (app: FastifyInstance, version: string): void
       const ask = <Answer>(name: string): Promise<Answer | null> => (
         raft.leaderQueries.askNode(id, name, timeoutMs).catch(() => null) as Promise<Answer | null>)
       const [health, authFiles] = await Promise.all([ask<Static<typeof Health>>('health'), ask<Record<string, string>>('auth-files')])
+      // A node of version 1 does not state its version, but the response requires it.
+      if (health !== null) health.clusterVersionMax ??= firstClusterVersion
       return { id, health, ...(authFiles !== null && { authFiles }) }
     })),
   }))
