@@ -21,6 +21,12 @@ history acme/config http
 diff acme/config --from 3
 revert acme/config http --at 3
 rm acme/config db
+tenants create acme/eu
+collections create acme/eu/config
+put acme/eu/config db 1
+get acme/eu/config db --json
+ls acme/eu/config --json
+export acme/eu/config child
 tenants rename acme acne
 tenants
 collections acne
@@ -53,11 +59,12 @@ export async function runScript (t: Test, programs: { commands: string, node: st
     const { code, stdout, stderr } = await run(line).ended
     results.push(`${line} → ${code}\n${withoutVaryingParts(code === 0 ? stdout : stdout + stderr)}`)
   }
-  const { output } = run('watch acne --json')
+  const outputs = ['acne', 'acne/config'].map((place) => run(`watch ${place} --json`).output)
+  const hasChanges = (): boolean => outputs.every(({ stdout }) => stdout.includes('\n'))
   // The command prints only the changes after it has connected.
-  await waitFor(async () => await run('put acne/config watched 1').ended.then(() => output.stdout.includes('\n')), 'a change', 120)
-  const watched = withoutVaryingParts(output.stdout.split('\n')[0]!).replace(/"revision":\d+/, 'REVISION')
-  return [...results, watched, readFileSync(join(cwd, 'exported/http.json'), 'utf8')]
+  await waitFor(async () => await run('put acne/config watched 1').ended.then(hasChanges), 'a change', 120)
+  const watched = outputs.map(({ stdout }) => withoutVaryingParts(stdout.split('\n')[0]!).replace(/"revision":\d+/, 'REVISION'))
+  return [...results, ...watched, readFileSync(join(cwd, 'exported/http.json'), 'utf8')]
 }
 
 function withoutVaryingParts (output: string): string {

@@ -10,6 +10,7 @@ import { freePort } from '../support/free-port.ts'
 import { clientsIn, programIn } from '../support/release.ts'
 import { tempDir } from '../support/temp-dir.ts'
 import { waitFor } from '../support/wait-for.ts'
+import { checkAvailable, checkRefused, createEnvironments } from './environments.ts'
 import { compactLog, makeLeader, restartWith, runProgram, smallLog, waitForLine, waitForVersion } from './steps.ts'
 
 /** Upgrades three nodes of a release, while clients write and the libraries of both releases follow. */
@@ -22,6 +23,7 @@ export async function rollingUpgrade (t: Test, release: string): Promise<void> {
   const [b, c] = [await join(), await join()]
   await cluster.settled()
   await createCollection(a)
+  await createEnvironments(a)
   const libraries = [...clientsIn(release, tempDir(t)), ...languages].filter(({ missing }) => !missing)
   const replicas = await Promise.all(libraries.map(
     (language) => Adapter.start(t, language).open(t, { urls: [a.url, b.url, c.url], tenant: 't', folder: tempDir(t) })))
@@ -54,6 +56,7 @@ export async function rollingUpgrade (t: Test, release: string): Promise<void> {
   t.strictSame(await upgradeAt(b), waiting, 'a new node reports the upgrade')
   t.strictSame(await upgradeAt(a), waiting, 'the command also detects the upgrade through an old node')
   t.equal((await b.call('POST', '/auth/enable', {})).body.code, 'CLUSTER_VERSION_TOO_LOW', 'old nodes would stay open')
+  for (const node of [a, b]) await checkRefused(t, node)
 
   await c.kill()
   await makeLeader(b)
@@ -61,6 +64,7 @@ export async function rollingUpgrade (t: Test, release: string): Promise<void> {
   await restartWith(c, old)
   await waitForLine(c, /snapshot installed/)
   await check('an old node gets a snapshot from a new leader, and forwards writes to it')
+  await checkRefused(t, b)
 
   await restartWith(b, old)
   await check('the node that has led with the new release returns to the old release')
@@ -78,6 +82,7 @@ export async function rollingUpgrade (t: Test, release: string): Promise<void> {
   await restartWith(c, current)
   await waitForLine(c, /snapshot installed/)
   await waitForVersion(cluster, 2)
+  await checkAvailable(t, [c, a, b])
   await check('the version rises when the last node has the new release')
   t.strictSame(await upgradeAt(c), { clusterVersion: 2, to: undefined, waitsFor: undefined })
 
