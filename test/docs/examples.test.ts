@@ -51,6 +51,7 @@ const pages: Array<{ path: string, tokens: string[], section?: string }> = [
   { path: 'docs/concepts/writes.md', tokens: [], section: 'Patches' },
   { path: 'docs/operating/access.md', tokens: [] },
   { path: 'docs/operating/command-line.md', tokens: [] },
+  { path: 'docs/start/environments.md', tokens: [] },
   { path: 'docs/start/getting-started.md', tokens: [] },
   { path: 'docs/start/undo.md', tokens: ['ann', 'bob'] },
 ]
