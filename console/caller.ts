@@ -1,10 +1,11 @@
 import { createContext } from 'preact'
 import { useContext } from 'preact/hooks'
+import { patternCovers } from '../model/tenant-pattern.ts'
 
 /** The signed-in user and its rights: the response of `GET /whoami`. */
 export interface Caller {
   identity: string | null
-  /** Names of tenants. A right includes the child tenants, and `*` stands for all tenants. */
+  /** Names of tenants. A right includes the child tenants, and `*` stands for any one segment. */
   read: string[]
   write: string[]
   admin: boolean
@@ -19,6 +20,10 @@ export function useCaller (): Caller {
   return useContext(CallerContext)
 }
 
+export function canRead ({ read }: Caller, tenant: string): boolean {
+  return read.some((pattern) => patternCovers(pattern, tenant))
+}
+
 export function canWrite ({ write }: Caller, tenant: string): boolean {
-  return write.some((name) => name === '*' || name === tenant || tenant.startsWith(`${name}/`))
+  return write.some((pattern) => patternCovers(pattern, tenant))
 }
