@@ -5,15 +5,18 @@ import { toMarkers } from './invisible.ts'
 import { ChangePage } from './pages/change.tsx'
 import { ChangesPage } from './pages/changes.tsx'
 import { DataPage } from './pages/data.tsx'
-import { OperationsPage } from './pages/operations.tsx'
 import { OverviewPage } from './pages/overview.tsx'
 import { SearchPage } from './pages/search.tsx'
 import { SignInPage } from './pages/sign-in.tsx'
+import { lazy } from './parts/lazy.tsx'
 import { Failure, Notice } from './parts/notice.tsx'
 import { link, useRoute, type Route } from './route.ts'
 import { SignInAgain } from './sso/sign-in-again.tsx'
 
-const pages = { '': 'Overview', data: 'Data', changes: 'Changes', operations: 'Operations' }
+const ComparePage = lazy(async () => (await import('./pages/compare.tsx')).ComparePage)
+const OperationsPage = lazy(async () => (await import('./pages/operations.tsx')).OperationsPage)
+
+const pages = { '': 'Overview', data: 'Data', compare: 'Compare', changes: 'Changes', operations: 'Operations' }
 
 interface Session {
   caller?: Caller
@@ -97,6 +100,7 @@ const signInLink = link(['sign-in'])
 function Page ({ route: { path: [name, ...rest], query } }: { route: Route }) {
   if (name === undefined) return <OverviewPage />
   if (name === 'data') return <DataPage path={rest} />
+  if (name === 'compare') return <ComparePage path={rest} query={query} />
   if (name === 'search') return <SearchPage key={String(query)} query={query} />
   if (name === 'changes' && rest[0] !== undefined) return <ChangePage key={rest[0]} revision={rest[0]} />
   if (name === 'operations') return <OperationsPage />

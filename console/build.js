@@ -20,7 +20,7 @@ export async function buildConsole (directory) {
     entryNames: '[name]-[hash]',
     loader: { '.svg': 'copy' },
     bundle: true,
-    // The parsers of file formats are loaded only for an import or an export.
+    // The parsers of file formats and some pages are loaded only when they are used.
     splitting: true,
     minify: true,
     format: 'esm',

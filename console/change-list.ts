@@ -1,5 +1,5 @@
 import { useLayoutEffect, useRef, useState } from 'preact/hooks'
-import type { Change } from './change.ts'
+import { updateText, type Change } from './change.ts'
 import { follow } from './feed.ts'
 import { lastEarlyRevision, newestRevision, searchBackwards, type Filter, type Range } from './history.ts'
 import { excerptOf } from './text-value.ts'
@@ -139,5 +139,5 @@ function timeOf ({ timestamp }: Change): number {
 }
 
 function shorten (change: Change): Change {
-  return change.data === undefined ? change : { ...change, data: excerptOf(change.data) }
+  return change.data === undefined ? change : { ...change, data: updateText(change) ?? excerptOf(change.data) }
 }

@@ -11,6 +11,8 @@ export interface Change {
   tags?: string[]
   /** Revision of the last change of the same atomic write, unless this change is the last one */
   writeEnd?: number
+  /** The tenant from which a promotion has copied the value, and the revision at which it was read */
+  promotedFrom?: { tenant: string, revision: number }
   /** Undefined if the change has no value, for example after a deletion. */
   data?: string
 }
@@ -42,6 +44,14 @@ export function parseArrayWithData<T extends { data?: string }> (text: string): 
     if (depth === 1) break
   }
   return items
+}
+
+/** Describes a change of the sharing or the schemas of a collection. Returns undefined for other changes. */
+export function updateText ({ type, data }: { type: string, data?: string | undefined }): string | undefined {
+  if (type !== 'collection-update' || data === undefined) return undefined
+  const { shared, pattern, schema } = JSON.parse(data) as { shared?: boolean, pattern?: string, schema?: unknown }
+  if (shared !== undefined) return shared ? 'Start sharing' : 'Stop sharing'
+  return `${schema === null ? 'Delete' : 'Set'} the schema for ${pattern}`
 }
 
 /** Describes what a change affects, such as `acme › settings › checkout`. */

@@ -25,3 +25,9 @@ export function ageText (seconds: number): string {
   if (seconds < 3600) return `${Math.round(seconds / 60)} min`
   return seconds < 86_400 * 2 ? `${Math.round(seconds / 3600)} h` : `${Math.round(seconds / 86_400)} days`
 }
+
+/** Names the first few of many things: a, b and 7 more. */
+export function listText (names: string[], count = names.length): string {
+  const shown = names.slice(0, 8)
+  return new Intl.ListFormat('en-GB').format(count > shown.length ? [...shown, `${numberText(count - shown.length)} more`] : shown)
+}

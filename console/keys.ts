@@ -1,5 +1,5 @@
-import { call, url, type CallOptions } from './api.ts'
-import { parseArrayWithData } from './change.ts'
+import { call, url, type ApiError, type CallOptions } from './api.ts'
+import { parseArrayWithData, parseWithData } from './change.ts'
 
 export interface Place {
   tenant: string
@@ -10,6 +10,10 @@ export interface StoredKey {
   key: string
   revision: number
   timestamp: string
+  /** With `inherit=true`: the tenant that has the value */
+  from?: string
+  /** With `inherit=true`: the tenant whose shared value this one hides */
+  overrides?: string
   /** JSON text */
   data: string
 }
@@ -20,6 +24,34 @@ interface KeyPage {
   next: string | null
   /** Revision of the database */
   revision: string
+}
+
+/** Reads the own or inherited value of a key. Returns null if there is none. */
+export async function readKey (
+  { tenant, collection }: Place, key: string, signal: AbortSignal
+): Promise<StoredKey | null> {
+  try {
+    const response = await call(url`tenants/${tenant}/collections/${collection}/keys/${key}?inherit=true`, { signal })
+    return parseWithData<StoredKey>(await response.text())
+  } catch (error) {
+    if (['KEY_NOT_FOUND', 'COLLECTION_NOT_FOUND'].includes((error as ApiError).code)) return null
+    throw error
+  }
+}
+
+/** Sends a write to a path below a collection. Creates the collection if it does not exist. */
+export async function callInCollection (place: Place, path: string, options: CallOptions): Promise<Response> {
+  const collections = url`tenants/${place.tenant}/collections`
+  const address = `${collections}/${encodeURIComponent(place.collection)}/${path}`
+  try {
+    return await call(address, options)
+  } catch (error) {
+    if ((error as ApiError).code !== 'COLLECTION_NOT_FOUND') throw error
+  }
+  await call(collections, { method: 'POST', body: JSON.stringify({ name: place.collection }) }).catch((error: ApiError) => {
+    if (error.code !== 'COLLECTION_EXISTS') throw error
+  })
+  return call(address, options)
 }
 
 /** Reads one page of the keys of a collection. */

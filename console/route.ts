@@ -11,9 +11,11 @@ export interface Route {
 }
 
 /** Returns the link to a page. */
-export function link (path: string[], query: Record<string, string> = {}): string {
-  const entries = Object.entries(query).filter(([, value]) => value !== '')
-  const search = entries.length === 0 ? '' : `?${new URLSearchParams(entries)}`
+export function link (path: string[], query: Record<string, string | string[]> = {}): string {
+  const entries = Object.entries(query).flatMap(([name, values]) => (
+    [values].flat().filter((value) => value !== '').map((value) => [name, value])))
+  // People read and share the address, and a query can contain slashes.
+  const search = entries.length === 0 ? '' : `?${new URLSearchParams(entries)}`.replaceAll('%2F', '/')
   return `#/${path.map(encodeURIComponent).join('/')}${search}`
 }
 
@@ -27,6 +29,11 @@ let mayLeave = (): boolean => true
 export function holdPage (ask: () => boolean): () => void {
   mayLeave = ask
   return () => { mayLeave = () => true }
+}
+
+/** Asks the user if closing the page or a dialog would discard an edited text. */
+export function mayLeavePage (): boolean {
+  return mayLeave()
 }
 
 export function useRoute (): Route {

@@ -1,7 +1,7 @@
 import { useState } from 'preact/hooks'
 import { ApiError, call, url } from '../api.ts'
 import { canWrite, useCaller } from '../caller.ts'
-import { parseWithData, placeOf, type Change } from '../change.ts'
+import { parseWithData, placeOf, updateText, type Change } from '../change.ts'
 import { timeText } from '../format.ts'
 import { membersOf, partsOf } from '../json-parts.ts'
 import { useLoaded } from '../load.ts'
@@ -16,15 +16,24 @@ export function ChangePage ({ revision }: { revision: string }) {
   const { value: change, error } = useLoaded(async (signal) => (
     parseWithData<Change>(await (await call(url`changes/${revision}`, { signal })).text())), [])
   if (change === undefined) return <Failure error={error} />
-  const { tenant, collection, key, type, timestamp, author, message, writeEnd, tags = [], data } = change
+  const { tenant, collection, key, type, timestamp, author, message, writeEnd, tags = [], promotedFrom } = change
+  const update = updateText(change)
+  const data = update === undefined ? change.data : membersOf(change.data!).get('schema')
   return (
     <>
       <p class='path'><a href={link(['changes'])}>Changes</a></p>
       <h1>Revision {revision}</h1>
       <dl class='facts'>
-        <dt>Change</dt><dd><span class={`badge ${type.split('-').at(-1)}`}>{type}</span></dd>
+        <dt>Change</dt><dd><span class={`badge ${type.split('-').at(-1)}`}>{type}</span> {update}</dd>
         <dt>Place</dt>
-        <dd>{key === undefined ? placeOf(change) : <a href={link(['data', tenant!, collection!, key])}>{placeOf(change)}</a>}</dd>
+        <dd>
+          {key === undefined && update === undefined
+            ? placeOf(change)
+            : <a href={link(['data', tenant!, collection!, ...key === undefined ? [] : [key]])}>{placeOf(change)}</a>}
+        </dd>
+        {promotedFrom !== undefined && (
+          <><dt>Promoted from</dt><dd>{promotedFrom.tenant} at revision {promotedFrom.revision}</dd></>
+        )}
         <dt>Time</dt><dd>{timeText(timestamp)}</dd>
         {writeEnd !== undefined && (
           <><dt>Write</dt><dd>atomic, ends at <a href={link(['changes', String(writeEnd)])}>revision {writeEnd}</a></dd></>
@@ -34,7 +43,7 @@ export function ChangePage ({ revision }: { revision: string }) {
         {tags.length > 0 && <><dt>Tags</dt><dd>{tags.join(', ')}</dd></>}
       </dl>
       {key !== undefined && <Effect change={change} />}
-      {data !== undefined && <><h2>Value</h2><ValueView json={data} /></>}
+      {data !== undefined && (update === undefined || data !== 'null') && <><h2>{update === undefined ? 'Value' : 'Schema'}</h2><ValueView json={data} /></>}
     </>
   )
 }

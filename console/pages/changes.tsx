@@ -86,15 +86,15 @@ function Extent ({ range, isComplete, isSearching, isPaused, more }: ChangeList 
 
 /** One change in two lines. */
 function ChangeRow ({ change }: { change: Change }) {
-  const { revision, timestamp, type, author, message, data } = change
+  const { revision, timestamp, type, author, message, data, promotedFrom } = change
   return (
     <a class='change' href={link(['changes', String(revision)])}>
       <span class='line'>
-        <span class='change-place'><span class={`badge ${type.split('-').at(-1)}`}>{type}</span> {placeOf(change)}</span>
+        <span class='change-place'><span class={`badge ${type.split('-').at(-1)}`}>{type}</span> {placeOf(change)}{promotedFrom !== undefined && <span class='source'> promoted from {promotedFrom.tenant}</span>}</span>
         <span class='change-revision'>{revision}</span>
       </span>
       <span class='line muted'>
-        <span>{[author, message ?? data].filter((text) => text !== undefined).join(': ')}</span>
+        <span>{[author, ...type === 'collection-update' ? [data, message] : [message ?? data]].filter((text) => text !== undefined).join(': ')}</span>
         <time dateTime={timestamp}>{timeText(timestamp)}</time>
       </span>
     </a>

@@ -1,6 +1,7 @@
 import { useEffect, useState } from 'preact/hooks'
 import { call } from '../api.ts'
 import { parseWithData, placeOf } from '../change.ts'
+import { takeFocus } from '../focus.ts'
 import { numberText } from '../format.ts'
 import { linesOf } from '../lines.ts'
 import { Failure } from '../parts/notice.tsx'
@@ -41,7 +42,7 @@ export function SearchPage ({ query }: { query: URLSearchParams }) {
     <>
       <h1>Search keys and values</h1>
       <form class='filters' onSubmit={onSubmit}>
-        <input type='search' name='text' aria-label='Text' placeholder='Text' defaultValue={text} required autoFocus spellcheck={false} />
+        <input type='search' name='text' aria-label='Text' placeholder='Text' defaultValue={text} required ref={takeFocus} spellcheck={false} />
         <input name='tenant' aria-label='Tenant' placeholder='Tenant (optional)' defaultValue={tenant} spellcheck={false} />
         <button>Search</button>
       </form>

@@ -1,11 +1,11 @@
-import { useEffect, useMemo, useState } from 'preact/hooks'
-import { call, get, type ApiError } from '../api.ts'
+import { useMemo, useState } from 'preact/hooks'
+import { call } from '../api.ts'
 import { canWrite, useCaller } from '../caller.ts'
-import { usePages } from '../load.ts'
 import { NameForm } from '../parts/name-form.tsx'
 import { Failure } from '../parts/notice.tsx'
 import { VirtualList } from '../parts/virtual-list.tsx'
 import { link } from '../route.ts'
+import { useTenants } from '../tenants.ts'
 
 interface Props {
   selected: string | undefined
@@ -23,15 +23,7 @@ interface Row {
 export function TenantTree ({ selected, onCreated }: Props) {
   const caller = useCaller()
   const [search, setSearch] = useState('')
-  const { items, isComplete, error, more } = usePages<string, string>(async (after, signal) => {
-    const { tenants, next } = await readTenants(after, 1000, signal).catch((reason: ApiError) => {
-      // The node is configured for smaller pages.
-      if (reason.code === 'INVALID_FIELD') return readTenants(after, 100, signal)
-      throw reason
-    })
-    return { items: tenants.map(({ name }) => name), next }
-  }, [])
-  useEffect(more, [items.length])
+  const { items, isComplete, error } = useTenants()
   const rows = useMemo(() => {
     const wanted = search.toLowerCase()
     return toTree(items.filter((name) => name.toLowerCase().includes(wanted)))
@@ -67,12 +59,6 @@ export function TenantTree ({ selected, onCreated }: Props) {
       </div>
     </aside>
   )
-}
-
-function readTenants (
-  after: string | null, limit: number, signal: AbortSignal
-): Promise<{ tenants: { name: string }[], next: string | null }> {
-  return get(`tenants?${new URLSearchParams({ limit: String(limit), ...(after === null ? {} : { after }) })}`, signal)
 }
 
 /** Sorts the names so that children follow their parents. A caller can have access to a child without its parent. */

@@ -3,26 +3,36 @@ import { call, get, url } from '../api.ts'
 import { canWrite, useCaller } from '../caller.ts'
 import { bytesText, numberText } from '../format.ts'
 import { useLoaded } from '../load.ts'
+import { Consumers } from '../parts/consumers.tsx'
 import { NameForm } from '../parts/name-form.tsx'
 import { Failure } from '../parts/notice.tsx'
 import { Revert } from '../parts/revert.tsx'
+import { Source } from '../parts/source.tsx'
+import { Spread } from '../parts/spread.tsx'
 import { Table } from '../parts/table.tsx'
 import { link } from '../route.ts'
+import { readCollections } from '../tenants.ts'
+import type { Written } from '../written.ts'
 
 interface Usage {
   tenants: { collections: { name: string, keys: number, bytes: number, historyChanges: number }[] }[]
 }
 
-/** The collections of a tenant with their sizes. */
+/** The own and inherited collections of a tenant with their sizes, and its consumers. */
 export function TenantPage ({ tenant }: { tenant: string }) {
   const caller = useCaller()
   const [isReverting, setReverting] = useState(false)
-  const { value, error, reload } = useLoaded((signal) => get<Usage>(url`usage?limit=1&tenant=${tenant}`, signal), [])
-  const collections = value?.tenants[0]?.collections ?? []
+  const [written, setWritten] = useState<Written>()
+  const { value: collections, error, reload } = useLoaded(async (signal) => {
+    const [usage, list] = await Promise.all([get<Usage>(url`usage?limit=1&tenant=${tenant}`, signal), readCollections(tenant, signal)])
+    const sizes = new Map(usage.tenants[0]?.collections.map((size) => [size.name, size]))
+    return list.map((collection) => ({ collection, size: sizes.get(collection.name) }))
+  }, [])
   return (
     <>
       <div class='heading'>
         <h1>{tenant}</h1>
+        <a class='button' href={link(['compare', tenant])}>Compare</a>
         <a class='button' href={link(['changes'], { tenant })}>Changes</a>
         {canWrite(caller, tenant) && <button onClick={() => setReverting(true)}>Revert</button>}
         {canWrite(caller, tenant) && (
@@ -37,18 +47,28 @@ export function TenantPage ({ tenant }: { tenant: string }) {
       {isReverting && (
         <Revert
           tenant={tenant} onCancel={() => setReverting(false)}
-          onDone={() => { setReverting(false); reload() }}
+          onDone={(reverted) => { setWritten(reverted); setReverting(false); reload() }}
         />
+      )}
+      {written !== undefined && !isReverting && (
+        <Spread key={written.revision} {...written} onUndone={() => { setWritten(undefined); reload() }} />
       )}
       <Failure error={error} />
-      {value !== undefined && collections.length === 0 && <p class='empty'>This tenant has no collections.</p>}
-      {collections.length > 0 && (
+      {collections?.length === 0 && <p class='empty'>This tenant has no collections.</p>}
+      {collections !== undefined && collections.length > 0 && (
         <Table
           label='Collections' headings={['Collection', 'Keys', 'Size', 'Changes']}
-          rows={collections.map(({ name, keys, bytes, historyChanges }) => (
-            [<a key='name' href={link(['data', tenant, name])}>{name}</a>, numberText(keys), bytesText(bytes), numberText(historyChanges)]))}
+          rows={collections.map(({ collection, size }) => [
+            <span key='name' class='labelled'>
+              <a href={link(['data', tenant, collection.name])}>{collection.name}</a>
+              {collection.shared === true && <span class='badge'>shared</span>}
+              <Source tenant={tenant} value={collection} />
+            </span>,
+            ...size === undefined ? ['', '', ''] : [numberText(size.keys), bytesText(size.bytes), numberText(size.historyChanges)],
+          ])}
         />
       )}
+      {collections !== undefined && <Consumers tenant={tenant} />}
     </>
   )
 }

@@ -1,9 +1,12 @@
 import { useState } from 'preact/hooks'
-import { placeOf } from '../change.ts'
+import { placeOf, updateText } from '../change.ts'
 import { countText, numberText } from '../format.ts'
+import { membersOf, partsOf } from '../json-parts.ts'
+import type { Place } from '../keys.ts'
 import { Details } from './details.tsx'
 import { DiffView } from './diff-view.tsx'
 import { Failure, Notice } from './notice.tsx'
+import { Reach } from './reach.tsx'
 
 /** A change that has not been made yet. */
 export interface PlannedChange {
@@ -15,6 +18,32 @@ export interface PlannedChange {
   before?: string | undefined
   /** New value as JSON text, undefined if there is none */
   data?: string | undefined
+  /** The shared value that a new key hides, or that a deletion uncovers, as JSON text */
+  inherited?: string | undefined
+  inheritedFrom?: string
+}
+
+/** The response to a revert or a promotion. */
+export interface Plan {
+  /** Identifies the changes */
+  id: string
+  changes: PlannedChange[]
+  /** The revision to revert to. Only a revert has it. */
+  from: number
+  /** Number of keys that stay although the source lacks them. Only a promotion has it. */
+  keptCount: number
+  /** The revisions before and after the write */
+  previous: number
+  revision: number
+}
+
+export function parsePlan (json: string): Plan {
+  const changes = partsOf(membersOf(json).get('changes')!).map((text): PlannedChange => {
+    const members = membersOf(text)
+    return { ...JSON.parse(text) as PlannedChange, before: members.get('before'), data: members.get('data'), inherited: members.get('inherited') }
+  })
+  const { plan: id, ...numbers } = JSON.parse(json) as Plan & { plan: string }
+  return { ...numbers, id, changes }
 }
 
 /** Thrown by `onConfirm` after it has replaced the changes. */
@@ -40,6 +69,9 @@ const shownMax = 200
 /** A longer list shows differences only on demand. */
 const openedMax = 10
 
+/** Number of collections for which the preview says which tenants inherit the changes */
+const reachesMax = 20
+
 /** Shows changes before they are made, and asks for a message. */
 export function ChangePlan ({ changes, label, refusal, onConfirm, onCancel }: Props) {
   const [error, setError] = useState<Error>()
@@ -64,14 +96,14 @@ export function ChangePlan ({ changes, label, refusal, onConfirm, onCancel }: Pr
         : <p><b>{countText(changes.length, 'change')}</b></p>}
       {deletions.length > 0 && <Notice kind='warning'><b>This deletes {deletionsText(deletions)}.</b></Notice>}
       {shown.map((change) => (
-        <Details
-          key={`${change.type} ${placeOf(change)}`} isOpen={changes.length <= openedMax}
-          summary={<><span class={`badge ${change.type.split('-').at(-1)}`}>{change.type}</span> {placeOf(change)}</>}
-        >
-          {change.key !== undefined && <DiffView before={change.before} after={change.data} />}
+        <Details key={`${change.type} ${placeOf(change)} ${updateText(change)}`} isOpen={changes.length <= openedMax} summary={<Summary change={change} />}>
+          {change.key !== undefined && (
+            <DiffView before={change.before ?? change.inherited} after={change.data ?? change.inherited} />
+          )}
         </Details>
       ))}
       {changes.length > shownMax && <p class='muted'>and {numberText(changes.length - shownMax)} more</p>}
+      {keysByCollection(changes).slice(0, reachesMax).map(([name, place]) => <Reach key={name} {...place} />)}
       <Failure error={refusal ?? error} />
       {isPossible && <input name='message' aria-label='Message' placeholder='Message (optional)' />}
       <div class='actions'>
@@ -80,6 +112,23 @@ export function ChangePlan ({ changes, label, refusal, onConfirm, onCancel }: Pr
       </div>
     </form>
   )
+}
+
+function Summary ({ change }: { change: PlannedChange }) {
+  const { type, inheritedFrom } = change
+  const inheritance = inheritedFrom === undefined ? undefined : `${type === 'put' ? 'overrides' : 'then inherits'} the value of ${inheritedFrom}`
+  return <><span class={`badge ${type.split('-').at(-1)}`}>{type}</span> {placeOf(change)} <span class='source note'>{updateText(change) ?? inheritance}</span></>
+}
+
+function keysByCollection (changes: readonly PlannedChange[]): [string, Place & { keys: string[] }][] {
+  const places = new Map<string, Place & { keys: string[] }>()
+  for (const { tenant, collection, key } of changes) {
+    if (collection === undefined || key === undefined) continue
+    const name = `${tenant}\n${collection}`
+    if (!places.has(name)) places.set(name, { tenant, collection, keys: [] })
+    places.get(name)!.keys.push(key)
+  }
+  return [...places]
 }
 
 function isDeletion ({ type }: PlannedChange): boolean {

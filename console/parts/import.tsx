@@ -4,13 +4,12 @@ import { extensions } from '../../model/files/parse/format.ts'
 import { countText } from '../format.ts'
 import { planImport, sendImport, type ImportedChange } from '../import-plan.ts'
 import type { Place } from '../keys.ts'
+import type { Written } from '../written.ts'
 import { ChangePlan, OutdatedPlanError } from './change-plan.tsx'
-import { Failure, Notice, Warnings } from './notice.tsx'
-import { Revert } from './revert.tsx'
+import { Failure, Warnings } from './notice.tsx'
 
 interface Props extends Place {
-  /** Called after the import, and after its undo. */
-  onChanged: () => void
+  onDone: (written: Written) => void
   onClose: () => void
 }
 
@@ -22,21 +21,14 @@ interface Preview {
   refusal: Error | undefined
 }
 
-interface Imported {
-  count: number
-  /** The revision before the import */
-  previous: number
-}
-
 /** Imports a file into a collection in one atomic write, after a preview and a dry run. */
-export function Import ({ tenant, collection, onChanged, onClose }: Props) {
+export function Import ({ tenant, collection, onDone, onClose }: Props) {
   const place = { tenant, collection }
   const [file, setFile] = useState<{ name: string, bytes: Uint8Array }>()
   const [documents, setDocuments] = useState('')
   const [isFlat, setFlat] = useState(false)
   const [preview, setPreview] = useState<Preview>()
   const [error, setError] = useState<Error>()
-  const [imported, setImported] = useState<Imported>()
 
   useLayoutEffect(() => {
     setPreview(undefined)
@@ -49,7 +41,6 @@ export function Import ({ tenant, collection, onChanged, onClose }: Props) {
       .then((found) => { if (isCurrent) setPreview(found) }, (reason: Error) => { if (isCurrent) setError(reason) })
     return () => { isCurrent = false }
   }, [file, documents, isFlat])
-  if (imported !== undefined) return <Result {...imported} {...place} onChanged={onChanged} onClose={onClose} />
 
   const choose = async (chosen: File | undefined): Promise<void> => {
     setFile(undefined)
@@ -58,8 +49,8 @@ export function Import ({ tenant, collection, onChanged, onClose }: Props) {
   const confirm = async (message: string): Promise<void> => {
     const { changes } = preview!
     try {
-      setImported({ count: changes.length, previous: await sendImport(changes, message === '' ? {} : { message }) })
-      onChanged()
+      const previous = await sendImport(changes, message === '' ? {} : { message })
+      onDone({ text: `Imported ${countText(changes.length, 'key')}`, ...place, previous, revision: previous + changes.length })
     } catch (reason) {
       if (reason instanceof OutdatedPlanError) setPreview(await previewOf(place, preview!))
       throw reason
@@ -113,17 +104,4 @@ function selectionOf (text: string): Selection | undefined {
   if (text === 'all') return text
   if (!/^[1-9]\d*(,[1-9]\d*)*$/.test(text)) throw new Error('The documents are invalid. Write numbers from 1, such as 2 or 1,3, or write all.')
   return text.split(',').map(Number)
-}
-
-function Result ({ tenant, collection, count, previous, onChanged, onClose }: Props & Imported) {
-  const [isUndoing, setUndoing] = useState(false)
-  if (!isUndoing) {
-    return <Notice kind='good'>Imported {countText(count, 'key')}. <button class='quiet' onClick={() => setUndoing(true)}>Undo</button></Notice>
-  }
-  return (
-    <Revert
-      tenant={tenant} collection={collection} revision={previous} onCancel={() => setUndoing(false)}
-      onDone={() => { onChanged(); onClose() }}
-    />
-  )
 }

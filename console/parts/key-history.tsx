@@ -3,6 +3,7 @@ import { call, url, type ApiError } from '../api.ts'
 import { parseArrayWithData, type Change } from '../change.ts'
 import { timeText } from '../format.ts'
 import { usePages } from '../load.ts'
+import type { Written } from '../written.ts'
 import { Details } from './details.tsx'
 import { DiffView } from './diff-view.tsx'
 import { Failure } from './notice.tsx'
@@ -15,7 +16,7 @@ interface Props {
   mayWrite: boolean
   /** Revision of the current value */
   revision: number | undefined
-  onReverted: () => void
+  onReverted: (written: Written) => void
 }
 
 const pageSize = 20
@@ -27,8 +28,8 @@ export function KeyHistory ({ tenant, collection, name, mayWrite, revision: curr
   const { items, isComplete, error, more } = usePages<Change, number>(async (before, signal) => {
     const text = await call(`${address}?limit=${pageSize}${before === null ? '' : `&before=${before}`}`, { signal })
       .then((response) => response.text(), (reason: ApiError) => {
-        // A new key has no history.
-        if (reason.code === 'KEY_NOT_FOUND') return ''
+        // A new or inherited key has no history in this tenant.
+        if (['KEY_NOT_FOUND', 'COLLECTION_NOT_FOUND'].includes(reason.code)) return ''
         throw reason
       })
     const next = /"next":(\d+)\}$/.exec(text)?.[1]
@@ -53,7 +54,7 @@ export function KeyHistory ({ tenant, collection, name, mayWrite, revision: curr
               <Revert
                 tenant={tenant} collection={collection} name={name} revision={change.revision}
                 onCancel={() => setReverted(undefined)}
-                onDone={() => { setReverted(undefined); onReverted() }}
+                onDone={(written) => { setReverted(undefined); onReverted(written) }}
               />
             )}
           </Details>
@@ -64,11 +65,14 @@ export function KeyHistory ({ tenant, collection, name, mayWrite, revision: curr
   )
 }
 
-function Summary ({ change: { revision, timestamp, type, author, message } }: { change: Change }) {
+function Summary ({ change: { revision, timestamp, type, author, message, promotedFrom } }: { change: Change }) {
   return (
     <>
       <span class='line'>
-        <span>{message ?? (type === 'delete' ? 'Deleted' : 'Changed')}</span>
+        <span>
+          {message ?? (type === 'delete' ? 'Deleted' : 'Changed')}
+          {promotedFrom !== undefined && <span class='source'> promoted from {promotedFrom.tenant}</span>}
+        </span>
         <span class='change-revision'>{revision}</span>
       </span>
       <span class='line muted'>

@@ -1,4 +1,5 @@
 import { useState } from 'preact/hooks'
+import { takeFocus } from '../focus.ts'
 import { Failure } from './notice.tsx'
 
 interface Props {
@@ -23,7 +24,7 @@ export function NameForm ({ label, onCreate }: Props) {
   }
   return (
     <form class='name-form' onSubmit={onSubmit} onKeyDown={({ key }) => { if (key === 'Escape') setOpen(false) }}>
-      <input name='name' aria-label={`${label}: name`} placeholder='Name' required autoFocus spellcheck={false} autocapitalize='off' />
+      <input name='name' aria-label={`${label}: name`} placeholder='Name' required ref={takeFocus} spellcheck={false} autocapitalize='off' />
       <button class='primary'>Create</button>
       <button type='button' onClick={() => setOpen(false)}>Cancel</button>
       <Failure error={error} />

@@ -1,4 +1,7 @@
 import type { ComponentChildren } from 'preact'
+import { ApiError } from '../api.ts'
+import { placeOf } from '../change.ts'
+import type { Violation } from '../violations.ts'
 
 /** A message about an error, a warning or a success. */
 export function Notice ({ kind = 'error', children }: { kind?: 'error' | 'warning' | 'good', children: ComponentChildren }) {
@@ -7,19 +10,27 @@ export function Notice ({ kind = 'error', children }: { kind?: 'error' | 'warnin
 
 /** Shows an error, or nothing. */
 export function Failure ({ error }: { error: Error | undefined }) {
-  return error === undefined ? null : <Notice>{error.message}</Notice>
+  if (error === undefined) return null
+  if (!(error instanceof ApiError) || error.code !== 'SCHEMA_VIOLATED') return <Notice>{error.message}</Notice>
+  const lines = (error.facts.violations as Violation[]).map((violation) => (
+    `${placeOf(violation)}: ${violation.pointer} ${violation.message} (schema ${violation.pattern} of ${violation.from})`))
+  return <Notice><p><b>These values violate a schema. Nothing was written.</b></p><Lines lines={lines} /></Notice>
 }
-
-/** A longer list would hide the rest of the page. */
-const warningsMax = 20
 
 /** Shows warnings, or nothing. */
 export function Warnings ({ warnings }: { warnings: string[] }) {
   if (warnings.length === 0) return null
+  return <Notice kind='warning'><Lines lines={warnings} /></Notice>
+}
+
+/** A longer list would hide the rest of the page. */
+const linesMax = 20
+
+function Lines ({ lines }: { lines: string[] }) {
   return (
-    <Notice kind='warning'>
-      {warnings.slice(0, warningsMax).map((warning, at) => <p key={at}>{warning}</p>)}
-      {warnings.length > warningsMax && <p>and {warnings.length - warningsMax} more</p>}
-    </Notice>
+    <>
+      {lines.slice(0, linesMax).map((line, at) => <p key={at}>{line}</p>)}
+      {lines.length > linesMax && <p>and {lines.length - linesMax} more</p>}
+    </>
   )
 }

@@ -1,26 +1,18 @@
 import { useEffect, useState } from 'preact/hooks'
 import { ApiError, call, url } from '../api.ts'
-import { membersOf, partsOf } from '../json-parts.ts'
-import { ChangePlan, OutdatedPlanError, type PlannedChange } from './change-plan.tsx'
+import type { Written } from '../written.ts'
+import { ChangePlan, OutdatedPlanError, parsePlan, type Plan } from './change-plan.tsx'
 import { Failure } from './notice.tsx'
 
 interface Props {
   tenant: string
-  collection?: string
+  collection?: string | undefined
   /** Name of the key */
-  name?: string
+  name?: string | undefined
   /** The revision to revert to. If it is undefined, the form asks for a time. */
   revision?: number
-  onDone: () => void
+  onDone: (written: Written) => void
   onCancel: () => void
-}
-
-interface Plan {
-  /** The revision to revert to */
-  from: number
-  /** Identifies the changes */
-  id: string
-  changes: PlannedChange[]
 }
 
 /** Reverts a tenant, a collection or a key to an earlier revision, after a preview. */
@@ -41,13 +33,13 @@ export function Revert ({ tenant, collection, name, revision, onDone, onCancel }
         label={`Revert to revision ${plan.from}`} changes={plan.changes} onCancel={onCancel}
         onConfirm={async (message) => {
           try {
-            await send({ revision: plan.from, plan: plan.id, ...(message === '' ? {} : { message }) })
+            const { previous, revision: last } = await send({ revision: plan.from, plan: plan.id, ...(message === '' ? {} : { message }) })
+            onDone({ text: `Reverted ${name ?? collection ?? tenant}`, tenant, collection, name, previous, revision: last })
           } catch (reason) {
             if (!(reason instanceof ApiError) || reason.code !== 'PLAN_OUTDATED') throw reason
             setPlan(await send({ revision: plan.from, dryRun: true }))
             throw new OutdatedPlanError()
           }
-          onDone()
         }}
       />
     )
@@ -67,13 +59,4 @@ export function Revert ({ tenant, collection, name, revision, onDone, onCancel }
       </div>
     </form>
   )
-}
-
-function parsePlan (json: string): Plan {
-  const response = membersOf(json)
-  const changes = partsOf(response.get('changes')!).map((text): PlannedChange => {
-    const members = membersOf(text)
-    return { ...JSON.parse(text) as PlannedChange, before: members.get('before'), data: members.get('data') }
-  })
-  return { from: Number(response.get('from')), id: JSON.parse(response.get('plan')!) as string, changes }
 }

@@ -4,6 +4,7 @@ import { compactJson, indentJson } from '../../model/json/json-text.ts'
 import { fromMarkers, toMarkers } from '../invisible.ts'
 import { holdPage } from '../route.ts'
 import { layoutOf, layoutText, textOf, withLayout, withoutLayout, type Layout } from '../text-value.ts'
+import { CheckedText, useViolations, type Check } from './checked-text.tsx'
 import { DiffView } from './diff-view.tsx'
 
 interface Props {
@@ -12,6 +13,8 @@ interface Props {
   json: string | undefined
   /** Offers the choice between JSON and text. */
   allowsText?: boolean
+  /** Finds violations of schemas while the user types. */
+  check?: Check
   /** Receives compact JSON text. */
   onSave: (json: string) => void
   onCancel: () => void
@@ -30,7 +33,7 @@ interface Draft {
  * Edits a value without changing its digits, order or line ends, and shows the differences before it saves.
  * Ctrl+Enter does the next step.
  */
-export function ValueEditor ({ label, json, allowsText = false, onSave, onCancel, children }: Props) {
+export function ValueEditor ({ label, json, allowsText = false, check, onSave, onCancel, children }: Props) {
   const [original] = useState(() => draftOf(json ?? '{}'))
   const [draft, setDraft] = useState(original)
   const [previewed, setPreviewed] = useState<Draft>()
@@ -38,9 +41,11 @@ export function ValueEditor ({ label, json, allowsText = false, onSave, onCancel
   const isChanged = content !== original.content
   useLayoutEffect(() => isChanged ? warnBeforeLeaving() : undefined, [isChanged])
   const fault = faultOf(draft)
+  const { violations, isCurrent } = useViolations(fault === null ? jsonOf(draft) : null, check)
+  const isInvalid = fault !== null || (isCurrent && violations.length > 0)
   const submit = (event: Event): void => {
     event.preventDefault()
-    if (fault !== null) return
+    if (isInvalid) return
     if (previewed === draft) onSave(jsonOf(draft))
     else setPreviewed(draft)
   }
@@ -64,12 +69,10 @@ export function ValueEditor ({ label, json, allowsText = false, onSave, onCancel
           <button type='button' aria-pressed={layout !== null} onClick={editAsText}>Text</button>
         </div>
       )}
-      <textarea
-        aria-label={label} aria-invalid={fault !== null} spellcheck={false} autocapitalize='off' autoFocus value={content}
-        rows={Math.min(Math.max(content.split('\n').length + 1, 8), 30)}
-        onInput={({ currentTarget }) => setDraft({ layout, content: currentTarget.value })}
+      <CheckedText
+        label={label} content={content} isJson={layout === null} fault={fault} violations={violations}
+        onInput={(typed) => setDraft({ layout, content: typed })}
       />
-      {fault !== null && <p class='fault' role='status'>{fault}</p>}
       <p class='hint muted'>
         {layout !== null && `${layoutText(layout)}. `}
         {fromMarkers(content) !== content && 'Each <U+…> is saved as the one character with this code.'}
@@ -77,7 +80,7 @@ export function ValueEditor ({ label, json, allowsText = false, onSave, onCancel
       {previewed === draft && <DiffView before={json} after={jsonOf(draft)} />}
       {children}
       <div class='actions'>
-        <button class='primary' disabled={fault !== null}>{previewed === draft ? 'Save' : 'Preview'}</button>
+        <button class='primary' disabled={isInvalid}>{previewed === draft ? 'Save' : 'Preview'}</button>
         <button type='button' onClick={onCancel}>Cancel</button>
       </div>
     </form>

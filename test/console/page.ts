@@ -60,3 +60,11 @@ export async function violationsOf (page: Page): Promise<string[]> {
   const { violations } = await page.evaluate(() => (window as unknown as { axe: typeof axe }).axe.run())
   return violations.map(({ id, nodes }) => `${id}: ${nodes[0]?.html}`)
 }
+
+/** Checks the accessibility of the page in both themes. */
+export async function checkAccessibility (t: Test, page: Page, name: string): Promise<void> {
+  for (const colorScheme of ['dark', 'light'] as const) {
+    await page.emulateMedia({ colorScheme })
+    t.strictSame(await violationsOf(page), [], `${name}, ${colorScheme}`)
+  }
+}

@@ -1,0 +1,87 @@
+import { get, url } from '../api.ts'
+import { countText, listText, numberText } from '../format.ts'
+import { useLoaded } from '../load.ts'
+import { link } from '../route.ts'
+import { Moment } from './moment.tsx'
+import { Failure, Notice } from './notice.tsx'
+import { Table } from './table.tsx'
+
+type State = 'current' | 'late' | 'rejected' | 'silent'
+
+export interface Consumer {
+  tenant: string
+  name: string
+  instance?: string
+  revision: number
+  /** Number of changes that it has not applied */
+  lag: number
+  reportedAt: string
+  state: State
+  rejected?: { revision: number, reason: string }
+}
+
+export interface ConsumerList {
+  /** Those with problems come first. The list can be shorter than the counts. */
+  consumers: Consumer[]
+  counts: Record<State, number>
+  /** Nodes that did not respond */
+  unreachable: string[]
+}
+
+/** The node stops counting the lag here. */
+const lagMax = 1000
+
+/** The programs that read a tenant or its descendants, and how far they are. */
+export function Consumers ({ tenant }: { tenant: string }) {
+  const { value, error } = useLoaded((signal) => get<ConsumerList>(url`tenants/${tenant}/consumers?descendants=true&limit=100`, signal), [], 2)
+  const total = value === undefined ? 0 : totalOf(value)
+  return (
+    <section>
+      <div class='heading'>
+        <h2>Consumers</h2>
+        {Object.entries(value?.counts ?? {}).map(([state, count]) => count > 0 && <span key={state} class={`state ${state}`}>{numberText(count)} {state}</span>)}
+      </div>
+      <Failure error={error} />
+      {value !== undefined && <Unreachable nodes={value.unreachable} />}
+      {value !== undefined && total === 0 && <p class='muted'>No program reports that it reads this tenant. Replicas, changewell sync and changewell run report by default.</p>}
+      {value !== undefined && total > 0 && (
+        <Table
+          label='Consumers' headings={['Name', 'State', 'Tenant', 'Revision', 'Lag', 'Last report']}
+          rows={value.consumers.map((consumer) => [
+            <Name key='name' consumer={consumer} />,
+            <Status key='state' consumer={consumer} />,
+            consumer.tenant,
+            consumer.revision,
+            consumer.lag === 0 ? 'none' : `${consumer.lag >= lagMax ? 'at least ' : ''}${countText(consumer.lag, 'change')}`,
+            <Moment key='time' time={consumer.reportedAt} />,
+          ])}
+        />
+      )}
+      {value !== undefined && total > value.consumers.length && <p class='muted'>and {numberText(total - value.consumers.length)} more</p>}
+    </section>
+  )
+}
+
+export function totalOf ({ counts }: ConsumerList): number {
+  return Object.values(counts).reduce((sum, count) => sum + count, 0)
+}
+
+export function Name ({ consumer: { name, instance } }: { consumer: Consumer }) {
+  return <span>{name} <span class='muted'>{instance}</span></span>
+}
+
+export function Status ({ consumer: { state, rejected } }: { consumer: Consumer }) {
+  return (
+    <span>
+      <span class={`state ${state}`}>{state}</span>
+      {rejected !== undefined && state !== 'current' && (
+        <span class='reason'><a href={link(['changes', String(rejected.revision)])}>Revision {rejected.revision}</a>: {rejected.reason}</span>
+      )}
+    </span>
+  )
+}
+
+export function Unreachable ({ nodes }: { nodes: string[] }) {
+  if (nodes.length === 0) return null
+  return <Notice kind='warning'>No response from {listText(nodes)}. Consumers that report there can be missing.</Notice>
+}

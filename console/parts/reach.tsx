@@ -1,0 +1,51 @@
+import { call, url, type ApiError } from '../api.ts'
+import { countText, listText } from '../format.ts'
+import type { Place } from '../keys.ts'
+import { useLoaded } from '../load.ts'
+import { Failure, Notice } from './notice.tsx'
+
+interface KeyReach {
+  key: string
+  reaches: string[]
+  reachesCount: number
+  overriddenBy: string[]
+  overriddenByCount: number
+}
+
+/** More keys would hide the rest of the page. */
+const keysMax = 10
+
+/** Says which tenants inherit the keys and which override them. Shows nothing if the collection is not shared. */
+export function Reach ({ tenant, collection, keys }: Place & { keys: string[] }) {
+  const { value: found = [], error } = useLoaded((signal) => (
+    readReach({ tenant, collection }, keys.slice(0, keysMax), signal)), [JSON.stringify(keys.slice(0, keysMax))])
+  if (found.length === 0) return <Failure error={error} />
+  return (
+    <Notice kind='warning'>
+      <p><b>{tenant} shares {collection}.</b></p>
+      {found.map((reach) => <p key={reach.key}>{keys.length > 1 && `${reach.key}: `}{reachText([reach])}</p>)}
+      {keys.length > found.length && <p>and {countText(keys.length - found.length, 'more key')}</p>}
+    </Notice>
+  )
+}
+
+/** Returns an empty list if the collection is not shared. */
+export async function readReach (
+  { tenant, collection }: Place, keys: string[], signal?: AbortSignal
+): Promise<KeyReach[]> {
+  try {
+    const response = await call(url`tenants/${tenant}/collections/${collection}/reach`, { method: 'POST', body: JSON.stringify({ keys }), signal })
+    const reach = await response.json() as { shared: boolean, keys: KeyReach[] }
+    return reach.shared ? reach.keys : []
+  } catch (error) {
+    // The write creates the collection or the tenant, or reports the rejected credentials itself.
+    if ([401, 404].includes((error as ApiError).status)) return []
+    throw error
+  }
+}
+
+export function reachText (found: KeyReach[]): string[] {
+  return found.map(({ reaches, reachesCount, overriddenBy, overriddenByCount }) => (
+    `This change reaches ${reachesCount === 0 ? 'no other tenant' : listText(reaches, reachesCount)}.` +
+    (overriddenByCount === 0 ? '' : ` It is overridden in ${listText(overriddenBy, overriddenByCount)}.`)))
+}

@@ -1,0 +1,54 @@
+import { useEffect, useState } from 'preact/hooks'
+import { get, url } from '../api.ts'
+import { countText, numberText } from '../format.ts'
+import { useLoaded } from '../load.ts'
+import type { Written } from '../written.ts'
+import { Name, Status, totalOf, Unreachable, type ConsumerList } from './consumers.tsx'
+import { Failure } from './notice.tsx'
+import { Revert } from './revert.tsx'
+
+/** Confirms a write, shows how it reaches the consumers that it concerns, and offers a way back. */
+export function Spread ({ onUndone, ...written }: Written & { onUndone: () => void }) {
+  const { text, tenant, collection, name, previous, revision } = written
+  const [isUndoing, setUndoing] = useState(false)
+  // A consumer can still reject a write that it has applied, so the updates never end. Each one asks all nodes.
+  const [seconds, setSeconds] = useState(1)
+  useEffect(() => {
+    const timer = setTimeout(() => setSeconds(15), 120_000)
+    return () => clearTimeout(timer)
+  }, [])
+  const { value, error } = useLoaded((signal) => (
+    get<ConsumerList>(url`tenants/${tenant}/consumers?descendants=true&since=${previous}&until=${revision}&limit=8`, signal)), [seconds], seconds)
+  const total = value === undefined ? 0 : totalOf(value)
+  const { current = 0, late = 0, rejected = 0 } = value?.counts ?? {}
+  return (
+    <>
+      <div class={`spread ${rejected > 0 ? 'rejected' : late > 0 ? 'late' : 'current'}`}>
+        <p role='status'>
+          <b>{text}.</b>{' '}
+          {total > 0 && `${numberText(current)} of ${countText(total, 'consumer')} ${current === 1 ? 'has' : 'have'} applied it. `}
+          {rejected > 0 && `${numberText(rejected)} rejected it. `}
+          {!isUndoing && <button class='quiet' onClick={() => setUndoing(true)}>Undo</button>}
+        </p>
+        <Failure error={error} />
+        {value !== undefined && <Unreachable nodes={value.unreachable} />}
+        {total > 0 && (
+          <>
+            <progress aria-label='Consumers that have applied the write' max={total} value={current} />
+            <ul aria-label='Consumers of the write'>
+              {value!.consumers.map((consumer, at) => (
+                <li key={at}><Name consumer={consumer} /><span class='muted'>{consumer.tenant}</span><Status consumer={consumer} /></li>
+              ))}
+            </ul>
+          </>
+        )}
+      </div>
+      {isUndoing && (
+        <Revert
+          tenant={tenant} collection={collection} name={name} revision={previous}
+          onCancel={() => setUndoing(false)} onDone={onUndone}
+        />
+      )}
+    </>
+  )
+}

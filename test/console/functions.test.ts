@@ -1,0 +1,43 @@
+import assert from 'node:assert/strict'
+import fc from 'fast-check'
+import { test } from 'tap'
+import { excerptsOf } from '../../console/compare/excerpts.ts'
+import { familyOf } from '../../console/compare/family.ts'
+import { fromMarkers, toMarkers } from '../../console/invisible.ts'
+import { spansOf } from '../../console/violations.ts'
+
+test('chooses the environments around a tenant as columns', async (t) => {
+  const names = ['a', 'b', 'b/eu', 'b/prod', 'b/prod/canary', 'b/qa', 'c']
+  for (const tenant of [null, 'b', 'b/prod']) t.strictSame(familyOf(names, tenant), ['b', 'b/qa', 'b/eu', 'b/prod'])
+  t.strictSame(familyOf(names, 'b/prod/canary'), ['b/prod', 'b/prod/canary'])
+  t.strictSame(familyOf(['b/prod', 'b/qa'], null), ['b/qa', 'b/prod'], 'the parent is not readable')
+  t.strictSame(familyOf([...'abcdefg'], 'g'), [...'abcdg'], 'the chosen tenant has a column')
+})
+
+test('shows a difference between values that differ only in order or in a repeated name', async (t) => {
+  for (const values of [['{"a":1,"b":2}', '{"b":2,"a":1}'], ['{"a":1,"a":2}', '{"a":2}'], ['"a\\nb"', '"b\\na"'], ['{}', '{"a":{}}'], ['1', '"1"']]) {
+    const [first, second] = excerptsOf(values)
+    t.strictNotSame(first!.lines, second!.lines, values.join(' and '))
+  }
+})
+
+function * valuesIn (value: unknown, pointer = ''): Generator<[string, unknown]> {
+  yield [pointer, value]
+  if (typeof value !== 'object' || value === null) return
+  for (const [name, member] of Object.entries(value)) yield * valuesIn(member, `${pointer}/${name.replaceAll('~', '~0').replaceAll('/', '~1')}`)
+}
+
+test('finds the value and the line of each JSON Pointer', async (t) => {
+  const stringUnit = fc.constantFrom(...'a~/"\\,:[]{}\n\u202e')
+  fc.assert(fc.property(fc.jsonValue({ stringUnit }), fc.nat(2), (value, indent) => {
+    const text = toMarkers(JSON.stringify(value, null, indent))
+    for (const [pointer, found] of valuesIn(value)) {
+      const [span, missing] = spansOf(text, [pointer, `${pointer}/missing`])
+      const json = JSON.stringify(found)
+      assert.equal(fromMarkers(text.slice(span!.start, span!.end)), /^[[{]/.test(json) ? json[0] : json)
+      assert.equal(span!.line, text.slice(0, span!.start).split('\n').length)
+      assert.equal(missing, span)
+    }
+  }), { numRuns: 200 })
+  t.pass()
+})
