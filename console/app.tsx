@@ -13,10 +13,11 @@ import { Failure, Notice } from './parts/notice.tsx'
 import { link, useRoute, type Route } from './route.ts'
 import { SignInAgain } from './sso/sign-in-again.tsx'
 
+const AccessPage = lazy(async () => (await import('./pages/access.tsx')).AccessPage)
 const ComparePage = lazy(async () => (await import('./pages/compare.tsx')).ComparePage)
 const OperationsPage = lazy(async () => (await import('./pages/operations.tsx')).OperationsPage)
 
-const pages = { '': 'Overview', data: 'Data', compare: 'Compare', changes: 'Changes', operations: 'Operations' }
+const pages = { '': 'Overview', data: 'Data', compare: 'Compare', changes: 'Changes', access: 'Access', operations: 'Operations' }
 
 interface Session {
   caller?: Caller
@@ -66,7 +67,7 @@ export function App () {
         <a class='brand' href={link([])}><Logo />Changewell</a>
         {caller !== undefined && (
           <nav aria-label='Pages'>
-            {Object.entries(pages).filter(([name]) => name !== 'operations' || caller.admin).map(([name, title]) => (
+            {Object.entries(pages).filter(([name]) => isOffered(name, caller)).map(([name, title]) => (
               <a key={name} href={link(name === '' ? [] : [name])} aria-current={name === (route.path[0] ?? '') ? 'page' : undefined}>{title}</a>
             ))}
           </nav>
@@ -97,12 +98,17 @@ export function App () {
 
 const signInLink = link(['sign-in'])
 
+function isOffered (page: string, { admin, write }: Caller): boolean {
+  return admin || (page === 'access' ? write.length > 0 : page !== 'operations')
+}
+
 function Page ({ route: { path: [name, ...rest], query } }: { route: Route }) {
   if (name === undefined) return <OverviewPage />
   if (name === 'data') return <DataPage path={rest} />
   if (name === 'compare') return <ComparePage path={rest} query={query} />
   if (name === 'search') return <SearchPage key={String(query)} query={query} />
   if (name === 'changes' && rest[0] !== undefined) return <ChangePage key={rest[0]} revision={rest[0]} />
+  if (name === 'access') return <AccessPage part={rest[0]} />
   if (name === 'operations') return <OperationsPage />
   if (name === 'changes') return <ChangesPage key={String(query)} query={query} />
   return <Notice kind='warning'>This page does not exist. Select a page in the menu.</Notice>

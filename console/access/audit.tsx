@@ -1,0 +1,46 @@
+import { get } from '../api.ts'
+import { timeText } from '../format.ts'
+import { usePages } from '../load.ts'
+import { Failure } from '../parts/notice.tsx'
+import { Table } from '../parts/table.tsx'
+
+interface AuditRecord {
+  timestamp: string
+  identity: string | null
+  action: string
+  target: string
+  details: Record<string, unknown>
+}
+
+/** Changes of tokens, rules, issuers, settings, members and hooks, newest first, for administrators. */
+export function Audit () {
+  const { items, isComplete, error, more } = usePages<AuditRecord, number>(async (before, signal) => {
+    const { records, next } = await get<{ records: AuditRecord[], next: number | null }>(`audit?limit=100${before === null ? '' : `&before=${before}`}`, signal)
+    return { items: records, next }
+  }, [])
+  return (
+    <section>
+      <div class='heading'><h2>Audit log</h2></div>
+      <Failure error={error} />
+      {isComplete && items.length === 0 && <p class='muted'>The audit log is empty.</p>}
+      {items.length > 0 && (
+        <Table
+          label='Records of the audit log' headings={['Time', 'Identity', 'Action', 'Target', 'Details']}
+          rows={items.map(({ timestamp, identity, action, target, details }) => [
+            <time key='time' dateTime={timestamp}>{timeText(timestamp)}</time>,
+            identity ?? <span key='identity' class='muted'>none</span>,
+            <span key='action' class={`badge ${/(delete|revoke|remove)$/.test(action) ? 'delete' : action.split('-').at(-1)}`}>{action}</span>,
+            target,
+            <div key='details' class='wrapped audit-details muted'>{detailsText(details)}</div>,
+          ])}
+        />
+      )}
+      {!isComplete && items.length > 0 && <div class='actions'><button onClick={more}>Show older records</button></div>}
+    </section>
+  )
+}
+
+function detailsText (details: Record<string, unknown>): string {
+  return Object.entries(details).filter(([, value]) => value !== '')
+    .map(([name, value]) => `${name}: ${typeof value === 'string' ? value : JSON.stringify(value)}`).join(', ')
+}

@@ -1,0 +1,34 @@
+import { Audit } from '../access/audit.tsx'
+import { Rules } from '../access/rules.tsx'
+import { Tokens } from '../access/tokens.tsx'
+import { useCaller } from '../caller.ts'
+import { Notice } from '../parts/notice.tsx'
+import { link } from '../route.ts'
+
+const parts = { tokens: 'Tokens', rules: 'Rules', audit: 'Audit log' }
+
+/** Tokens for each caller who can write. Rules and the audit log for administrators. */
+export function AccessPage ({ part = 'tokens' }: { part: string | undefined }) {
+  const { identity, admin } = useCaller()
+  return (
+    <>
+      <div class='heading'>
+        <h1>Access</h1>
+        {admin && (
+          <nav class='tabs' aria-label='Access'>
+            {Object.entries(parts).map(([name, title]) => (
+              <a key={name} class='button' href={link(['access', name])} aria-current={name === part ? 'page' : undefined}>{title}</a>
+            ))}
+          </nav>
+        )}
+      </div>
+      {identity === null && admin && (
+        <Notice kind='warning'>
+          <b>Everyone can administer this cluster without signing in.</b> If authentication is off, switch it on
+          with <code>changewell auth enable</code>.
+        </Notice>
+      )}
+      {part === 'rules' ? <Rules /> : part === 'audit' ? <Audit /> : <Tokens />}
+    </>
+  )
+}
