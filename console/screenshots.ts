@@ -25,9 +25,13 @@ const pages: Record<string, string> = {
   collection: 'data/acme/settings',
   key,
   text: 'data/acme/settings/nginx.conf',
+  inherited: 'data/acme/production/config',
+  compare: 'compare/acme/config',
   search: 'search?text=EUR',
   changes: 'changes',
   change: 'changes/7',
+  access: 'access',
+  audit: 'access/audit',
   operations: 'operations',
 }
 
@@ -35,6 +39,8 @@ const users = ['ann', 'ben']
 const tokenOf = (user: string): string => `${user}-0123456789abcdefghij`
 
 type Json = unknown
+
+const http = { timeoutMs: 250, retries: 3, keepAlive: true, compression: 'br' }
 
 const tenants: Record<string, Record<string, Record<string, Json>>> = {
   acme: {
@@ -44,10 +50,12 @@ const tenants: Record<string, Record<string, Record<string, Json>>> = {
       mail: { sender: 'shop@acme.example', smtp: { host: 'mail.acme.example', port: 587 } },
       'nginx.conf': 'server {\n  listen 443 ssl;\n  server_name shop.acme.example;\n}\n',
     },
+    config: { currency: 'EUR', 'db.pool': 10, http, 'log.level': 'info', 'mail.sender': 'shop@acme.example' },
     features: { 'new-basket': { percent: 25 }, 'dark-mode': { percent: 100 }, 'express-delivery': { percent: 0 } },
   },
-  'acme/eu': { settings: { tax: { rate: 0.21, currency: 'EUR' } } },
-  'acme/us': { settings: { tax: { rate: 0, currency: 'USD' } } },
+  'acme/dev': { config: { 'db.url': 'postgres://localhost/shop', 'log.level': 'debug', 'new-basket': { percent: 100 } } },
+  'acme/staging': { config: { 'db.url': 'postgres://stage-db/shop', http: { ...http, timeoutMs: 800, retries: 5 }, 'new-basket': { percent: 100 } } },
+  'acme/production': { config: { 'db.url': 'postgres://prod-db/shop', 'db.pool': 50, 'log.level': 'warn' } },
   globex: { routing: { 'fra-1': { weight: 60 }, 'ams-2': { weight: 40 } } },
   initech: { reports: { weekly: { day: 'monday', recipients: ['bill@initech.example'] } } },
 }
@@ -67,7 +75,7 @@ try {
   const [target] = process.argv.slice(2)
   if (target === undefined) {
     const images = join(project, 'docs/images')
-    await save(browser, url, images, ['key', 'changes', 'overview'], [1100], ['light'])
+    await save(browser, url, images, ['key', 'compare', 'changes', 'overview'], [1100], ['light'])
   } else {
     await save(browser, url, target, Object.keys(pages), [1280, 768, 360], ['light', 'dark'])
   }
@@ -115,8 +123,8 @@ async function startCluster (): Promise<string> {
   return urls[0]!
 }
 
-async function send (url: string, method: string, path: string, body: object, user = 'ann'): Promise<void> {
-  const headers = { 'content-type': 'application/json', authorization: `Bearer ${tokenOf(user)}` }
+async function send (url: string, method: string, path: string, body?: object, user = 'ann'): Promise<void> {
+  const headers = { ...body !== undefined && { 'content-type': 'application/json' }, authorization: `Bearer ${tokenOf(user)}` }
   const response = await fetch(`${url}/${path}`, { method, headers, body: JSON.stringify(body) })
   if (!response.ok) throw new Error(await response.text())
 }
@@ -140,6 +148,8 @@ async function fill (url: string): Promise<void> {
       for (const [name, data] of Object.entries(values)) await send(url, 'PUT', `${path}/${collection}/keys/${name}`, { data })
     }
   }
+  await send(url, 'PUT', 'tenants/acme/collections/config/sharing')
+  await send(url, 'POST', 'tokens', { name: 'deploy', read: ['acme'], write: ['acme/staging'], expiresSeconds: 90 * 86_400 })
   for (const [user, message, data] of edits) {
     await send(url, 'PUT', 'tenants/acme/collections/settings/keys/checkout', { data, message }, user)
   }
