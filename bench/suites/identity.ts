@@ -3,6 +3,7 @@ import { writeFile } from 'node:fs/promises'
 import { request, type IncomingMessage } from 'node:http'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
+import { exportJWK, generateKeyPair, SignJWT } from 'jose'
 import { Client } from '../load-generator/client.ts'
 import { requestBytes } from '../load-generator/request.ts'
 import { underLoad, type LoadSample } from '../measure/load-section.ts'
@@ -21,6 +22,8 @@ const readKeys = keys.slice(0, 1000)
 interface Caller {
   node: BenchServer
   token: string
+  /** The administrator's token. */
+  admin: string
 }
 
 /** Measures whether the number of tokens affects the cost of a request. */
@@ -33,6 +36,7 @@ export async function identity ({ dist, quick, records, print }: SuiteOptions): 
     const callers: Record<string, Caller> = {
       '10 tokens': await withTokens(10),
       [`${many.toLocaleString('en-GB')} tokens`]: await withTokens(many),
+      'repeated JWT': await withJwt(await withTokens(11)),
     }
     const schedule = quick ? quickSchedule : fullSchedule
     const rows: string[] = []
@@ -81,7 +85,20 @@ async function addTokens (client: Client, node: BenchServer, count: number): Pro
       token = (JSON.parse(await text(response)) as { secret: string }).secret
     }
   }))
-  return { node, token }
+  return { node, admin: secret, token }
+}
+
+/** Returns a caller with a JWT of the size of a service account token. */
+async function withJwt ({ node, admin }: Caller): Promise<Caller> {
+  const { privateKey, publicKey } = await generateKeyPair('RS256')
+  const put = (path: string, body: object): Promise<Response> => fetch(`http://127.0.0.1:${node.port}${path}`, {
+    method: 'PUT', headers: { ...bearer(admin), 'content-type': 'application/json' }, body: JSON.stringify(body),
+  })
+  await put('/issuers/pods', { url: 'pods', audience: 'changewell', keys: [await exportJWK(publicKey)] })
+  await put('/rules/user:pods:reader', { read: ['bench'] })
+  const token = await new SignJWT({ iss: 'pods', aud: 'changewell', sub: 'reader', pod: 'x'.repeat(400) })
+    .setProtectedHeader({ alg: 'RS256' }).setExpirationTime('1d').sign(privateKey)
+  return { node, token, admin }
 }
 
 function row (name: string, list: LoadSample[], baselines: LoadSample[]): string {
