@@ -44,7 +44,7 @@ const accepted = Type.Object({
 }, { examples: [{ reportSeconds: 5 }] })
 
 const listQuery = Type.Object({
-  descendants: Type.Optional(Type.Boolean({ description: 'Also lists the consumers of child tenants.' })),
+  descendants: Type.Optional(Type.Boolean({ description: 'Also lists the consumers of child tenants.', examples: [true] })),
   since: Type.Optional(revision('Lists only consumers that the changes after this revision concern. Their state is then about these changes.')),
   until: Type.Optional(revision('Ignores later changes. With `since`, selects one write.')),
   limit: Type.Optional(Type.Integer({ minimum: 0, maximum: 100_000, description: 'Maximum number of listed consumers. The default is 1000.', examples: [100] })),

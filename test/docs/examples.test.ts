@@ -52,6 +52,8 @@ const pages: Array<{ path: string, tokens: string[], section?: string }> = [
   { path: 'docs/operating/access.md', tokens: [] },
   { path: 'docs/operating/command-line.md', tokens: [] },
   { path: 'docs/start/environments.md', tokens: [] },
+  { path: 'docs/operating/secrets.md', tokens: [], section: 'Remove a secret that was stored by mistake' },
+  { path: 'docs/start/roll-out.md', tokens: [] },
   { path: 'docs/start/getting-started.md', tokens: [] },
   { path: 'docs/start/undo.md', tokens: ['ann', 'bob'] },
 ]
@@ -89,6 +91,7 @@ for (const { path, tokens, section } of pages) {
       env: {
         PATH: `${join(directory, 'bin')}:${process.env.PATH}`,
         CHANGEWELL_URL: url,
+        HOME: directory,
         ANN: tokenOf('ann'),
         BOB: tokenOf('bob'),
       },

@@ -41,6 +41,13 @@ export async function manifestsSuite (t: Test, server: KubeApiserver): Promise<v
     })
   }
 
+  await t.test('accepts the example pod with a sidecar', async (t) => {
+    const [pod] = objectsIn(join(manifestsDir, '../delivery/nginx-pod.yaml'))
+    await call(server, 'POST', '/api/v1/namespaces/manifests/serviceaccounts', { metadata: { name: 'default' } })
+    const { status, body } = await call(server, 'POST', '/api/v1/namespaces/manifests/pods?dryRun=All&fieldValidation=Strict', pod)
+    t.equal(status, 201, JSON.stringify(body))
+  })
+
   await t.test('rejects an unknown field', async (t) => {
     // If the server accepted unknown fields, the dry runs above would not detect misspelled fields.
     const [service] = ofKind(manifests(), 'Service') as [KubernetesObject]

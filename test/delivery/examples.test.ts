@@ -1,0 +1,73 @@
+import { execFile, spawn } from 'node:child_process'
+import { chmodSync, readFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { promisify } from 'node:util'
+import { test } from 'tap'
+import { objectsIn } from '../deploy/objects.ts'
+import { codeOf } from '../docs/code.ts'
+import { program } from '../support/build.ts'
+import { containing, matches } from '../support/matches.ts'
+import { project } from '../support/project.ts'
+import { without } from '../support/requirements.ts'
+import { waitFor } from '../support/wait-for.ts'
+import { production, Site } from './setup.ts'
+
+const execute = promisify(execFile)
+
+test('the programs in Python and Go apply and confirm changes', { skip: without('python3', 'go') }, async (t) => {
+  const site = await Site.start(t)
+  await site.write({ shared: 'default' }, 'acme')
+  for (const [language, file] of [['python', 'main.py'], ['go', 'main.go']] as const) {
+    const code = await codeOf('docs/start/other-languages.md', language)
+    writeFileSync(join(site.folder, file), code.replace('http://localhost:9000', site.node.url))
+  }
+  await execute('go', ['build', 'main.go'], { cwd: site.folder })
+  const outputs = [['python3', 'main.py'], ['./main']].map(([file, ...args]) => {
+    const child = spawn(file!, args, { cwd: site.folder })
+    t.teardown(() => child.kill('SIGKILL'))
+    const output = { text: '' }
+    child.stdout.on('data', (chunk) => { output.text += chunk })
+    return output
+  })
+  await waitFor(async () => (await site.consumers()).length === 2, 'both consumers')
+  const result = await site.run(['put', 'acme/production/config', 'own', '1', '--wait', '60s'])
+  matches(t, result, { code: 0, stderr: containing('2 of 2 consumers') })
+  t.strictSame(outputs.map(({ text }) => text), [
+    "{'shared': 'default'}\n{'own': 1, 'shared': 'default'}\n",
+    '[{shared "default"}]\n[{own 1} {shared "default"}]\n',
+  ])
+})
+
+test('the commands for systemd and Kubernetes write the files and reload nginx', async (t) => {
+  const site = await Site.start(t)
+  const { folder } = site
+  await site.node.post(`${production}/collections`, { name: 'nginx' })
+  await site.node.put(`${production}/collections/nginx/keys/site.conf`, { data: 'text' })
+  // Stand-ins that record their calls.
+  for (const [name, script] of Object.entries({
+    changewell: `exec ${process.execPath} ${program()} "$@"`,
+    nginx: `echo "nginx $*" >> ${folder}/calls`,
+    systemctl: `echo "systemctl $*" >> ${folder}/calls`,
+  })) {
+    writeFileSync(join(folder, name), `#!/bin/sh\n${script}\n`)
+    chmodSync(join(folder, name), 0o700)
+  }
+  const env = { PATH: `${folder}:${process.env.PATH}`, CHANGEWELL_URL: site.node.url, CACHE_DIRECTORY: `${folder}/cache` }
+  const unit = readFileSync(join(project, 'deploy/delivery/nginx-config.service'), 'utf8')
+  for (const [, command] of unit.matchAll(/^ExecStart(?:Pre)?=-?(.*)$/gm)) {
+    await execute('sh', ['-c', `${command!.replace('/etc/nginx', folder)} --once`], { env })
+  }
+  t.equal(readFileSync(join(folder, 'calls'), 'utf8'), 'nginx -t\nnginx -t\nsystemctl try-reload-or-restart nginx\n')
+  t.equal(readFileSync(join(folder, 'conf.d/site.conf'), 'utf8'), 'text')
+
+  const server = spawn('sleep', ['1000'])
+  t.teardown(() => server.kill('SIGKILL'))
+  writeFileSync(join(folder, 'nginx.pid'), `${server.pid}\n`)
+  const { initContainers, containers } = objectsIn(join(project, 'deploy/delivery/nginx-pod.yaml'))[0]!.spec
+  for (const { args } of [initContainers[0], containers[1]]) {
+    const local = args.map((word: string) => word.replace(/\/etc\/nginx|^\/cache/, `${folder}/pod`).replace('/tmp/nginx.pid', `${folder}/nginx.pid`))
+    t.equal((await site.run([...local, '--once'])).code, 0)
+  }
+  t.equal(readFileSync(join(folder, 'pod/conf.d/site.conf'), 'utf8'), 'text')
+  await waitFor(() => server.signalCode === 'SIGHUP', 'the signal')
+})
