@@ -33,7 +33,7 @@ Options:
   --unit           run only tests that start no node and no other program, without simulations and property tests
   --coverage       measure which lines the tests execute, and write a report to .cache/coverage
   --grep PATTERN   run only top-level tests whose names match this regular expression
-  --jobs N         number of files that run at the same time, at most ${jobsMax} (default: CPU cores + 1)
+  --jobs N         number of files that run at the same time, at most ${jobsMax} (default: CPU cores + 2)
   --help           print this text
 `
 
@@ -51,8 +51,8 @@ if (values.help) {
   process.stdout.write(usage)
   process.exit()
 }
-// Tests also wait for disks and timeouts, so the CPU cores have time for one more file.
-const jobs = Math.min(Number(values.jobs ?? availableParallelism() + 1), jobsMax)
+// Tests also wait for disks and timeouts, so the CPU cores have time for two more files.
+const jobs = Math.min(Number(values.jobs ?? availableParallelism() + 2), jobsMax)
 if (!(jobs >= 1)) fail('--jobs must be a positive number.')
 
 const candidates = findTests(positionals.map((path) => relative(project, path)))
