@@ -89,7 +89,7 @@ export async function buildServer (config: Config, logger: FastifyBaseLogger): P
 
     // API
     await app.register(api, { version, errors: explainedErrors() })
-    await app.register(consul)
+    await app.register(consul, { prefix: '/v1' })
     await app.register(consoleRoutes, { version })
     await app.register(listeners)
   } catch (error) {

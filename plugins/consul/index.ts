@@ -15,32 +15,30 @@ const browserHeaders = {
 /** Consul documents these routes, so they are not in the OpenAPI document. */
 const schema = { hide: true }
 
-/** Serves the key-value API of Consul below /v1 (docs/operating/consul-api.md). */
-async function consul (root: FastifyInstance): Promise<void> {
-  const reader = new Reader(root)
-  await root.register(async (app) => {
-    useBuffers(app, '*')
-    app.addHook('onRequest', (request, reply, next) => {
-      reply.headers(browserHeaders)
-      // A value can have any media type, even one that Fastify would reject as malformed.
-      delete request.headers['content-type']
-      next(request.is404 ? unsupported(request) : foreignPage(request))
-    })
-    // Only with this handler do requests without a route pass the hook.
-    app.setNotFoundHandler((request) => { throw unsupported(request) })
+/** Serves the key-value API of Consul (docs/operating/consul-api.md). Register it with the prefix /v1. */
+async function consul (app: FastifyInstance): Promise<void> {
+  const reader = new Reader(app)
+  useBuffers(app, '*')
+  app.addHook('onRequest', (request, reply, next) => {
+    reply.headers(browserHeaders)
+    // A value can have any media type, even one that Fastify would reject as malformed.
+    delete request.headers['content-type']
+    next(request.is404 ? unsupported(request) : foreignPage(request))
+  })
+  // Only with this handler do requests without a route pass the hook.
+  app.setNotFoundHandler((request) => { throw unsupported(request) })
 
-    const read = { role: 'read', tenant: 'visible', tokenOf } as const
-    const write = { role: 'write', tenant: 'body', tokenOf } as const
-    app.get('/kv/*', { config: read, schema }, (request, reply) => getKeys(reader, request, reply))
-    app.put('/kv/*', { config: write, schema }, (request, reply) => putKey(reader, request, reply))
-    app.delete('/kv/*', { config: write, schema }, (request, reply) => deleteKeys(reader, request, reply))
+  const read = { role: 'read', tenant: 'visible', tokenOf } as const
+  const write = { role: 'write', tenant: 'body', tokenOf } as const
+  app.get('/kv/*', { config: read, schema }, (request, reply) => getKeys(reader, request, reply))
+  app.put('/kv/*', { config: write, schema }, (request, reply) => putKey(reader, request, reply))
+  app.delete('/kv/*', { config: write, schema }, (request, reply) => deleteKeys(reader, request, reply))
 
-    // Health checks call this route without a token. Each node accepts writes, so it reports its own address.
-    app.get('/status/leader', { config: { role: 'open' }, schema }, async ({ host }, reply) => (
-      reply.type('application/json').send(JSON.stringify(app.raft.status.leader === null ? '' : host))))
-    // `consul watch` calls this route to test its connection.
-    app.get('/agent/self', { config: { role: 'any', tokenOf }, schema }, async () => ({ Config: { NodeName: app.raft.nodeId } }))
-  }, { prefix: '/v1' })
+  // Health checks call this route without a token. Each node accepts writes, so it reports its own address.
+  app.get('/status/leader', { config: { role: 'open' }, schema }, async ({ host }, reply) => (
+    reply.type('application/json').send(JSON.stringify(app.raft.status.leader === null ? '' : host))))
+  // `consul watch` calls this route to test its connection.
+  app.get('/agent/self', { config: { role: 'any', tokenOf }, schema }, async () => ({ Config: { NodeName: app.raft.nodeId } }))
 }
 
 function unsupported ({ method, url }: FastifyRequest): Problem {
