@@ -103,6 +103,8 @@ class Run {
       await this.#send(user, { method: 'POST', url: '/tokens', body: { name: user, ...users[user] } })
       Object.assign(values, users[user], { name: route.path === '/tokens' ? `t${this.#secrets}` : user, admin: false, metrics: false })
     }
+    // A report shows its words to all readers of the tenant, so they must not be secrets.
+    if (route.operation.operationId === 'reportConsumer') values.name = user
     const request = randomRequest(this.#random, route, values)
     const known = decodeURIComponent(JSON.stringify(request)) + (this.#receipts.get(user)?.text ?? '')
     const allowed = [this.#knowledge.secretsOf(users[user]), new Set(secretsIn(known))]
