@@ -1,17 +1,19 @@
 import { allRights, type AccessChange } from '../../../model/access.ts'
+import { encodeCollectionUpdate } from '../../../model/collection-update.ts'
 import { encodeCommand } from '../../../model/command.ts'
 import type { Command } from '../../../model/types.ts'
 import { entryTypes } from '../../../plugins/raft/core/index.ts'
 import type { AccessRecords } from '../../../storage/rows/access-records.ts'
 import { jitter, type Environment } from '../environment/environment.ts'
 import type { Cluster } from '../nodes/cluster.ts'
+import { collection, tenant } from '../nodes/initial-state.ts'
 
 const names = ['a', 'b', 'c', 'd', 'e']
 
 /**
- * Changes tokens, rules and issuers until the faults end. Each change is based on the records of a random node, which
- * can be outdated. The records in memory determine later rows, so the checksums differ if a restart or a snapshot loses
- * a part of them.
+ * Changes tokens, rules, issuers, sharing and schemas until the faults end. Each change is based on the records of a
+ * random node, which can be outdated. The records in memory determine later rows, so the checksums differ if a restart
+ * or a snapshot loses a part of them.
  */
 export function changeAccess (env: Environment, cluster: Cluster): void {
   const { random, events, counts } = env
@@ -27,8 +29,16 @@ export function changeAccess (env: Environment, cluster: Cluster): void {
         ? { kind: 'tokens-used', timestamp, uses: [{ name: random.pick(names), usedAt: timestamp }] }
         : { kind: 'access', timestamp, author: 'ann', epoch: access.epoch, change: randomChange(env, access, timestamp) }
     if (access.tokens.size > 0) counts.add('access changes')
-    leader.propose([{ type: entryTypes.command, data: encodeCommand(command) }])
+    const commands = clusterVersion > 1 && random.chance(0.3) ? [command, updateCollection(env, timestamp)] : [command]
+    leader.propose(commands.map((each) => ({ type: entryTypes.command, data: encodeCommand(each) })))
   })
+}
+
+function updateCollection ({ random }: Environment, timestamp: number): Command {
+  const data = encodeCollectionUpdate(random.chance(0.5)
+    ? { shared: random.chance(0.5) }
+    : { pattern: random.pick(names), schema: random.chance(0.6) ? 'true' : null })
+  return { kind: 'write', timestamp, compare: [], then: [{ type: 'collection-update', tenant, collection, data }] }
 }
 
 function randomChange ({ random, events }: Environment, { tokens }: AccessRecords, createdAt: number): AccessChange {
