@@ -97,7 +97,7 @@ test('takes changes safely to nginx, Spring and Node.js', { skip: without('nginx
   await t.test('nginx rejects a broken file, which is reverted, and takes a good one', async (t) => {
     const put = (content: string) => changewell('put', 'acme/production/nginx', 'site.conf', '--text', content, '--wait', '60s', '--revert-on-failure')
     matches(t, await put(site('broken').replace('return', 'retrun')), { code: 1, stderr: /unknown directive "retrun".*\nThe write was undone/ })
-    t.equal((await changewell('get', 'acme/production/nginx', 'site.conf', '--text')).stdout, site('one'))
+    t.equal((await leader.get(`${collections}/nginx/keys/site.conf`)).body.data, site('one'))
     matches(t, await put(site('two')), { code: 0, stderr: containing('1 of 1 consumer has applied') })
     await waitFor(() => responses.has('two'), 'the new greeting')
     traffic.abort()
