@@ -145,3 +145,11 @@ test('refuses schemas until all members support them', async (t) => {
     t.equal((await old.put(`${configOf('acme')}/schemas/k${query}`, { schema: true })).body.code, 'CLUSTER_VERSION_TOO_LOW')
   }
 })
+
+test('rejects a collection name that is too long', async (t) => {
+  await addTenants(node, ['long'])
+  const path = `/tenants/long/collections/${'c'.repeat(2000)}`
+  for (const { body } of [await node.get(`${path}/schemas`), await node.post(`${path}/keys/k/check`, { data: 1 })]) {
+    t.strictSame([body.code, body.field], ['INVALID_FIELD', 'collection'])
+  }
+})

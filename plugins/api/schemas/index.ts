@@ -4,6 +4,7 @@ import type { TypeBoxTypeProvider } from '@fastify/type-provider-typebox'
 import { encodeCollectionUpdate } from '../../../model/collection-update.ts'
 import type { RawJson } from '../../../model/json/raw-json.ts'
 import { validatePattern } from '../../../model/key-pattern.ts'
+import { validateReference } from '../../../model/names.ts'
 import { Problem } from '../../../model/problem.ts'
 import { Type } from '../../../model/schema-type.ts'
 import type { SchemaRow, TenantNode } from '../../../storage/rows/catalog.ts'
@@ -13,8 +14,8 @@ import { sendJson } from '../../http/send-json.ts'
 import { boundValuesOf, schemaSourcesOf } from '../../schemas/bindings.ts'
 import putRoute from './put.ts'
 import {
-  collectionRoute, exampleSchema, fields, from, jsonSchema, patternPurpose, schemaParams, schemaRoute, toWritten, truncated, violations,
-  type Written,
+  collectionRoute, exampleSchema, fields, from, jsonSchema, patternPurpose, schemaParams, schemaRoute, toWritten,
+  truncated, violations, type Written,
 } from './shared.ts'
 
 type ListedSchema = SchemaRow & { from: string }
@@ -55,6 +56,7 @@ async function schemaRoutes (instance: FastifyInstance): Promise<void> {
       response: { 200: list, ...problems },
     },
   }, async (request, reply) => {
+    checkFault(validateReference(request.params.collection), 'collection')
     if (request.query.consistency === 'linearizable') await raft.readBarrier()
     const found = visibleSchemas(request, findTenant(request, 'read'), request.params.collection)
     return sendJson(reply, Buffer.from(`{"schemas":[${found.map(render).join()}]}`))
@@ -116,6 +118,7 @@ async function schemaRoutes (instance: FastifyInstance): Promise<void> {
     },
   }, async (request) => {
     const { collection, key } = request.params
+    checkFault(validateReference(collection), 'collection')
     checkKey(key, config.keyBytesMax, 'key')
     if (request.query.consistency === 'linearizable') await raft.readBarrier()
     const tenant = findTenant(request, 'write').name
