@@ -6,7 +6,10 @@ import { writeEndOf } from '../../storage/read/write-bounds.ts'
 import type { Source } from '../../storage/rows/sources.ts'
 import { Problem } from '../../model/problem.ts'
 
-const timePattern = '^[0-9]{4}-(0[1-9]|1[0-2])-(0[1-9]|[12][0-9]|3[01])T([01][0-9]|2[0-3]):[0-5][0-9]' +
+/** Only days that exist match, because `Date.parse` reads February 30 as March 2. */
+const monthAndDay = '(0[1-9]|1[0-2])-(0[1-9]|1[0-9]|2[0-8])|(0[13-9]|1[0-2])-(29|30)|(0[13578]|1[02])-31'
+const leapYear = '[0-9]{2}(0[48]|[2468][048]|[13579][26])|([02468][048]|[13579][26])00'
+const timePattern = `^([0-9]{4}-(${monthAndDay})|(${leapYear})-02-29)T([01][0-9]|2[0-3]):[0-5][0-9]` +
   '(:[0-5][0-9](\\.[0-9]{1,9})?)?(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])$'
 const time = new RegExp(timePattern)
 
@@ -33,19 +36,13 @@ export async function pastRevisionOf (
 ): Promise<number | null> {
   if (revision === undefined && at === undefined) return null
   if (revision !== undefined && at !== undefined) throw new Problem('INVALID_FIELD', { field: 'at', reason: 'cannot be combined with revision' })
-  if (at !== undefined && !(time.test(at) && isDate(at.slice(0, 10)))) {
+  if (at !== undefined && !time.test(at)) {
     throw new Problem('INVALID_FIELD', { field: 'at', reason: 'must be a date and time with a time zone, such as 2026-11-23T14:00Z' })
   }
   const found = revision ?? await revisionAt(database, Date.parse(at!))
   assertReadableAt(database, found, null)
   // The state between two changes of an atomic write has never existed.
   return await writeEndOf(database.store, found)
-}
-
-/** `Date.parse` reads February 30 as March 2. */
-function isDate (text: string): boolean {
-  const date = new Date(text)
-  return Number.isFinite(date.getTime()) && date.toISOString().startsWith(text)
 }
 
 /**
