@@ -1,5 +1,6 @@
 import { spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
+import { createServer, type AddressInfo } from 'node:net'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { test } from 'tap'
@@ -15,9 +16,14 @@ const skip = skipOutsideCi(!isInstalled && 'requires schemathesis 4 on the PATH,
 
 test('accepts and rejects requests as its OpenAPI document states', { skip }, async (t) => {
   const node = await startNodeWithCollection(t, { dataDir: tempDir(t, 'memory'), streamsMax: 0, leaderWaitSeconds: 1 })
+  // New members get the address of this server, which closes each connection.
+  const member = createServer((socket) => socket.destroy()).listen(0, '127.0.0.1')
+  t.teardown(() => { member.close() })
+  await once(member, 'listening')
+  const { port } = member.address() as AddressInfo
   const files = join(project, 'test/docs/schemathesis')
   const args = ['--no-color', '--config-file', join(files, 'settings.toml'), 'run', `${node.url}/openapi.json`]
-  const env = { ...process.env, SCHEMATHESIS_HOOKS: join(files, 'hooks.py'), PYTHONDONTWRITEBYTECODE: '1' }
+  const env = { ...process.env, SCHEMATHESIS_HOOKS: join(files, 'hooks.py'), PYTHONDONTWRITEBYTECODE: '1', MEMBER_PORT: String(port) }
   const child = spawn(program, args, { env, cwd: tempDir(t), stdio: ['ignore', 'pipe', 'inherit'] })
   t.teardown(() => child.kill())
   const [output, [status]] = await Promise.all([text(child.stdout), once(child, 'exit')])

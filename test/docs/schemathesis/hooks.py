@@ -1,5 +1,6 @@
 """Adapts schemathesis to this API: leaves out requests that must not run in a test, and lists accepted differences."""
 
+import os
 import re
 
 import schemathesis
@@ -14,7 +15,8 @@ def before_load_schema(context, raw_schema):
     # The node calls webhooks and connects to new members.
     del body_of(raw_schema, "/cluster/settings", "put")["webhooks"]
     for path, method in [("/cluster/members", "post"), ("/cluster/members/{id}", "put")]:
-        body_of(raw_schema, path, method)["peerAddress"]["pattern"] = r"^127\.0\.0\.1:9$"
+        for field in ["peerAddress", "apiAddress"]:
+            body_of(raw_schema, path, method)[field]["pattern"] = rf"^127\.0\.0\.1:{os.environ['MEMBER_PORT']}$"
     # The node calls issuers. With this URL and fixed keys, it calls none.
     issuer = body_of(raw_schema, "/issuers/{name}", "put")
     issuer["url"]["pattern"] = "^issuer$"
