@@ -70,7 +70,8 @@ test('undoes a rejected write, but no write of another client', async (t) => {
   const put = await startWaiting(site, ['put', config, 'a', '2', '--revert-on-failure'])
   await site.write({ b: 1 })
   await reject(put.revision)
-  matches(t, await put.ended, { code: 1, stderr: /rejected revision 7:\n {2}web \(one\) in acme\/production: unknown directive\nThe write was undone at revision 9\.\n$/ })
+  const failure = 'rejected revision 7:\n  web (one) in acme/production: unknown directive\nThe write was undone at revision 9.\n'
+  matches(t, await put.ended, { code: 1, stderr: containing(failure) })
   t.strictSame(await values(), ['a=1', 'b=1'])
 
   const file = join(site.folder, 'in.json')

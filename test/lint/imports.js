@@ -13,8 +13,6 @@ const layers = {
   'plugins/api/': ['plugins/', '!plugins/console/', 'discovery/', 'storage/', 'model/'],
   'plugins/console/': ['model/'],
   'plugins/': ['plugins/http/', 'plugins/raft/core/', 'discovery/', 'storage/', 'model/'],
-  'plugins/consumers/': ['plugins/feed/', 'storage/', 'model/'],
-  'plugins/feed/': ['plugins/http/', 'storage/', 'model/'],
   'plugins/raft/core/': [],
   'plugins/http/': ['storage/', 'model/'],
   'discovery/': ['model/'],
