@@ -2,16 +2,15 @@ import { InvalidArgumentError, Option } from 'commander'
 
 const unitSeconds: Record<string, number> = { s: 1, m: 60, h: 3600, d: 86_400 }
 
-/**
- * An option whose value is a duration with a unit, such as `30s`. The action gets the seconds.
- *
- * @param flags the option and its value, such as `--wait <duration>`
- */
-export function durationOption (flags: string, description: string, daysMax = 1): Option {
+/** An option with a value such as `30s` or `90d`. The command gets it in seconds. */
+export function durationOption (
+  flags: string, description: string, [secondsMin, daysMax]: [number, number] = [1, 1]
+): Option {
   return new Option(flags, description).argParser((text) => {
-    const [, number, unit = ''] = /^(\d{1,9})([smhd])$/.exec(text) ?? []
+    const [, number = NaN, unit = ''] = /^(\d+)([smhd])$/.exec(text === '0' ? '0s' : text) ?? []
     const seconds = Number(number) * unitSeconds[unit]!
-    if (seconds >= 1 && seconds <= daysMax * unitSeconds.d!) return seconds
-    throw new InvalidArgumentError(`Write a duration from 1s to ${daysMax}d with its unit, such as 30s, 5m or 2h.`)
+    if (seconds >= secondsMin && seconds <= daysMax * unitSeconds.d!) return seconds
+    const examples = daysMax > 1 ? '30m, 12h or 90d' : '30s, 5m or 2h'
+    throw new InvalidArgumentError(`Write a duration from ${secondsMin}s to ${daysMax}d with its unit, such as ${examples}.`)
   })
 }

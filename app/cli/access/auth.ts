@@ -13,7 +13,7 @@ export default function auth (command: Command): void {
     .description('Switches authentication on.')
     .addHelpText('afterAll', `
 Examples:
-  changewell auth enable > admin.token
+  (set -o noclobber; umask 077; changewell auth enable > admin.token)
   CHANGEWELL_TOKEN=$(cat admin.token) changewell whoami`)
 
   addNodeCommand(command, 'enable', 'Switch authentication on for the whole cluster, permanently, and print the first administrator\'s token')

@@ -1,12 +1,11 @@
-import { InvalidArgumentError, Option, type Command } from 'commander'
+import { Option, type Command } from 'commander'
 import type { Grant } from '../../../model/access.ts'
+import { printWarning } from '../transfer/files/format.ts'
 
 export interface Options {
   url: string
   json?: true
 }
-
-const unitSeconds: Record<string, number> = { s: 1, m: 60, h: 3600, d: 86_400 }
 
 /** Adds the options for a set of rights. */
 export function addRightsOptions (command: Command): Command {
@@ -22,6 +21,9 @@ export function addRightsOptions (command: Command): Command {
 export function rightsOf (command: Command): Grant {
   const { read = [], write = [], admin = false, metrics = false } = command.opts<Partial<Grant>>()
   if (read.length + write.length === 0 && !admin && !metrics) command.error('set at least one of --read, --write, --admin and --metrics')
+  for (const name of [...read, ...write].filter((each) => each.includes(','))) {
+    printWarning(`${JSON.stringify(name)} is the name of one tenant. For several tenants, repeat the option.`)
+  }
   return { read, write, admin, metrics }
 }
 
@@ -30,14 +32,4 @@ export function rightsText ({ read, write, admin, metrics }: Grant): string {
     read.length > 0 && `read ${read.join(', ')}`, write.length > 0 && `write ${write.join(', ')}`, admin && 'admin', metrics && 'metrics',
   ]
   return roles.filter(Boolean).join('; ') || 'none'
-}
-
-/** An option with a value such as `90d`. The command gets it in seconds. */
-export function durationOption (flags: string, description: string, [secondsMin, daysMax]: [number, number]): Option {
-  return new Option(flags, description).argParser((text) => {
-    const [, number = NaN, unit = ''] = /^(\d+)([smhd])$/.exec(text === '0' ? '0s' : text) ?? []
-    const seconds = Number(number) * unitSeconds[unit]!
-    if (seconds >= secondsMin && seconds <= daysMax * unitSeconds.d!) return seconds
-    throw new InvalidArgumentError(`Write a duration from ${secondsMin}s to ${daysMax}d, such as 30m, 12h or 90d.`)
-  })
 }

@@ -2,11 +2,12 @@ import { stdin, stdout } from 'node:process'
 import type { Command } from 'commander'
 import { count } from '../../error-words.ts'
 import { addNodeCommand, openCall } from '../call.ts'
+import { durationOption } from '../duration.ts'
 import { confirm } from '../terminal/confirm.ts'
 import { printRows } from '../terminal/print-rows.ts'
 import { ageText, timeText } from '../terminal/time.ts'
 import { printIssuedToken, type Token } from './issued-token.ts'
-import { addRightsOptions, durationOption, rightsOf, rightsText, type Options } from './options.ts'
+import { addRightsOptions, rightsOf, rightsText, type Options } from './options.ts'
 
 const lifetimes: [number, number] = [1, 36_500]
 
@@ -38,7 +39,7 @@ Examples:
     })
   addNodeCommand(command, 'revoke', 'Revoke a token, and all tokens that it has created')
     .argument('<name>', 'Name of the token')
-    .option('--yes', 'Do not ask for confirmation if the token has created other tokens')
+    .option('--yes', 'Do not ask for confirmation if the token is your own, or has created other tokens')
     .action(revoke)
 }
 
@@ -74,7 +75,11 @@ async function revoke (name: string, { url, json, yes }: Options & { yes?: true 
   const send = async (query: string): Promise<string[]> => (
     (await call('DELETE', pathOf(name) + query)).body as { revoked: string[] }).revoked
   // A script that revokes a leaked token must not fail for lack of a terminal.
-  const [, ...others] = yes || !stdin.isTTY ? [] : await send('?dryRun=true')
+  const asks = !yes && stdin.isTTY
+  const [, ...others] = asks ? await send('?dryRun=true') : []
+  if (asks && ((await call('GET', '/whoami')).body as { identity: string }).identity === `token:${name}`) {
+    await confirm(`This command uses the token ${name}, so you lose your access. Continue?`, 'the revocation')
+  }
   if (others.length > 0) {
     const names = `${others.slice(0, 10).join(', ')}${others.length > 10 ? ', ...' : ''}`
     await confirm(`This also revokes ${count(others.length, 'token')} that ${name} has created: ${names}. Continue?`, 'the revocation')

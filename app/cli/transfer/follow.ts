@@ -135,7 +135,7 @@ function skipGap ({ code, problem }: RejectedError, since: number | 'now', isFor
       warn(`a restore has undone the changes after revision ${problem.restored}, up to revision ${since}.`)
       return problem.restored!
     case 'RIGHTS_CHANGED':
-      warn('your permissions have changed. Earlier changes of data that is now visible are missed.')
+      warn('your permissions have changed or were revoked. Earlier changes of data that is now visible are missed.')
       return problem.revision ?? since
     default:
       return code === 'REVISION_AHEAD' && isForeign ? 'now' : since

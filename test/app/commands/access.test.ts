@@ -27,13 +27,14 @@ t.test('creates, lists, rotates and revokes a token', async (t) => {
 })
 
 t.test('explains missing rights and invalid durations', async (t) => {
+  matches(t, await as(admin, 'tokens create two --read a,b'), { code: 0, stderr: /"a,b" is the name of one tenant/ })
   matches(t, await as(admin, 'tokens create web'), { code: 2, stderr: /at least one of --read/ })
   matches(t, await as(admin, 'tokens create web --admin --expires 90'), { code: 2, stderr: /such as 30m, 12h or 90d/ })
 })
 
 t.test('changes rules, and shows the audit log', async (t) => {
   const row = 'group:corp:developers\tread *; write */staging\n'
-  t.equal((await as(admin, 'rules set group:corp:developers --read * --write */staging')).stdout, row)
+  matches(t, await as(admin, 'rules set group:corp:developers --read * --write */staging'), { stdout: row, stderr: /no issuer corp yet/ })
   t.equal((await as(admin, 'rules')).stdout, row)
   t.equal((await as(admin, 'rules delete group:corp:developers')).code, 0)
   t.match((await as(admin, 'audit --limit 2')).stdout, /^20\S+Z\ttoken:admin\trule-delete\tgroup:corp:developers\t\{.*\}\n.*\trule-set\t.*\n$/)
