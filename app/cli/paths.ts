@@ -1,3 +1,4 @@
+import { ExplainedError } from '../../model/explained-error.ts'
 import type { Target } from './transfer/files/read-files.ts'
 
 /** Paths of the HTTP API, with encoded names. */
@@ -11,5 +12,7 @@ export function collectionPath ({ tenant, collection }: Target): string {
 }
 
 export function keyPath (target: Target, key: string): string {
+  // A URL would lose such a segment, and refer to another route.
+  if (key === '.' || key === '..') throw new ExplainedError(`a key cannot have the name '${key}'. Choose another name.`)
   return `${collectionPath(target)}/keys/${encodeURIComponent(key)}`
 }

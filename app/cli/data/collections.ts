@@ -11,6 +11,7 @@ import { printRows } from '../terminal/print-rows.ts'
 import type { Target } from '../transfer/files/read-files.ts'
 import { inheriting, ownOption } from '../transfer/inheritance.ts'
 import { readJson, readList } from '../transfer/raw-json.ts'
+import { describeReach, readReach } from '../transfer/reach.ts'
 import { collectionArgument, messageOption } from '../arguments.ts'
 import { addNodeCommand, openCall, openStreamCall } from '../call.ts'
 import { collectionPath, tenantPath } from '../paths.ts'
@@ -19,6 +20,7 @@ interface Options {
   url: string
   own?: true
   message?: string
+  dryRun?: true
   json?: true
 }
 
@@ -59,7 +61,8 @@ Examples:
     .action((target: Target, options: Options) => setSharing('PUT', target, options))
   addNodeCommand(command, 'unshare', 'Stop sharing a collection. Descendants keep only their own keys.')
     .addArgument(collectionArgument()).addOption(messageOption())
-    .action((target: Target, options: Options) => setSharing('DELETE', target, options))
+    .option('-n, --dry-run', 'Only print the tenants that would lose each key')
+    .action((target: Target, options: Options) => options.dryRun ? previewUnshare(target, options) : setSharing('DELETE', target, options))
   addNodeCommand(command, 'delete', 'Delete a collection with all its keys').addArgument(collectionArgument())
     .option('--yes', 'Do not ask for confirmation')
     .action(remove)
@@ -88,6 +91,14 @@ async function setSharing (method: 'PUT' | 'DELETE', target: Target, { url, mess
   const send = await openStreamCall(url)
   const { body } = await send(method, `${collectionPath(target)}/sharing`, headers).catch(explainOldNode('shared collections'))
   printRevision(await jsonOf(body), json)
+}
+
+async function previewUnshare (target: Target, { url, json }: Options): Promise<void> {
+  const keys: Array<Target & { key: string }> = []
+  const listed = readList<{ key: string }>(await openStreamCall(url), `${collectionPath(target)}/keys`)
+  for await (const { key } of listed) keys.push({ ...target, key })
+  const reach = await readReach(url, keys)
+  stdout.write(json ? `${JSON.stringify({ reach: reach.keys })}\n` : `${describeReach(reach)}Nothing was written.\n`)
 }
 
 async function remove (target: Target, { url, json, yes }: Options & { yes?: true }): Promise<void> {

@@ -1,4 +1,5 @@
 import { isUtf8 } from 'node:buffer'
+import { existsSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
 import { stdin } from 'node:process'
 import { buffer } from 'node:stream/consumers'
@@ -24,6 +25,9 @@ export interface ValueInput {
  */
 export async function readJson ({ argument, file }: ValueInput, noun: 'value' | 'patch' | 'schema'): Promise<Buffer> {
   if (argument === '-' || file === '-') return toJson(await buffer(stdin), 'json', 'standard input')
+  if (file === undefined && formatOf(argument!) !== null && existsSync(argument!)) {
+    throw new ExplainedError(`the ${noun} must be JSON. To read it from the file ${argument}, add --file.`, 2)
+  }
   if (file === undefined) return parseArgument(await checked(argument!), noun)
   const format = formatOf(file)
   if (format === null) {

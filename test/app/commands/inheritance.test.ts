@@ -104,6 +104,7 @@ test('commands with shared collections', async (t) => {
     await waitFor(() => [collection, effective, tenant].every(({ output }) => output.stderr.includes('Watching')), 'the start')
     t.match(tenant.output.stderr, /acme\/dev inherits values.*--inherit/)
     await write(put('acme', 'db', 'db-2'))
+    t.match(await output('collections unshare acme/config --dry-run'), /^acme\/config\/db is shared and reaches .*acme\/dev/m)
     await ann!('collections unshare acme/config')
     await write(put('acme/dev', 'last', 1))
     const changesOf = async ({ waitForOutput }: typeof tenant): Promise<unknown[]> => (await waitForOutput(/"last".*\n/)).trim().split('\n')
