@@ -36,4 +36,6 @@ export interface ConsumerList {
   counts: Record<ConsumerState, number>
   /** Names of the nodes that did not respond. Consumers that report to them are missing. */
   unreachable: string[]
+  /** Above 0 if all responding nodes have just restarted: the time until all consumers have reported again. */
+  incompleteSeconds: number
 }

@@ -66,11 +66,13 @@ const list = Type.Object({
     description: 'Number of consumers in each state, including those beyond `limit`.',
   }),
   unreachable: Type.Array(Type.String(), { description: 'Nodes that did not respond. Consumers that report to them are missing.' }),
+  incompleteSeconds: Type.Integer({ description: 'Above 0 if all responding nodes have just restarted: the time until all consumers have reported again.' }),
 }, {
   examples: [{
     consumers: [{ tenant: 'acme', ...example, inherit: false, state: 'current', lag: 0, lagSeconds: 0, reportedAt: '2026-11-23T21:45:10.057Z' }],
     counts: { rejected: 0, late: 0, silent: 0, current: 1 },
     unreachable: [],
+    incompleteSeconds: 0,
   }],
 })
 

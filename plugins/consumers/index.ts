@@ -31,13 +31,24 @@ interface ConsumerQuery {
 /** Time after which a node counts as not responding. */
 const timeoutMs = 1500
 
+/** A restarted node has lost its reports. Replicas reconnect and report within 30 seconds. */
+const restartMs = 35_000
+
+interface NodeAnswer {
+  reports: AgedReport[]
+  incompleteMs: number
+}
+
 const wholeFeed = { collection: null, key: null, tags: [], author: null, startedAt: 0 }
 
 /** Knows which programs have applied which revision. */
 async function consumers (app: FastifyInstance): Promise<void> {
   const { config, database, feed: { tail }, raft } = app
   const reports = new Reports(config.consumersMax)
-  raft.leaderQueries.handleOnNode('consumers', (tenant) => reports.list(tenant as number))
+  const completeAt = database.revision === 0 ? 0 : performance.now() + restartMs
+  const answer = (tenant: number): NodeAnswer => (
+    { reports: reports.list(tenant), incompleteMs: Math.max(0, completeAt - performance.now()) })
+  raft.leaderQueries.handleOnNode('consumers', (tenant) => answer(tenant as number))
 
   const sourceOf: Survey['sourceOf'] = ({ id, name, path }, inherit) => inherit
     ? new EffectiveSource(database, tail, { ...wholeFeed, path, reference: name }, config)
@@ -47,16 +58,19 @@ async function consumers (app: FastifyInstance): Promise<void> {
     const unreachable: string[] = []
     const peers = raft.members.filter(({ id }) => id !== raft.status.nodeId)
     const ofPeers = await Promise.all(peers.map(({ id, name }) => (
-      raft.leaderQueries.askNode(id, 'consumers', timeoutMs, tenant) as Promise<AgedReport[]>
+      raft.leaderQueries.askNode(id, 'consumers', timeoutMs, tenant) as Promise<NodeAnswer>
     ).catch(() => {
       unreachable.push(name || id)
       return []
     })))
-    const found = reports.list(tenant).concat(...ofPeers)
+    const answers = [answer(tenant), ...ofPeers.flat()]
+    const found = answers.flatMap((each) => each.reports)
       .filter(({ tenants }) => descendants || tenants.at(-1) === tenant)
     const end = { revision: Math.min(until, tail.lastRevision), timestamp: database.timestamp }
     const survey = await surveyConsumers(found, { catalog: database.catalog, sourceOf, since, end })
-    return { ...survey, unreachable: unreachable.sort() }
+    // While one node has kept running, consumers have moved to it.
+    const incompleteSeconds = Math.ceil(Math.min(...answers.map(({ incompleteMs }) => incompleteMs)) / 1000)
+    return { ...survey, unreachable: unreachable.sort(), incompleteSeconds }
   }
 
   app.decorate('consumers', { reports, list })

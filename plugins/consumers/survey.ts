@@ -18,7 +18,7 @@ export interface Survey {
 /** Combines the reports of all nodes, and determines the state of each consumer. Problems come first. */
 export async function surveyConsumers (
   reports: AgedReport[], { catalog, sourceOf, since, end }: Survey
-): Promise<Omit<ConsumerList, 'unreachable'>> {
+): Promise<Pick<ConsumerList, 'consumers' | 'counts'>> {
   const slices = new Slices()
   const now = Date.now()
   const consumers: Consumer[] = []

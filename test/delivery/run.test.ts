@@ -40,6 +40,10 @@ test('restarts once for each write, and returns to values with which the program
 
   command.child.kill('SIGKILL')
   await waitFor(() => !pidsIn(output).some(isRunning), 'the end of all processes')
+
+  await site.node.app.close()
+  const offline = site.start(['run', config, '--start-time', '20s', '--', 'sh', '-c', script])
+  t.match(await offline.waitForOutput(/\n/), /^2 2 /, 'starts with the last good values during an outage')
 })
 
 test('passes on signals, and sends a signal instead of a restart', async (t) => {

@@ -1,6 +1,8 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { chmodSync, existsSync, lstatSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
+import {
+  chmodSync, existsSync, lstatSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync,
+} from 'node:fs'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { test } from 'tap'
@@ -14,13 +16,14 @@ const read = (...path: string[]): string => readFileSync(join(...path), 'utf8')
 const visible = (folder: string): string[] => readdirSync(folder).filter((name) => !name.startsWith('..')).sort()
 
 test('writes the same file as an export in each format, with the effective values', async (t) => {
-  const site = await Site.start(t)
+  // Each export is a snapshot.
+  const site = await Site.start(t, { snapshotsMax: 10 })
   await site.write({ HOST: 'default', PORT: '80' }, 'acme')
   await site.write({ HOST: 'grün "db"' })
   await Promise.all(['json', 'yaml', 'toml', 'env', 'properties'].map(async (format) => {
     const [synced, exported] = [join(site.folder, 'new', `a.${format}`), join(site.folder, `b.${format}`)]
     matches(t, await site.run(['sync', config, synced, '--once']), { code: 0, stderr: '' })
-    await site.run(['export', config, exported])
+    matches(t, await site.run(['export', config, exported]), { code: 0 })
     t.equal(read(synced), read(exported))
   }))
   t.strictSame(JSON.parse(read(site.folder, 'new/a.json')), { HOST: 'grün "db"', PORT: '80' })
@@ -51,11 +54,15 @@ test('keeps a folder equal, and leaves the files of other programs alone', async
   t.equal(statSync(join(folder, 'a.conf')).mode & 0o777, 0o640)
 
   await site.settled(await site.write({ 'a.conf': 'two' }))
+  await site.node.post(`${production}/collections`, { name: 'second' })
+  matches(t, await site.run(['sync', 'acme/production/second', folder, '--once']), { code: 1, stderr: containing('files of the collection config') })
+  rmSync(folder, { recursive: true })
+  matches(t, await site.settled(await site.write({ 'a.conf': 'three' })), { state: 'current' }, 'creates a deleted folder again')
   await site.node.delete('/tenants/acme/collections/config')
   await site.node.delete(`${production}/collections/config?recursive=true`)
   matches(t, await site.settled(await site.node.revision()), { rejected: { reason: containing('the collection does not exist') } })
-  t.equal(read(folder, 'a.conf'), 'two')
-  t.equal(read(log), 'onetwo', 'runs the script once for each write that changes a file')
+  t.equal(read(folder, 'a.conf'), 'three')
+  t.equal(read(log), 'onetwothree', 'runs the script once for each write that changes a file')
 })
 
 test('never shows half a write to a reader of a folder or a file', async (t) => {

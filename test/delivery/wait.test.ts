@@ -3,6 +3,7 @@ import { join } from 'node:path'
 import { test } from 'tap'
 import { files, tokenOf } from '../auth/files.ts'
 import { containing, matches } from '../support/matches.ts'
+import { tempDir } from '../support/temp-dir.ts'
 import { waitFor } from '../support/wait-for.ts'
 import { production, Site } from './setup.ts'
 
@@ -87,6 +88,16 @@ test('undoes a rejected write, but no write of another client', async (t) => {
   await reject(created.revision)
   matches(t, await created.ended, { code: 1, stderr: containing('The write was undone') })
   t.equal((await site.node.get(`${production}/collections/new`)).status, 404)
+})
+
+test('waits for consumers that a restarted node does not know yet', async (t) => {
+  const dataDir = tempDir(t)
+  await (await Site.start(t, { dataDir })).node.app.close()
+  const site = await Site.start(t, { dataDir })
+  const { ended, output, revision } = await startWaiting(site, ['put', config, 'k', '1'])
+  t.match(output.stderr, /^The cluster has just restarted/)
+  await report(site, 'web', 0, { rejected: { revision, reason: 'no' } })
+  matches(t, await ended, { code: 1, stderr: containing('1 consumer rejected') })
 })
 
 test('writes nothing if it cannot wait', async (t) => {

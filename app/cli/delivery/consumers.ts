@@ -37,6 +37,7 @@ async function run (tenant: string, { url, json }: { url: string, json?: true })
       return [consumer.tenant, name, instance, ...progress, rejectionOf(consumer)]
     }))
   }
+  if (list.incompleteSeconds > 0) stderr.write(`Warning: the cluster has just restarted. Consumers can be missing for ${list.incompleteSeconds} s.\n`)
   warnAboutUnreachable(list)
 }
 

@@ -10,6 +10,7 @@ import { collectionArgument } from '../arguments.ts'
 import { addNodeOptions } from '../call.ts'
 import { durationOption } from '../duration.ts'
 import type { Target } from '../transfer/files/read-files.ts'
+import { Fallback, type Variables } from './fallback.ts'
 import { exitLike, Program, type Exit } from './program.ts'
 import { addSubscriptionOptions, Subscription, type State, type SubscriptionOptions } from './subscription.ts'
 import { variablesOf } from './variables.ts'
@@ -20,8 +21,6 @@ interface Options extends SubscriptionOptions {
   stopTimeout: number
   startTime: number
 }
-
-type Variables = Map<string, string>
 
 const forwarded = ['SIGTERM', 'SIGINT', 'SIGQUIT', 'SIGHUP', 'SIGUSR1', 'SIGUSR2', 'SIGWINCH'] as const
 
@@ -58,12 +57,14 @@ function parseSignal (text: string): NodeJS.Signals {
 async function run (target: Target, words: string[], options: Options): Promise<void> {
   const name = basename(words[0]!).replace(/\p{Cc}/gu, '?').slice(0, 128) || 'run'
   const subscription = await Subscription.open(target, options, { name })
-  exitLike(await new Supervisor(subscription, words, options).run().finally(() => subscription.close()))
+  const fallback = new Fallback(subscription.folder, [target, words])
+  exitLike(await new Supervisor(subscription, fallback, words, options).run().finally(() => subscription.close()))
 }
 
 /** Runs the program with the newest usable values. */
 class Supervisor {
   readonly #subscription: Subscription
+  readonly #fallback: Fallback
   readonly #words: string[]
   readonly #options: Options
   #program: Program | undefined
@@ -71,7 +72,8 @@ class Supervisor {
   /** The signal that has asked the program to end. No restart follows. */
   #stopSignal: NodeJS.Signals | null = null
 
-  constructor (subscription: Subscription, words: string[], options: Options) {
+  constructor (subscription: Subscription, fallback: Fallback, words: string[], options: Options) {
+    this.#fallback = fallback
     this.#subscription = subscription
     this.#words = words
     this.#options = options
@@ -80,22 +82,34 @@ class Supervisor {
   /** Resolves when the program ends, unless this class has ended it. */
   async run (): Promise<Exit> {
     const subscription = this.#subscription
+    const lastGood = await this.#fallback.load()
     for (const signal of forwarded) process.on(signal, () => this.#forward(signal))
     const first = subscription.read()
-    await this.#start(this.#variablesOf(first))
-    subscription.confirm(first.revision)
+    if (lastGood === null) {
+      await this.#start(this.#variablesOf(first))
+      subscription.confirm(first.revision)
+    } else {
+      this.#variables = lastGood
+      await this.#update(first)
+    }
     if (this.#options.once) await subscription.close()
     for (;;) {
       const exit = await Promise.race([this.#program!.ended, subscription.changed])
       if (exit !== undefined) return exit
-      const state = await subscription.next()
-      try {
-        await this.#apply(this.#variablesOf(state))
-        subscription.confirm(state.revision)
-      } catch (error) {
-        if (!(error instanceof ExplainedError)) throw error
-        subscription.reject(state.revision, error.message)
-      }
+      await this.#update(await subscription.next())
+    }
+  }
+
+  async #update (state: State): Promise<void> {
+    try {
+      await this.#apply(this.#variablesOf(state))
+      await this.#fallback.save(null)
+      this.#subscription.confirm(state.revision)
+    } catch (error) {
+      if (!(error instanceof ExplainedError)) throw error
+      if (this.#program === undefined) await this.#start(this.#variables)
+      await this.#fallback.save(this.#variables)
+      this.#subscription.reject(state.revision, error.message)
     }
   }
 
@@ -108,13 +122,15 @@ class Supervisor {
   async #apply (variables: Variables): Promise<void> {
     const { signal, stopTimeout, startTime } = this.#options
     const previous = this.#variables
-    if (isDeepStrictEqual(variables, previous) || this.#stopSignal !== null) return
-    if (signal !== undefined) {
-      this.#variables = variables
-      return this.#program!.signal(signal)
+    if (this.#program !== undefined) {
+      if (isDeepStrictEqual(variables, previous) || this.#stopSignal !== null) return
+      if (signal !== undefined) {
+        this.#variables = variables
+        return this.#program.signal(signal)
+      }
+      stderr.write(`changewell: the values have changed, restarting ${this.#words[0]}\n`)
+      await this.#program.stop(stopTimeout)
     }
-    stderr.write(`changewell: the values have changed, restarting ${this.#words[0]}\n`)
-    await this.#program!.stop(stopTimeout)
     try {
       await this.#start(variables)
       const exit = await Promise.race([this.#program!.ended, sleep(startTime * 1000, null)])

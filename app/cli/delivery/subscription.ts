@@ -45,13 +45,16 @@ export function addSubscriptionOptions (command: Command, defaultName: string): 
 
 /** Follows the effective values of a collection with a replica, and reports the results as a consumer. */
 export class Subscription {
+  /** The folder of the copy on disk. */
+  readonly folder: string | undefined
   readonly #replica: Replica
   readonly #target: Target
   readonly #steps: AsyncIterator<unknown>
   #next: Promise<void>
   #readRevision = 0
 
-  private constructor (replica: Replica, target: Target) {
+  private constructor (replica: Replica, target: Target, folder: string | undefined) {
+    this.folder = folder
     this.#replica = replica
     this.#target = target
     this.#steps = replica.changes({ collection: target.collection })
@@ -62,10 +65,11 @@ export class Subscription {
   static async open (
     target: Target, options: SubscriptionOptions, consumer: { name: string, instance?: string }
   ): Promise<Subscription> {
+    const folder = folderOf(options)
     const replica = await openReplica({
       ...await connectionOf(options.url),
       tenant: target.tenant,
-      folder: folderOf(options),
+      folder,
       waitForCurrentMs: currentMs,
       signal: options.once ? AbortSignal.timeout(onceMs) : undefined,
       // A command that ignores later changes must not delay writers that wait for consumers.
@@ -73,7 +77,7 @@ export class Subscription {
         ? false
         : { ...consumer, name: options.name ?? consumer.name, collections: [target.collection], manual: true },
     })
-    const subscription = new Subscription(replica, target)
+    const subscription = new Subscription(replica, target, folder)
     if (subscription.read().values === null) {
       await replica.close()
       throw new ExplainedError(`the tenant ${target.tenant} has no collection ${target.collection}. Check the name, or create it.`)

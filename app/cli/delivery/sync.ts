@@ -57,15 +57,18 @@ Examples:
   changewell sync acme/production/env .env --name billing --exec 'systemctl restart billing'`)
 }
 
-async function run (target: Target, path: string, options: Options): Promise<void> {
+async function run (target: Target, path: string, options: Options, command: Command): Promise<void> {
   if (path === '-') throw new ExplainedError('sync needs a file or a folder. For standard output, run: changewell export', 2)
   const format = layoutOf(path, { ...options, warn: printWarning })
+  if (command.getOptionValueSource('format') === 'cli' && (format ?? options.format) !== options.format) {
+    printWarning(`--format is ignored, because the name ${path} determines the format`)
+  }
   // The instance stays the same after a restart, so the list of consumers has no entry for the previous process.
   const instance = [...`${hostname()}:${resolve(path)}`.replace(/\p{Cc}/gu, '?')].slice(0, 128).join('')
   const subscription = await Subscription.open(target, options, { name: [...target.collection].slice(0, 128).join(''), instance })
   try {
     const destination = format === null
-      ? await SyncedFolder.open(resolve(path), (values) => (
+      ? await SyncedFolder.open(resolve(path), target.collection, (values) => (
         renderFolder(values, { format: options.format, text: options.text !== false, keepsExtensions: true })))
       : await SyncedFile.open(resolve(path), (values) => renderFile(values, format, { ...options, warn: printWarning }))
     await destination.undo()
@@ -138,7 +141,8 @@ class Synchronizer {
       this.#needsCheck = false
       this.#needsExec ||= isChanged
     } catch (error) {
-      await this.#change(() => this.#destination.undo())
+      // The first error is the cause, and the consumer must report it.
+      await this.#change(() => this.#destination.undo()).catch(() => {})
       const explained = explainPathFailure(error, this.#path) as Error
       return { reason: explained.message, isTemporary: !(error instanceof ExplainedError) }
     }

@@ -18,7 +18,6 @@ export class SyncedFile implements Destination {
   }
 
   static async open (path: string, render: (values: KeyValue[]) => AsyncIterable<string>): Promise<SyncedFile> {
-    await mkdir(dirname(path), { recursive: true })
     return new SyncedFile(await followLinks(path), render)
   }
 
@@ -29,6 +28,7 @@ export class SyncedFile implements Destination {
     if (existing?.isFile() === false) throw new ExplainedError(`${this.#path} is not a regular file. Remove it, or choose another path.`)
     if (existing !== null && await readFile(this.#path, 'utf8') === content) return false
     const draft = this.#hidden('new')
+    await mkdir(dirname(draft), { recursive: true })
     await writeNewFile(draft, content, existing)
     this.#isNew = existing === null
     if (existing !== null) await link(this.#path, this.#hidden('previous'))

@@ -1,5 +1,7 @@
 import { randomBytes } from 'node:crypto'
-import { link, lstat, mkdir, readdir, readFile, readlink, rename, rm, rmdir, stat, symlink } from 'node:fs/promises'
+import {
+  link, lstat, mkdir, readdir, readFile, readlink, rename, rm, rmdir, stat, symlink, writeFile,
+} from 'node:fs/promises'
 import { dirname, join, relative } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { ExplainedError } from '../../../model/explained-error.ts'
@@ -12,6 +14,8 @@ type Render = (values: KeyValue[]) => AsyncIterable<{ path: string, content: str
 const current = '..changewell'
 const previous = '..changewell-previous'
 const draft = '..changewell-draft'
+/** Contains the name of the collection. */
+const owner = '..changewell-collection'
 const versionName = /^\.\.changewell\.[0-9a-f]{8}$/
 /** In a version: the files of other programs that the version has replaced. */
 const replaced = '..replaced'
@@ -28,16 +32,21 @@ const readerMs = 100
  */
 export class SyncedFolder implements Destination {
   readonly #folder: string
+  readonly #collection: string
   readonly #render: Render
 
-  private constructor (folder: string, render: Render) {
+  private constructor (folder: string, collection: string, render: Render) {
+    this.#collection = collection
     this.#folder = folder
     this.#render = render
   }
 
-  static async open (folder: string, render: Render): Promise<SyncedFolder> {
-    await mkdir(folder, { recursive: true })
-    return new SyncedFolder(folder, render)
+  /** @throws ExplainedError if the folder has the files of another collection, which this one would delete */
+  static async open (folder: string, collection: string, render: Render): Promise<SyncedFolder> {
+    const other = await unlessAbsent(readFile(join(folder, owner), 'utf8'))
+    if (other === null || other === collection) return new SyncedFolder(folder, collection, render)
+    throw new ExplainedError(`${folder} has the files of the collection ${other}. Choose another folder. ` +
+      `To replace these files, delete ${join(folder, owner)}.`)
   }
 
   async write (values: KeyValue[]): Promise<boolean> {
@@ -46,7 +55,10 @@ export class SyncedFolder implements Destination {
       if (files.has(path)) throw new ExplainedError(`two keys need the file name ${JSON.stringify(path)}. Rename one of them.`)
       files.set(path, content)
     }
+    await mkdir(this.#folder, { recursive: true })
     if (await this.#equals(files)) return false
+    await writeFile(this.#at(`${owner}.new`), this.#collection)
+    await rename(this.#at(`${owner}.new`), this.#at(owner))
     const version = await this.#newVersion()
     for (const [path, content] of files) await this.#addFile(version, path, content)
     for (const folder of new Set([...files.keys()].map(dirname))) await syncDirectory(this.#at(version, folder))
@@ -59,7 +71,8 @@ export class SyncedFolder implements Destination {
     await rm(this.#at(previous), { force: true })
     const version = await this.#versionOf(current)
     if (version !== null) await rm(this.#at(version, replaced), { recursive: true, force: true })
-    const obsolete = (await readdir(this.#folder)).filter((name) => versionName.test(name) && name !== version)
+    const names = await unlessAbsent(readdir(this.#folder)) ?? []
+    const obsolete = names.filter((name) => versionName.test(name) && name !== version)
     // A reader may have followed the link just before the switch.
     if (obsolete.length > 0) await sleep(readerMs)
     for (const name of obsolete) await rm(this.#at(name), { recursive: true })

@@ -69,23 +69,31 @@ async function newestRevision (call: Call, tenant: string): Promise<number> {
 
 /** Returns null if all consumers have applied the write. */
 async function findFailure (call: Call, write: Write, seconds: number): Promise<string | null> {
-  const deadline = performance.now() + seconds * 1000
+  let deadline = performance.now() + seconds * 1000
+  let hasRestarted = false
   const progress = new Progress(write)
   let error: Error | null = null
   for (let pollMs = 25; ; pollMs = Math.min(pollMs * 1.5, pollMsMax)) {
-    const isLast = performance.now() >= deadline
+    let isLast = performance.now() >= deadline
     try {
-      progress.update(await listConsumers(call, write.tenant, progress.query))
+      const list = await listConsumers(call, write.tenant, progress.query)
+      progress.update(list)
       error = null
+      if (list.incompleteSeconds > 0 && !hasRestarted) {
+        stderr.write(`The cluster has just restarted. Waiting ${list.incompleteSeconds} s for its consumers to report again.\n`)
+        deadline = Math.max(deadline, performance.now() + (list.incompleteSeconds + 1) * 1000)
+        hasRestarted = true
+        isLast = false
+      }
       if (progress.isRejected || (isLast && !progress.isComplete)) return progress.describeFailure(seconds)
-      if (progress.isComplete) return progress.finish()
+      if (progress.isComplete && list.incompleteSeconds === 0) return progress.finish()
     } catch (failure) {
       if (!(failure instanceof ExplainedError)) throw failure
       // A revert can delete the tenant.
       if (failure instanceof RejectedError && failure.code === 'TENANT_NOT_FOUND') return null
       error = failure
     }
-    if (isLast) return `cannot confirm revision ${write.revision}: ${error!.message}`
+    if (isLast) return `cannot confirm revision ${write.revision}: ${error?.message ?? 'the cluster has restarted again.'}`
     await sleep(Math.min(pollMs, Math.max(0, deadline - performance.now())))
   }
 }
@@ -121,8 +129,9 @@ class Progress {
     const { collection, revision } = this.#write
     const concerned = list.consumers.filter((consumer) => {
       const key = JSON.stringify([consumer.tenant, consumer.identity, consumer.name, consumer.instance])
-      if (consumer.state !== 'silent') this.#live.add(key)
-      return this.#live.has(key) && (collection === undefined || (consumer.collections?.includes(collection) ?? true))
+      const isConcerned = collection === undefined || (consumer.collections?.includes(collection) ?? true)
+      if (isConcerned && consumer.state !== 'silent') this.#live.add(key)
+      return this.#live.has(key)
     })
     this.#list = list
     this.#pending = concerned.filter(({ state, lag }) => state === 'rejected' || lag > 0)
@@ -132,7 +141,9 @@ class Progress {
   }
 
   finish (): null {
-    if (this.#applied === 0) stderr.write('No live consumer reads this data, so there is nothing to wait for.\n')
+    if (this.#live.size === 0) stderr.write('No live consumer reads this data, so there is nothing to wait for.\n')
+    const ended = this.#live.size - this.#applied
+    if (ended > 0) stderr.write(`Warning: ${count(ended, 'consumer')} ended during the wait.\n`)
     const silent = this.#list!.consumers.filter(({ state, lag }) => state === 'silent' && lag > 0).length
     if (silent > 0) stderr.write(`Ignored ${count(silent, 'silent consumer')}. To list them, run: changewell consumers\n`)
     warnAboutUnreachable(this.#list!)
