@@ -122,20 +122,20 @@ export const errors: ErrorTable = {
   AUTH_NOT_ENABLED: {
     status: 409,
     title: 'Authentication is off',
-    detail: () => 'Authentication is off, so every caller has all permissions. Switch it on first with `changewell auth enable`.',
-    example: {},
+    detail: ({ command }) => `Authentication is off, so every caller has all permissions. Switch it on first with \`${command}\`.`,
+    example: { command: 'changewell auth enable' },
   },
   AUTH_ALREADY_ENABLED: {
     status: 409,
     title: 'Authentication is already on',
-    detail: () => 'Authentication is already on for this cluster. Get another token with `changewell tokens create`.',
-    example: {},
+    detail: ({ command }) => `Authentication is already on for this cluster. Get another token with \`${command}\`.`,
+    example: { command: 'changewell tokens create' },
   },
   ACCESS_CHANGED: {
     status: 409,
     title: 'Concurrent changes of access',
     detail: () => 'Other callers changed tokens or rules during each attempt. Nothing was changed. Send the request again.',
-    example: {},
+    example: { epoch: 12 },
   },
   ACCESS_LIMIT_REACHED: {
     status: 409,
@@ -484,7 +484,7 @@ export const errors: ErrorTable = {
     status: 422,
     title: 'Invalid schema',
     detail: ({ reason }) => `The schema is invalid: ${sentence(reason)}`,
-    example: { reason: '/properties/retries/maximun is not a keyword of JSON Schema. Did you mean "maximum"?' },
+    example: { reason: '/properties/retries/minimum must be number' },
   },
   SCHEMA_VIOLATED: {
     status: 422,

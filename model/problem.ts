@@ -31,9 +31,9 @@ export interface Problems {
   CREDENTIAL_EXPIRED: { expiredAt: string }
   /** The caller may not give these rights to others, or may not change this token. */
   GRANT_REFUSED: { reason: string }
-  AUTH_NOT_ENABLED: Record<never, never>
-  AUTH_ALREADY_ENABLED: Record<never, never>
-  ACCESS_CHANGED: Record<never, never>
+  AUTH_NOT_ENABLED: { command: string }
+  AUTH_ALREADY_ENABLED: { command: string }
+  ACCESS_CHANGED: { epoch: number }
   ACCESS_LIMIT_REACHED: { kind: string, limit: number }
   TOKEN_EXISTS: { name: string }
   TOKEN_NOT_FOUND: { name: string }

@@ -29,6 +29,7 @@ async function reported (tenant: Tenant, condition: (consumer: Consumer) => bool
 /** Opens a proxy that handles reports itself. */
 async function interceptReports (t: Test, fault: Fault): Promise<FaultProxy> {
   const proxy = await FaultProxy.open(t, node.url)
+  proxy.seesReports = true
   proxy.fault = (exchange) => exchange.request.url!.endsWith('/consumers') ? fault(exchange) : proxy.forward(exchange)
   return proxy
 }

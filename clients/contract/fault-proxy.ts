@@ -73,6 +73,8 @@ export class FaultProxy {
   fault: Fault | null = null
   /** Handles only the next request for a feed. The proxy then sets this field to null. */
   nextFault: Fault | null = null
+  /** By default, the proxy forwards and does not record the reports of consumers, which can come at any time. */
+  seesReports = false
   /** All requests so far. */
   readonly requests: { method: string, url: string, authorization: string | undefined, receivedAt: number }[] = []
   readonly #server = createServer((request, response) => { this.#handle({ request, response, target: this.target }) })
@@ -112,6 +114,7 @@ export class FaultProxy {
 
   #handle (exchange: Exchange): void {
     const { method = '', url = '', headers: { authorization } } = exchange.request
+    if (!this.seesReports && url.endsWith('/consumers')) return this.forward(exchange)
     this.requests.push({ method, url, authorization, receivedAt: performance.now() })
     const isFeed = /\/changes\?/.test(url)
     const fault = this.fault ?? (isFeed ? this.nextFault : null)

@@ -2,7 +2,7 @@ import type { FastifyInstance, FastifyRequest } from 'fastify'
 import fp from 'fastify-plugin'
 import type { AccessChange } from '../../model/access.ts'
 import { firstClusterVersion } from '../../model/cluster-version.ts'
-import { Problem } from '../../model/problem.ts'
+import { Problem, type ProblemCode } from '../../model/problem.ts'
 import type { Audited, Proposal } from '../../model/types.ts'
 
 declare module 'fastify' {
@@ -44,12 +44,12 @@ async function replicatedAccess (app: FastifyInstance): Promise<void> {
     await raft.readBarrier()
     access.recheck(request)
     // Otherwise, any caller could prepare its own access for the time when authentication is on.
-    if (!access.isOn && request.routeOptions.config.enablesAuth !== true) throw new Problem('AUTH_NOT_ENABLED', {})
+    if (!access.isOn && request.routeOptions.config.enablesAuth !== true) throw new Problem('AUTH_NOT_ENABLED', { command: 'changewell auth enable' })
     const change = plan()
     const outcome = await raft.propose({ kind: 'access', epoch: database.access.epoch, change, ...authorOf(request) })
     if (outcome.ok) return change
     if (outcome.code === 'ACCESS_CHANGED') return null
-    throw new Problem(outcome.code, outcome.params)
+    throw new Problem<ProblemCode>(outcome.code, outcome.params)
   }
 
   app.decorate('authorOf', authorOf)
@@ -61,7 +61,7 @@ async function replicatedAccess (app: FastifyInstance): Promise<void> {
       const change = await attempted
       if (change !== null) return change
     }
-    throw new Problem('ACCESS_CHANGED', {})
+    throw new Problem('ACCESS_CHANGED', { epoch: app.database.access.epoch })
   })
 
   // A node that is behind may not know yet that authentication is on.

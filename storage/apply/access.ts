@@ -29,7 +29,7 @@ const sweepInterval = 1000
 export function accessEffects (
   records: AccessRecords, { epoch, change, timestamp }: AccessCommand, lastAuditId: number
 ): AccessEffects {
-  if (epoch !== records.epoch) throw new Problem('ACCESS_CHANGED', {})
+  if (epoch !== records.epoch) throw new Problem('ACCESS_CHANGED', { epoch: records.epoch })
   const effects = effectsOf(records, change)
   const isCreation = change.action === 'token-create'
   if (isCreation && (lastAuditId + 1) % sweepInterval === 0) sweep(records, timestamp, effects)
@@ -47,7 +47,7 @@ function effectsOf (records: AccessRecords, change: AccessChange): AccessEffects
     case 'auth-enable':
     case 'token-create': {
       const { token } = change
-      if (action === 'auth-enable' && records.isEnabled) throw new Problem('AUTH_ALREADY_ENABLED', {})
+      if (action === 'auth-enable' && records.isEnabled) throw new Problem('AUTH_ALREADY_ENABLED', { command: 'changewell tokens create' })
       if (records.tokens.has(token.name)) throw new Problem('TOKEN_EXISTS', { name: token.name })
       assertRoom(records.tokens, token.name, 'tokens', tokensMax)
       return effects(token.name, { ...token.rights, expiresAt: timeText(token.expiresAt) }, [{ token }])

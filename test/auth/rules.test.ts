@@ -8,7 +8,7 @@ import { startNode, type ApiResponse } from '../support/node.ts'
 import { bearer, files } from './files.ts'
 
 const root = bearer('root')
-const identities = { root: { read: ['*'], write: ['*'], admin: true }, ops: { admin: true }, ann: { read: ['initech'] } }
+const identities = { root: { read: ['*'], write: ['*'], admin: true, metrics: true }, ops: { admin: true }, ann: { read: ['initech'] } }
 const node = await startNode(t, files(t, { tokens: ['root', 'ops', 'ann', 'bob', 'corp:eve'], policy: { identities } }).config)
 for (const name of ['acme', 'acme/staging', 'acme/staging/eu', 'acme/production', 'acme/production/staging', 'initech', 'staging']) {
   await node.post('/tenants', { name }, root)

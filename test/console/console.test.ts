@@ -79,7 +79,7 @@ test('searches the documentation', { skip }, async (t) => {
   await page.getByRole('link', { name: 'Restore a deleted tenant' }).click()
   await page.getByRole('heading', { name: 'Restore a deleted tenant' }).waitFor()
   t.equal(new URL(page.url()).pathname, '/docs/start/undo')
-  await page.getByRole('searchbox').fill('nothing has this text')
+  await page.getByRole('searchbox').fill('nothing has xyzzy')
   await page.getByText('No results').waitFor()
   await page.getByRole('searchbox').fill('')
   await page.getByRole('heading', { name: 'Restore a deleted tenant' }).waitFor()

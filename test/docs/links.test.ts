@@ -47,7 +47,7 @@ test('names only existing error codes', async (t) => {
     'CONSUL_HTTP_ADDR', 'CWQUEUE', 'F_FULLFSYNC', 'O_DSYNC', 'SIGTERM', 'SIGHUP', 'SIGKILL',
     // Codes of OpenSSL and Node.js.
     'CERT_HAS_EXPIRED', 'INVALID_PURPOSE', 'UNABLE_TO_GET_ISSUER_CERT_LOCALLY', 'UNABLE_TO_VERIFY_LEAF_SIGNATURE',
-    'NODE_EXTRA_CA_CERTS', 'NO_COLOR',
+    'NODE_EXTRA_CA_CERTS', 'NO_COLOR', 'NODE_OPTIONS', 'LD_PRELOAD',
   ])
   // Matches words with underscores, and single upper-case words in backquotes such as `DRAINING`.
   const names = /(?<![A-Z_])(?!CHANGEWELL_)[A-Z]+(?:_[A-Z]+)+(?![A-Z_])|(?<=`)[A-Z]{7,}(?=`)/g

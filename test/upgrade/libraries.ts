@@ -15,6 +15,7 @@ export async function checkNewLibraries (t: Test, program: string): Promise<void
     await t.test(language.name, { skip: language.missing }, async (t) => {
       const adapter = Adapter.start(t, language)
       const proxy = await FaultProxy.open(t, node.url)
+      proxy.seesReports = true
       const options = { urls: [proxy.url], tenant: 't' }
       const unsupported = { code: 'INHERITANCE_UNSUPPORTED', message: /Upgrade all nodes/ }
       await t.rejects(adapter.open(t, { ...options, inherit: true }), unsupported)

@@ -76,7 +76,7 @@ export function tokenRoutes (instance: FastifyInstance): void {
     }
     const { secret, hash } = newSecret()
     const change = await app.changeAccess(request, () => {
-      if (database.access.isEnabled) throw new Problem('AUTH_ALREADY_ENABLED', {})
+      if (database.access.isEnabled) throw new Problem('AUTH_ALREADY_ENABLED', { command: 'changewell tokens create' })
       if (access.isOn) delegationOf(request).assertHas(allRights)
       return { action: 'auth-enable', token: firstToken(hash, access.of(request).identity, permissions.lease.now) }
     })
@@ -212,7 +212,7 @@ export function tokenRoutes (instance: FastifyInstance): void {
 
   function delegationOf (request: FastifyRequest): Delegation {
     access.recheck(request)
-    if (request.caller === null) throw new Problem('AUTH_NOT_ENABLED', {})
+    if (request.caller === null) throw new Problem('AUTH_NOT_ENABLED', { command: 'changewell auth enable' })
     return new Delegation(request.caller, permissions)
   }
 

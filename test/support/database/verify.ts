@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { BinaryReader } from '../../../model/binary.ts'
 import { recoverValues } from '../../../storage/engine/pending-values.ts'
+import { auditRows } from '../../../storage/rows/access.ts'
 import { decodeChange } from '../../../storage/rows/change.ts'
 import { decodeValue, isLive } from '../../../storage/rows/value.ts'
 import { readCatalog } from '../../../storage/read/catalog.ts'
@@ -111,9 +112,9 @@ async function compareFamily (store: Store, family: DerivedFamily, expected: Row
   const missing = new Map(expected)
   for (const { key, value } of await rowsOf(store, family)) {
     const name = key.toString('hex')
-    // The history does not contain the node records, so a replay cannot restore them. `assertUsage` checks the usage
-    // rows.
-    if (family === 'catalog' && (isWithin(key, nodeRows) || isWithin(key, usageRows))) continue
+    // The history does not contain the node records and the audit log, so a replay cannot restore them. `assertUsage`
+    // checks the usage rows.
+    if (family === 'catalog' && [nodeRows, auditRows, usageRows].some((range) => isWithin(key, range))) continue
     compare(`${family} ${name}`, shown(family, key, value), expected.get(name) ?? 'nothing', faults)
     missing.delete(name)
   }
