@@ -4,6 +4,7 @@ kind: Pod
 metadata:
   name: web
 spec:
+  serviceAccountName: web
   # The sidecar sends a signal to nginx, so both run as one user and see each other's processes.
   shareProcessNamespace: true
   securityContext: { runAsNonRoot: true, runAsUser: 10001, runAsGroup: 10001, fsGroup: 10001 }

@@ -29,7 +29,8 @@ const usualHeaders = [
 
 /** Generates requests for every route in the document, so that new routes are tested, too. */
 export function requestsOf (document: OpenApi): fc.Arbitrary<FuzzedRequest> {
-  return fc.oneof(...routesOf(document).map(requestOf))
+  // After this route, the node would reject all other requests.
+  return fc.oneof(...routesOf(document).filter(({ path }) => path !== '/auth/enable').map(requestOf))
 }
 
 /** Makes at most two parts invalid. Otherwise the node would reject most requests before it reads the other parts. */

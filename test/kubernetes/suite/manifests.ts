@@ -43,7 +43,7 @@ export async function manifestsSuite (t: Test, server: KubeApiserver): Promise<v
 
   await t.test('accepts the example pod with a sidecar', async (t) => {
     const [pod] = objectsIn(join(manifestsDir, '../delivery/nginx-pod.yaml'))
-    await call(server, 'POST', '/api/v1/namespaces/manifests/serviceaccounts', { metadata: { name: 'default' } })
+    await call(server, 'POST', '/api/v1/namespaces/manifests/serviceaccounts', { metadata: { name: 'web' } })
     const { status, body } = await call(server, 'POST', '/api/v1/namespaces/manifests/pods?dryRun=All&fieldValidation=Strict', pod)
     t.equal(status, 201, JSON.stringify(body))
   })

@@ -25,6 +25,8 @@ interface Collection {
   tenant: number
   name: string
   revision: number
+  shared?: true | undefined
+  schemas?: Array<{ pattern: string, revision: number, text: string }> | undefined
 }
 
 /** Families whose rows can be computed from the history. */
@@ -65,6 +67,7 @@ export class Replay {
     if (type === 'tenant-rename') this.#rename((change.data as { previous: string }).previous, tenant!, revision)
     if (type === 'tenant-create') this.#createTenant(tenant!, revision)
     if (type === 'collection-create') this.#createCollection(tenant!, collection!, revision)
+    if (type === 'collection-update') this.#updateCollection(change, text)
 
     const tenants = tenant === undefined ? [] : pathOf(tenant).map((name) => this.#tenant(name).id)
     const collectionId = collection === undefined ? 0 : this.#collection(tenant!, collection).id
@@ -76,7 +79,8 @@ export class Replay {
     }
     for (const tag of type === 'tenant-rename' ? [...tags, ''] : tags) this.rows.tags.set(Buffer.from(`${tag}\0`).toString('hex') + hex(revision), '')
 
-    if (tenant !== undefined && (['delete', 'collection-delete'].includes(type) || (type === 'put' && change.key === undefined))) {
+    const isEvent = type === 'put' && change.key === undefined
+    if (tenant !== undefined && (['delete', 'collection-delete', 'collection-update'].includes(type) || isEvent)) {
       const entry = change.key === undefined ? null : entryKey(tenants.at(-1)!, collectionId, change.key)
       this.#obsolete.push({ tenant: tenants.at(-1)!, revision, entry })
     }
@@ -129,6 +133,20 @@ export class Replay {
       if (type === 'collection-delete') this.#drop('history', `76${hex(tenant, collection)}`)
       if (type === 'tenant-delete') this.#drop('history', `76${hex(tenant)}`)
     }
+  }
+
+  #updateCollection ({ revision, tenant, collection, data }: HistoryChange, text: string): void {
+    const before = this.#collection(tenant!, collection!)
+    const { shared = before.shared, pattern, schema } = data as { shared?: boolean, pattern?: string, schema?: unknown }
+    const schemas = (before.schemas ?? []).filter((each) => each.pattern !== pattern)
+    if (pattern !== undefined && schema !== null) {
+      schemas.push({ pattern, revision, text: text.slice(text.indexOf(',"schema":') + ',"schema":'.length, -2) })
+    }
+    const { shared: _, schemas: __, ...fixed } = before
+    const row = { ...fixed, shared: shared || undefined, schemas: schemas.length === 0 ? undefined : schemas }
+    this.#undo.set(revision, [undoOfDeletion(before)])
+    for (const [name, each] of this.#collections) if (each === before) this.#collections.set(name, row)
+    this.rows.catalog.set(collectionKind + hex(row.tenant, row.id), JSON.stringify(row))
   }
 
   #createTenant (name: string, revision: number): void {
