@@ -73,7 +73,9 @@ for (const signal of ['SIGINT', 'SIGTERM']) {
 const failures = []
 const totals = { pass: 0, fail: 0, skip: 0 }
 const skipReasons = new Set()
-const waiting = files.entries()
+// At the end of the run, these long tests would leave the other jobs without work.
+const startsEarly = (file) => file.startsWith('test/upgrade/')
+const waiting = [...files.filter(startsEarly), ...files.filter((file) => !startsEarly(file))].entries()
 await Promise.all(Array.from({ length: jobs }, async (_, job) => {
   for (const [at, file] of waiting) {
     const { isOk, counts, seconds, report, reasons } = await run(file, job)
