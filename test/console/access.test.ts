@@ -78,9 +78,9 @@ test('access', { skip: without('chromium') }, async (t) => {
     await page.setViewportSize({ width: 1280, height: 720 })
     await signIn(admin)
     const asked = page.waitForEvent('dialog')
-    await click('Revoke team')
+    // An open dialog blocks the click.
+    await Promise.all([click('Revoke team'), asked.then((question) => question.accept())])
     t.match((await asked).message(), /also revokes the tokens that it has created: deploy\.$/)
-    await (await asked).accept()
     await page.getByRole('button', { name: 'Revoke team' }).waitFor({ state: 'detached' })
     t.equal((await whoami(team)).status, 401)
   })
