@@ -31,6 +31,17 @@ function testCases (name: string, cases: Array<[string, string[], string[]]>): v
   })
 }
 
+testCases('counts the evaluated members and items of exactly the branches that apply', [
+  ['{"if":{"required":["x"]},"then":{"properties":{"x":true}},"patternProperties":{"a":{"type":"number"}}}', ['{"a":1}'], ['{"a":""}']],
+  ['{"if":{"required":["x"]},"then":{"properties":{"x":true}},"patternProperties":{"a":true},"unevaluatedProperties":false}', ['{"a":1}', '{"x":1}'], ['{"b":1}']],
+  ['{"anyOf":[{"additionalProperties":true}],"patternProperties":{"a":true},"unevaluatedProperties":false}', ['{"a":1,"b":1}'], []],
+  ['{"anyOf":[{"patternProperties":{"a":true},"required":["x"]},true],"unevaluatedProperties":false}', ['{}'], ['{"a":1}']],
+  ['{"if":{"properties":{"a":{"const":1}}},"else":{"required":["a"]},"unevaluatedProperties":false}', ['{"a":1}'], ['{"a":2}']],
+  ['{"properties":{"a":true},"dependentSchemas":{"b":{"properties":{"b":true}}},"unevaluatedProperties":false}', ['{"a":1}', '{"b":1}'], ['{"c":1}']],
+  ['{"anyOf":[{"items":{"type":"number"}},true],"unevaluatedItems":false}', ['[1,2]', '[]'], ['["a"]']],
+  ['{"allOf":[{"prefixItems":[true],"dependentSchemas":{"b":{"items":true}}}],"unevaluatedItems":false}', ['[1]'], ['[1,2]']],
+])
+
 testCases('compares numbers without rounding', [
   ['{"maximum":9007199254740992}', ['9007199254740992', '-1e400', '"x"'], ['9007199254740993', '1e400', '1E+99999999999999999999']],
   ['{"maximum":9223372036854775807}', ['9223372036854775807', '1'], ['9223372036854775808']],
@@ -135,6 +146,8 @@ test('agrees with an unchanged Ajv where doubles are exact', async (t) => {
     ), { maxLength: 3 }).map((entries) => Object.fromEntries(entries as Array<[string, unknown]>))),
   }))
   const ajv = new Ajv2020({ strict: false })
+  // These schemas do not need the evaluated members, and Ajv's code for them can throw.
+  ajv.opts.unevaluated = false
   fc.assert(fc.property(schema, fc.array(value, { minLength: 10 }), fc.boolean(), (schema, values, allErrors) => {
     const expected = ajv.compile(schema as object)
     const validate = loadValidator(compileSchema(JSON.stringify(schema), allErrors))

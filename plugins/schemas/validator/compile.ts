@@ -2,6 +2,7 @@ import { _, Ajv, MissingRefError, type Code, type CodeKeywordDefinition, type Ke
 import { Ajv2020 } from 'ajv/dist/2020.js'
 import standalone from 'ajv/dist/standalone/index.js'
 import { compareDecimals, parseDecimal } from './decimal.ts'
+import { prepareEvaluated } from './evaluated.ts'
 import { canonicalValue, parseExactly, pointerOf, startOfText, textOfNumber } from './exact-json.ts'
 import { integerFormats, textFormats } from './formats.ts'
 import {
@@ -55,7 +56,9 @@ export function compileSchema (text: string, allErrors: boolean): string {
   for (const definition of exactKeywords(exactOf, exact.numbers)) {
     ajv.removeKeyword(definition.keyword as string).addKeyword(definition)
   }
-  watchKeywords(ajv, new Set([...subschemasOf(schema)].map(([subschema]) => subschema)))
+  const subschemas = [...subschemasOf(schema)].map(([subschema]) => subschema)
+  ajv.opts.unevaluated &&= subschemas.some((subschema) => 'unevaluatedProperties' in subschema || 'unevaluatedItems' in subschema)
+  watchKeywords(ajv, new Set(subschemas))
   try {
     return corrected(standalone.default(ajv, ajv.compile(schema as SchemaObject)))
   } catch (error) {
@@ -103,17 +106,19 @@ function exposeProto (schema: SchemaObject): void {
 }
 
 const literal = String.raw`"[^"\\]*(?:\\.[^"\\]*)*"`
-const flaws = new RegExp(String.raw`${literal}|(/\*# sourceURL=(?:${literal}|[^"*])*\*/)|(\bprops\d+ = (?:props\d+ \|\| )?)\{\}`, 'g')
+const flaws = new RegExp(String.raw`${literal}|(/\*# sourceURL=(?:${literal}|[^"*])*\*/)|(\bprops\d+ = (?:props\d+ \|\| )?)\{\}|\b(props\d+)\[key\d+\] = true`, 'g')
 
 /**
- * Corrects two flaws in the code from Ajv, and leaves its string literals as they are:
+ * Corrects three flaws in the code from Ajv, and leaves its string literals as they are:
  *
  * - Ajv copies `$id` into a comment. An `$id` that ends this comment would run as code.
  * - Ajv collects the evaluated members in `{}`, where it would also find `constructor`.
+ * - Ajv adds a member to this collection even if it has become `true`, which stands for all members.
  */
 function corrected (code: string): string {
-  return code.replace(flaws, (match, comment?: string, assignment?: string) => {
+  return code.replace(flaws, (match, comment?: string, assignment?: string, members?: string) => {
     if (comment !== undefined) return ''
+    if (members !== undefined) return `${members} === true || (${match})`
     return assignment === undefined ? match : `${assignment}Object.create(null)`
   })
 }
@@ -129,6 +134,7 @@ function watchKeywords (ajv: Ajv | Ajv2020, subschemas: ReadonlySet<unknown>): v
     rule.definition.code = (context, type) => {
       if (!subschemas.has(context.parentSchema)) throw new InvalidSchema(strayReference)
       context.gen.code(_`runtime.step(errors)`)
+      if (ajv.opts.unevaluated === true) prepareEvaluated(context)
       code(context, type)
     }
   }
