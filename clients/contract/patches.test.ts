@@ -40,5 +40,5 @@ testClients('applies a patch once if its response is lost', async (t, adapter) =
   t.strictSame(await replica.call('patch', repeated), first)
   t.strictSame((await node.get(`/tenants/${tenant.name}/collections/settings/keys/list`)).body.data, [1, 1])
   proxy.fault = hangUp
-  await t.rejects(replica.call('patch', { ...patch, timeoutMs: 500 }), { code: 'OUTCOME_UNKNOWN' })
+  await t.rejects(replica.call('patch', { ...patch, timeoutMs: 3000 }), { code: 'OUTCOME_UNKNOWN' })
 })

@@ -168,6 +168,6 @@ testClients('reports an unknown outcome if no node responds in time', async (t, 
   const proxy = await FaultProxy.open(t, node.url)
   const replica = await adapter.open(t, { urls: [proxy.url], tenant: tenant.name })
   proxy.fault = hangUp
-  const writing = replica.call('put', { collection: 'settings', key: 'first', text: '2', timeoutMs: 500 })
+  const writing = replica.call('put', { collection: 'settings', key: 'first', text: '2', timeoutMs: 3000 })
   await t.rejects(writing, { code: 'OUTCOME_UNKNOWN' })
 })

@@ -1,7 +1,6 @@
 package io.changewell.client;
 
 import java.net.http.HttpRequest;
-import java.net.http.HttpRequest.BodyPublishers;
 import java.nio.file.Path;
 import java.time.Instant;
 import java.util.List;
@@ -293,8 +292,7 @@ public final class Client {
         Mailbox.THREADS.execute(() -> {
             try {
                 Retries.run(http.nodes, pending::isDone, node -> {
-                    if (body != null && !pending.sending()) return;
-                    try (Response response = http.sendShort(node, request(node, path, body, idempotencyKey))) {
+                    try (Response response = http.sendShort(node, request(node, path, body, idempotencyKey, pending))) {
                         if (body == null && path.endsWith(INHERIT)) response.checkInherited();
                         if (response.status >= 300) throw response.problem();
                         String text = response.text().strip();
@@ -312,11 +310,13 @@ public final class Client {
         return pending.result;
     }
 
-    private HttpRequest.Builder request(Node node, String path, Body body, String idempotencyKey) {
+    private HttpRequest.Builder request(
+            Node node, String path, Body body, String idempotencyKey, Retries.Pending<?> pending) {
         HttpRequest.Builder request = http.request(node, path);
         if (body == null) return request;
         if (body.ifRevision != null) request.header("If-Match", "\"" + body.ifRevision + "\"");
+        byte[] bytes = Json.encode(body.json);
         return request.header("Content-Type", body.type).header("Idempotency-Key", idempotencyKey)
-            .method(body.method, BodyPublishers.ofByteArray(Json.encode(body.json)));
+            .method(body.method, new LateBody(bytes.length, () -> pending.sending() ? bytes : new byte[0]));
     }
 }

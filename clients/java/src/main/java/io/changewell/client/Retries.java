@@ -30,9 +30,10 @@ final class Retries {
     static class Pending<T> {
         final CompletableFuture<T> result = new CompletableFuture<>();
         private ChangewellException problem;
-        /** True if a write was sent and may have been applied. */
+        /** True while a node may be processing the write. */
+        private boolean isSent;
+        /** True if an earlier attempt may have been applied. */
         private boolean isUncertain;
-        private boolean wasUncertain;
         private boolean hasExpired;
         /** True as soon as the result is known. */
         private volatile boolean hasResult;
@@ -65,16 +66,16 @@ final class Retries {
             });
         }
 
-        /** Must be called before each attempt to write. Returns false if the time limit has ended. */
+        /** Must be called before a write is sent. Returns false if the time limit has ended: do not send it then. */
         synchronized boolean sending() {
-            wasUncertain = isUncertain;
-            isUncertain = true;
+            isSent = true;
             return !hasExpired;
         }
 
         /** Remembers why there is no result yet. Keeps an error with a receipt. */
         synchronized void failed(ChangewellException error) {
-            if (!error.isUncertain() || !error.isTemporary()) isUncertain = wasUncertain;
+            isUncertain |= isSent && error.isUncertain() && error.isTemporary();
+            isSent = false;
             if (problem == null || !problem.details().containsKey("receipt")) problem = error;
         }
 
@@ -88,7 +89,7 @@ final class Retries {
         /** Returns the error for the caller if no more attempts follow. */
         private synchronized ChangewellException giveUp() {
             hasExpired = true;
-            if (!isUncertain) {
+            if (!isSent && !isUncertain) {
                 return problem != null ? problem
                     : ChangewellException.notSent("No node has responded within the time limit.", null);
             }

@@ -1,7 +1,6 @@
 package io.changewell.client;
 
-import java.io.ByteArrayOutputStream;
-import java.net.http.HttpRequest.BodyPublishers;
+import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.Iterator;
@@ -12,6 +11,7 @@ import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.atomic.AtomicReference;
 
 /**
  * Sends the writes that wait at the same time in one request. A key is in only one request at a time, and a failed
@@ -174,26 +174,19 @@ final class Writer {
      * @throws ChangewellException if no write has a final outcome
      */
     private void attempt(Node node, List<Write> writes) throws InterruptedException {
-        List<Write> open = new ArrayList<>(writes.size());
-        ByteArrayOutputStream body = new ByteArrayOutputStream();
-        for (Write write : writes) {
-            if (!write.sending()) continue;
-            open.add(write);
-            body.writeBytes(write.line);
-        }
-        if (open.isEmpty()) return;
+        AtomicReference<List<Write>> sent = new AtomicReference<>(List.copyOf(writes));
         int answered = 0;
         boolean hasOutcome = false;
         ChangewellException problem = null;
         try (Response response = http.sendShort(node, http.request(node, "/changes")
-                .header("Content-Type", "application/x-ndjson").POST(BodyPublishers.ofByteArray(body.toByteArray())))) {
+                .header("Content-Type", "application/x-ndjson").POST(bodyOf(sent)))) {
             if (response.status != 200) throw response.problem();
-            while (answered < open.size()) {
+            while (answered < sent.get().size()) {
                 String line = response.next();
                 if (line == null) throw ChangewellException.connectionClosed();
                 Map<String, Object> outcome = Json.readObject(line);
                 if (outcome.containsKey("problem")) throw endOf(outcome);
-                Write write = open.get(answered);
+                Write write = sent.get().get(answered);
                 if (!ChangewellException.isProblem(outcome)) write.complete(Json.revisionOf(outcome), null);
                 else {
                     ChangewellException error = ChangewellException.of(outcome, 0);
@@ -209,12 +202,30 @@ final class Writer {
         } catch (RuntimeException error) {
             problem = ChangewellException.of(error);
             if (problem.isTemporary()) http.nodes.skip(node);
-            for (Write write : open.subList(answered, open.size())) {
+            for (Write write : sent.get().subList(answered, sent.get().size())) {
                 write.failed(problem);
                 if (!problem.isTemporary()) write.reject(problem);
             }
         }
         if (problem != null && !hasOutcome) throw problem;
+    }
+
+    /** When the body is sent, removes the writes whose time limit has ended while the client was connecting. */
+    private static LateBody bodyOf(AtomicReference<List<Write>> writes) {
+        int contentLength = writes.get().stream().mapToInt(write -> write.line.length).sum();
+        return new LateBody(contentLength, () -> {
+            ByteBuffer body = ByteBuffer.allocate(contentLength);
+            List<Write> open = new ArrayList<>();
+            for (Write write : writes.get()) {
+                if (!write.sending()) continue;
+                open.add(write);
+                body.put(write.line);
+            }
+            writes.set(open);
+            // The length is already in the headers. Nodes ignore empty lines.
+            while (body.hasRemaining()) body.put((byte) '\n');
+            return body.array();
+        });
     }
 
     /** Returns the error for the writes without an outcome if the node ends the response. */

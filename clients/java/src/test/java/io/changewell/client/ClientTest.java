@@ -9,6 +9,7 @@ import com.sun.net.httpserver.HttpServer;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
+import java.net.ServerSocket;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -24,7 +25,9 @@ import java.util.concurrent.CompletionException;
 import java.util.concurrent.CyclicBarrier;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
+import java.util.concurrent.Semaphore;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -49,6 +52,15 @@ class ClientTest {
     private final Map<Object, Long> revisions = new HashMap<>();
     private HttpServer server;
     private Client client;
+
+    /** On a busy machine, the first request of a JVM can take longer than the time limits in these tests. */
+    @BeforeAll
+    static void loadClasses() throws IOException {
+        ClientTest first = new ClientTest();
+        first.start();
+        first.client.put("acme", "s", "a", "1").join();
+        first.stop();
+    }
 
     @BeforeEach
     void start() throws IOException {
@@ -82,7 +94,7 @@ class ClientTest {
 
     private void handle(HttpExchange exchange) throws IOException {
         String body = new String(exchange.getRequestBody().readAllBytes(), StandardCharsets.UTF_8);
-        List<Map<String, Object>> lines = body.lines().map(Json::readObject).toList();
+        List<Map<String, Object>> lines = body.lines().filter(line -> !line.isBlank()).map(Json::readObject).toList();
         requests.add(lines);
         StringBuilder reply = new StringBuilder();
         for (Map<String, Object> line : lines) {
@@ -234,6 +246,37 @@ class ClientTest {
             assertEquals("UNREACHABLE", problem.code());
             assertTrue(problem.getMessage().contains(reason), problem.getMessage());
         });
+    }
+
+    @Test
+    void reportsNoUnknownOutcomeIfTheTimeLimitEndsWhileTheClientConnects() throws IOException {
+        // This server never answers the TLS handshake.
+        try (ServerSocket silent = new ServerSocket(0, 50, InetAddress.getLoopbackAddress())) {
+            Client connecting = Client.at("https://127.0.0.1:" + silent.getLocalPort()).build();
+            WriteOptions options = WriteOptions.DEFAULT.timeout(Duration.ofMillis(500));
+            List.of(connecting.put("acme", "s", "a", "1", options), connecting.transaction("{}", options))
+                .forEach(write -> assertEquals("UNREACHABLE", problemOf(write).code()));
+        }
+    }
+
+    @Test
+    void doesNotSendAWriteAfterItWasReportedAsNotApplied() throws InterruptedException {
+        Semaphore tokens = new Semaphore(0);
+        Client slow = Client.at(url()).token(() -> {
+            tokens.acquire();
+            return "secret";
+        }).build();
+        slow.put("acme", "s", "a", "1");
+        while (!tokens.hasQueuedThreads()) Thread.sleep(1);
+        // These writes wait for the first one, and then share a request.
+        CompletableFuture<Long> late =
+            slow.put("acme", "s", "a", "2", WriteOptions.DEFAULT.timeout(Duration.ofSeconds(1)));
+        CompletableFuture<Long> last = slow.put("acme", "s", "a", "3");
+        tokens.release();
+        assertEquals("UNREACHABLE", problemOf(late).code());
+        tokens.release();
+        assertEquals(2, last.join());
+        assertEquals(List.of(1L, 3L), applied.get("a"));
     }
 
     @Test
