@@ -45,7 +45,8 @@ export interface ConnectionOptions {
 export interface RequestOptions {
   method?: string
   headers?: OutgoingHttpHeaders
-  body?: string | AsyncIterable<unknown>
+  /** A function is called just before the request is sent. */
+  body?: string | (() => string) | AsyncIterable<unknown>
   signal?: AbortSignal | undefined
   /** Makes `send` request inherited values, and fail if the node does not support them. */
   inherit?: boolean
@@ -164,7 +165,7 @@ export class Http {
       const request = (node.isSecure ? https : http).request(url, options)
       let response: IncomingMessage | undefined
       let silenceMs = isAlive === undefined ? headersMs : aliveCheckMs
-      if (typeof body !== 'string') pipeline(body, request, () => {})
+      if (typeof body === 'object') pipeline(body, request, () => {})
       // If its body fails before the connection is open, the request closes without an error.
       request.on('close', () => { if (response === undefined) reject(closedConnection()) })
       request.on('socket', (socket) => {
@@ -177,7 +178,7 @@ export class Http {
         socket.unref().setTimeout(silenceMs).on('timeout', onSilence)
         request.on('close', () => socket.off('timeout', onSilence))
         onSend?.()
-        if (typeof body === 'string') request.end(body)
+        if (typeof body !== 'object') request.end(typeof body === 'string' ? body : body())
       })
       request.on('error', (error) => reject(connectionError(error, node)))
       request.on('response', (received) => {

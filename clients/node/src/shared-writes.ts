@@ -182,8 +182,12 @@ export class SharedWrites {
       const response = await this.#http.send(node, '/changes', {
         method: 'POST',
         headers: { 'content-type': 'application/x-ndjson' },
-        body: writes.map(({ line }) => line).join(''),
-        onSend: () => { for (const { attempts } of writes) attempts.sent() },
+        body: () => {
+          // If its time limit has ended while the client was connecting, a write was reported as not applied.
+          writes = writes.filter(isOpen)
+          for (const { attempts } of writes) attempts.sent()
+          return writes.map(({ line }) => line).join('')
+        },
       })
       for await (const lines of linesOf(response)) {
         for (const line of lines.toString().trimEnd().split('\n')) {

@@ -101,7 +101,7 @@ t.test('ends with OUTCOME_UNKNOWN or the last error when the time limit ends', a
   })
   await new Promise((resolve) => { server.once('listening', resolve) })
   const client = new Client({ url: `http://127.0.0.1:${(server.address() as AddressInfo).port}`, tenant: 'acme' })
-  const options = { timeoutMs: 300 }
+  const options = { timeoutMs: 2000 }
   const outcomes = await Promise.allSettled([
     client.put('settings', 'key', 1, options),
     client.transaction({ then: [{ data: 1 }] }, options),
@@ -130,4 +130,16 @@ t.test('reports the receipt of a write with an unknown outcome', async (t) => {
   await once(server, 'listening')
   const client = new Client({ url: `http://127.0.0.1:${(server.address() as AddressInfo).port}`, tenant: 'acme' })
   await t.rejects(client.put('settings', 'key', 1), { code: 'OUTCOME_UNKNOWN', details: { receipt: 'r1' } })
+})
+
+t.test('does not send a write after it was reported as not applied', async (t) => {
+  const node = await startNodeWithCollection(t)
+  let connect: (token: string) => void
+  const token = new Promise<string>((resolve) => { connect = resolve })
+  const client = new Client({ url: node.url, tenant: 'acme', token: () => token })
+  const late = client.put('settings', 'key', 'late', { timeoutMs: 1 })
+  const next = client.put('settings', 'key', 'next', { ifRevision: 0 })
+  await t.rejects(late, { code: 'UNREACHABLE' })
+  connect!('secret')
+  await t.resolves(next)
 })
