@@ -2,7 +2,7 @@ export interface PauseOptions {
   /** Upper limit of the random part of the delay. */
   randomMsMax?: number
   /** Ends the pause when it aborts. */
-  signal?: AbortSignal
+  signal?: AbortSignal | undefined
 }
 
 /** Delays the attempts of a request that fails repeatedly. */
@@ -35,6 +35,7 @@ export class Backoff {
    * @param retryAfterMs the delay that the node has requested
    */
   async pause (retryAfterMs: number, { randomMsMax = 2000, signal }: PauseOptions = {}): Promise<void> {
+    if (signal?.aborted === true) return
     const random = Math.random()
     const delayMs = retryAfterMs + random * Math.min(randomMsMax, this.#firstMsMax * 2 ** this.#failures++)
     // If this request always fails while others succeed, it must not be repeated after each of their successes.

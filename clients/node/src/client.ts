@@ -1,21 +1,22 @@
 import { randomUUID } from 'node:crypto'
-import { Attempts } from './attempts.ts'
-import { Backoff } from './backoff.ts'
 import { assertDefined, assertName, assertTimeout } from './checks.ts'
+import { Election } from './election.ts'
 import { Entry } from './entry.ts'
-import { ChangewellError, dependsOnNode, isTemporary } from './error.ts'
+import type { ChangewellError } from './error.ts'
+import { expiryOf } from './expiry.ts'
 import { parseLine } from './feed.ts'
-import { bodyOf, Http, type ConnectionOptions, type RequestOptions } from './http.ts'
+import { Http, type ConnectionOptions, type RequestOptions } from './http.ts'
 import { jsonTextOf } from './json-text.ts'
+import { Lease, listLeases, type LeaseInfo, type LeaseOptions } from './lease.ts'
+import { Lock, type LockOptions } from './lock.ts'
+import { LockQueue } from './lock-queue.ts'
+import { keyPath, request, timeoutMsDefault } from './request.ts'
 import { SharedWrites } from './shared-writes.ts'
 import { storedValueOf, type StoredValue } from './values.ts'
-import { keepAlive } from './wait.ts'
 import {
-  assertRevision, changeText, patchTypeOf, putLine, transactionText, writtenOf, type Transaction,
+  assertRevision, changeText, patchTypeOf, putLine, transactionText, writtenOf, type PutOptions, type Transaction,
   type TransactionOptions, type TransactionResult, type WriteOptions, type Written,
 } from './writes.ts'
-
-const timeoutMsDefault = 30_000
 
 /** Idempotency keys contain a random part for this process, and a counter. */
 const processId = randomUUID()
@@ -46,14 +47,14 @@ export class TenantRequests {
   /**
    * Sets a key. Calls of `put` and `delete` for the same key are applied in their order, also if you do not await them.
    * There is one exception: a write that failed with `OUTCOME_UNKNOWN` can be applied after later writes. Writes to
-   * different keys can be applied in any order.
+   * different keys can be applied in any order. Without `ttlSeconds` and `lease`, the key becomes permanent.
    *
    * @param value any JSON value, or a `RawJson`
    * @throws ChangewellError with the code of the server, such as `PRECONDITION_FAILED`. When the time limit ends:
    *   `OUTCOME_UNKNOWN` if the write may have been applied, otherwise the last error.
    * @throws TypeError if the value cannot be stored as JSON, such as `NaN`, or if an option is undefined
    */
-  async put (collection: string, key: string, value: unknown, options?: WriteOptions): Promise<Written> {
+  async put (collection: string, key: string, value: unknown, options?: PutOptions): Promise<Written> {
     if (value === undefined) throw new TypeError('The value must not be undefined. Use delete() to delete a key.')
     return await this.#write(collection, key, value, options)
   }
@@ -61,7 +62,7 @@ export class TenantRequests {
   /**
    * Changes a part of a value, atomically. The server applies the patch to the current value, so concurrent patches
    * lose no update. To apply a patch after another write, await that write first. With the option `inherit`, a patch
-   * of an inherited value stores the result as an override.
+   * of an inherited value stores the result as an override. Without `ttlSeconds` and `lease`, the key keeps its expiry.
    *
    * @param patch an object is a JSON Merge Patch (RFC 7396): it sets its fields, and null removes a field. An array is
    *   a JSON Patch (RFC 6902). A `RawJson` can contain either.
@@ -70,15 +71,17 @@ export class TenantRequests {
    * @throws TypeError if the patch is not an object or array, or as `put`
    */
   async patch (
-    collection: string, key: string, patch: object, { timeoutMs, ...options }: WriteOptions = {}
+    collection: string, key: string, patch: object, { timeoutMs, ...options }: PutOptions = {}
   ): Promise<Written> {
     assertNames(collection, key)
     assertDefined(options)
-    const { idempotencyKey = newIdempotencyKey(), ifRevision, message } = options
+    const { idempotencyKey = newIdempotencyKey(), ifRevision, message, ttlSeconds, lease } = options
     const body = jsonTextOf(patch)
     const headers: Record<string, string> = { 'content-type': patchTypeOf(body), 'idempotency-key': idempotencyKey }
     if (ifRevision !== undefined) headers['if-match'] = ifRevision === '*' ? '*' : `"${ifRevision}"`
     const parameters = message === undefined ? [] : [`message=${encodeURIComponent(message)}`]
+    if (ttlSeconds !== undefined) parameters.push(`ttlSeconds=${encodeURIComponent(ttlSeconds)}`)
+    if (lease !== undefined) parameters.push(`lease=${encodeURIComponent(lease instanceof Lease ? lease.id : lease)}`)
     if (this.#inherit) parameters.push('inherit=true')
     const query = parameters.length === 0 ? '' : `?${parameters.join('&')}`
     return writtenOf(JSON.parse(await this.#withTenant((tenant) => (
@@ -125,15 +128,52 @@ export class TenantRequests {
     try {
       const path = keyPath(this.#tenant()[0], collection, key)
       const { head, text } = parseLine(Buffer.from(await this.#request(path, { inherit: this.#inherit }, timeoutMs)))
-      return storedValueOf(new Entry(key, text, head.revision, Date.parse(head.timestamp), head.from))
+      return storedValueOf(new Entry(key, text, head.revision, Date.parse(head.timestamp), head.from, expiryOf(head)))
     } catch (error) {
       if ((error as ChangewellError).code === 'KEY_NOT_FOUND') return undefined
       throw error
     }
   }
 
+  /**
+   * Creates a lease that renews itself. Keys that you write with the option `lease` are deleted when it ends.
+   *
+   * @throws ChangewellError; `ROUTE_NOT_FOUND` if the node has a release without leases
+   */
+  async lease (options: LeaseOptions = {}): Promise<Lease> {
+    return await Lease.grant(this.#http, options)
+  }
+
+  /**
+   * Lists the leases of the caller, in all tenants. An administrator gets all leases.
+   *
+   * @throws ChangewellError
+   */
+  leases (): Promise<LeaseInfo[]> {
+    return listLeases(this.#http)
+  }
+
+  /**
+   * Waits for a lock. Waiters get it in the order of their arrival. A waiter that loses its lease in an outage joins
+   * the queue again. The lock is not reentrant: a second call waits for the release of the first.
+   *
+   * @param collection an existing collection, which gets a key for the holder and for each waiter
+   * @throws ChangewellError if the server rejects a request, or if no node responds at the start
+   * @throws the reason of the signal when it aborts
+   */
+  lock (collection: string, name: string, options?: LockOptions & { wait?: true | undefined }): Promise<Lock>
+  lock (collection: string, name: string, options: LockOptions): Promise<Lock | undefined>
+  async lock (collection: string, name: string, options: LockOptions = {}): Promise<Lock | undefined> {
+    return await Lock.acquire(this.#queue(collection, name), options)
+  }
+
+  /** Returns an election, in which this process can campaign or observe the leader. Sends no request. */
+  election<Value = unknown> (collection: string, name: string): Election<Value> {
+    return new Election(() => this.#queue(collection, name))
+  }
+
   /** @param data undefined deletes the key */
-  #write (collection: string, key: string, data: unknown, options?: WriteOptions): Promise<Written> {
+  #write (collection: string, key: string, data: unknown, options?: PutOptions): Promise<Written> {
     assertNames(collection, key)
     const name = `${collection}\n${key}`
     const idempotencyKey = newIdempotencyKey()
@@ -161,38 +201,16 @@ export class TenantRequests {
       error.code === 'IDEMPOTENCY_KEY_REUSED' && other !== undefined ? send(other) : Promise.reject(error)))
   }
 
-  async #request (path: string, options: RequestOptions, timeoutMs = timeoutMsDefault): Promise<string> {
-    assertTimeout(timeoutMs)
-    const { nodes, pauses } = this.#http
-    const attempts = new Attempts(options.body !== undefined)
-    const backoff = new Backoff(pauses)
-    const signal = AbortSignal.timeout(timeoutMs)
-    return keepAlive((async () => {
-      while (!signal.aborted) {
-        const node = nodes.current
-        try {
-          const response = await this.#http.send(node, path, { ...options, signal, onSend: () => attempts.sent() })
-          const text = await bodyOf(response)
-          assertRevision(JSON.parse(text))
-          backoff.succeeded()
-          return text
-        } catch (error) {
-          if (signal.aborted) break
-          const problem = ChangewellError.from(error)
-          if (!isTemporary(problem)) throw attempts.rejection(problem)
-          attempts.failed(problem)
-          if (dependsOnNode(problem)) nodes.skip(node)
-          await backoff.pause(problem.retryAfterMs, { signal })
-        }
-      }
-      throw attempts.timeout()
-    })())
+  #request (path: string, options: RequestOptions, timeoutMs: number | undefined): Promise<string> {
+    return request(this.#http, path, { ...options, timeoutMs }, ({ text }) => {
+      assertRevision(JSON.parse(text))
+      return text
+    })
   }
-}
 
-function keyPath (...names: [tenant: string, collection: string, key: string]): string {
-  const [tenant, collection, key] = names.map(encodeURIComponent)
-  return `/tenants/${tenant}/collections/${collection}/keys/${key}`
+  #queue (collection: string, name: string): LockQueue {
+    return new LockQueue(this.#http, this.#tenant()[0], collection, name)
+  }
 }
 
 function assertNames (collection: string, key: string): void {

@@ -42,7 +42,7 @@ export class Copy {
       }
     }
     const changes: Change[] = []
-    for (const [name, { exists, isWhole, entries }] of update.collections) {
+    for (const [name, { exists, isWhole, entries, expired }] of update.collections) {
       const table = this.table(name)
       table.exists = exists
       const set = (key: string, entry: Entry | null): void => {
@@ -52,7 +52,7 @@ export class Copy {
         const isSameText = update.tenant !== null && before?.text === entry?.text
         if (isSameText && before?.revision === entry?.revision && before?.from === entry?.from) return
         table.set(key, entry)
-        if (!isSameText) changes.push(new Change(name, key, before, entry))
+        if (!isSameText) changes.push(new Change(name, key, before, entry, expired?.has(key)))
       }
       if (isWhole) {
         for (const key of table.entries.keys()) {

@@ -1,3 +1,5 @@
+import type { Expiry } from './expiry.ts'
+
 const undecoded = Symbol('undecoded')
 
 /** A text in a file or response that is still in memory. Creating many strings takes longer than reading them. */
@@ -20,16 +22,21 @@ export class Entry {
   readonly timestamp: number
   /** The tenant that has the value. Undefined without inheritance. */
   readonly from: string | undefined
+  /** Undefined for a permanent key. */
+  readonly expiry: Expiry | undefined
   /** The text, or the members of a slice. A second object for each key would make garbage collections slower. */
   #text: string | Buffer
   readonly #start: number
   readonly #end: number
 
-  constructor (key: string, text: string | TextSlice, revision: number, timestamp: number, from?: string) {
+  constructor (
+    key: string, text: string | TextSlice, revision: number, timestamp: number, from?: string, expiry?: Expiry
+  ) {
     this.key = key
     this.revision = revision
     this.timestamp = timestamp
     this.from = from
+    this.expiry = expiry
     const isDecoded = typeof text === 'string'
     this.#text = isDecoded ? text : text.bytes
     this.#start = isDecoded ? 0 : text.start
@@ -52,6 +59,15 @@ export class Entry {
   }
 }
 
+/** Consecutive entries with the same buffer, source tenant and expiry. */
+interface EntryGroup {
+  bytes: Buffer
+  from: string | undefined
+  expiry: Expiry | undefined
+  /** The number of entries that were not released. */
+  entries: number
+}
+
 /** `EntryList` stores five numbers per entry: buffer index, start, end, revision and timestamp. */
 const numbersEach = 5
 
@@ -60,16 +76,15 @@ const numbersEach = 5
  * block the event loop twice as long.
  */
 export class EntryList implements EntrySource {
-  /** Consecutive entries with the same buffer and source tenant, and the number of those that were not released. */
-  readonly #buffers: Array<{ bytes: Buffer, from: string | undefined, entries: number } | null> = []
+  readonly #buffers: Array<EntryGroup | null> = []
   #numbers = new Float64Array(numbersEach)
   #length = 0
 
   /** Returns the position of the entry. */
-  add ({ bytes, start, end }: TextSlice, revision: number, timestamp: number, from?: string): number {
+  add ({ bytes, start, end }: TextSlice, revision: number, timestamp: number, from?: string, expiry?: Expiry): number {
     const last = this.#buffers.at(-1)
-    if (last?.bytes !== bytes || last.from !== from) {
-      this.#buffers.push({ bytes, from, entries: 0 })
+    if (last?.bytes !== bytes || last.from !== from || last.expiry !== expiry) {
+      this.#buffers.push({ bytes, from, expiry, entries: 0 })
     }
     this.#buffers.at(-1)!.entries++
     const position = this.#length
@@ -90,9 +105,9 @@ export class EntryList implements EntrySource {
 
   read (position: number, key: string): Entry {
     const numbers = this.#numbers
-    const { bytes, from } = this.#buffers[numbers[position]!]!
+    const { bytes, from, expiry } = this.#buffers[numbers[position]!]!
     const text = { bytes, start: numbers[position + 1]!, end: numbers[position + 2]! }
-    return new Entry(key, text, numbers[position + 3]!, numbers[position + 4]!, from)
+    return new Entry(key, text, numbers[position + 3]!, numbers[position + 4]!, from, expiry)
   }
 
   release (position: number): void {

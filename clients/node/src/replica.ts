@@ -5,9 +5,12 @@ import { Collection } from './collection.ts'
 import { Consumer, type ConsumerOptions } from './consumer.ts'
 import { Copy } from './copy.ts'
 import { CopyFile } from './disk/copy-file.ts'
+import type { Election } from './election.ts'
 import { ChangewellError, isRejection } from './error.ts'
 import { Follower } from './follower.ts'
 import { Http, type ConnectionOptions } from './http.ts'
+import type { Lease, LeaseInfo, LeaseOptions } from './lease.ts'
+import type { Lock, LockOptions } from './lock.ts'
 import { Reporter } from './reporter.ts'
 import type { State, Status } from './status.ts'
 import type { Change, Step } from './step.ts'
@@ -16,7 +19,7 @@ import { copyNameOf, Update } from './update.ts'
 import { View } from './view.ts'
 import { keepAlive } from './wait.ts'
 import { warn, warnOnce } from './warn.ts'
-import type { Transaction, TransactionOptions, TransactionResult, WriteOptions, Written } from './writes.ts'
+import type { PutOptions, Transaction, TransactionOptions, TransactionResult, WriteOptions, Written } from './writes.ts'
 
 /** Options of `openReplica`. */
 export interface ReplicaOptions extends ConnectionOptions {
@@ -256,12 +259,12 @@ export class Replica extends EventEmitter<Events> {
   }
 
   /** See `Client.put`. */
-  put (collection: string, key: string, value: unknown, options?: WriteOptions): Promise<Written> {
+  put (collection: string, key: string, value: unknown, options?: PutOptions): Promise<Written> {
     return this.#requests.put(collection, key, value, options)
   }
 
   /** See `Client.patch`. */
-  patch (collection: string, key: string, patch: object, options?: WriteOptions): Promise<Written> {
+  patch (collection: string, key: string, patch: object, options?: PutOptions): Promise<Written> {
     return this.#requests.patch(collection, key, patch, options)
   }
 
@@ -275,9 +278,31 @@ export class Replica extends EventEmitter<Events> {
     return this.#requests.transaction(transaction, options)
   }
 
+  /** See `Client.lease`. */
+  lease (options?: LeaseOptions): Promise<Lease> {
+    return this.#requests.lease(options)
+  }
+
+  /** See `Client.leases`. */
+  leases (): Promise<LeaseInfo[]> {
+    return this.#requests.leases()
+  }
+
+  /** See `Client.lock`. A lock never uses the copy, which can be out of date. */
+  lock (collection: string, name: string, options?: LockOptions & { wait?: true | undefined }): Promise<Lock>
+  lock (collection: string, name: string, options: LockOptions): Promise<Lock | undefined>
+  lock (collection: string, name: string, options: LockOptions = {}): Promise<Lock | undefined> {
+    return this.#requests.lock(collection, name, options)
+  }
+
+  /** See `Client.election`. */
+  election<Value = unknown> (collection: string, name: string): Election<Value> {
+    return this.#requests.election(collection, name)
+  }
+
   /**
-   * Stops following changes, and finishes writing the copy to disk. You can still read the copy, and call `put`,
-   * `patch`, `delete` and `transaction`.
+   * Stops following changes, and finishes writing the copy to disk. You can still read the copy and write. Leases and
+   * locks continue until you end them.
    */
   async close (): Promise<void> {
     const reported = this.#reporter.close()

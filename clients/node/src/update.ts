@@ -1,4 +1,5 @@
 import { decodeText, Entry, EntryList, type TextSlice } from './entry.ts'
+import { expiryOf, type ExpiryFields } from './expiry.ts'
 import { parseTimestamp } from './timestamp.ts'
 
 export interface Tenant {
@@ -20,7 +21,7 @@ export function copyNameOf (tenant: string, inherit: boolean): string {
 }
 
 /** A line of the feed without its `data`. */
-export interface ChangeHead {
+export interface ChangeHead extends ExpiryFields {
   revision: number
   timestamp: string
   type: string
@@ -30,6 +31,7 @@ export interface ChangeHead {
   from?: string
   /** The revision of an inherited value that a deletion has uncovered. */
   valueRevision?: number
+  expired?: boolean
 }
 
 export interface CollectionUpdate {
@@ -39,6 +41,8 @@ export interface CollectionUpdate {
   isWhole: boolean
   /** The new value of each changed key, or null for deleted keys. A number is a position in `Update.list`. */
   entries: Map<string, Entry | number | null>
+  /** The keys whose newest change was caused by an expiry. Absent if there are none. */
+  expired?: Set<string>
 }
 
 /** Changes that become visible together. Contains only the newest change of each key. */
@@ -66,17 +70,19 @@ export class Update {
    * @param text the JSON text of `data`
    */
   add (head: ChangeHead, text: TextSlice): void {
-    const { timestamp, type, collection, key, from } = head
+    const { timestamp, type, collection, key, from, expired } = head
     this.hasWrite = true
     if (collection === undefined) return
     if (type === 'collection-create') this.reset(collection, true)
     else if (type === 'collection-delete') this.reset(collection, false)
-    else if (key !== undefined && type === 'delete') this.set(collection, key, null)
+    else if (key !== undefined && type === 'delete') this.set(collection, key, null, expired)
     else if (key !== undefined && type === 'put') {
       const time = parseTimestamp(timestamp)
       const revision = head.valueRevision ?? head.revision
-      const entry = this.list?.add(text, revision, time, from) ?? new Entry(key, decodeText(text), revision, time, from)
-      this.set(collection, key, entry)
+      const expiry = expiryOf(head)
+      const entry = this.list?.add(text, revision, time, from, expiry) ??
+        new Entry(key, decodeText(text), revision, time, from, expiry)
+      this.set(collection, key, entry, expired)
     }
   }
 
@@ -91,13 +97,15 @@ export class Update {
   }
 
   /** @param entry null deletes the key */
-  set (collection: string, key: string, entry: Entry | number | null): void {
+  set (collection: string, key: string, entry: Entry | number | null, isExpired = false): void {
     let update = this.collections.get(collection)
     if (update === undefined) {
       update = { exists: true, isWhole: false, entries: new Map() }
       this.collections.set(collection, update)
     }
     update.entries.set(key, entry)
+    if (isExpired) (update.expired ??= new Set()).add(key)
+    else update.expired?.delete(key)
   }
 
   /** Adds the changes of a later update. */

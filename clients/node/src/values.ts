@@ -1,8 +1,9 @@
 import { inspect } from 'node:util'
 import type { Entry } from './entry.ts'
+import type { Expiry } from './expiry.ts'
 
 /** A value with its metadata. */
-export interface StoredValue<Value = unknown> {
+export interface StoredValue<Value = unknown> extends Expiry {
   readonly value: Value
   /** The JSON text of the value, as stored by the server. Numbers have all digits, and duplicate members remain. */
   readonly text: string
@@ -18,8 +19,8 @@ export interface StoredValue<Value = unknown> {
 }
 
 /** Returns a frozen object, because the application must not change the entry. */
-export function storedValueOf<Value> ({ value, text, revision, timestamp, from }: Entry): StoredValue<Value> {
-  const stored = { value: value as Value, text, revision, timestamp }
+export function storedValueOf<Value> ({ value, text, revision, timestamp, from, expiry }: Entry): StoredValue<Value> {
+  const stored = { value: value as Value, text, revision, timestamp, ...expiry }
   return Object.freeze(from === undefined ? stored : { ...stored, from })
 }
 
@@ -49,7 +50,7 @@ export class Values<Value> implements ReadonlyMap<string, Value> {
     return this.#entries.get(key)?.value as Value | undefined
   }
 
-  /** Returns the value with its JSON text, revision and timestamp, or undefined if the key does not exist. */
+  /** Returns the value with its JSON text, revision, timestamp and expiry, or undefined if the key does not exist. */
   entry (key: string): StoredValue<Value> | undefined {
     const entry = this.#entries.get(key)
     return entry && storedValueOf(entry)

@@ -1,5 +1,6 @@
 import { assertDefined } from './checks.ts'
 import { jsonTextOf, quote } from './json-text.ts'
+import type { Lease } from './lease.ts'
 import { parseTimestamp } from './timestamp.ts'
 
 /** Conditions and limits of a write. */
@@ -18,6 +19,17 @@ export interface WriteOptions {
   timeoutMs?: number | undefined
 }
 
+/** Makes a key temporary. Set at most one of the members. */
+export interface ExpiryOptions {
+  /** The server deletes the key after this time: 1 to 31,536,000. */
+  ttlSeconds?: number
+  /** The server deletes the key when this lease ends. A text is the id of a lease. */
+  lease?: Lease | string
+}
+
+/** Options of `put` and `patch`. */
+export interface PutOptions extends WriteOptions, ExpiryOptions {}
+
 /** Options of a transaction. */
 export type TransactionOptions = Pick<WriteOptions, 'idempotencyKey' | 'timeoutMs'>
 
@@ -26,6 +38,8 @@ export interface Written {
   readonly revision: number
   /** Time of the write, in milliseconds since 1970. */
   readonly timestamp: number
+  /** With `ttlSeconds`: the key is not deleted before this time, in milliseconds since 1970. */
+  readonly expiresAt?: number
 }
 
 /**
@@ -38,8 +52,9 @@ export function assertRevision (response: { revision?: unknown } | null): void {
 }
 
 /** Converts a successful response of the server. */
-export function writtenOf ({ revision, timestamp }: { revision: number, timestamp: string }): Written {
-  return { revision, timestamp: parseTimestamp(timestamp) }
+export function writtenOf (response: { revision: number, timestamp: string, expiresAt?: string }): Written {
+  const written = { revision: response.revision, timestamp: parseTimestamp(response.timestamp) }
+  return response.expiresAt === undefined ? written : { ...written, expiresAt: Date.parse(response.expiresAt) }
 }
 
 /**
@@ -54,7 +69,7 @@ export function patchTypeOf (text: string): string {
 }
 
 /** A change in a transaction. */
-export interface TransactionChange {
+export interface TransactionChange extends ExpiryOptions {
   /** Default: `put`. */
   type?: 'put' | 'delete'
   /** Name or id of the tenant. Default: the tenant of the client. */
@@ -69,10 +84,19 @@ export interface TransactionChange {
   data?: unknown
 }
 
+/** The key must be at this revision. 0: the key must not exist. */
+export interface Comparison {
+  /** Name or id of the tenant. Default: the tenant of the client. */
+  tenant?: string
+  collection: string
+  key: string
+  revision: number
+}
+
 /** A list of comparisons, and the changes that depend on their result. */
 export interface Transaction {
-  /** Each key must be at this revision. 0: the key must not exist. */
-  compare?: ReadonlyArray<{ tenant?: string, collection: string, key: string, revision: number }>
+  /** Conditions for `then`, such as the `condition` of a lock. */
+  compare?: readonly Comparison[]
   /** Changes to make if all comparisons match. */
   then?: readonly TransactionChange[]
   /** Changes to make if a comparison does not match. */

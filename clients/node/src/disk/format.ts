@@ -1,6 +1,7 @@
 import { crc32 } from 'node:zlib'
 import type { Copy } from '../copy.ts'
 import { Entry, type EntrySource } from '../entry.ts'
+import type { Expiry } from '../expiry.ts'
 import { TimeSlice } from '../time-slice.ts'
 import type { Tenant, Update } from '../update.ts'
 import { ByteReader, ByteWriter } from './bytes.ts'
@@ -18,6 +19,12 @@ const blockBytes = 64 * 1024
 
 const flags = { isContinued: 1, isWhole: 2 }
 const kinds = { tenant: 0, put: 1, delete: 2, collectionCreate: 3, collectionDelete: 4, inheritedPut: 5 }
+
+/**
+ * Starts the key of a deletion that describes the expiry of the next record. No real key has a control character, so
+ * clients that know no expiry can read the file.
+ */
+const expiryMark = '\0'
 
 /** Writes one record. */
 export type WriteRecord = (writer: ByteWriter) => void
@@ -43,6 +50,7 @@ export function collectionRecord (name: string, exists: boolean): WriteRecord {
 /** @param entry null deletes the key */
 export function keyRecord (collection: string, key: string, entry: Entry | null): WriteRecord {
   return (writer) => {
+    if (entry?.expiry !== undefined) keyRecord(collection, expiryMark + JSON.stringify(entry.expiry), null)(writer)
     const putKind = entry?.from === undefined ? kinds.put : kinds.inheritedPut
     writer.u8(entry === null ? kinds.delete : putKind)
     writer.name(collection)
@@ -132,16 +140,23 @@ function entriesOf (file: Buffer): EntrySource {
   return {
     read (position) {
       reader.position = position
-      const kind = reader.u8()
+      let kind = reader.u8()
+      let expiry: Expiry | undefined
       reader.skipName()
+      if (kind === kinds.delete) {
+        expiry = JSON.parse(reader.name().slice(expiryMark.length))
+        kind = reader.u8()
+        reader.skipName()
+      }
       const [key, revision, timestamp, text] = [reader.name(), reader.u64(), reader.u64(), reader.text()]
-      return new Entry(key, text, revision, timestamp, kind === kinds.inheritedPut ? reader.repeatedName() : undefined)
+      const from = kind === kinds.inheritedPut ? reader.repeatedName() : undefined
+      return new Entry(key, text, revision, timestamp, from, expiry)
     },
   }
 }
 
-function readRecord (reader: ByteReader, copy: Copy, source: EntrySource): void {
-  const { position } = reader
+/** @param position the start of the record, or of its expiry */
+function readRecord (reader: ByteReader, copy: Copy, source: EntrySource, position = reader.position): void {
   const kind = reader.u8()
   if (kind === kinds.tenant) {
     copy.tenant = { clusterId: reader.name(), id: reader.name(), name: reader.name() }
@@ -154,6 +169,9 @@ function readRecord (reader: ByteReader, copy: Copy, source: EntrySource): void 
     reader.position += 16
     reader.text()
     if (kind === kinds.inheritedPut) reader.skipName()
-  } else if (kind === kinds.delete) table.set(reader.name(), null)
-  else table.reset(kind === kinds.collectionCreate)
+  } else if (kind === kinds.delete) {
+    const key = reader.name()
+    if (key.startsWith(expiryMark)) readRecord(reader, copy, source, position)
+    else table.set(key, null)
+  } else table.reset(kind === kinds.collectionCreate)
 }
