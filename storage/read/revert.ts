@@ -2,9 +2,12 @@ import { type Catalog, type CollectionRow, type TenantNode } from '../rows/catal
 import type { ReadableDatabase } from './readable-database.ts'
 import { encodeCollectionUpdate, type CollectionUpdate } from '../../model/collection-update.ts'
 import { Problem } from '../../model/problem.ts'
+import { Slices } from '../../model/slices.ts'
 import type { CollectionIds, Compare, Operation, StoredValue } from '../../model/types.ts'
 import { revisionOfKey, versionKeyName } from '../rows/keys.ts'
 import { decodeTenantList, tenantListRange } from '../rows/tenant-lists.ts'
+import { copyBranch, undoInBranch } from './branch.ts'
+import { ChangedKeys } from './changed-keys.ts'
 import { findPastTenant, readPastCatalog } from './past-catalog.ts'
 import { readPastValue, versionsAt } from './past-values.ts'
 
@@ -51,9 +54,14 @@ export interface Revert {
  * @throws Problem TENANT_NOT_FOUND or COLLECTION_NOT_FOUND if the target did not exist; REVERT_TOO_LARGE
  */
 export async function planRevert (database: ReadableDatabase, target: RevertTarget, revision: number): Promise<Revert> {
-  const now = database.catalog.copy()
-  const current = database.revision
-  const past = await readPastCatalog(database, revision)
+  const { catalog, revision: current } = database
+  const top = catalog.tenant(target.tenant)
+  // Only the whole catalog can tell which tenant had the name before.
+  const branch = top !== null && top.id <= revision ? { path: top.path, descendants: target.descendants } : null
+  const now = branch === null ? catalog.copy() : copyBranch(catalog, branch)
+  const past = branch === null
+    ? await readPastCatalog(database, revision)
+    : await undoInBranch(database.store, now.copy(), branch, { from: revision + 1, until: current })
   const planner = new Planner(database, { now, current, past, revision })
   await planner.add(target)
   return { changes: planner.changes, compare: planner.compare, tenant: planner.tenant }
@@ -74,11 +82,13 @@ class Planner {
   tenant = 0
   readonly #database: ReadableDatabase
   readonly #states: States
+  readonly #changed: ChangedKeys
   #bytes = 0
 
   constructor (database: ReadableDatabase, states: States) {
     this.#database = database
     this.#states = states
+    this.#changed = new ChangedKeys(database.store, states.revision, states.current)
   }
 
   async add ({ tenant: reference, descendants, collection, key, assertVisible }: RevertTarget): Promise<void> {
@@ -94,7 +104,9 @@ class Planner {
     if (collection !== undefined) return this.#revertOneCollection(top, collection, key)
     if (this.#findNow(top) === null) this.#assertParentExists(top)
     const kept = new Set<number>()
+    const slices = new Slices()
     for (const before of descendants ? past.tenants(top) : [top]) {
+      if (slices.isOver) await slices.next()
       const after = this.#findNow(before)
       const name = this.#nameNow(before)
       if (after !== null) kept.add(after.id)
@@ -195,18 +207,26 @@ class Planner {
     const before: CollectionIds = { tenant: row.tenant, collection: row.id }
     const now = existing === undefined ? null : { tenant: existing.tenant, collection: existing.id }
     if (key !== undefined) return this.#revertKeys(place, [key], before, now)
-    if (existing?.id === row.id) {
-      // Keys without a version after the revision have not changed.
-      for await (const keys of this.#keysAt(before, current, revision + 1)) {
-        await this.#revertKeys(place, keys, before, now)
-      }
+    const keys = existing?.id === row.id
+      ? await this.#changed.find(this.tenant, [before])
+      : await this.#allKeys(before, now)
+    if (keys !== null) {
+      for (let at = 0; at < keys.length; at += 64) await this.#revertKeys(place, keys.slice(at, at + 64), before, now)
       return
     }
+    // Keys without a version after the revision have not changed.
+    for await (const keys of this.#keysAt(before, current, revision + 1)) {
+      await this.#revertKeys(place, keys, before, now)
+    }
+  }
+
+  /** Returns the keys of a deleted collection, and those of the collection that now has its name. */
+  async #allKeys (before: CollectionIds, now: CollectionIds | null): Promise<string[]> {
+    const { current, revision } = this.#states
     const found = new Set<string>()
     for await (const keys of this.#keysAt(before, revision)) for (const each of keys) found.add(each)
     if (now !== null) for await (const keys of this.#keysAt(now, current)) for (const each of keys) found.add(each)
-    const keys = [...found]
-    for (let at = 0; at < keys.length; at += 64) await this.#revertKeys(place, keys.slice(at, at + 64), before, now)
+    return [...found]
   }
 
   /** Returns the keys whose newest version at a revision is at least `from`. */
