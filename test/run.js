@@ -13,17 +13,31 @@ import { text } from 'node:stream/consumers'
 import { fileURLToPath, pathToFileURL } from 'node:url'
 import { parseArgs } from 'node:util'
 import { build } from 'esbuild'
+import { withSourceLocations } from './support/source-locations.js'
 
 const project = fileURLToPath(new URL('..', import.meta.url))
 const outputs = join(project, '.cache/tests')
 /** Several runs can use the same project at the same time. */
 const output = join(outputs, String(process.pid))
 
+/** Tap has a bundle of its own, because it recognizes its stack frames by this folder. */
+const tapBundle = join(output, 'node_modules/@tapjs/bundle/index.mjs')
+
 /** A test file that runs longer fails. */
 const fileSeconds = 900
 
 /** `freePort` has this many ranges of ports. */
 const jobsMax = 8
+
+/**
+ * Almost every test file loads these packages, which have hundreds of modules. The bundles contain them and their
+ * dependencies. Node.js loads all other packages.
+ */
+const bundledPackages = /^(typebox|fastify|@fastify\/(?!swagger-ui)|ajv|env-schema|prom-client|yaml)/
+
+// With this variable, each Node.js process needs 0.1 seconds more to start. Only npm needs it: see `support/npm.ts`.
+const { NODE_EXTRA_CA_CERTS, ...environment } = process.env
+environment.TEST_EXTRA_CA_CERTS = NODE_EXTRA_CA_CERTS
 
 const usage = `Usage: node test/run.js [options] [file or folder ...]
 
@@ -112,6 +126,7 @@ function isUnitTest (file) {
   if (file.startsWith('test/simulation/') || file.endsWith('.property.test.ts')) return false
   const imported = new Set([file])
   for (const module of imported) {
+    if (module.includes('node_modules/')) continue
     for (const { path } of modules[module]?.imports ?? []) imported.add(path)
   }
   return !imported.has('app/server.ts') && !imported.has('node:child_process')
@@ -123,25 +138,32 @@ async function bundle (entryPoints) {
   for (const name of existsSync(outputs) ? readdirSync(outputs) : []) {
     if (!isRunning(Number(name))) rmSync(join(outputs, name), { recursive: true, force: true })
   }
-  const { metafile } = await build({
+  const options = {
     absWorkingDir: project,
-    entryPoints,
-    outdir: output,
-    outbase: project,
     bundle: true,
-    splitting: true,
-    packages: 'external',
-    // Almost every test loads TypeBox, which has hundreds of modules.
-    alias: { typebox: join(project, 'node_modules/typebox/build/index.mjs') },
     format: 'esm',
     platform: 'node',
     target: 'node20',
+    // CommonJS packages need `require` for the modules of Node.js.
+    banner: { js: "import { createRequire as requireFrom } from 'node:module'; const require = requireFrom(import.meta.url);" },
+    logLevel: 'warning',
+  }
+  const sourcePaths = { name: 'source paths', setup: ({ onLoad }) => { onLoad({ filter: /\.[jt]s$/ }, keepPaths) } }
+  const packages = { name: 'packages', setup: ({ onResolve }) => { onResolve({ filter: /^[^./]/ }, leaveOutPackage) } }
+  const alias = { 'async-hook-domain': './test/support/tap-domain.js' }
+  await build({ ...options, entryPoints: ['tap'], outfile: tapBundle, alias, plugins: [sourcePaths] })
+  const { metafile } = await build({
+    ...options,
+    entryPoints,
+    outdir: output,
+    outbase: project,
+    splitting: true,
     sourcemap: 'linked',
+    sourcesContent: values.coverage === true,
     // The coverage report would count removed functions as executed.
     treeShaking: !values.coverage,
     metafile: true,
-    logLevel: 'warning',
-    plugins: [{ name: 'source paths', setup: ({ onLoad }) => { onLoad({ filter: /\.[jt]s$/ }, keepPaths) } }],
+    plugins: [packages, sourcePaths],
   }).catch(() => {
     process.stdout.write('0 passed, 1 failed\n')
     process.exit(1)
@@ -157,6 +179,13 @@ function isRunning (id) {
   }
 }
 
+function leaveOutPackage ({ path, importer, kind }) {
+  if (path === 'tap') return { path: pathToFileURL(tapBundle).href, external: true }
+  // Pino starts threads from its own files.
+  const isDependency = importer.includes('/node_modules/') && path !== 'pino'
+  return kind === 'entry-point' || isDependency || bundledPackages.test(path) ? undefined : { external: true }
+}
+
 /** Tests find other files relative to their own source file. */
 function keepPaths ({ path }) {
   const source = readFileSync(path, 'utf8')
@@ -169,11 +198,11 @@ function keepPaths ({ path }) {
 /** Runs a test file and parses its output, which has the format TAP 14. */
 async function run (file, job) {
   const start = performance.now()
-  const env = { ...process.env, TAP_TIMEOUT: String(fileSeconds), TEST_JOB: String(job) }
+  const env = { ...environment, TAP_TIMEOUT: String(fileSeconds), TEST_JOB: String(job) }
   if (values.grep !== undefined) env.TAP_GREP = values.grep
   // The processes that a test starts inherit this variable.
   if (values.coverage) env.NODE_V8_COVERAGE = join(output, 'coverage')
-  const child = spawn(process.execPath, ['--enable-source-maps', join(output, file.replace(/\.ts$/, '.js'))], {
+  const child = spawn(process.execPath, [join(output, file.replace(/\.ts$/, '.js'))], {
     cwd: project,
     env,
     stdio: ['ignore', 'pipe', 'pipe'],
@@ -190,7 +219,7 @@ async function run (file, job) {
   // A process that crashed may not have reported its failure.
   if (!isOk && counts.fail === 0) counts.fail = 1
   const lines = results.split('\n').filter((line) => !/^ *(ok \d|1\.\.|TAP version)/.test(line) && line.trim() !== '')
-  const report = [...lines, ...errors.split('\n'), `exit status: ${signal ?? code}`].join('\n')
+  const report = isOk ? '' : withSourceLocations([...lines, errors, `exit status: ${signal ?? code}`].join('\n'), project)
   const reasons = [...results.matchAll(/^ *ok .* # SKIP (.+?)(?: # time=.*)?$/gm)].map(([, reason]) => reason)
   return { isOk, counts, seconds: Math.round((performance.now() - start) / 1000), report: `${report}\n`, reasons }
 }

@@ -6,6 +6,7 @@ import t, { type Test } from 'tap'
 import { documentedProvider } from '../discovery/documented.ts'
 import { linksOf, readPages } from '../docs/pages.ts'
 import { matches } from '../support/matches.ts'
+import { npmEnvironment } from '../support/npm.ts'
 import { project } from '../support/project.ts'
 import { tempDir } from '../support/temp-dir.ts'
 import { waitFor } from '../support/wait-for.ts'
@@ -96,7 +97,7 @@ function freshClone (t: Test): string {
 
 /** Returns the output. The npm cache contains most packages, because the project uses them too. */
 async function npm (cwd: string, ...args: string[]): Promise<string> {
-  return (await promisify(execFile)('npm', [...args, '--prefer-offline', '--no-audit'], { cwd })).stdout
+  return (await promisify(execFile)('npm', [...args, '--prefer-offline', '--no-audit'], { cwd, env: npmEnvironment })).stdout
 }
 
 /** Runs a node with an installed command, in an empty directory. */

@@ -5,6 +5,7 @@ import t, { type Test } from 'tap'
 import { Container, containerSkipReason } from './container.ts'
 import { buildContext, dockerfile, imageEnvironment, textOf, type Instruction } from './dockerfile.ts'
 import { matches } from '../support/matches.ts'
+import { npmEnvironment } from '../support/npm.ts'
 import { project } from '../support/project.ts'
 import { tempDir } from '../support/temp-dir.ts'
 import { waitFor } from '../support/wait-for.ts'
@@ -79,7 +80,7 @@ function runBuildStage (t: Test, stage: readonly Instruction[]): string {
     } else if (keyword === 'COPY') copy(text, project, workDir)
     // The npm cache contains the packages, because the project uses the same packages.
     if (keyword === 'RUN') {
-      const env = { ...process.env, npm_config_prefer_offline: 'true' }
+      const env = { ...npmEnvironment, npm_config_prefer_offline: 'true' }
       execFileSync('sh', ['-c', text], { cwd: workDir, env, stdio: 'pipe' })
     }
   }

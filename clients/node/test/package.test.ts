@@ -6,6 +6,7 @@ import { buildSync } from 'esbuild'
 import t from 'tap'
 import { matches } from '../../../test/support/matches.ts'
 import { startNodeWithCollection } from '../../../test/support/node.ts'
+import { npmEnvironment } from '../../../test/support/npm.ts'
 import { project } from '../../../test/support/project.ts'
 import { skipOutsideCi } from '../../../test/support/requirements.ts'
 import { tempDir } from '../../../test/support/temp-dir.ts'
@@ -53,7 +54,7 @@ const directory = tempDir(t)
 const write = (name: string, text: string): void => writeFileSync(join(directory, name), text)
 const node = (...args: string[]) => run(process.execPath, args, { cwd: directory, env: {} })
 const install = (...names: string[]) => (
-  run('npm', ['install', '--no-audit', '--no-fund', '--ignore-scripts', '--prefer-offline', ...names], { cwd: directory, timeout: 600_000 }))
+  run('npm', ['install', '--no-audit', '--no-fund', '--ignore-scripts', '--prefer-offline', ...names], { cwd: directory, env: npmEnvironment, timeout: 600_000 }))
 
 /** Returns the errors. */
 async function compile (compiler: string, ...args: string[]): Promise<string> {

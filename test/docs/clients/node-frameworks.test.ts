@@ -8,6 +8,7 @@ import ts from 'typescript'
 import { freePort } from '../../support/free-port.ts'
 import { matches } from '../../support/matches.ts'
 import { keysPath, startNodeWithCollection } from '../../support/node.ts'
+import { npmEnvironment } from '../../support/npm.ts'
 import { skipOutsideCi } from '../../support/requirements.ts'
 import { tempDir } from '../../support/temp-dir.ts'
 import { waitFor } from '../../support/wait-for.ts'
@@ -68,7 +69,7 @@ async function checkService (t: Test, folder: string, code: string, isNest: bool
 async function install (folder: string, names: string[]): Promise<string | null> {
   const commands = await Promise.all(names.map((name) => codeOf(`docs/clients/${name}.md`, 'sh')))
   const packages = new Set(commands.flatMap((command) => command.trim().split(' ').slice(2)))
-  return run('npm', ['install', '--prefix', folder, '--no-audit', '--no-fund', '--ignore-scripts', '--engine-strict=false', ...packages], { timeout: 300_000 })
+  return run('npm', ['install', '--prefix', folder, '--no-audit', '--no-fund', '--ignore-scripts', '--engine-strict=false', ...packages], { env: npmEnvironment, timeout: 300_000 })
     .then(() => null, (error: Error) => error.message)
 }
 
