@@ -266,6 +266,13 @@ export const errors: ErrorTable = {
       `${quoted(tenant)}. Create it with PUT.`,
     example: { tenant: 'acme', collection: 'settings', key: 'checkout' },
   },
+  LEASE_NOT_FOUND: {
+    status: 404,
+    title: 'Lease not found',
+    detail: ({ lease }) => `Lease ${quoted(lease)} has ended, does not exist, or belongs to another identity. An ended lease has ` +
+      'lost its keys. Create a new lease, and write the keys again.',
+    example: { lease: '5f1c0e9a7b3d2c41' },
+  },
   SCHEMA_NOT_FOUND: {
     status: 404,
     title: 'Schema not found',
@@ -466,6 +473,13 @@ export const errors: ErrorTable = {
     example: { origin: 'https://shop.example' },
   },
 
+  LEASE_LIMIT_REACHED: {
+    status: 409,
+    title: 'Lease limit reached',
+    detail: ({ kind, limit }) => `The limit of ${limit} ${kind} is reached. Nothing was written. Revoke leases or delete keys that are ` +
+      'no longer needed, or write keys with ttlSeconds, which has no such limit.',
+    example: { kind: 'keys in one lease', limit: 1000 },
+  },
   QUOTA_EXCEEDED: {
     status: 507,
     title: 'Tenant quota exceeded',

@@ -7,6 +7,7 @@ import consoleRoutes from '../plugins/console/index.ts'
 import consul from '../plugins/consul/index.ts'
 import consumers from '../plugins/consumers/index.ts'
 import discovery from '../plugins/discovery/index.ts'
+import expiry from '../plugins/expiry/index.ts'
 import feed from '../plugins/feed/index.ts'
 import minRevision from '../plugins/feed/min-revision.ts'
 import caching from '../plugins/http/caching.ts'
@@ -78,6 +79,7 @@ export async function buildServer (config: Config, logger: FastifyBaseLogger): P
     await app.register(feed)
     await app.register(minRevision)
     await app.register(consumers)
+    await app.register(expiry)
     await app.register(nodeMetrics, { version })
 
     // The stages of a write

@@ -17,13 +17,15 @@ function versionFor (proposal: Proposal): number {
   // Only `VersionRaiser` can raise the version, because it does not pass this check.
   if (proposal.kind === 'cluster-version') return proposal.version
   if (proposal.kind === 'access' || proposal.kind === 'tokens-used') return 2
+  if (proposal.kind === 'expiry' || proposal.kind === 'lease-grant' || proposal.kind === 'lease-revoke') return 2
   if (proposal.kind !== 'write') return 'author' in proposal ? 2 : firstClusterVersion
   const { skipsSchemas, then, else: otherwise = [] } = proposal
   return skipsSchemas === true || then.some(needsVersion2) || otherwise.some(needsVersion2) ? 2 : firstClusterVersion
 }
 
-function needsVersion2 ({ type, promotedFrom }: Operation): boolean {
-  return type === 'collection-update' || promotedFrom !== undefined
+function needsVersion2 ({ type, promotedFrom, ttlSeconds, lease, keepsExpiry }: Operation): boolean {
+  return type === 'collection-update' || promotedFrom !== undefined || ttlSeconds !== undefined ||
+    lease !== undefined || keepsExpiry !== undefined
 }
 
 /** Returns the reason why a cluster with this version must not get the command, or null. */

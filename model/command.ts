@@ -5,7 +5,7 @@ import { receiptIdBytes } from './receipt.ts'
 import {
   changeTypes, type Command, type Compare, type Idempotency, type Operation, type Receipt, type RejectCommand,
   type Settings, type SingleCommand, type TenantLimits, type Webhook, type WriteCommand, type WritePart,
-  type Proposal, type WriteProposal,
+  type Proposal, type WriteProposal, type LeaseGrant,
 } from './types.ts'
 
 /**
@@ -14,7 +14,7 @@ import {
  */
 const kinds = [
   'bootstrap', 'write', 'expire', 'trim', 'settings', 'node', 'node-remove', 'receipted-write', 'reject', 'write-parts',
-  'trim-tenants', 'writes', 'cluster-version', 'authored', 'access', 'tokens-used',
+  'trim-tenants', 'writes', 'cluster-version', 'authored', 'access', 'tokens-used', 'expiry', 'lease-grant', 'lease-revoke',
 ] as const
 
 /**
@@ -32,7 +32,8 @@ const fieldFlags = { tenant: 1, collection: 2, key: 4, tags: 8, data: 16, name: 
 
 /** `fieldFlags` is full. If this bit is set in the type of an operation, a byte with `laterFlags` follows. */
 const hasLaterFlags = 128
-const laterFlags = { promotedFrom: 1 }
+const laterFlags = { promotedFrom: 1, ttlSeconds: 2, lease: 4, keepsExpiry: 8 }
+const allLaterFlags = Object.values(laterFlags).reduce((all, flag) => all | flag)
 
 const settingNames: Record<keyof Settings, 1> = {
   historyDays: 1, historyChanges: 1, historyBytes: 1, heartbeatMs: 1, electionMs: 1, webhooks: 1, tenants: 1,
@@ -61,7 +62,7 @@ export class UnknownCommandError extends Error {
 
 export function encodeCommand (command: Command): Buffer {
   const out = new BinaryWriter()
-  // The author precedes a command that the audit log records.
+  // The author precedes a command that is not a write.
   if (command.kind !== 'write' && 'author' in command) out.u8(kinds.indexOf('authored')).u64(0).text(command.author)
   out.u8(kindOf(command)).u64(command.timestamp)
   switch (command.kind) {
@@ -94,6 +95,18 @@ export function encodeCommand (command: Command): Buffer {
       out.u32(command.uses.length)
       for (const { name, usedAt } of command.uses) out.text(name).u64(usedAt)
       break
+    case 'expiry':
+      out.u64(command.term).u64(command.clock).u32(command.keys.length)
+      for (const { deadline, tenant, collection, key } of command.keys) {
+        out.u64(deadline).u64(tenant).u64(collection).text(key)
+      }
+      for (const ids of [command.ended, command.renewed]) {
+        out.u32(ids.length)
+        for (const id of ids) out.text(id)
+      }
+      break
+    case 'lease-grant': out.bytes(Buffer.from(JSON.stringify(command.lease))); break
+    case 'lease-revoke': out.text(command.id); break
     case 'writes':
       out.u32(command.writes.length)
       for (const write of command.writes) writeAnyWrite(out, write)
@@ -153,7 +166,9 @@ function readCommand (from: BinaryReader): Command {
       if (timestamp !== 0) throw new UnknownCommandError('with unknown fields before its author')
       const [author, command] = [from.text(), readCommand(from)]
       const { kind } = command
-      if (kind === 'access' || kind === 'settings' || kind === 'node' || kind === 'node-remove') return { ...command, author }
+      if (kind === 'access' || kind === 'settings' || kind === 'node' || kind === 'node-remove' || kind === 'lease-revoke') {
+        return { ...command, author }
+      }
       throw new UnknownCommandError(`${kind} with an author`)
     }
     case 'access': return { kind, timestamp, epoch: from.u64(), change: readAccessChange(from) }
@@ -161,6 +176,19 @@ function readCommand (from: BinaryReader): Command {
       const uses = Array.from({ length: from.u32() }, () => ({ name: from.text(), usedAt: from.u64() }))
       return { kind, timestamp, uses }
     }
+    case 'expiry': {
+      const [term, clock] = [from.u64(), from.u64()]
+      const keys = Array.from({ length: from.u32() }, () => (
+        { deadline: from.u64(), tenant: from.u64(), collection: from.u64(), key: from.text() }))
+      const ids = (): string[] => Array.from({ length: from.u32() }, () => from.text())
+      return { kind, timestamp, term, clock, keys, ended: ids(), renewed: ids() }
+    }
+    case 'lease-grant': {
+      const lease = JSON.parse(from.bytes().toString()) as LeaseGrant
+      assertKnownFields(lease, { id: 1, ttlSeconds: 1, holder: 1, description: 1 })
+      return { kind, timestamp, lease }
+    }
+    case 'lease-revoke': return { kind, timestamp, id: from.text() }
     default: throw new UnknownCommandError(`of unknown kind ${kindNumber}`)
   }
 }
@@ -243,10 +271,11 @@ function readAnyWrite (from: BinaryReader, timestamp: number): WriteCommand {
 }
 
 function writeWrite (out: BinaryWriter, command: WriteCommand): void {
-  const { idempotency, expectedTenantNames, author } = command
+  const { idempotency, expectedTenantNames, author, expiryClock } = command
   out.u8((idempotency === undefined ? 0 : 1) | (command.else === undefined ? 0 : 2) |
     (expectedTenantNames === undefined ? 0 : 4) | (author === undefined ? 0 : 8) |
-    (command.skipsSchemas === undefined ? 0 : 16))
+    (command.skipsSchemas === undefined ? 0 : 16) | (expiryClock === undefined ? 0 : 32))
+  if (expiryClock !== undefined) out.u64(expiryClock)
   if (idempotency !== undefined) writeIdempotency(out, idempotency)
   if (expectedTenantNames !== undefined) {
     out.u32(expectedTenantNames.length)
@@ -299,7 +328,8 @@ function readReceipt (from: BinaryReader): Receipt {
 
 /** Reads the rest of the command into `command`. */
 function readWrite (from: BinaryReader, command: WriteCommand): WriteCommand {
-  const flags = readFlags(from, 1 | 2 | 4 | 8 | 16)
+  const flags = readFlags(from, 1 | 2 | 4 | 8 | 16 | 32)
+  if ((flags & 32) !== 0) command.expiryClock = from.u64()
   if ((flags & 16) !== 0) command.skipsSchemas = true
   if ((flags & 1) !== 0) command.idempotency = readIdempotency(from)
   if ((flags & 4) !== 0) {
@@ -325,9 +355,8 @@ function readCompare (from: BinaryReader): Compare {
 function writeOperations (out: BinaryWriter, operations: Operation[]): void {
   out.u32(operations.length)
   for (const operation of operations) {
-    const { tenant, collection, key, tags, data, name, recursive, message, continues, promotedFrom } = operation
-    out.u8(changeTypes.indexOf(operation.type) | (promotedFrom === undefined ? 0 : hasLaterFlags))
-    if (promotedFrom !== undefined) out.u8(laterFlags.promotedFrom).text(promotedFrom.tenant).u64(promotedFrom.revision)
+    const { tenant, collection, key, tags, data, name, recursive, message, continues } = operation
+    writeTypeAndLaterFields(out, operation)
     out.u8((tenant === undefined ? 0 : fieldFlags.tenant) | (collection === undefined ? 0 : fieldFlags.collection) |
       (key === undefined ? 0 : fieldFlags.key) | (tags === undefined ? 0 : fieldFlags.tags) |
       (data === undefined ? 0 : fieldFlags.data) | (name === undefined ? 0 : fieldFlags.name) |
@@ -348,13 +377,33 @@ function writeOperations (out: BinaryWriter, operations: Operation[]): void {
   }
 }
 
+function writeTypeAndLaterFields (out: BinaryWriter, operation: Operation): void {
+  const { type, promotedFrom, ttlSeconds, lease, keepsExpiry } = operation
+  const flags = (promotedFrom === undefined ? 0 : laterFlags.promotedFrom) |
+    (ttlSeconds === undefined ? 0 : laterFlags.ttlSeconds) | (lease === undefined ? 0 : laterFlags.lease) |
+    (keepsExpiry === undefined ? 0 : laterFlags.keepsExpiry)
+  out.u8(changeTypes.indexOf(type) | (flags === 0 ? 0 : hasLaterFlags))
+  if (flags === 0) return
+  out.u8(flags)
+  if (promotedFrom !== undefined) out.text(promotedFrom.tenant).u64(promotedFrom.revision)
+  if (ttlSeconds !== undefined) out.u32(ttlSeconds)
+  if (lease !== undefined) out.text(lease)
+}
+
+function readLaterFields (from: BinaryReader, operation: Operation): void {
+  const flags = readFlags(from, allLaterFlags)
+  if ((flags & laterFlags.promotedFrom) !== 0) operation.promotedFrom = { tenant: from.text(), revision: from.u64() }
+  if ((flags & laterFlags.ttlSeconds) !== 0) operation.ttlSeconds = from.u32()
+  if ((flags & laterFlags.lease) !== 0) operation.lease = from.text()
+  if ((flags & laterFlags.keepsExpiry) !== 0) operation.keepsExpiry = true
+}
+
 function readOperations (from: BinaryReader): Operation[] {
   const operations: Operation[] = []
   for (let left = from.u32(); left > 0; left--) {
     const first = from.u8()
     const operation: Operation = { type: choiceAt(first & ~hasLaterFlags, changeTypes, 'change type') }
-    const later = (first & hasLaterFlags) === 0 ? 0 : readFlags(from, laterFlags.promotedFrom)
-    if ((later & laterFlags.promotedFrom) !== 0) operation.promotedFrom = { tenant: from.text(), revision: from.u64() }
+    if ((first & hasLaterFlags) !== 0) readLaterFields(from, operation)
     const flags = from.u8()
     if ((flags & fieldFlags.tenant) !== 0) operation.tenant = from.text()
     if ((flags & fieldFlags.collection) !== 0) operation.collection = from.text()

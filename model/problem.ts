@@ -53,6 +53,7 @@ export interface Problems {
   TENANT_NOT_FOUND: { tenant: string, deleted?: true, revision?: number }
   COLLECTION_NOT_FOUND: { tenant: string, collection: string, deleted?: true, revision?: number }
   KEY_NOT_FOUND: { tenant: string, collection: string, key: string }
+  LEASE_NOT_FOUND: { lease: string }
   SCHEMA_NOT_FOUND: { tenant: string, collection: string, pattern: string }
   REVISION_NOT_FOUND: { revision: number, lastRevision: number }
   REVISION_TRIMMED: { revision: number, oldest: number }
@@ -92,6 +93,7 @@ export interface Problems {
   VALUE_NOT_TEXT: { key: string }
   /** `current` and `added` are set only if the caller can read the tenant. */
   QUOTA_EXCEEDED: { tenant: string, limit: 'keysMax' | 'bytesMax', max: number, current?: number, added?: number }
+  LEASE_LIMIT_REACHED: { kind: 'leases' | 'keys in one lease' | 'keys in all leases', limit: number }
   INVALID_SCHEMA: { reason: string }
   /** `existing` is true if stored values violate a new schema. */
   SCHEMA_VIOLATED: Violations & { existing?: true }

@@ -34,8 +34,27 @@ export interface Operation {
   /** For collection-create: the deleted collections whose history the new collection continues, newest first. */
   continues?: CollectionIds[]
   promotedFrom?: PromotionSource
+  /** For a put: the key is deleted after this time. */
+  ttlSeconds?: number
+  /** For a put: the key is deleted when this lease ends. For a delete: the lease that has ended. */
+  lease?: string
+  /** For a put: the key keeps its deadline or its lease. `ttlSeconds` and `lease` then only inform the hooks. */
+  keepsExpiry?: true
+  /** For a delete: the time of the key or of its lease has ended. Not in the Raft log. */
+  expired?: true
   /** Only for a restore, which repeats each change as a write of its own. Not in the Raft log. */
   writeEnd?: number
+  /** Only for a restore. Not in the Raft log. */
+  restoredExpiry?: Expiry
+}
+
+/** Ends a value: a time or a lease. */
+export type Expiry = { lease: string } | {
+  ttlSeconds: number
+  /** Milliseconds since 1970. Only informs readers. */
+  expiresAt: number
+  /** Milliseconds on the expiry clock. */
+  deadline: number
 }
 
 /** The tenant from which a promotion has copied a change, and the revision at which it read this tenant. */
@@ -47,6 +66,10 @@ export interface PromotionSource {
 export interface CollectionIds {
   tenant: number
   collection: number
+}
+
+export interface KeyIds extends CollectionIds {
+  key: string
 }
 
 /** A condition on the revision of a key: 0 means absent, `exists` means any revision. */
@@ -99,6 +122,8 @@ export interface WriteCommand {
   author?: string
   /** The leader does not check this write against schemas. For reverts and forced schemas. */
   skipsSchemas?: true
+  /** The expiry clock of the leader, if an operation has `ttlSeconds`. */
+  expiryClock?: number
   compare: Compare[]
   then: Operation[]
   /**
@@ -150,6 +175,51 @@ export interface RejectCommand {
 export interface ExpireCommand {
   kind: 'expire'
   timestamp: number
+}
+
+export interface ExpiringKey extends KeyIds {
+  /** Milliseconds on the expiry clock. */
+  deadline: number
+}
+
+/** The decisions of a leader about keys and leases. Without any, the command only stores the expiry clock. */
+export interface ExpiryCommand {
+  kind: 'expiry'
+  timestamp: number
+  /** The term of this leader. The command has no effect in a log entry of another term. */
+  term: number
+  /** The expiry clock of this leader, in milliseconds. */
+  clock: number
+  /** Keys to delete if they still have this deadline. */
+  keys: ExpiringKey[]
+  /** Leases to delete with their keys. */
+  ended: string[]
+  /** Leases that are renewed for the first time in this term. */
+  renewed: string[]
+}
+
+export interface LeaseGrant {
+  /** 16 hex digits. */
+  id: string
+  ttlSeconds: number
+  /** The identity of the caller. Absent for anonymous callers. */
+  holder?: string
+  description?: string
+}
+
+export interface LeaseGrantCommand {
+  kind: 'lease-grant'
+  timestamp: number
+  lease: LeaseGrant
+}
+
+/** Deletes a lease with its keys. */
+export interface LeaseRevokeCommand {
+  kind: 'lease-revoke'
+  timestamp: number
+  id: string
+  /** The identity of the caller. Absent for anonymous callers. */
+  author?: string
 }
 
 export interface TrimCommand {
@@ -237,7 +307,8 @@ export type Command = SingleCommand | WritesCommand
 /** A command with a single outcome. */
 export type SingleCommand =
   BootstrapCommand | WriteCommand | RejectCommand | ExpireCommand | TrimCommand | TrimTenantsCommand |
-  SettingsCommand | NodeCommand | NodeRemoveCommand | ClusterVersionCommand | AccessCommand | TokensUsedCommand
+  SettingsCommand | NodeCommand | NodeRemoveCommand | ClusterVersionCommand | AccessCommand | TokensUsedCommand |
+  ExpiryCommand | LeaseGrantCommand | LeaseRevokeCommand
 
 /** Settings of the whole cluster, stored in the database. */
 export interface Settings {
@@ -323,12 +394,16 @@ export interface StoredValue {
   revision: number
   timestamp: number
   data: Buffer
+  ttlSeconds?: number
+  /** Milliseconds since 1970. Set together with `ttlSeconds`. */
+  expiresAt?: number
+  lease?: string
 }
 
 type WithoutExpiry<W> = Omit<W, 'idempotency'> & { idempotency?: Omit<Idempotency, 'expiresAt'> }
 
 type WithoutTimestamp<C> = C extends WriteCommand
-  ? WithoutExpiry<Omit<C, 'timestamp' | 'parts'>> & { parts?: PartProposal[] }
+  ? WithoutExpiry<Omit<C, 'timestamp' | 'parts' | 'expiryClock'>> & { parts?: PartProposal[] }
   : C extends SingleCommand ? Omit<C, 'timestamp'> : never
 
 /** A command to which the leader has not yet added a timestamp. */

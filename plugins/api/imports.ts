@@ -10,21 +10,26 @@ import { Type } from '../../model/schema-type.ts'
 import type { Compare, Operation } from '../../model/types.ts'
 import { writeStartOf } from '../../storage/read/write-bounds.ts'
 import { checkFault } from '../http/checks.ts'
-import { collectionNameLimits, keyLimits, referenceLimits, tenantNameLimits, type Limits } from '../http/limits.ts'
-import { data, newMessage, newTags, problems, writeHeaders } from '../http/schemas.ts'
+import {
+  collectionNameLimits, expiryLimits, keyLimits, referenceLimits, tenantNameLimits, type Limits,
+} from '../http/limits.ts'
+import { data, newExpiry, newMessage, newTags, problems, writeHeaders } from '../http/schemas.ts'
 
-/** The fields of each kind of change, besides `type` and `tenant`. Only `ifRevision` is optional. */
+/** The fields of each kind of change, besides `type` and `tenant`. */
 const fieldsOf = {
-  put: ['collection', 'key', 'data', 'ifRevision'],
+  put: ['collection', 'key', 'data', 'ifRevision', 'ttlSeconds', 'lease'],
   delete: ['collection', 'key', 'ifRevision'],
   'tenant-create': [] as string[],
   'collection-create': ['collection'],
 }
 
+const optionalFields = ['ifRevision', 'ttlSeconds', 'lease']
+
 /** States these rules in the OpenAPI document. */
 const changeLimits: Limits = (config) => ({
+  ...expiryLimits(config),
   oneOf: Object.entries(fieldsOf).map(([type, fields]) => ({
-    required: [...type === 'put' ? [] : ['type'], ...fields.filter((field) => field !== 'ifRevision')],
+    required: [...type === 'put' ? [] : ['type'], ...fields.filter((field) => !optionalFields.includes(field))],
     properties: {
       type: { const: type },
       ...Object.fromEntries(fieldsOf.put.map((field) => [field, fields.includes(field)])),
@@ -39,6 +44,7 @@ const change = Type.Object({
   tenant: Type.String({ description: 'Name or id of the tenant.', limits: referenceLimits }),
   collection: Type.Optional(Type.String({ description: 'Name of the collection.', limits: referenceLimits })),
   key: Type.Optional(Type.String({ description: 'Name of the key.', limits: keyLimits })),
+  ...newExpiry,
   data: Type.Optional(data),
   ifRevision: Type.Optional(Type.Integer({
     // In the Raft log, MAX_SAFE_INTEGER means "any revision".
@@ -109,7 +115,7 @@ function operationOf (
   const { type = 'put', ifRevision, data: value, ...names } = content
   for (const field of fieldsOf.put) {
     const isAllowed = fieldsOf[type].includes(field)
-    if (field in content === isAllowed || (isAllowed && field === 'ifRevision')) continue
+    if (field in content === isAllowed || (isAllowed && optionalFields.includes(field))) continue
     throw new Problem('INVALID_FIELD', { field: `${pointer}/${field}`, reason: `is ${isAllowed ? 'required' : 'not allowed'} in a ${type}` })
   }
   const bytes = (value as RawJson | undefined)?.bytes

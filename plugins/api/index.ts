@@ -12,6 +12,7 @@ import health from './health/index.ts'
 import history from './history/index.ts'
 import imports from './imports.ts'
 import keys from './keys/index.ts'
+import leases from './leases.ts'
 import locks from './locks.ts'
 import metrics from './metrics.ts'
 import promotions from './promotions.ts'
@@ -39,6 +40,7 @@ const groups = [
   schemas,
   history,
   transactions,
+  leases,
   imports,
   promotions,
   reach,

@@ -2,7 +2,7 @@ import { Problem } from '../../model/problem.ts'
 import type { CollectionRow } from '../../storage/rows/catalog.ts'
 import { keysRange, valueKeyName } from '../../storage/rows/keys.ts'
 import type { View } from '../../storage/rows/store.ts'
-import { headerBytes, isLive, valueRevision } from '../../storage/rows/value.ts'
+import { isLive, valueData, valueRevision } from '../../storage/rows/value.ts'
 import { keyPrefixIn, pathOf, selects } from './paths.ts'
 import type { Scope } from './scope.ts'
 
@@ -49,7 +49,7 @@ export async function scanScope (view: View, { selection, collections }: Scope, 
         if (items.has(order) || !selects(selection, collection.name, key)) continue
         const revision = valueRevision(row.value)
         newest = Math.max(newest, revision)
-        const data = row.value.subarray(headerBytes)
+        const data = valueData(row.value)
         if (isLive(row.value)) items.set(order, { path, collection, key, revision, data })
       }
       if (selection.isPrefix) assertWithin(limits, rowCount, bytes)

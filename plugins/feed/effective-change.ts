@@ -1,6 +1,6 @@
 import { readEffectiveValue, type CachedDatabase, type EffectiveValue } from '../../storage/read/inheritance.ts'
 import type { Catalog } from '../../storage/rows/catalog.ts'
-import { dataOf, headOf, type Change, type Scope } from '../../storage/rows/change.ts'
+import { dataOf, expiryMembers, headOf, type Change, type Scope } from '../../storage/rows/change.ts'
 import { sourcesOf } from '../../storage/rows/sources.ts'
 
 /** The reader's tenant at one revision. */
@@ -19,7 +19,10 @@ export interface Moment {
 export async function effectiveChange (
   database: CachedDatabase, { path, catalog, revision }: Moment, change: Change
 ): Promise<Change | null> {
-  const { revision: _, timestamp, type, tenant: written, collection, key, writeEnd, ...notes } = headOf(change.text)
+  const {
+    revision: _, timestamp, type, tenant: written, collection, key, writeEnd,
+    ttlSeconds, expiresAt, lease, expired, ...notes
+  } = headOf(change.text)
   const writer = change.scope.tenants.at(-1)!
   const isOwn = writer === path.at(-1)
   const node = catalog.tenantById(path.at(-1)!)
@@ -58,10 +61,12 @@ export async function effectiveChange (
     from: uncovered?.from ?? from,
     valueRevision: uncovered?.revision,
     writeEnd,
+    ...(uncovered === null && { ttlSeconds, expiresAt, lease }),
+    expired,
     ...(isOwn && notes),
-  })
+  }).slice(0, -1) + expiryMembers(uncovered ?? {})
   data = uncovered?.data ?? data
-  const text = data === undefined ? Buffer.from(head) : Buffer.concat([Buffer.from(`${head.slice(0, -1)},"data":`), data, closing])
+  const text = data === undefined ? Buffer.from(`${head}}`) : Buffer.concat([Buffer.from(`${head},"data":`), data, closing])
   return { revision: change.revision, scope, text, bytes: text.length }
 }
 

@@ -58,9 +58,12 @@ export const pageLimits: Limits = ({ pageChangesMax }) => ({ maximum: pageChange
 
 export const batchLimits: Limits = ({ batchChangesMax }) => ({ maxItems: batchChangesMax })
 
+export const expiryLimits: Limits = () => ({ not: { required: ['ttlSeconds', 'lease'] } })
+
 /** States which fields a change in a batch or transaction must have. */
-export const changeLimits: Limits = () => ({
-  dependentRequired: { collection: ['tenant'], key: ['tenant', 'collection'] },
+export const changeLimits: Limits = (config) => ({
+  dependentRequired: { collection: ['tenant'], key: ['tenant', 'collection'], ttlSeconds: ['key'], lease: ['key'] },
+  ...expiryLimits(config),
   if: { properties: { type: { const: 'delete' } }, required: ['type'] },
-  then: { properties: { data: false }, required: ['tenant', 'collection', 'key'] },
+  then: { properties: { data: false, ttlSeconds: false, lease: false }, required: ['tenant', 'collection', 'key'] },
 })

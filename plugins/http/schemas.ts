@@ -1,5 +1,6 @@
 import { Type } from '../../model/schema-type.ts'
 import type { TSchema } from 'typebox'
+import { keyTtlSecondsMax, leaseIdPattern } from '../../model/expiry.ts'
 import { keyLimits, messageLimits, referenceLimits, tagLimits, tagsLimits, type Limits } from './limits.ts'
 
 /**
@@ -28,6 +29,27 @@ const messagePurpose = 'Explains the change to people who read the history.'
 
 /** The message in a request. */
 export const newMessage = Type.String({ description: messagePurpose, limits: messageLimits })
+
+export const leaseId = Type.String({ pattern: leaseIdPattern.source, examples: ['5f1c0e9a7b3d2c41'] })
+
+/** The members or query parameters of a put that let its key expire. */
+export const newExpiry = {
+  ttlSeconds: Type.Optional(Type.Integer({
+    minimum: 1, maximum: keyTtlSecondsMax, description: 'Deletes the key after this time. Only for a put of a key. Do not combine with `lease`.', examples: [1800],
+  })),
+  lease: Type.Optional({ ...leaseId, description: 'Deletes the key when this lease of the caller ends. Only for a put of a key.' }),
+}
+
+const expiresAt = Type.Optional(Type.String({
+  format: 'date-time', description: 'With `ttlSeconds`: the key is deleted at this time, or later if the cluster was stopped.',
+}))
+
+/** The members of a value that expires. */
+const expiry = {
+  ttlSeconds: Type.Optional(Type.Integer({ description: 'The time that the key was written with. Absent if the key has none.' })),
+  expiresAt,
+  lease: Type.Optional(Type.String({ description: 'Id of the lease whose end deletes the key.' })),
+}
 
 export const changeType = Type.Union([
   Type.Literal('put'), Type.Literal('delete'), Type.Literal('tenant-create'), Type.Literal('tenant-rename'),
@@ -61,6 +83,8 @@ export const change = Type.Object({
   valueRevision: Type.Optional(Type.Integer({ description: 'With `inherit=true`: revision of the inherited value that a deletion has uncovered.' })),
   tags: Type.Optional(tags),
   writeEnd: Type.Optional(Type.Integer({ description: 'Revision of the last change of the same atomic write. Absent for the last change, and for changes before cluster version 2.' })),
+  ...expiry,
+  expired: Type.Optional(Type.Boolean({ description: 'True if the key was deleted because its time or its lease has run out. Otherwise absent.' })),
   author: Type.Optional(Type.String({ description: 'Identity of the caller. Absent for anonymous callers.' })),
   message: Type.Optional(Type.String({ description: messagePurpose })),
   promotedFrom: Type.Optional(Type.Object({
@@ -78,6 +102,11 @@ export const changePage = Type.Object({
 }, { examples: [{ changes: [exampleChange], lastRevision: 1042, atStart: false, atEnd: true }] })
 
 export const written = Type.Object({ revision, timestamp }, { examples: [{ revision: 1043, timestamp: exampleTime }] })
+
+/** The response to a put of one key. */
+export const writtenKey = Type.Object({ revision, timestamp, expiresAt }, {
+  examples: [{ revision: 1043, timestamp: exampleTime }],
+})
 
 export const exampleTenant = { id: '1', name: 'acme', revision: 1 }
 
@@ -106,6 +135,7 @@ export const keyWithValue = Type.Object({
   overrides: Type.Optional(Type.String({ description: 'With `inherit=true`: name of the tenant whose value applies if `from` deletes the key.' })),
   revision: Type.Integer({ minimum: 0, description: 'Revision that wrote the current value.' }),
   timestamp,
+  ...expiry,
   data: Type.Optional(data),
 }, { examples: [exampleKey] })
 

@@ -27,6 +27,7 @@ import { Router } from './proposals/router.ts'
 import { SlowWrites } from './proposals/slow-writes.ts'
 import type { WriteStage } from './proposals/write-pipeline.ts'
 import { assertLogMatchesDatabase, replayLog } from './replica/startup.ts'
+import type { LeaderTime } from './replica/expiry-clock.ts'
 import type { Replica } from './replica/replica.ts'
 import { openSnapshots, type Snapshots } from './snapshot-transfer/index.ts'
 import { hostOf, Transport, type Caller } from './transport/index.ts'
@@ -202,6 +203,11 @@ export class RaftNode implements Consensus {
 
   get isLeader (): boolean {
     return this.#availability.isLeader
+  }
+
+  /** See `Replica.leaderTime`. */
+  get leaderTime (): LeaderTime | null {
+    return this.isLeader ? this.#active!.replica.leaderTime : null
   }
 
   get status (): ConsensusStatus {

@@ -254,9 +254,18 @@ function checkOperation (operation: Operation, place: Place, limits: NameLimits)
   if (name !== undefined) check(place, 'name', validateTenantName(name))
   if (key !== undefined) check(place, 'key', keyFault(key, limits.keyBytesMax))
   if (message !== undefined) check(place, 'message', validateMessage(message))
+  if (operation.ttlSeconds !== undefined || operation.lease !== undefined) checkExpiry(operation, place)
   if (tags === undefined) return
   if (tags.length > limits.tagsMax) check(place, 'tags', `must have at most ${limits.tagsMax} tags (CHANGEWELL_TAGS_MAX)`)
   for (const [at, tag] of tags.entries()) checkTag(tag, limits.tagBytesMax, `${fieldOf(place, 'tags')}/${at}`)
+}
+
+function checkExpiry ({ type, key, ttlSeconds, lease }: Operation, place: Place): void {
+  const member = lease === undefined ? 'ttlSeconds' : 'lease'
+  if (type !== 'put' || key === undefined) check(place, member, 'is allowed only in a put of a key')
+  if (ttlSeconds !== undefined && lease !== undefined) {
+    check(place, 'lease', 'cannot be combined with ttlSeconds: a key has either its own time or a lease')
+  }
 }
 
 function check (place: Place, member: keyof Operation, reason: string | null): void {

@@ -9,6 +9,7 @@ import { expiryKey, requestKey } from '../rows/keys.ts'
 import { advanceClocks } from '../rows/meta.ts'
 import { decodeRequest, encodeRequest, type StoredRequest } from '../rows/outcomes.ts'
 import type { Cluster } from './cluster.ts'
+import { executeExpiry, neededKeys } from './expiry.ts'
 import { expire, trim, trimTenants } from './retention.ts'
 import { MissingRows, type Staging } from './staging.ts'
 import { executeWrite, neededValues } from './write.ts'
@@ -35,6 +36,7 @@ export function tryExecute (
     if (error instanceof MissingRows) (error.missing.cached ??= []).push(...neededRows(staging.catalog, command))
     staging.rollback()
     if (!(error instanceof MissingRows)) throw error
+    if (command.kind === 'expiry' || command.kind === 'lease-revoke') error.missing.cached = neededKeys(staging.leases, command)
     return error
   }
 }
@@ -42,7 +44,14 @@ export function tryExecute (
 function execute (staging: Staging, cluster: Cluster, command: SingleCommand): Outcome {
   advanceClocks(staging.position, command.timestamp)
   switch (command.kind) {
-    case 'write': return executeWithReceipt(staging, command)
+    case 'write':
+      if (command.expiryClock !== undefined) {
+        staging.position.expiryClock = Math.max(staging.position.expiryClock, command.expiryClock)
+      }
+      return executeWithReceipt(staging, command)
+    case 'expiry':
+    case 'lease-grant':
+    case 'lease-revoke': return toOutcome(staging, () => ({ branch: 'then', written: executeExpiry(staging, command) }))
     case 'reject': return executeRejection(staging, command)
     case 'expire': expire(staging); break
     case 'trim': trim(staging, command.firstRevision); break

@@ -6,6 +6,7 @@ import { putChange } from '../rows/change-rows.ts'
 import { keyStateOf, type KeyState } from '../rows/value.ts'
 import { chainEffects } from '../rows/checksum.ts'
 import type { HistoryGap } from '../rows/history-gap.ts'
+import type { Leases } from '../rows/leases.ts'
 import type { StoredReceipt } from '../rows/outcomes.ts'
 import type { Position } from '../rows/meta.ts'
 import type { TenantLists } from '../rows/tenant-lists.ts'
@@ -34,6 +35,7 @@ interface Savepoint {
   replaced: number
   values: number
   dropped: number
+  rollbacks: number
   revision: number
   usage: number
 }
@@ -49,10 +51,19 @@ interface StagingOptions {
   tenantLists: TenantLists
   usage: UsageCounters
   gaps: Map<number, HistoryGap>
+  leases: Leases
   limits: readonly TenantLimits[]
   clusterVersion: number
   /** Returns the cached rows that the commands of the batch probably need. */
   neededRows: () => CachedKey[]
+}
+
+/** The changes of a batch that affect the timers of the leader. Can include changes that were rolled back. */
+export interface ExpiryNews {
+  /** The earliest deadline of the written keys, or Infinity. */
+  deadline: number
+  /** Ids of the leases that were granted, changed or deleted. */
+  leases: string[]
 }
 
 /** A row of a range. `value` can be truncated to `RangeRequest.valueBytes`. */
@@ -92,6 +103,9 @@ export class Staging {
   readonly gaps: Map<number, HistoryGap>
   /** A rollback does not restore these lists. The rule for `gaps` also applies to them. */
   readonly tenantLists: TenantLists
+  /** A command that changes the leases must call `onRollback`. */
+  readonly leases: Leases
+  readonly expiryNews: ExpiryNews = { deadline: Infinity, leases: [] }
   readonly limits: readonly TenantLimits[]
   readonly clusterVersion: number
   readonly lastOutcomes: number
@@ -117,6 +131,7 @@ export class Staging {
   /** Previous values of the cached rows that the running command has written. */
   readonly #replaced: Array<{ row: CachedKey, value: Buffer | null }> = []
   readonly #undo: Mutation[] = []
+  readonly #rollbacks: Array<() => void> = []
   /** The outcome to store for the running command. */
   #outcome: StoredReceipt | null = null
   /** The state at the start of the running command. */
@@ -124,7 +139,7 @@ export class Staging {
 
   constructor ({
     store, cache, pending, catalog, position, lastOutcomes, tenantLists, usage, gaps, limits, clusterVersion,
-    neededRows,
+    leases, neededRows,
   }: StagingOptions) {
     this.#pending = pending
     this.#store = store
@@ -133,6 +148,7 @@ export class Staging {
     this.catalog = catalog
     this.usage = usage
     this.gaps = gaps
+    this.leases = leases
     this.tenantLists = tenantLists
     this.limits = limits
     this.clusterVersion = clusterVersion
@@ -156,7 +172,8 @@ export class Staging {
   setValue (row: CachedKey, before: KeyState, change: StoredChange, dataBytes: number): void {
     const known = before instanceof PendingValue ? before : this.#pending.get(row)
     const pending = known ?? this.#pending.add(row, before.revision)
-    pending.staged = { revision: change.revision, dataBytes, pending, change, replaced: pending.staged }
+    const { revision, scope: { expiry } } = change
+    pending.staged = { revision, dataBytes, expiry, pending, change, replaced: pending.staged }
     this.values.push(pending.staged)
   }
 
@@ -238,6 +255,11 @@ export class Staging {
     this.mutations.push(mutation)
   }
 
+  /** Registers the step that undoes a change to the memory. */
+  onRollback (undo: () => void): void {
+    this.#rollbacks.push(undo)
+  }
+
   /** Returns the mutations that undo all mutations of the running command since a savepoint, in the order to apply. */
   undoSince ({ undo }: Savepoint): Mutation[] {
     return this.#undo.slice(undo).reverse()
@@ -255,6 +277,7 @@ export class Staging {
     this.#outcome = null
     if (this.#replaced.length > 0) this.#replaced.length = 0
     if (this.#undo.length > 0) this.#undo.length = 0
+    if (this.#rollbacks.length > 0) this.#rollbacks.length = 0
     this.#checkpoint = this.savepoint()
   }
 
@@ -274,13 +297,16 @@ export class Staging {
       replaced: this.#replaced.length,
       values: this.values.length,
       dropped: this.droppedCollections.length,
+      rollbacks: this.#rollbacks.length,
       revision: this.position.revision,
       usage: this.usage.mark(),
     }
   }
 
   /** Discards the effects that the running command added after the savepoint. */
-  rollbackTo ({ effects, changes, mutations, undo, replaced, values, dropped, revision, usage }: Savepoint): void {
+  rollbackTo (savepoint: Savepoint): void {
+    const { effects, changes, mutations, undo, replaced, values, dropped, rollbacks, revision, usage } = savepoint
+    while (this.#rollbacks.length > rollbacks) this.#rollbacks.pop()!()
     this.usage.rollbackTo(usage)
     while (this.#undo.length > undo) this.catalog.mutate(this.#undo.pop()!)
     while (this.#replaced.length > replaced) {

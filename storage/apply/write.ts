@@ -8,11 +8,12 @@ import {
 import { decodeCollectionUpdate, schemaBytesMax, schemasMax } from '../../model/collection-update.ts'
 import { tenantBytesMax } from '../../model/names.ts'
 import { Problem, type OperationPlace } from '../../model/problem.ts'
+import { addToIndex, expiryAfter, removeFromIndex } from './expiry-index.ts'
 import { assertQuotas } from './quotas.ts'
 import type { Staging } from './staging.ts'
 import type { CachedKey } from '../engine/row-cache.ts'
 import { timestampText } from '../../model/json/raw-json.ts'
-import type { Compare, Operation, WriteCommand, OperationResult } from '../../model/types.ts'
+import type { Compare, Expiry, Operation, WriteCommand, OperationResult } from '../../model/types.ts'
 import { noUsage } from '../rows/usage.ts'
 
 /**
@@ -120,7 +121,8 @@ function revisionOf (staging: Staging, { tenant, collection, key, revision: want
   return 0
 }
 
-class Writer {
+/** Executes the operations of one write. */
+export class Writer {
   readonly written: OperationResult[] = []
   readonly #staging: Staging
   readonly #timestamp: string
@@ -175,7 +177,10 @@ class Writer {
     if (type === 'delete' && isNew) throw new Problem('KEY_NOT_FOUND', { tenant: tenant.name, collection: collection.name, key })
     const dataBytes = type === 'delete' ? 0 : (data ?? nullData).length
     const keys = type === 'delete' ? -1 : Number(isNew)
-    const change = this.#append(operation, tenant, collection, isNew, keys, dataBytes - before.dataBytes)
+    const expiry = type === 'delete' ? undefined : expiryAfter(this.#staging, operation, before, this.#author)
+    if (before.expiry !== undefined) removeFromIndex(this.#staging, row, before.expiry)
+    if (expiry !== undefined) addToIndex(this.#staging, row, expiry)
+    const change = this.#append(operation, tenant, collection, isNew, keys, dataBytes - before.dataBytes, expiry)
     this.#staging.setValue(row, before, change, dataBytes)
   }
 
@@ -301,6 +306,8 @@ class Writer {
   #dropCollection (tenant: TenantNode, collection: CollectionRow): void {
     this.#staging.mutate({ kind: 'collection', tenant: tenant.id, name: collection.name, row: null })
     this.#staging.droppedCollections.push(collection.id)
+    // The rows of deadlines stay until they are due, because only a scan of the values would find them.
+    for (const leased of this.#staging.leases.keysIn(collection.id)) removeFromIndex(this.#staging, leased, leased)
     this.#staging.delete('catalog', collectionRowKey(tenant.id, collection.id))
     const { keys, bytes } = this.#staging.usage.collection(tenant.id, collection.id)
     this.#staging.usage.add(tenant.path, collection.id, { ...noUsage, keys: -keys, bytes: -bytes })
@@ -322,7 +329,7 @@ class Writer {
    */
   #append (
     operation: Operation, tenant: TenantNode | null, collection: CollectionRow | null, created: boolean,
-    keys = 0, bytes = 0
+    keys = 0, bytes = 0, expiry?: Expiry
   ): StoredChange {
     const { position } = this.#staging
     const revision = ++position.revision
@@ -335,6 +342,7 @@ class Writer {
       tags,
     }
     if (this.#author !== undefined) scope.author = this.#author
+    if (expiry !== undefined) scope.expiry = expiry
     const change = encodeChange(scope, {
       revision,
       timestamp: this.#timestamp,
@@ -343,6 +351,8 @@ class Writer {
       writeEnd: revision < this.#end ? this.#end : operation.writeEnd,
       message: operation.message,
       promotedFrom: operation.promotedFrom,
+      lease: operation.type === 'delete' ? operation.lease : undefined,
+      expired: operation.expired,
       data: operation.data,
     })
     this.#staging.addChange(change)

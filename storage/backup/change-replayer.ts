@@ -33,14 +33,14 @@ export class ChangeReplayer {
     return new ChangeReplayer(store, await Database.open(store))
   }
 
-  async write (content: Buffer, access: RestoredAccess): Promise<void> {
+  async write (content: Buffer, others: Pick<RestoredAccess, 'add'>): Promise<void> {
     const changes: BackupChange[] = []
     const requests: BackupRequest[] = []
     for (const line of decodeLines(content)) {
       if ('change' in line) changes.push(line.change)
       else if ('request' in line) requests.push(line.request)
       else if ('gap' in line) this.#gaps.push(line.gap)
-      else access.add(line)
+      else others.add(line)
     }
     const outcomes = await this.#apply(changes.map(commandOf))
     for (const [at, { revision }] of changes.entries()) {
@@ -100,9 +100,9 @@ export class ChangeReplayer {
  * first.
  */
 function commandOf ({ scope, text, head }: BackupChange): Command {
-  const { timestamp, tenant, collection, message, promotedFrom, writeEnd } = head
+  const { timestamp, tenant, collection, message, promotedFrom, writeEnd, lease, expired } = head
   const data = dataOf(text)
-  const { type, tenants, key, tags, author } = scope
+  const { type, tenants, key, tags, author, expiry } = scope
   const id = tenants.at(-1)
   return {
     kind: 'write',
@@ -119,6 +119,9 @@ function commandOf ({ scope, text, head }: BackupChange): Command {
       ...(message === undefined ? {} : { message }),
       ...(promotedFrom === undefined ? {} : { promotedFrom }),
       ...(writeEnd === undefined ? {} : { writeEnd }),
+      ...(expiry === undefined ? {} : { restoredExpiry: expiry }),
+      ...(lease === undefined ? {} : { lease }),
+      ...(expired === undefined ? {} : { expired }),
       ...(type === 'collection-create' ? continuesOf(data) : {}),
       tags,
       recursive: true,

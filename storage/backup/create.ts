@@ -13,6 +13,7 @@ import { decodeRequest } from '../rows/outcomes.ts'
 import { packOutcome } from '../rows/packed-outcome.ts'
 import { accessLines } from './access-lines.ts'
 import { earlierStates } from './earlier-states.ts'
+import { leaseLines } from './lease-lines.ts'
 import {
   backupVersion, encodeChangeLine, encodeLine, type BackupEnd, type BackupHeader,
 } from './lines.ts'
@@ -89,7 +90,7 @@ function assertContinues (
 }
 
 async function readHeader (view: View, release: string, since: number | null): Promise<BackupHeader> {
-  const { revision, firstRevision, timestamp, retentionTime, indexedSince } =
+  const { revision, firstRevision, timestamp, retentionTime, indexedSince, expiryClock } =
     decodePosition(await view.get('meta', metaKeys.applied))
   const settings = await view.get('meta', metaKeys.settings)
   const clusterVersion = await readClusterVersion(view)
@@ -104,6 +105,7 @@ async function readHeader (view: View, release: string, since: number | null): P
     ...(since === null && indexedSince !== null ? { statesSince: indexedSince } : {}),
     timestamp: new Date(timestamp).toISOString(),
     retentionTime: new Date(retentionTime).toISOString(),
+    ...(expiryClock === 0 ? {} : { expiryClock }),
     settings: settings === null ? null : JSON.parse(settings.toString()) as BackupHeader['settings'],
     lostRanges: decodeLostRanges(await view.get('meta', metaKeys.lostRanges)),
   }
@@ -186,6 +188,7 @@ async function * allLines (
   }
   // A backup of one tenant has no idempotency keys, because the outcome of a write can contain data of other tenants.
   if (top === null) yield * clusterLines(view, 0)
+  else yield * leaseLines(view, new Set([...catalog.tenants(top)].map(({ id }) => id)))
 }
 
 async function * newLines (view: View, { revision }: BackupHeader, gaps: HistoryGap[], since: number): Lines {
@@ -200,6 +203,7 @@ async function * newLines (view: View, { revision }: BackupHeader, gaps: History
 /** Returns the lines that belong to no tenant. */
 async function * clusterLines (view: View, since: number): Lines {
   yield * requestLines(view, since)
+  yield * leaseLines(view, null)
   for await (const pieces of accessLines(view, since)) yield { pieces, changes: 0 }
 }
 

@@ -6,7 +6,7 @@ import type { HistoryGap } from '../rows/history-gap.ts'
 import type { LostRange, Position } from '../rows/meta.ts'
 import type { StoredRequest } from '../rows/outcomes.ts'
 import type { PackedOutcome } from '../rows/packed-outcome.ts'
-import type { Settings } from '../../model/types.ts'
+import type { Expiry, LeaseGrant, Settings } from '../../model/types.ts'
 
 /**
  * Version of the backup format. A release reads its own version and all earlier ones. Readers ignore unknown lines and
@@ -39,6 +39,8 @@ export interface BackupHeader {
   timestamp: string
   /** See `Position.retentionTime`. ISO 8601. */
   retentionTime: string
+  /** See `Position.expiryClock`. Absent if it is 0. */
+  expiryClock?: number
   /** Null if no setting was ever changed. */
   settings: Partial<Settings> | null
   lostRanges: LostRange[]
@@ -50,7 +52,8 @@ export interface BackupHeader {
  * Returns the position of the database at the end of a part. The Raft log index and term are those of the first
  * entry of a new cluster.
  */
-export function positionOf ({ revision, firstRevision, timestamp, retentionTime }: BackupHeader): Position {
+export function positionOf (header: BackupHeader): Position {
+  const { revision, firstRevision, timestamp, retentionTime, expiryClock = 0 } = header
   return {
     ...firstPosition,
     revision,
@@ -60,6 +63,7 @@ export function positionOf ({ revision, firstRevision, timestamp, retentionTime 
     checksum: 0,
     hasUsage: false,
     indexedSince: null,
+    expiryClock,
   }
 }
 
@@ -106,6 +110,7 @@ interface Lines {
   gap: HistoryGap
   undo: BackupUndo
   request: BackupRequest
+  lease: LeaseGrant
   end: BackupEnd
 }
 
@@ -128,6 +133,7 @@ const placeMark = Buffer.from(',"tenants":[')
  */
 export function encodeChangeLine ({ scope, text }: Change, isCurrent: boolean): Buffer[] {
   const place = `,"tenants":[${scope.tenants.join()}]${scope.collection === 0 ? '' : `,"collection":${scope.collection}`}` +
+    (scope.expiry !== undefined && 'deadline' in scope.expiry ? `,"deadline":${scope.expiry.deadline}` : '') +
     `${isCurrent ? ',"current":true' : ''}}\n`
   if (lastEncoded.text !== place) lastEncoded = { text: place, bytes: Buffer.from(place) }
   return [changeMark, text, lastEncoded.bytes]
@@ -174,6 +180,8 @@ function startsWith (line: Buffer, mark: Buffer): boolean {
 interface Place {
   tenants: number[]
   collection?: number
+  /** On the expiry clock. */
+  deadline?: number
   current?: true
 }
 
@@ -184,10 +192,15 @@ function decodeChangeLine (line: Buffer): BackupChange {
   const textEnd = line.lastIndexOf(placeMark)
   const placeText = line.toString('latin1', textEnd + 1)
   if (lastDecoded.text !== placeText) lastDecoded = { text: placeText, place: JSON.parse(`{${placeText}`) as Place }
-  const { tenants, collection = 0, current = false } = lastDecoded.place
+  const { tenants, collection = 0, deadline, current = false } = lastDecoded.place
   const text = line.subarray(changeMark.length, textEnd)
   const head = headOf(text)
   const scope: Scope = { type: head.type, tenants, collection, key: head.key ?? null, tags: head.tags ?? [] }
   if (head.author !== undefined) scope.author = head.author
+  if (head.type === 'put' && (head.ttlSeconds ?? head.lease) !== undefined) scope.expiry = expiryOf(head, deadline)
   return { revision: head.revision, scope, text, head, isCurrent: current }
+}
+
+function expiryOf ({ ttlSeconds, expiresAt, lease }: Head, deadline = 0): Expiry {
+  return lease === undefined ? { ttlSeconds: ttlSeconds!, expiresAt: Date.parse(expiresAt!), deadline } : { lease }
 }

@@ -6,7 +6,8 @@ import { metaKeys } from '../rows/keys.ts'
 import { checkFormat, decodePosition, formatOf } from '../rows/meta.ts'
 import { RestoredAccess } from './access-lines.ts'
 import { ChangeReplayer } from './change-replayer.ts'
-import { positionOf, type BackupHeader } from './lines.ts'
+import { RestoredLeases } from './lease-lines.ts'
+import { positionOf, type BackupHeader, type BackupLine } from './lines.ts'
 import { BackupError } from './members.ts'
 import type { BackupItem } from './read.ts'
 import { RowWriter } from './row-writer.ts'
@@ -39,22 +40,23 @@ export async function restoreBackup (
   let last: BackupHeader | null = null
   let replayer: ChangeReplayer | null = null
   let writer: RowWriter | ChangeReplayer | null = null
-  const access = new RestoredAccess()
+  const records = [new RestoredAccess(), new RestoredLeases()]
+  const others = { add: (line: BackupLine) => records.forEach((each) => each.add(line)) }
   for await (const item of items) {
     if (item.kind === 'header') {
       last = item.header
       assertSupported(last)
-      access.startPart()
+      for (const each of records) each.startPart()
       writer = last.since === null ? new RowWriter(store, last, hasPast) : replayer ??= await ChangeReplayer.open(store)
     } else if (item.kind === 'lines') {
-      await writer!.write(item.content, access)
+      await writer!.write(item.content, others)
     } else {
       await writer!.finish(item.header)
     }
   }
   const { settings, lostRanges, tenant, revision, clusterVersion } = last!
   const batch = store.batch()
-  access.write(batch)
+  for (const each of records) each.write(batch)
   if (clusterVersion !== undefined) {
     batch.put('meta', metaKeys.format, Buffer.from(String(formatOf(clusterVersion))))
     batch.put('meta', metaKeys.clusterVersion, Buffer.from(String(clusterVersion)))

@@ -34,7 +34,7 @@ export class RowWriter {
     this.#header = header
   }
 
-  async write (content: Buffer, access: RestoredAccess): Promise<void> {
+  async write (content: Buffer, others: Pick<RestoredAccess, 'add'>): Promise<void> {
     const batch = this.#store.batch()
     for (const line of decodeLines(content)) {
       if ('change' in line) this.#change(batch, line.change)
@@ -44,7 +44,7 @@ export class RowWriter {
       else if ('trimmed' in line) putTrimmed(batch, line.trimmed)
       else if ('undo' in line) batch.put('history', catalogRevisionKey(line.undo.revision), json(line.undo.mutations))
       else if ('request' in line) putRequest(batch, line.request)
-      else access.add(line)
+      else others.add(line)
     }
     // This write continues while the next lines are decoded.
     await this.#writing
@@ -95,7 +95,7 @@ export class RowWriter {
     const gap = this.#gaps.get(line.scope.tenants.at(-1) ?? 0)
     // A current change stays in the feed of its tenant after it was removed from the history.
     const isTrimmed = line.revision < this.#header.firstRevision || line.revision <= (gap?.until ?? 0)
-    if (line.isCurrent) putChange(batch.list, change, ['tenant_changes', 'entries'])
+    if (line.isCurrent) putChange(batch.list, change, ['tenant_changes', 'entries', 'catalog'])
     if (!line.isCurrent || !isTrimmed) putChange(batch.list, change, ['changes', 'tags'])
   }
 }

@@ -13,12 +13,13 @@ import { buildHistoryIndex } from './history-indexing.ts'
 import { changeRange, metaKeys } from '../rows/keys.ts'
 import type { NodeRecord } from '../apply/nodes.ts'
 import type { HistoryGap } from '../rows/history-gap.ts'
+import type { Leases } from '../rows/leases.ts'
 import type { OutcomeChunks } from '../rows/outcomes.ts'
 import type { TenantLists } from '../rows/tenant-lists.ts'
 import { Problem } from '../../model/problem.ts'
 import { restoreRows, type NewRows } from './restore-rows.ts'
 import { RowCache } from '../engine/row-cache.ts'
-import { Staging } from '../apply/staging.ts'
+import { Staging, type ExpiryNews } from '../apply/staging.ts'
 import { PendingValues } from '../engine/pending-values.ts'
 import { RowOperations, type RowOperation, type Store } from '../rows/store.ts'
 import type { Outcome, Settings, SingleCommand, WriteCommand, WriteProposal } from '../../model/types.ts'
@@ -26,6 +27,7 @@ import type { UsageCounters } from '../rows/usage-counters.ts'
 
 export type { AppliedConfiguration } from '../rows/meta.ts'
 export type { CommittedEntry } from '../apply/entries.ts'
+export type { ExpiryNews } from '../apply/staging.ts'
 export type { NodeRecord } from '../apply/nodes.ts'
 
 /** Maximum size of unfinished writes to the store. Above this limit, `apply` waits. */
@@ -73,6 +75,8 @@ export class Database {
   usage: UsageCounters
   /** Gaps in the history of each tenant, by tenant id. A restore replaces this object. */
   gaps: Map<number, HistoryGap>
+  /** A restore replaces this object. */
+  leases: Leases
   /** Reads reject with the problem NOT_READY while `isIncomplete` is true. */
   readonly store: Store
   /** Recently used rows of the families `entries` and `requests`. */
@@ -100,6 +104,7 @@ export class Database {
   #writing: Promise<void> = Promise.resolve()
   #writingBytes = 0
   #changesListener: (changes: StoredChange[]) => void = () => {}
+  #expiryListener: (news: ExpiryNews) => void = () => {}
   readonly #nodesListeners: Array<() => void> = []
   readonly #accessListeners: Array<() => void> = []
   readonly #restoreListeners: Array<() => void> = []
@@ -114,6 +119,7 @@ export class Database {
     this.catalog = content.catalogs[0]
     this.usage = content.usage
     this.gaps = content.gaps
+    this.leases = content.leases
     this.#onUsageProgress = onUsageProgress
     this.#gate = gate
     this.#cluster = new Cluster(content.cluster)
@@ -217,6 +223,11 @@ export class Database {
     return this.#position.timestamp
   }
 
+  /** See `Position.expiryClock`. */
+  get expiryClock (): number {
+    return this.#position.expiryClock
+  }
+
   /** Returns the value that `Position.retentionTime` would have after a command with this timestamp. */
   retentionTimeAt (timestamp: number): number {
     const clocks = { ...this.#position }
@@ -250,6 +261,11 @@ export class Database {
   /** Called with the changes of each batch, in order, after readers can see them. */
   onChanges (listener: (changes: StoredChange[]) => void): void {
     this.#changesListener = listener
+  }
+
+  /** Called after a batch that wrote a key with a deadline, or changed a lease. */
+  onExpiryNews (listener: (news: ExpiryNews) => void): void {
+    this.#expiryListener = listener
   }
 
   /**
@@ -392,6 +408,8 @@ export class Database {
     const hasNodesChanged = this.#cluster.publish()
     if (this.access.epoch !== epoch) for (const listener of this.#accessListeners) listener()
     if (staging.changes.length > 0) this.#changesListener(staging.changes)
+    const { expiryNews } = staging
+    if (expiryNews.deadline < Infinity || expiryNews.leases.length > 0) this.#expiryListener(expiryNews)
     if (hasNodesChanged) for (const listener of this.#nodesListeners) listener()
     return outcomes
   }
@@ -407,6 +425,7 @@ export class Database {
       tenantLists: this.#tenantLists,
       usage: this.usage,
       gaps: this.gaps,
+      leases: this.leases,
       limits: this.settings.tenants,
       clusterVersion: this.clusterVersion,
       neededRows: () => {
@@ -503,7 +522,7 @@ export class Database {
   }
 
   #setState (
-    { catalogs, position, outcomes, tenantLists, usage, gaps, cluster, isIncomplete }: DatabaseState
+    { catalogs, position, outcomes, tenantLists, usage, gaps, leases, cluster, isIncomplete }: DatabaseState
   ): void {
     this.catalog = catalogs[0]
     this.#working = catalogs[1]
@@ -512,6 +531,7 @@ export class Database {
     this.#tenantLists = tenantLists
     this.usage = usage
     this.gaps = gaps
+    this.leases = leases
     this.#cluster.replace(cluster)
     this.#isIncomplete = isIncomplete
   }

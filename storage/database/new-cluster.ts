@@ -1,5 +1,7 @@
 import { randomBytes } from 'node:crypto'
-import type { Batch } from '../rows/store.ts'
+import { readLeases } from '../read/expiry.ts'
+import { encodeLease, leaseRowKey } from '../rows/leases.ts'
+import type { Batch, Store } from '../rows/store.ts'
 import { chunkRange, metaKeys, nodeRows } from '../rows/keys.ts'
 import { encodePosition, type LostRange, type Position } from '../rows/meta.ts'
 
@@ -44,6 +46,15 @@ export function startNewCluster (
   // Outcomes are stored by Raft log position. Delete the old outcomes, because the new cluster starts a new Raft log.
   batch.deleteRange('requests', chunkRange(0, Number.MAX_SAFE_INTEGER))
   return { clusterId, restored, revision }
+}
+
+/** Removes the terms of the previous cluster from the leases. The first leader then gives each lease its full time. */
+export async function restartLeases (store: Store): Promise<void> {
+  const { byId } = await readLeases(store)
+  const batch = store.batch()
+  for (const lease of byId.values()) batch.put('catalog', leaseRowKey(lease.id), encodeLease({ ...lease, term: 0 }))
+  batch.delete('meta', metaKeys.termStarts)
+  await batch.write()
 }
 
 export function newClusterId (): string {

@@ -5,12 +5,14 @@ import type { NodeRecord } from '../apply/nodes.ts'
 import { recoverValues } from '../engine/pending-values.ts'
 import { readAccessRecords, readLastAuditId } from '../read/access.ts'
 import { readCatalog, readGaps } from '../read/catalog.ts'
+import { readLeases } from '../read/expiry.ts'
 import { readChanges } from '../read/history.ts'
 import { computeUsage, readUsage } from '../read/usage.ts'
 import { AccessRecords } from '../rows/access-records.ts'
 import { Catalog } from '../rows/catalog.ts'
 import type { HistoryGap } from '../rows/history-gap.ts'
 import { metaKeys, nodeRows } from '../rows/keys.ts'
+import { Leases } from '../rows/leases.ts'
 import {
   decodeConfiguration, decodeLostRanges, decodePosition, initialPosition, readClusterVersion, type Position,
 } from '../rows/meta.ts'
@@ -29,6 +31,7 @@ export interface DatabaseState {
   usage: UsageCounters
   /** By tenant id. */
   gaps: Map<number, HistoryGap>
+  leases: Leases
   cluster: ClusterState
   /** True if a restore was interrupted. In this case, the rows are incomplete and are not loaded. */
   isIncomplete: boolean
@@ -52,6 +55,7 @@ export async function readState (store: Store, onProgress: (rows: number) => voi
     position: { ...position, hasUsage: true },
     usage: new UsageCounters(usage),
     gaps: await readGaps(store),
+    leases: await readLeases(store),
     outcomes: new OutcomeChunks(await firstRow(store, 'requests', chunksUntil(position.index), { reverse: true })),
     tenantLists: new TenantLists(await readChanges(store, firstListed(position.revision), position.revision)),
     cluster: {
@@ -81,6 +85,7 @@ export function incompleteState (access = new AccessRecords()): DatabaseState {
     tenantLists: new TenantLists([]),
     usage: new UsageCounters([]),
     gaps: new Map(),
+    leases: new Leases(),
     cluster: {
       clusterId: null,
       version: firstClusterVersion,

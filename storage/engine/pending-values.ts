@@ -1,3 +1,4 @@
+import type { Expiry } from '../../model/types.ts'
 import type { Catalog } from '../rows/catalog.ts'
 import { RowMap, type CachedKey, type RowCache } from './row-cache.ts'
 import type { RowOperations, Store } from '../rows/store.ts'
@@ -33,6 +34,7 @@ export class PendingValue implements CachedKey, KeyState {
   /** 0 until the first change is published. */
   revision = 0
   dataBytes = 0
+  expiry: Expiry | undefined = undefined
   /** Location of the change's row. */
   slab = noSlab
   start = 0
@@ -112,11 +114,12 @@ export class PendingValues {
    * @param bytes size of all changes in the batch
    */
   publish (staged: readonly StagedValue[], bytes: number): void {
-    for (const { pending, change, dataBytes } of staged) {
+    for (const { pending, change, dataBytes, expiry } of staged) {
       if (pending.revision !== 0) this.#unlink(pending)
       pending.staged = null
       pending.revision = change.revision
       pending.dataBytes = dataBytes
+      pending.expiry = expiry
       pending.slab = change.slab
       pending.start = change.start
       pending.end = change.end

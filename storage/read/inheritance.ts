@@ -102,8 +102,11 @@ async function * merge (lists: Array<AsyncGenerator<StoredValue>>, names: string
   }
 }
 
-function effective ({ key, revision, timestamp, data }: StoredValue, from: string, overrides?: string): EffectiveValue {
-  return { key, revision, timestamp, data, from, overrides }
+function effective (value: StoredValue, from: string, overrides?: string): EffectiveValue {
+  const { key, revision, timestamp, data, expiresAt, lease } = value
+  // A spread takes several times as long, and most values are permanent.
+  if (expiresAt === undefined && lease === undefined) return { key, revision, timestamp, data, from, overrides }
+  return { ...value, from, overrides }
 }
 
 /** Call this function before a read, because a tenant can get a hidden name during the read. */

@@ -180,6 +180,23 @@ export function toTenant (node: TenantNode): Tenant {
   return { id: node.id, name: node.name, revision: node.revision }
 }
 
+/**
+ * Returns a function that finds the names of a collection and its tenant, or null if the collection was deleted. The
+ * function caches its results, so use it only while the catalog does not change.
+ */
+export function collectionNames (
+  catalog: Catalog
+): (ids: CollectionIds) => { tenant: string, collection: string } | null {
+  const names = new Map<number, { tenant: string, collection: string }>()
+  const known = new Set<number>()
+  return ({ tenant, collection }) => {
+    const node = known.has(tenant) ? null : catalog.tenantById(tenant)
+    known.add(tenant)
+    for (const { id, name } of node?.collections.values() ?? []) names.set(id, { tenant: node!.name, collection: name })
+    return names.get(collection) ?? null
+  }
+}
+
 export function rowOf ({ id, parent, segment, revision, trimmedRevision }: TenantNode): TenantRow {
   return { id, parent, segment, revision, trimmedRevision }
 }

@@ -1,10 +1,11 @@
 import type { StoredChange } from './change.ts'
+import { expiryIndexKey } from './expiry.ts'
 import { renameTag, tagKey, tenantChangeKey, valueKey } from './keys.ts'
 import type { RowOperation } from './store.ts'
 import { encodeValue } from './value.ts'
 import { versionKeyOf } from './versions.ts'
 
-type ChangeFamily = 'changes' | 'tags' | 'history' | 'tenant_changes' | 'entries'
+type ChangeFamily = 'changes' | 'tags' | 'history' | 'tenant_changes' | 'entries' | 'catalog'
 
 const emptyValue = Buffer.alloc(0)
 
@@ -30,6 +31,10 @@ export function putChange (to: RowOperation[], change: StoredChange, families: r
       if (version !== null) to.push({ family, key: version, value: emptyValue })
     } else if (family === 'tenant_changes') {
       if (tenant !== undefined) to.push({ family, key: tenantChangeKey(tenant, revision), value: change.row })
+    } else if (family === 'catalog') {
+      if (scope.expiry === undefined) continue
+      const ids = { tenant: tenant!, collection, key: key! }
+      to.push({ family, key: expiryIndexKey(scope.expiry, ids), value: emptyValue })
     } else if (key !== null) {
       value = encodeValue(change)
       to.push({ family, key: valueKey(tenant!, collection, key), value })

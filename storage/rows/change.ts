@@ -1,5 +1,6 @@
 import { BinaryReader, BinaryWriter, writeU32 } from '../../model/binary.ts'
-import { changeTypes, type ChangeType, type PromotionSource } from '../../model/types.ts'
+import { changeTypes, type ChangeType, type Expiry, type PromotionSource, type StoredValue } from '../../model/types.ts'
+import { flagOf, readExpiry, writeExpiry } from './expiry.ts'
 import { changeKey } from './keys.ts'
 
 /**
@@ -16,6 +17,8 @@ export interface Scope {
   tags: string[]
   /** The identity of the caller. Absent for anonymous callers, and for changes of earlier releases. */
   author?: string
+  /** Set for a put whose key has a time or a lease. */
+  expiry?: Expiry
 }
 
 /** A change with its JSON text, which is encoded once and sent to readers as is. */
@@ -38,6 +41,9 @@ export interface ChangeFields {
   writeEnd?: number | undefined
   message?: string | undefined
   promotedFrom?: PromotionSource | undefined
+  /** For a delete: the lease that has ended. */
+  lease?: string | undefined
+  expired?: true | undefined
   data?: Buffer | undefined
 }
 
@@ -140,8 +146,10 @@ function escaped (text: string): string {
   return text
 }
 
-function notesOf ({ tags, author }: Scope, { message, promotedFrom }: ChangeFields): string {
-  let notes = ''
+function notesOf ({ tags, author, expiry }: Scope, { message, promotedFrom, lease, expired }: ChangeFields): string {
+  let notes = expiry === undefined ? '' : expiryMembers(expiry)
+  if (lease !== undefined) notes += expiryMembers({ lease })
+  if (expired !== undefined) notes += ',"expired":true'
   if (tags.length > 0) notes += `,"tags":${JSON.stringify(tags)}`
   if (author !== undefined) notes += `,"author":"${escaped(author)}"`
   if (message !== undefined) notes += `,"message":"${escaped(message)}"`
@@ -149,6 +157,15 @@ function notesOf ({ tags, author }: Scope, { message, promotedFrom }: ChangeFiel
     notes += `,"promotedFrom":{"tenant":"${escaped(promotedFrom.tenant)}","revision":${promotedFrom.revision}}`
   }
   return notes
+}
+
+let lastExpiry = { expiresAt: 0, text: '' }
+
+/** Returns the JSON members that show an expiry, each after a comma. Consecutive values often have the same time. */
+export function expiryMembers ({ ttlSeconds, expiresAt, lease }: Pick<StoredValue, 'ttlSeconds' | 'expiresAt' | 'lease'>): string {
+  if (expiresAt === undefined) return lease === undefined ? '' : `,"lease":"${lease}"`
+  if (expiresAt !== lastExpiry.expiresAt) lastExpiry = { expiresAt, text: new Date(expiresAt).toISOString() }
+  return `,"ttlSeconds":${ttlSeconds},"expiresAt":"${lastExpiry.text}"`
 }
 
 let lastShared: Pick<ChangeFields, 'timestamp' | 'tenant' | 'collection'> & { type: ChangeType, text: Buffer } | undefined
@@ -166,11 +183,12 @@ function sharedMembers (type: ChangeType, { timestamp, tenant, collection }: Cha
   return lastShared.text
 }
 
-function writeScope (out: BinaryWriter, { type, tenants, collection, key, tags, author }: Scope): void {
+function writeScope (out: BinaryWriter, { type, tenants, collection, key, tags, author, expiry }: Scope): void {
   out.u8(changeTypes.indexOf(type)).u8(tenants.length)
   for (const tenant of tenants) out.u64(tenant)
-  out.u64(collection).u8(key === null ? 0 : 1)
+  out.u64(collection).u8(key === null ? 0 : 1 | flagOf(expiry))
   if (key !== null) out.text(key)
+  if (expiry !== undefined) writeExpiry(out, expiry)
   out.u16(tags.length)
   for (const tag of tags) out.text(tag)
   if (author !== undefined) out.text(author)
@@ -218,6 +236,10 @@ export interface Head {
   collection?: string
   key?: string
   writeEnd?: number
+  ttlSeconds?: number
+  expiresAt?: string
+  lease?: string
+  expired?: true
   tags?: string[]
   author?: string
   message?: string
@@ -306,9 +328,12 @@ function decodeScope (bytes: Buffer): Scope {
   const tenants: number[] = []
   for (let left = from.u8(); left > 0; left--) tenants.push(from.u64())
   const collection = from.u64()
-  const key = from.u8() === 1 ? from.text() : null
+  const flags = from.u8()
+  const key = flags === 0 ? null : from.text()
+  const expiry = flags > 1 ? readExpiry(from, flags) : undefined
   const tags: string[] = []
   for (let left = from.u16(); left > 0; left--) tags.push(from.text())
-  const scope = { type, tenants, collection, key, tags }
+  const scope: Scope = { type, tenants, collection, key, tags }
+  if (expiry !== undefined) scope.expiry = expiry
   return from.done ? scope : { ...scope, author: from.text() }
 }

@@ -23,6 +23,8 @@ export const metaKeys = {
   lostRanges: Buffer.from('lost-ranges'),
   /** Revision of the oldest pending value. Absent if no value is pending. */
   pendingSince: Buffer.from('pending-since'),
+  /** See `Leases.termStarts`. */
+  termStarts: Buffer.from('term-starts'),
   /** Present only while a restore is running or after it was interrupted. */
   incomplete: Buffer.from('torn'),
 }

@@ -27,6 +27,8 @@ export interface Position {
    * missing, for example after an upgrade.
    */
   indexedSince: number | null
+  /** The clock for the deadlines of keys and leases, in milliseconds (docs/decisions/0115). Never decreases. */
+  expiryClock: number
 }
 
 /** The position of an empty database. */
@@ -40,12 +42,15 @@ export const initialPosition: Readonly<Position> = {
   checksum: 0,
   hasUsage: true,
   indexedSince: 0,
+  expiryClock: 0,
 }
 
 export function encodePosition (position: Position): Buffer {
   const { index, term, revision, timestamp, retentionTime, firstRevision, checksum, hasUsage, indexedSince } = position
-  return new BinaryWriter().u64(index).u64(term).u64(revision).u64(timestamp).u64(firstRevision).u32(checksum)
-    .u64(retentionTime).u8(hasUsage ? 1 : 0).u64(indexedSince === null ? 0 : indexedSince + 1).finish()
+  const out = new BinaryWriter().u64(index).u64(term).u64(revision).u64(timestamp).u64(firstRevision).u32(checksum)
+    .u64(retentionTime).u8(hasUsage ? 1 : 0).u64(indexedSince === null ? 0 : indexedSince + 1)
+  // In cluster version 1, the row must equal that of the previous release.
+  return (position.expiryClock === 0 ? out : out.u64(position.expiryClock)).finish()
 }
 
 export function decodePosition (row: Buffer | null): Position {
@@ -59,7 +64,15 @@ export function decodePosition (row: Buffer | null): Position {
   const retentionTime = from.done ? position.timestamp : from.u64()
   const hasUsage = !from.done && from.u8() === 1
   const indexedSince = from.done ? -1 : from.u64() - 1
-  return { ...position, checksum, retentionTime, hasUsage, indexedSince: indexedSince === -1 ? null : indexedSince }
+  const expiryClock = from.done ? 0 : from.u64()
+  return {
+    ...position,
+    checksum,
+    retentionTime,
+    hasUsage,
+    expiryClock,
+    indexedSince: indexedSince === -1 ? null : indexedSince,
+  }
 }
 
 /** Maximum advance of `retentionTime` by one command, in milliseconds. */

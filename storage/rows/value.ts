@@ -1,9 +1,10 @@
 import { Buffer } from 'node:buffer'
-import { readU64, writeU64 } from '../../model/binary.ts'
-import type { StoredValue } from '../../model/types.ts'
+import { BinaryReader, BinaryWriter, readU64, writeU64 } from '../../model/binary.ts'
+import type { Expiry, StoredValue } from '../../model/types.ts'
 import { dataOf, timestampOf, type Change } from './change.ts'
+import { expiryBytes, flagOf, readExpiry, writeExpiry } from './expiry.ts'
 
-/** Size of the flags, revision and timestamp before the data. */
+/** Size of the flags, revision and timestamp. The expiry, if any, and the data follow. */
 export const headerBytes = 17
 const tombstone = 1
 const noData = Buffer.alloc(0)
@@ -16,11 +17,15 @@ const nullData = Buffer.from('null')
 export function encodeValue (change: Change): Buffer {
   const isDeleted = change.scope.type === 'delete'
   const data = isDeleted ? noData : dataOf(change.text) ?? nullData
-  const row = Buffer.allocUnsafe(headerBytes + data.length)
-  row[0] = isDeleted ? tombstone : 0
+  const { expiry } = change.scope
+  const flags = isDeleted ? tombstone : flagOf(expiry)
+  const dataStart = headerBytes + expiryBytes(flags)
+  const row = Buffer.allocUnsafe(dataStart + data.length)
+  row[0] = flags
   writeU64(row, change.revision, 1)
   writeU64(row, timestampOf(change), 9)
-  row.set(data, headerBytes)
+  if (expiry !== undefined) writeExpiry(new BinaryWriter(row, headerBytes), expiry)
+  row.set(data, dataStart)
   return row
 }
 
@@ -32,8 +37,26 @@ export function valueRevision (row: Buffer): number {
   return readU64(row, 1)
 }
 
+export function valueData (row: Buffer): Buffer {
+  return row.subarray(headerBytes + expiryBytes(row[0]!))
+}
+
+export function valueExpiry (row: Buffer): Expiry | undefined {
+  return row[0]! > tombstone ? readExpiry(new BinaryReader(row.subarray(headerBytes)), row[0]!) : undefined
+}
+
 export function decodeValue (key: string, row: Buffer): StoredValue {
-  return { key, revision: valueRevision(row), timestamp: readU64(row, 9), data: row.subarray(headerBytes) }
+  const value = { key, revision: valueRevision(row), timestamp: readU64(row, 9), data: valueData(row) }
+  const expiry = valueExpiry(row)
+  return expiry === undefined ? value : Object.assign(value, expiryFieldsOf(expiry))
+}
+
+export type ExpiryFields = Pick<StoredValue, 'ttlSeconds' | 'expiresAt' | 'lease'>
+
+/** Copies the fields that show an expiry to readers. */
+export function expiryFieldsOf ({ ttlSeconds, expiresAt, lease }: ExpiryFields): ExpiryFields {
+  if (lease !== undefined) return { lease }
+  return ttlSeconds === undefined ? {} : { ttlSeconds, expiresAt: expiresAt! }
 }
 
 /** The facts about a key that a write needs. */
@@ -42,10 +65,13 @@ export interface KeyState {
   readonly revision: number
   /** Size of the value, or 0 if the key does not exist. */
   readonly dataBytes: number
+  readonly expiry: Expiry | undefined
 }
 
-const noKey: KeyState = { revision: 0, dataBytes: 0 }
+const noKey: KeyState = { revision: 0, dataBytes: 0, expiry: undefined }
 
 export function keyStateOf (row: Buffer | null): KeyState {
-  return row === null ? noKey : { revision: valueRevision(row), dataBytes: row.length - headerBytes }
+  if (row === null) return noKey
+  const dataBytes = row.length - headerBytes - expiryBytes(row[0]!)
+  return { revision: valueRevision(row), dataBytes, expiry: valueExpiry(row) }
 }

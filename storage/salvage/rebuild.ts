@@ -7,14 +7,17 @@ import { dataOf, decodeChange, headOf, timestampOf, type Change } from '../rows/
 import { putChange } from '../rows/change-rows.ts'
 import {
   allKeys, changeKey, collectionRange, collectionRowKey, collectionRows, isInRange, metaKeys, tenantRowKey, tenantRows,
+  valueKeyName,
 } from '../rows/keys.ts'
+import { expiryIndexKey } from '../rows/expiry.ts'
+import { leaseRows } from '../rows/leases.ts'
 import { decodePosition, encodePosition } from '../rows/meta.ts'
-import { valueRevision } from '../rows/value.ts'
+import { valueExpiry, valueRevision } from '../rows/value.ts'
 import { readableRows } from './readable-rows.ts'
 
 /**
- * Copies everything readable from a damaged store to an empty one: settings, access records, catalog, changes and
- * values. Each value is stored up to three times: in the history, in the feed of its tenant, and by key. The result
+ * Copies everything readable from a damaged store to an empty one: settings, access records, leases, catalog, changes
+ * and values. Each value is stored up to three times: in the history, in the feed of its tenant, and by key. The result
  * contains the newest readable copy.
  *
  * In a damaged store, some column families can be newer than others. The copy therefore contains only rows up to the
@@ -61,12 +64,13 @@ export async function rebuild (damaged: Store, to: Store, onRead: (rows: number)
   }
   for await (const rows of rowsOf('catalog')) {
     catalog.addRows(rows, revisionMax)
-    const access = rows.filter(({ key }) => isInRange(key, accessRows) || isInRange(key, auditRows))
-    await write(to, (batch) => { for (const { key, value } of access) batch.put('catalog', key, value) })
+    const kept = rows.filter(({ key }) => [accessRows, auditRows, leaseRows].some((range) => isInRange(key, range)))
+    await write(to, (batch) => { for (const { key, value } of kept) batch.put('catalog', key, value) })
   }
   catalog.removeDuplicates()
   const lostCollections = await removeOrphans(to, catalog)
   if (lostCollections > 0) damage.push(`database: ${lostCollections} collections have no name, so their values were left out`)
+  await indexExpiries(to)
 
   await write(to, (batch) => {
     catalog.write(batch)
@@ -104,6 +108,20 @@ async function replay (
     })
   }
   return last
+}
+
+/** Lists the copied values under their deadlines and leases. */
+async function indexExpiries (store: Store): Promise<void> {
+  for await (const rows of store.scanChunks('entries', allKeys)) {
+    await write(store, (batch) => {
+      for (const { key, value } of rows) {
+        const expiry = valueExpiry(value)
+        if (expiry === undefined) continue
+        const ids = { tenant: readU64(key, 0), collection: readU64(key, 8), key: valueKeyName(key) }
+        batch.put('catalog', expiryIndexKey(expiry, ids), Buffer.alloc(0))
+      }
+    })
+  }
 }
 
 /** Deletes the values of deleted and unnamed collections. Returns the number of unnamed collections. */

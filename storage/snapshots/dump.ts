@@ -5,7 +5,7 @@ import { effectiveValues } from '../read/inheritance.ts'
 import { findPastTenant, undoChanges } from '../read/past-catalog.ts'
 import { pastValues } from '../read/past-values.ts'
 import { currentValues } from '../read/values.ts'
-import { decodeChange, timestampOf } from '../rows/change.ts'
+import { decodeChange, expiryMembers, timestampOf } from '../rows/change.ts'
 import { changeRange, metaKeys } from '../rows/keys.ts'
 import { checksumText, decodePosition } from '../rows/meta.ts'
 import { describeCollection, effectiveCollections, sourcesOf, type Source } from '../rows/sources.ts'
@@ -126,10 +126,11 @@ async function * dumpRecords (
       const values: AsyncIterable<StoredValue & { from?: string }> = inherits
         ? effectiveValues(view, sourcesOf(catalog, tenant, name), {}, past)
         : past === null ? currentValues(view, ids) : pastValues(view, ids, past)
-      for await (const { key, from, revision, timestamp, data } of values) {
+      for await (const value of values) {
+        const { key, from, revision, timestamp, data } = value
         yield escapeLineSeparators(Buffer.concat([
           Buffer.from(`{"entry":{${place},"key":${JSON.stringify(key)}${from === undefined ? '' : `,"from":${JSON.stringify(from)}`},` +
-            `"revision":${revision},"timestamp":"${new Date(timestamp).toISOString()}","data":`),
+            `"revision":${revision},"timestamp":"${new Date(timestamp).toISOString()}"${expiryMembers(value)},"data":`),
           data,
           Buffer.from('}}\n'),
         ]))

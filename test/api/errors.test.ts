@@ -3,6 +3,7 @@ import type { FastifyInstance } from 'fastify'
 import { test, type Test } from 'tap'
 import { errors } from '../../app/errors.ts'
 import { rulesMax } from '../../model/access.ts'
+import { leaseKeysMax } from '../../model/expiry.ts'
 import type { ProblemCode } from '../../model/problem.ts'
 import { secure } from '../auth/secured.ts'
 import { bearer, files, tokenOf } from '../auth/files.ts'
@@ -270,6 +271,13 @@ const requests: Record<ProblemCode, (t: Test) => Promise<Refusal>> = {
   },
   PRECONDITION_FAILED: async (t) => (await startNodeWithCollection(t)).put(`${keysPath}/k`, { data: 1 }, { 'if-match': '*' }),
 
+  LEASE_NOT_FOUND: async (t) => (await startNode(t)).get('/leases/0123456789abcdef'),
+  async LEASE_LIMIT_REACHED (t) {
+    const client = await startNodeWithCollection(t, { batchChangesMax: leaseKeysMax + 1 })
+    const { id: lease } = (await client.post('/leases', { ttlSeconds: 600 })).body
+    const changes = Array.from({ length: leaseKeysMax + 1 }, (_, at) => ({ tenant: 'acme', collection: 'settings', key: `k${at}`, lease }))
+    return client.post('/changes', { changes })
+  },
   async QUOTA_EXCEEDED (t) {
     const client = await startNodeWithCollection(t)
     await client.put('/cluster/settings', { tenants: [{ tenant: 'acme', keysMax: 0 }] })

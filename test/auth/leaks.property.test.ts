@@ -103,6 +103,8 @@ class Run {
       await this.#send(user, { method: 'POST', url: '/tokens', body: { name: user, ...users[user] } })
       Object.assign(values, users[user], { name: route.path === '/tokens' ? `t${this.#secrets}` : user, admin: false, metrics: false })
     }
+    if (route.path === '/leases') Object.assign(values, { ttlSeconds: 3600, after: undefined })
+    if (route.path.startsWith('/leases/')) values.id = await this.#leaseWithKey(user, values)
     // A report shows its words to all readers of the tenant, so they must not be secrets.
     if (route.operation.operationId === 'reportConsumer') values.name = user
     const request = randomRequest(this.#random, route, values)
@@ -128,6 +130,14 @@ class Run {
     assert.deepEqual(secretsIn(text).filter((secret) => !allowed.some((set) => set.has(secret))), [], `leak to ${context}`)
     if (route.method === 'GET') await this.#assertComplete(user, route, request, response, context)
     return response
+  }
+
+  /** Returns a lease of the user. It has a key if the user may write the key. */
+  async #leaseWithKey (user: User, { tenant, collection, key }: Values): Promise<string> {
+    const { id: lease } = (await this.#send(user, { method: 'POST', url: '/leases', body: { ttlSeconds: 3600 } })).body
+    await this.#send(user, { method: 'POST', url: '/changes', body: { tenant, collection, key, lease } })
+    await this.#catchUp()
+    return lease
   }
 
   /** A user who can read the requested tenant gets the same data as the administrator. */
@@ -195,6 +205,9 @@ class Run {
       author: sometimes('admin'),
       after: sometimes('a'),
       prefix: sometimes('k'),
+      ttlSeconds: random.chance(0.3) ? 3600 : undefined,
+      lease: undefined,
+      description: undefined,
       plan: undefined,
       pattern: '*',
       // The violations of the last schema contain stored values.

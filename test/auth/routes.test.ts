@@ -28,6 +28,7 @@ const readsAcme: Identity[] = ['reader', 'all']
 const writesAcme: Identity[] = ['writer', 'all']
 /** All callers that can read at least one tenant. Other tests check that a response contains only the visible data. */
 const readsSomething: Identity[] = ['reader', 'other', 'all']
+const writesSomething: Identity[] = ['writer', 'other', 'all']
 
 interface Case {
   allowed: Identity[]
@@ -41,6 +42,7 @@ interface Case {
 const acme = '/tenants/acme'
 const settings = `${acme}/collections/settings`
 const member = '/cluster/members/0123456789abcdef'
+const lease = '/leases/0123456789abcdef'
 const id = '/cluster/members/:id'
 const nodes = '/tenants/_system/collections/nodes/keys'
 const put = { tenant: 'acme', data: 1 }
@@ -84,6 +86,11 @@ const table: Record<string, Case[]> = {
     { allowed: ['all'], body: { then: [put], else: [{ ...put, tenant: 'initech' }] } },
     { allowed: ['all'], body: { compare: [{ tenant: 'acme', collection: 'settings', key: 'k', revision: 0 }], then: [put] } },
   ],
+  'POST /leases': [{ allowed: writesSomething, body: { ttlSeconds: 600 } }],
+  'GET /leases': [{ allowed: any }],
+  'GET /leases/:id': [{ allowed: any, url: lease }],
+  'POST /leases/:id/renew': [{ allowed: writesSomething, url: `${lease}/renew` }],
+  'DELETE /leases/:id': [{ allowed: any, url: lease }],
   'POST /imports': [
     { allowed: writesAcme, body: { changes: [putKey] } },
     { allowed: writesAcme, body: { changes: [putKey], dryRun: true } },

@@ -62,7 +62,7 @@ const otherBodyTypes: Record<string, string[]> = {
 }
 
 /** The URL of these requests says everything. */
-const withoutBody = ['shareCollection']
+const withoutBody = ['shareCollection', 'renewLease']
 
 test('documents the texts, parameters, responses and errors of every route', async (t) => {
   const { document, routes } = await read(t)
@@ -198,6 +198,9 @@ const harmless: Record<string, number> = {
   finishSignIn: 404,
   endSignIn: 404,
   logIn: 403,
+  getLease: 404,
+  renewLease: 404,
+  revokeLease: 404,
 }
 
 test('keeps existing data and members when the prefilled examples are sent', async (t) => {

@@ -4,7 +4,7 @@ import { Problem } from '../../../model/problem.ts'
 import { type RawJson, timestampText, writtenText } from '../../../model/json/raw-json.ts'
 import type { Operation } from '../../../model/types.ts'
 import { batchLimits, changeLimits, keyLimits, referenceLimits, type Limits } from '../../http/limits.ts'
-import { data, newMessage, newTags, written } from '../../http/schemas.ts'
+import { data, newExpiry, newMessage, newTags, written } from '../../http/schemas.ts'
 import type { SuccessfulOutcome, WriteRequest } from '../../writes/index.ts'
 
 export const newChange = {
@@ -16,6 +16,7 @@ export const newChange = {
   key: Type.Optional(Type.String({ description: 'Name of the key. A `put` without a key adds an event to the feed and stores no value.', limits: keyLimits })),
   tags: Type.Optional(newTags),
   message: Type.Optional(newMessage),
+  ...newExpiry,
   data: Type.Optional(data),
 }
 
@@ -93,7 +94,8 @@ export function toReply ({ written: changes }: SuccessfulOutcome, isBatch: boole
 }
 
 /** Copies the members one by one, because spreading an object takes several times as long. */
-export function operationOf ({ type = 'put', tenant, collection, key, tags, message, data: value }: Static<typeof single>): Operation {
+export function operationOf (change: Static<typeof single>): Operation {
+  const { type = 'put', tenant, collection, key, tags, message, ttlSeconds, lease, data: value } = change
   const data = (value as RawJson | undefined)?.bytes
   // An object needs less memory if it has all its members from the start.
   const isComplete = tenant !== undefined && collection !== undefined && key !== undefined && data !== undefined
@@ -103,6 +105,8 @@ export function operationOf ({ type = 'put', tenant, collection, key, tags, mess
   if (key !== undefined) operation.key = key
   if (tags !== undefined) operation.tags = tags
   if (message !== undefined) operation.message = message
+  if (ttlSeconds !== undefined) operation.ttlSeconds = ttlSeconds
+  if (lease !== undefined) operation.lease = lease
   if (data !== undefined) operation.data = data
   return operation
 }

@@ -6,16 +6,16 @@ import { timestampText, type RawJson } from '../../../model/json/raw-json.ts'
 import type { Operation } from '../../../model/types.ts'
 import { confirmInherit, inheritHeader, inheritQuery } from '../inherit.ts'
 import { pastQuery, pastRevisionOf } from '../past-revision.ts'
-import { pageLimits } from '../../http/limits.ts'
+import { expiryLimits, pageLimits } from '../../http/limits.ts'
 import { checkLimit } from '../../http/pages.ts'
 import {
-  accepted, ackQuery, collectionParams, consistency, data, etag, exampleKey, keyParams, keyWithValue, newMessage,
-  newTags, problems, withHeaders, written,
+  accepted, ackQuery, collectionParams, consistency, data, etag, exampleKey, keyParams, keyWithValue, newExpiry,
+  newMessage, newTags, problems, withHeaders, written, writtenKey,
 } from '../../http/schemas.ts'
 import { sendJson } from '../../http/send-json.ts'
 import { compareOf, isKnown, notModified, readConditions, writeConditions } from './conditions.ts'
 import { fastEffectiveReads, fastReads, fastWrites } from './fast-handlers.ts'
-import { keyRoute, namesInPath, readQuery } from './key-route.ts'
+import { keyRoute, namesInPath, readQuery, writtenKeyOf } from './key-route.ts'
 import patchRoute from './patch.ts'
 import { readKey } from './read-key.ts'
 import { readEffectiveList, readOwnList } from './read-list.ts'
@@ -37,8 +37,8 @@ const list = Type.Object({
   next: Type.Union([Type.String(), Type.Null()], { description: 'Value of `after` for the next page. Null on the last page.' }),
 }, { examples: [{ keys: [exampleKey], next: null }] })
 
-const putBody = Type.Object({ data, tags: Type.Optional(newTags), message: Type.Optional(newMessage) }, {
-  additionalProperties: false, examples: [{ data: { currency: 'EUR', retries: 3 }, tags: ['release'] }],
+const putBody = Type.Object({ data, tags: Type.Optional(newTags), message: Type.Optional(newMessage), ...newExpiry }, {
+  additionalProperties: false, limits: expiryLimits, examples: [{ data: { currency: 'EUR', retries: 3 }, tags: ['release'] }],
 })
 
 const base = '/tenants/:tenant/collections/:collection/keys'
@@ -105,30 +105,31 @@ async function keys (instance: FastifyInstance): Promise<void> {
     schema: {
       operationId: 'putKey',
       summary: 'Write a key',
-      description: 'Sets the value of a key. Returns 201 if the key is new, and 200 if it existed. Returns 404 if the tenant or the collection does not exist. If the tenant only inherits the collection, the write creates it.',
+      description: 'Sets the value of a key. Returns 201 if the key is new, and 200 if it existed. Returns 404 if the tenant or the collection does not exist. If the tenant only inherits the collection, the write creates it. Without `ttlSeconds` and `lease`, the key becomes permanent.',
       tags: ['keys'],
       params: keyParams,
       headers: writeConditions,
       querystring: ackQuery,
       body: putBody,
-      response: { 200: withHeaders(written, etag), 201: withHeaders(written, etag), 202: accepted, ...problems },
+      response: { 200: withHeaders(writtenKey, etag), 201: withHeaders(writtenKey, etag), 202: accepted, ...problems },
     },
   }, async (request, reply) => {
     app.allowFastPath(request, fastWrites)
-    const { data: value, tags: changeTags, message } = request.body
+    const { data: value, tags: changeTags, message, ttlSeconds, lease } = request.body
     const { tenant, collection, key } = request.params
     const put: Operation = { type: 'put', tenant, collection, key, data: (value as RawJson).bytes }
     if (changeTags !== undefined) put.tags = changeTags
     if (message !== undefined) put.message = message
+    if (ttlSeconds !== undefined) put.ttlSeconds = ttlSeconds
+    if (lease !== undefined) put.lease = lease
     return app.write(request, reply, {
       compare: compareOf(request.headers, request.params),
       supportsConditions: true,
       then: [put],
       fields: namesInPath,
     }, ({ written: [done] }) => {
-      const { revision, timestamp, created } = done!
-      reply.code(created ? 201 : 200).header('etag', etagOf(revision))
-      return { revision, timestamp: timestampText(timestamp) }
+      reply.code(done!.created ? 201 : 200).header('etag', etagOf(done!.revision))
+      return writtenKeyOf(done!, put)
     })
   })
 

@@ -1,7 +1,9 @@
 import type { FastifyInstance } from 'fastify'
+import type { Static } from 'typebox'
+import { timestampText } from '../../../model/json/raw-json.ts'
 import { Type } from '../../../model/schema-type.ts'
-import type { Operation } from '../../../model/types.ts'
-import { consistency, newMessage, newTags } from '../../http/schemas.ts'
+import type { Operation, OperationResult } from '../../../model/types.ts'
+import { consistency, newMessage, newTags, type writtenKey } from '../../http/schemas.ts'
 import { inheritQuery } from '../inherit.ts'
 import { pastQuery } from '../past-revision.ts'
 
@@ -11,7 +13,7 @@ export const keyRoute = '/tenants/:tenant/collections/:collection/keys/:key'
 
 /** The names of the parameters, for errors. */
 export const namesInPath = { tenant: 'tenant', collection: 'collection', key: 'key' }
-export const namesInUrl = { ...namesInPath, tags: 'tag', message: 'message' }
+export const namesInUrl = { ...namesInPath, tags: 'tag', message: 'message', ttlSeconds: 'ttlSeconds', lease: 'lease' }
 
 export const readQuery = Type.Object({ ...inheritQuery, ...pastQuery, consistency }, { additionalProperties: false })
 
@@ -24,6 +26,20 @@ export const notesQuery = {
 /** Converts the parameters of `notesQuery` to the fields of an operation. */
 export function notesOf ({ tag, message }: { tag?: string[], message?: string }): Pick<Operation, 'tags' | 'message'> {
   return { ...(tag === undefined ? {} : { tags: tag }), ...(message === undefined ? {} : { message }) }
+}
+
+/** Copies the members or parameters of `newExpiry` to the fields of an operation. */
+export function expiryOf ({ ttlSeconds, lease }: Pick<Operation, 'ttlSeconds' | 'lease'>): Pick<Operation, 'ttlSeconds' | 'lease'> {
+  return { ...(ttlSeconds !== undefined && { ttlSeconds }), ...(lease !== undefined && { lease }) }
+}
+
+/** Returns the response to a put, for the schema `writtenKey`. */
+export function writtenKeyOf (
+  { revision, timestamp }: OperationResult, { ttlSeconds }: Operation
+): Static<typeof writtenKey> {
+  const written = { revision, timestamp: timestampText(timestamp) }
+  if (ttlSeconds === undefined) return written
+  return { ...written, expiresAt: new Date(timestamp + ttlSeconds * 1000).toISOString() }
 }
 
 /** Returns the size of the largest value that a PUT can write. A client could not write a larger value back. */

@@ -3,18 +3,17 @@ import fp from 'fastify-plugin'
 import type { TypeBoxTypeProvider } from '@fastify/type-provider-typebox'
 import type { TSchema } from 'typebox'
 import { patchTypes, readPatch, type PatchType } from '../../../model/json/patch/index.ts'
-import { timestampText } from '../../../model/json/raw-json.ts'
 import { Problem } from '../../../model/problem.ts'
 import { Type } from '../../../model/schema-type.ts'
 import type { Operation } from '../../../model/types.ts'
 import { batchLimits } from '../../http/limits.ts'
 import { mediaTypeOf, useRawBodies } from '../../http/raw-bodies.ts'
-import { etag, keyParams, problems, withHeaders, writeHeaders, written } from '../../http/schemas.ts'
+import { etag, keyParams, newExpiry, problems, withHeaders, writeHeaders, writtenKey } from '../../http/schemas.ts'
 import type { WriteRequest } from '../../writes/index.ts'
 import { serverTiming } from '../../writes/server-timing.ts'
 import { confirmInherit, inheritHeader, inheritQuery } from '../inherit.ts'
 import { compareOf, writeConditions } from './conditions.ts'
-import { keyRoute, namesInUrl, notesOf, notesQuery, valueBytesMax } from './key-route.ts'
+import { expiryOf, keyRoute, namesInUrl, notesOf, notesQuery, valueBytesMax, writtenKeyOf } from './key-route.ts'
 import { Patcher } from './patcher.ts'
 import { etagOf } from './render.ts'
 
@@ -22,6 +21,7 @@ const acceptPatch = patchTypes.join(', ')
 
 const query = Type.Object({
   ...notesQuery,
+  ...newExpiry,
   inherit: Type.Optional({ ...inheritQuery.inherit, description: 'If the tenant inherits the key, patches the inherited value and stores the result in the tenant.' }),
   ack: Type.Optional(Type.Enum(['commit'], {
     description: 'A patch supports only `commit`, because the node must repeat the patch if another write is faster.',
@@ -75,13 +75,13 @@ async function patchRoute (instance: FastifyInstance): Promise<void> {
     schema: {
       operationId: 'patchKey',
       summary: 'Change a part of a value',
-      description: 'Applies a JSON Merge Patch (RFC 7396) or a JSON Patch (RFC 6902) to the current value, atomically. Requires the roles `read` and `write`. Returns 404 if the key does not exist, and 409 if the patch does not fit the value.',
+      description: 'Applies a JSON Merge Patch (RFC 7396) or a JSON Patch (RFC 6902) to the current value, atomically. Without `ttlSeconds` and `lease`, the key keeps its deadline or its lease. Requires the roles `read` and `write`. Returns 404 if the key does not exist, and 409 if the patch does not fit the value.',
       tags: ['keys'],
       params: keyParams,
       headers: Type.Object({ ...writeHeaders.properties, 'if-match': writeConditions.properties['if-match'] }),
       querystring: query,
       body: { content },
-      response: { 200: withHeaders(written, responseHeaders), ...problems },
+      response: { 200: withHeaders(writtenKey, responseHeaders), ...problems },
     },
   }, async (request, reply) => {
     const names = request.params
@@ -95,7 +95,7 @@ async function patchRoute (instance: FastifyInstance): Promise<void> {
     const patch = await readPatch(type, request.body as Buffer, limits)
     // The fingerprint of a retry must not depend on the current value, so the write starts with the patch as its data.
     const data = Buffer.concat([Buffer.from(type), patch.text])
-    const put: Operation = { type: 'put', ...names, ...notesOf(request.query), data }
+    const put: Operation = { type: 'put', ...names, ...notesOf(request.query), ...expiryOf(request.query), data }
     const write: WriteRequest = {
       compare: compare.length > 0 ? compare : [{ ...names, revision: 'exists' }], supportsConditions: true, then: [put], fields: namesInUrl,
     }
@@ -111,9 +111,8 @@ async function patchRoute (instance: FastifyInstance): Promise<void> {
       prepare: () => app.prepareWrite(request, { ...write, then: [{ ...put }] }),
     })
     if (!outcome.ok) throw app.rejectionOf(request, write, outcome)
-    const { revision, timestamp } = outcome.written[0]!
-    reply.header('etag', etagOf(revision))
-    return { revision, timestamp: timestampText(timestamp) }
+    reply.header('etag', etagOf(outcome.written[0]!.revision))
+    return writtenKeyOf(outcome.written[0]!, put)
   })
 }
 

@@ -3,11 +3,12 @@ import type { FastifyInstance, FastifyRequest } from 'fastify'
 import { Counter } from 'prom-client'
 import type { Patch } from '../../../model/json/patch/index.ts'
 import { Problem } from '../../../model/problem.ts'
-import type { Compare, Outcome, WriteProposal } from '../../../model/types.ts'
+import type { Compare, Operation, Outcome, WriteProposal } from '../../../model/types.ts'
 import { readEffectiveValue } from '../../../storage/read/inheritance.ts'
 import type { Origin } from '../../raft/proposals/consensus.ts'
 import { Attempts, isConflict } from './attempts.ts'
 import { findSources } from './find.ts'
+import { expiryOf } from './key-route.ts'
 import { Turns } from './turns.ts'
 
 export interface PatchRequest {
@@ -84,13 +85,15 @@ export class Patcher {
     if (known !== null) return known
     if (patched.status === 'rejected') throw patched.reason
     proposal.compare = [{ ...task.names, revision: patched.value.revision }]
-    proposal.then[0]!.data = patched.value.data
+    const put = proposal.then[0]!
+    put.data = patched.value.data
+    if (put.ttlSeconds === undefined && put.lease === undefined) Object.assign(put, patched.value.kept)
     if (attempts !== null) proposal.idempotency = attempts.next
     return await this.#app.raft.propose(proposal, task.origin)
   }
 
-  /** Returns the new value, and the revision that it is based on. */
-  async #patched (task: PatchRequest): Promise<{ data: Buffer, revision: number }> {
+  /** Returns the new value, the revision that it is based on, and the fields that keep the expiry of the key. */
+  async #patched (task: PatchRequest): Promise<{ data: Buffer, revision: number, kept: Partial<Operation> }> {
     const { request, names: { collection, key }, revision, patch, inherits } = task
     const { tenant, sources } = findSources(this.#app, request, inherits)
     // The tenant can get a hidden name during the read.
@@ -99,9 +102,12 @@ export class Patcher {
     const holds = revision === undefined || (revision === 'exists' ? current !== null : revision === (current?.revision ?? 0))
     if (!holds) throw new Problem('PRECONDITION_FAILED', { ...names, revision: current?.revision ?? 0 })
     if (current === null) throw new Problem('KEY_NOT_FOUND', names)
+    // A new override does not end with the inherited value.
+    const isKept = current.from === names.tenant && (current.ttlSeconds ?? current.lease) !== undefined
+    const kept = isKept ? { ...expiryOf(current), keepsExpiry: true as const } : {}
     const endTurn = current.data.length + patch.text.length > smallBytesMax ? await this.#turns.take('large') : null
     try {
-      return { data: await patch.apply(current.data), revision: current.revision }
+      return { data: await patch.apply(current.data), revision: current.revision, kept }
     } finally {
       endTurn?.()
     }

@@ -1,6 +1,7 @@
 import { crc32c } from '@node-rs/crc32'
 import { timestampText } from '../../../model/json/raw-json.ts'
 import type { StoredValue } from '../../../model/types.ts'
+import { expiryMembers } from '../../../storage/rows/change.ts'
 
 /** A value with the members of an `EffectiveValue`, if the request has `inherit=true`. */
 export type ShownValue = StoredValue & { from?: string | undefined, overrides?: string | undefined }
@@ -12,7 +13,7 @@ const comma = Buffer.from(',')
 export function keyHead (value: ShownValue): string {
   const { key, revision, timestamp } = value
   const origin = value.from === undefined ? '' : originOf(value).text
-  return `{"key":${JSON.stringify(key)}${origin},"revision":${revision},"timestamp":"${timestampText(timestamp)}"`
+  return `{"key":${JSON.stringify(key)}${origin},"revision":${revision},"timestamp":"${timestampText(timestamp)}"${expiryMembers(value)}`
 }
 
 let lastOrigin = { from: '', overrides: undefined as string | undefined, text: '', hash: 0 }

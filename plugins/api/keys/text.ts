@@ -1,16 +1,15 @@
 import type { FastifyInstance } from 'fastify'
 import fp from 'fastify-plugin'
 import type { TypeBoxTypeProvider } from '@fastify/type-provider-typebox'
-import { timestampText } from '../../../model/json/raw-json.ts'
 import { textOfValue, valueOfText } from '../../../model/json/text-value.ts'
 import { Problem } from '../../../model/problem.ts'
 import { Type } from '../../../model/schema-type.ts'
 import type { Operation } from '../../../model/types.ts'
 import { useRawBodies } from '../../http/raw-bodies.ts'
-import { accepted, ackQuery, etag, keyParams, problems, withHeaders, written } from '../../http/schemas.ts'
+import { accepted, ackQuery, etag, keyParams, newExpiry, problems, withHeaders, writtenKey } from '../../http/schemas.ts'
 import { inheritHeader } from '../inherit.ts'
 import { compareOf, isKnown, notModified, readConditions, writeConditions } from './conditions.ts'
-import { keyRoute, namesInUrl, notesOf, notesQuery, readQuery, valueBytesMax } from './key-route.ts'
+import { expiryOf, keyRoute, namesInUrl, notesOf, notesQuery, readQuery, valueBytesMax, writtenKeyOf } from './key-route.ts'
 import { readKey } from './read-key.ts'
 import { etagOf } from './render.ts'
 
@@ -64,20 +63,21 @@ async function textRoutes (instance: FastifyInstance): Promise<void> {
       tags: ['keys'],
       params: keyParams,
       headers: writeConditions,
-      querystring: Type.Object({ ...notesQuery, ...ackQuery.properties }, { additionalProperties: false }),
+      querystring: Type.Object({ ...notesQuery, ...newExpiry, ...ackQuery.properties }, {
+        additionalProperties: false,
+      }),
       consumes: ['text/plain'],
       body: plainText,
-      response: { 200: withHeaders(written, etag), 201: withHeaders(written, etag), 202: accepted, ...problems },
+      response: { 200: withHeaders(writtenKey, etag), 201: withHeaders(writtenKey, etag), 202: accepted, ...problems },
     },
   }, async (request, reply) => {
     const compare = compareOf(request.headers, request.params)
     const data = await valueOfText(request.body, valueBytesMax(app.config))
-    const put: Operation = { type: 'put', ...request.params, ...notesOf(request.query), data }
+    const put: Operation = { type: 'put', ...request.params, ...notesOf(request.query), ...expiryOf(request.query), data }
     const write = { compare, supportsConditions: true, then: [put], fields: namesInUrl }
     return app.write(request, reply, write, ({ written: [done] }) => {
-      const { revision, timestamp, created } = done!
-      reply.code(created ? 201 : 200).header('etag', etagOf(revision))
-      return { revision, timestamp: timestampText(timestamp) }
+      reply.code(done!.created ? 201 : 200).header('etag', etagOf(done!.revision))
+      return writtenKeyOf(done!, put)
     })
   })
 }

@@ -92,7 +92,7 @@ export class PeerDispatcher {
       case methods.checkReachability:
         return await admission.reachability.answer(body)
       case methods.query:
-        return queries.respond(body)
+        return await queries.respond(body)
       default:
         throw new Error(`unknown request ${method}; the peer may run a newer release`)
     }

@@ -27,7 +27,7 @@ export class LeaderQueries {
     this.#options = options
   }
 
-  /** Registers the handler that runs on the leader. */
+  /** Registers the handler that runs on the leader. It can return a promise. */
   handle (name: string, handler: Handler): void {
     this.#handlers.set(name, handler)
   }
@@ -66,12 +66,12 @@ export class LeaderQueries {
   }
 
   /** Handles a query from a peer. */
-  respond (body: Buffer): Buffer {
+  async respond (body: Buffer): Promise<Buffer> {
     const { name, query } = JSON.parse(body.toString()) as { name: string, query?: unknown }
     const nodeHandler = this.#nodeHandlers.get(name)
     if (nodeHandler !== undefined) return Buffer.from(JSON.stringify({ result: nodeHandler(query) }))
     try {
-      return Buffer.from(JSON.stringify({ result: this.#run(name, query) }))
+      return Buffer.from(JSON.stringify({ result: await this.#run(name, query) }))
     } catch (error) {
       if (!(error instanceof Problem)) throw error
       return Buffer.from(JSON.stringify({ problem: { code: error.code, params: error.params } }))

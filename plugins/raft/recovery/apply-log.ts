@@ -18,11 +18,18 @@ export async function applyLog (
 ): Promise<void> {
   for await (const entries of log.entries(first, last)) {
     const { index, term } = database.applied
-    await database.apply(entries.map(({ type, data }, at) => ({
+    await database.apply(entries.map(({ type, data, term: ownTerm }, at) => ({
       index: index + 1 + at,
       term,
-      command: type === entryTypes.command && data.length > 0 ? convert(decodeCommand(data)) : null,
+      command: type === entryTypes.command && data.length > 0
+        ? convert(inTerm(decodeCommand(data), ownTerm, term))
+        : null,
     })))
     onApplied(entries.length)
   }
+}
+
+/** Moves a command to an entry with another term. An expiry command has an effect only if it had one before. */
+function inTerm (command: Command, from: number, to: number): Command {
+  return command.kind === 'expiry' ? { ...command, term: command.term === from ? to : to + 1 } : command
 }

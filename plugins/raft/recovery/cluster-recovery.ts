@@ -4,7 +4,7 @@ import { Database } from '../../../storage/database/database.ts'
 import { makeDirectory, syncDirectory, writeDurably } from '../../../storage/engine/directory.ts'
 import { openRocksStore } from '../../../storage/engine/rocksdb.ts'
 import type { Store } from '../../../storage/rows/store.ts'
-import { firstPosition, newClusterId, startNewCluster, type NewCluster } from '../../../storage/database/new-cluster.ts'
+import { firstPosition, newClusterId, restartLeases, startNewCluster, type NewCluster } from '../../../storage/database/new-cluster.ts'
 import { takeOver, type TakenOver, type TakeOverOptions } from '../../../storage/database/take-over.ts'
 import { metaKeys } from '../../../storage/rows/keys.ts'
 import { decodeLostRanges, decodePosition } from '../../../storage/rows/meta.ts'
@@ -129,6 +129,7 @@ export class ClusterRecovery {
       convert: (command) => renumber(command, restored, revision), onApplied,
     })
     await this.#database.flush()
+    await restartLeases(this.#store)
     const taken = await takeOver(this.#store, options, now)
     await createRaftState(this.#dataDir, this.#database.applied)
     await rm(marker)

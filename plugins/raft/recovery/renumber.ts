@@ -23,6 +23,11 @@ export function renumber (command: Command, last: number, start: number): Comman
       return { ...command, firstRevision: moved(command.firstRevision) }
     case 'trim-tenants':
       return { ...command, revisions: command.revisions.map(moved) }
+    case 'expiry':
+      return {
+        ...command,
+        keys: command.keys.map((key) => ({ ...key, tenant: moved(key.tenant), collection: moved(key.collection) })),
+      }
     default:
       return command
   }

@@ -15,6 +15,7 @@ import { Applier, type AppliedOutcome } from './applier.ts'
 import { CatchUpMonitor } from './catch-up-monitor.ts'
 import { configurationOf } from './configuration-row.ts'
 import { Driver } from './driver.ts'
+import { ExpiryClock, type LeaderTime } from './expiry-clock.ts'
 import { IndexTimes } from './index-times.ts'
 import { LogCompactor } from './log-compactor.ts'
 import { CoreLogStorage } from './log-storage.ts'
@@ -74,11 +75,14 @@ export class Replica {
   readonly #catchUp: CatchUpMonitor
   readonly #coalescer: MessageCoalescer
   readonly #writes: WriteQueue
+  readonly #expiryClock: ExpiryClock
   readonly #listeners = new Set<() => void>()
   /** The end of the log that is on the disk of this node. */
   readonly #durable = new IndexTimes()
   readonly #committed = new IndexTimes()
   #softState: SoftState = { leader: null, role: 'follower' }
+  /** The term in which this node last became the leader. */
+  #leaderTerm = 0
   #configuration: Configuration
   /** The highest commit index that a leader has reported to this node. */
   #leaderCommit = 0
@@ -96,9 +100,11 @@ export class Replica {
     const wake = (): void => this.#scheduleTurn()
     const wakeIfNeeded = (): void => { if (this.#core.hasReady || this.#coalescer.hasPending) this.#scheduleTurn() }
     this.#coalescer = new MessageCoalescer(options.send)
+    this.#expiryClock = new ExpiryClock(database, () => performance.now())
     this.#writes = new WriteQueue({
       idempotencySeconds: options.idempotencySeconds,
       timestamp: () => options.clock.timestamp,
+      expiryClock: () => this.leaderTime?.clock ?? null,
       propose: (data, onResult, onAppended) => this.#proposeEntry(data, onResult, onAppended),
       wake,
     })
@@ -191,7 +197,10 @@ export class Replica {
       softState: (state) => {
         this.#softState = state
         // The log of a new leader can be shorter than its log before the election.
-        if (state.role === 'leader') this.#durable.reset()
+        if (state.role === 'leader') {
+          this.#durable.reset()
+          this.#leaderTerm = this.#core.status.term
+        }
         options.onSoftState?.(state)
         this.#notifyListeners()
       },
@@ -218,6 +227,11 @@ export class Replica {
   /** True if this node is the only voter. Such a node acknowledges a write only after applying it. */
   get isSoleLeader (): boolean {
     return this.isLeader && this.#isOnlyVoter
+  }
+
+  /** The expiry clock. Null unless this node is the leader and has applied all entries of earlier terms. */
+  get leaderTime (): LeaderTime | null {
+    return this.isLeader ? this.#expiryClock.read(this.#leaderTerm) : null
   }
 
   /** The newest configuration that this node has applied. */
@@ -441,6 +455,7 @@ export class Replica {
   }
 
   #notifyListeners (): void {
+    this.#expiryClock.observe()
     for (const listener of this.#listeners) listener()
   }
 

@@ -1,4 +1,5 @@
 import { addTimestamp, encodeOwnCommand } from '../../../model/command.ts'
+import { needsExpiryClock } from '../../../model/expiry.ts'
 import type { Command, Operation, Outcome, WriteCommand, WriteProposal } from '../../../model/types.ts'
 import type { ProposalResult, WaitFor } from '../proposals/proposal-result.ts'
 import type { WriteTimer } from '../proposals/write-timer.ts'
@@ -19,6 +20,8 @@ export interface WriteQueueOptions {
   idempotencySeconds: number
   /** The time for new commands, in milliseconds since 1970. */
   timestamp: () => number
+  /** Null if this node cannot read the expiry clock yet. */
+  expiryClock: () => number | null
   propose: (data: Buffer, onResult: (result: EntryResult) => void, onAppended: () => void) => void
   /** Schedules a call of `proposeIfDue`. */
   wake: () => void
@@ -94,8 +97,18 @@ export class WriteQueue {
         write.onResult({ result: 'expired', now: timestamp })
         continue
       }
+      const command = addTimestamp(proposal, timestamp, timestamp + idempotencySeconds * 1000)
+      if (needsExpiryClock(proposal)) {
+        const expiryClock = this.#options.expiryClock()
+        // The router then tries again.
+        if (expiryClock === null) {
+          write.onResult({ result: 'not-leader' })
+          continue
+        }
+        command.expiryClock = expiryClock
+      }
       group.push(write)
-      commands.push(addTimestamp(proposal, timestamp, timestamp + idempotencySeconds * 1000))
+      commands.push(command)
       bytes += sizeOf(proposal.compare) + sizeOf(proposal.then) + sizeOf(proposal.else ?? [])
       if (bytes < entryBytesMax) continue
       this.#propose(group, commands, timestamp)

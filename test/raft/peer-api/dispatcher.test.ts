@@ -16,7 +16,7 @@ function build (more: Partial<PeerDispatcherOptions>): { dispatcher: PeerDispatc
     appliedIndex: () => 7,
     router: { answer: async () => ({ result: 'not-leader' }) },
     admission: { answer: async (body) => body, reachability: { answer: async (body) => body } },
-    queries: { respond: (body) => body },
+    queries: { respond: async (body) => body },
     fetched: { receive: async () => null },
     transport: { request: async () => Buffer.alloc(0) },
     log: pino({ level: 'silent' }),

@@ -25,6 +25,7 @@ function build (): Built {
   const proposed: Proposed[] = []
   const queue = new WriteQueue({
     idempotencySeconds: 60,
+    expiryClock: () => 1,
     timestamp: () => now,
     wake: () => { setImmediate(() => queue.proposeIfDue()) },
     propose: (data, onResult, onAppended) => { proposed.push({ data, onResult, onAppended }) },

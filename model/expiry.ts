@@ -1,0 +1,25 @@
+import type { Operation, WriteProposal } from './types.ts'
+
+/** Limits of keys that expire, and of leases. See docs/concepts/expiry.md. */
+
+export const keyTtlSecondsMax = 365 * 86_400
+export const leaseTtlSecondsMax = 86_400
+export const leaseDescriptionCharactersMax = 200
+export const leaseIdPattern = /^[0-9a-f]{16}$/
+
+/*
+ * The state machine checks the following limits, so a change needs a new cluster version. One write deletes the keys
+ * of a lease, and each node has all leases and the names of their keys in memory.
+ */
+export const leaseKeysMax = 1000
+export const leasesMax = 100_000
+export const leasedKeysMax = 250_000
+
+/** Returns true if the leader must add its expiry clock to a write. */
+export function needsExpiryClock ({ then, else: otherwise }: WriteProposal): boolean {
+  return then.some(hasTtl) || otherwise?.some(hasTtl) === true
+}
+
+function hasTtl ({ ttlSeconds }: Operation): boolean {
+  return ttlSeconds !== undefined
+}

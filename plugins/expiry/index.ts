@@ -1,0 +1,87 @@
+import { setTimeout as sleep } from 'node:timers/promises'
+import type { FastifyInstance } from 'fastify'
+import fp from 'fastify-plugin'
+import { Problem } from '../../model/problem.ts'
+import { Expirer } from './expirer.ts'
+import { expiryMetrics } from './metrics.ts'
+
+declare module 'fastify' {
+  interface FastifyInstance {
+    /** Asks the leader, which has the timers of the leases. Both methods throw the problem NO_LEADER. */
+    leaseTimers: {
+      /** See `Expirer.renew`. */
+      renew: (id: string, holder: string | undefined) => Promise<number>
+      /** See `Expirer.timesLeft`. */
+      timesLeft: (ids: string[]) => Promise<number[]>
+    }
+  }
+}
+
+/** Interval at which the leader looks for keys and leases that have expired. */
+const tickMs = 20
+
+const retryMs = 50
+
+/** Pause after an error, so that a full disk does not cause a busy loop. */
+const failurePauseMs = 500
+
+/** Runs the `Expirer`, and connects the other nodes to the one on the leader. */
+async function expiry (app: FastifyInstance): Promise<void> {
+  const { config, database, raft } = app
+  const metrics = expiryMetrics(app.metrics.registry, database)
+  const expirer = new Expirer({
+    database,
+    leaderTime: () => raft.leaderTime,
+    propose: (proposal) => raft.propose(proposal),
+    readBarrier: () => raft.readBarrier(),
+    onExpired: metrics.onExpired,
+  })
+  let loggedError: string | null = null
+  let pausedUntil = 0
+  const timer = setInterval(() => {
+    if (performance.now() < pausedUntil) return
+    expirer.tick().catch((error: Error) => {
+      if (error instanceof Problem && ['NO_LEADER', 'DRAINING'].includes(error.code)) return
+      pausedUntil = performance.now() + failurePauseMs
+      if (error.message !== loggedError) app.log.warn({ err: error }, 'deletion of expired keys failed, retrying')
+      loggedError = error.message
+    })
+  }, tickMs).unref()
+  app.addHook('onClose', async () => clearInterval(timer))
+
+  raft.leaderQueries.handle('lease-renew', (query) => {
+    const { id, holder } = query as { id: string, holder?: string }
+    return expirer.renew(id, holder)
+  })
+  raft.leaderQueries.handle('lease-times', (ids) => expirer.timesLeft(ids as string[]))
+
+  /** Waits for a leader, like a write. A leader that is silent for an election timeout has probably been replaced. */
+  async function ask (name: string, query: unknown): Promise<unknown> {
+    const deadline = performance.now() + config.leaderWaitSeconds * 1000
+    for (;;) {
+      try {
+        return await raft.leaderQueries.ask(name, query, database.settings.electionMs)
+      } catch (error) {
+        const canRetry = error instanceof Problem && ['NO_LEADER', 'DRAINING'].includes(error.code)
+        if (!canRetry || performance.now() > deadline) throw error
+      }
+      await sleep(retryMs)
+    }
+  }
+
+  app.decorate('leaseTimers', {
+    async renew (id, holder) {
+      if (!database.leases.byId.has(id)) {
+        await raft.readBarrier()
+        // The leader may run a release without leases.
+        if (!database.leases.byId.has(id)) throw new Problem('LEASE_NOT_FOUND', { lease: id })
+      }
+      const ttlSeconds = await ask('lease-renew', { id, holder }) as number
+      metrics.onRenewed()
+      return ttlSeconds
+    },
+    timesLeft: async (ids) => ids.length === 0 ? [] : await ask('lease-times', ids) as number[],
+  })
+}
+
+export default fp(expiry, { name: 'expiry', fastify: '5.x', dependencies: ['storage', 'raft', 'metrics'] })

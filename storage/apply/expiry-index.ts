@@ -1,0 +1,57 @@
+import { leasedKeysMax, leaseKeysMax } from '../../model/expiry.ts'
+import { Problem } from '../../model/problem.ts'
+import type { Expiry, KeyIds, Operation } from '../../model/types.ts'
+import { expiryIndexKey } from '../rows/expiry.ts'
+import type { KeyState } from '../rows/value.ts'
+import type { Staging } from './staging.ts'
+
+const emptyValue = Buffer.alloc(0)
+
+/**
+ * Returns the expiry that a put gives to its key, or undefined for a permanent key.
+ *
+ * @throws Problem LEASE_NOT_FOUND, LEASE_LIMIT_REACHED
+ */
+export function expiryAfter (
+  { position, leases }: Staging, put: Operation, before: KeyState, author: string | undefined
+): Expiry | undefined {
+  const { ttlSeconds, lease, keepsExpiry, restoredExpiry } = put
+  if (restoredExpiry !== undefined) return restoredExpiry
+  if (keepsExpiry === true) return before.expiry
+  if (ttlSeconds !== undefined) {
+    const ttlMs = ttlSeconds * 1000
+    return { ttlSeconds, expiresAt: position.timestamp + ttlMs, deadline: position.expiryClock + ttlMs }
+  }
+  if (lease === undefined) return undefined
+  const found = leases.byId.get(lease)
+  if (found === undefined || found.holder !== author) throw new Problem('LEASE_NOT_FOUND', { lease })
+  const previous = before.expiry !== undefined && 'lease' in before.expiry ? before.expiry.lease : null
+  if (previous !== lease && leases.keyCountOf(lease) >= leaseKeysMax) {
+    throw new Problem('LEASE_LIMIT_REACHED', { kind: 'keys in one lease', limit: leaseKeysMax })
+  }
+  if (previous === null && leases.keyCount >= leasedKeysMax) {
+    throw new Problem('LEASE_LIMIT_REACHED', { kind: 'keys in all leases', limit: leasedKeysMax })
+  }
+  return { lease }
+}
+
+/** Lists a key under its deadline or its lease. */
+export function addToIndex (staging: Staging, ids: KeyIds, expiry: Expiry): void {
+  const { leases, expiryNews } = staging
+  staging.put('catalog', expiryIndexKey(expiry, ids), emptyValue)
+  if ('lease' in expiry) {
+    // The name can be a slice that keeps a whole request in memory.
+    const key = Buffer.from(ids.key).toString()
+    leases.attach({ lease: expiry.lease, tenant: ids.tenant, collection: ids.collection, key })
+    staging.onRollback(() => leases.detach(ids))
+  } else {
+    expiryNews.deadline = Math.min(expiryNews.deadline, expiry.deadline)
+  }
+}
+
+export function removeFromIndex (staging: Staging, ids: KeyIds, expiry: Expiry): void {
+  staging.delete('catalog', expiryIndexKey(expiry, ids))
+  if (!('lease' in expiry)) return
+  const leased = staging.leases.detach(ids)
+  staging.onRollback(() => staging.leases.attach(leased))
+}

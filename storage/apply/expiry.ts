@@ -1,0 +1,102 @@
+import { leasesMax } from '../../model/expiry.ts'
+import { timestampText } from '../../model/json/raw-json.ts'
+import { Problem } from '../../model/problem.ts'
+import type {
+  ExpiringKey, ExpiryCommand, KeyIds, LeaseGrantCommand, LeaseRevokeCommand, Operation, OperationResult,
+} from '../../model/types.ts'
+import { collectionNames } from '../rows/catalog.ts'
+import { expiryIndexKey } from '../rows/expiry.ts'
+import { metaKeys } from '../rows/keys.ts'
+import { encodeLease, leaseRowKey, type Lease, type Leases } from '../rows/leases.ts'
+import type { Staging } from './staging.ts'
+import { Writer } from './write.ts'
+
+export type LeaseOrExpiryCommand = ExpiryCommand | LeaseGrantCommand | LeaseRevokeCommand
+
+/**
+ * Returns the deletions if the command revokes a lease.
+ *
+ * @throws Problem LEASE_NOT_FOUND, LEASE_LIMIT_REACHED, NO_LEADER
+ * @throws MissingRows if rows must be loaded first
+ */
+export function executeExpiry (staging: Staging, command: LeaseOrExpiryCommand): OperationResult[] {
+  const { leases, position } = staging
+  if (command.kind === 'lease-revoke') {
+    if (!leases.byId.has(command.id)) throw new Problem('LEASE_NOT_FOUND', { lease: command.id })
+    return endLease(staging, command.id, {}, command.author)
+  }
+  if (command.kind === 'lease-grant') {
+    if (leases.byId.size >= leasesMax) throw new Problem('LEASE_LIMIT_REACHED', { kind: 'leases', limit: leasesMax })
+    const { lease } = command
+    if (!leases.byId.has(lease.id)) setLease(staging, lease.id, { ...lease, term: position.term })
+    return []
+  }
+  // A later leader may have renewed the leases, and has its own expiry clock.
+  if (command.term !== position.term) throw new Problem('NO_LEADER', { reason: 'the leader has changed' })
+  for (const id of command.renewed) {
+    const lease = leases.byId.get(id)
+    if (lease !== undefined) setLease(staging, id, { ...lease, term: position.term })
+  }
+  for (const id of command.ended) if (leases.byId.has(id)) endLease(staging, id, { expired: true })
+  expireKeys(staging, command.keys)
+  // A rollback does not restore the results of these steps, so they come last.
+  position.expiryClock = Math.max(position.expiryClock, command.clock)
+  recordTermStart(staging)
+  return []
+}
+
+/** Returns the keys that a command reads. */
+export function neededKeys (leases: Leases, command: ExpiryCommand | LeaseRevokeCommand): KeyIds[] {
+  if (command.kind === 'lease-revoke') return leases.keysOf(command.id)
+  return [...command.keys, ...command.ended.flatMap((id) => leases.keysOf(id))]
+}
+
+/** Each deletion is a write of its own. */
+function expireKeys (staging: Staging, keys: readonly ExpiringKey[]): void {
+  const writer = new Writer(staging, timestampText(staging.position.timestamp), undefined, 0)
+  const namesOf = collectionNames(staging.catalog)
+  for (const due of keys) {
+    const names = namesOf(due)
+    if (names === null) {
+      staging.delete('catalog', expiryIndexKey(due, due))
+      continue
+    }
+    const { expiry } = staging.keyState(due)
+    // The key may have been written or deleted since the leader has read its deadline.
+    const isDue = expiry !== undefined && 'deadline' in expiry && expiry.deadline === due.deadline
+    if (isDue) writer.execute({ type: 'delete', tenant: names.tenant, collection: names.collection, key: due.key, expired: true })
+  }
+}
+
+/** Deletes a lease and, in one write, its keys. */
+function endLease (staging: Staging, lease: string, notes: Pick<Operation, 'expired'>, author?: string): OperationResult[] {
+  const { catalog, leases, position } = staging
+  const keys = leases.keysOf(lease)
+  const writer = new Writer(staging, timestampText(position.timestamp), author, position.revision + keys.length)
+  const namesOf = collectionNames(catalog)
+  for (const ids of keys) writer.execute({ type: 'delete', ...namesOf(ids)!, key: ids.key, lease, ...notes })
+  setLease(staging, lease, undefined)
+  return writer.written
+}
+
+/** @param lease undefined deletes the lease */
+function setLease (staging: Staging, id: string, lease: Lease | undefined): void {
+  const { byId } = staging.leases
+  const set = (to: Lease | undefined): unknown => to === undefined ? byId.delete(id) : byId.set(id, to)
+  const before = byId.get(id)
+  set(lease)
+  staging.onRollback(() => set(before))
+  staging.expiryNews.leases.push(id)
+  if (lease === undefined) staging.delete('catalog', leaseRowKey(id))
+  else staging.put('catalog', leaseRowKey(id), encodeLease(lease))
+}
+
+/** A lease that is no longer renewed keeps its start through all later elections, so it ends (docs/decisions/0116). */
+function recordTermStart (staging: Staging): void {
+  const { leases, position: { term, expiryClock: clock } } = staging
+  if (leases.termStarts.at(-1)?.term === term) return
+  const needed = new Set<unknown>()
+  for (const lease of leases.byId.values()) needed.add(leases.startAfter(lease.term))
+  leases.termStarts = [...leases.termStarts.filter((start) => needed.has(start)), { term, clock }]
+  staging.put('meta', metaKeys.termStarts, Buffer.from(JSON.stringify(leases.termStarts)))
+}
