@@ -15,9 +15,12 @@ import { SignInAgain } from './sso/sign-in-again.tsx'
 
 const AccessPage = lazy(async () => (await import('./pages/access.tsx')).AccessPage)
 const ComparePage = lazy(async () => (await import('./pages/compare.tsx')).ComparePage)
+const LeasesPage = lazy(async () => (await import('./pages/leases.tsx')).LeasesPage)
 const OperationsPage = lazy(async () => (await import('./pages/operations.tsx')).OperationsPage)
 
-const pages = { '': 'Overview', data: 'Data', compare: 'Compare', changes: 'Changes', access: 'Access', operations: 'Operations' }
+const pages = {
+  '': 'Overview', data: 'Data', compare: 'Compare', changes: 'Changes', leases: 'Leases', access: 'Access', operations: 'Operations',
+}
 
 interface Session {
   caller?: Caller
@@ -99,7 +102,7 @@ export function App () {
 const signInLink = link(['sign-in'])
 
 function isOffered (page: string, { admin, write }: Caller): boolean {
-  return admin || (page === 'access' ? write.length > 0 : page !== 'operations')
+  return admin || (page === 'access' || page === 'leases' ? write.length > 0 : page !== 'operations')
 }
 
 function Page ({ route: { path: [name, ...rest], query } }: { route: Route }) {
@@ -109,6 +112,7 @@ function Page ({ route: { path: [name, ...rest], query } }: { route: Route }) {
   if (name === 'search') return <SearchPage key={String(query)} query={query} />
   if (name === 'changes' && rest[0] !== undefined) return <ChangePage key={rest[0]} revision={rest[0]} />
   if (name === 'access') return <AccessPage part={rest[0]} />
+  if (name === 'leases') return <LeasesPage after={query.get('after')} />
   if (name === 'operations') return <OperationsPage />
   if (name === 'changes') return <ChangesPage key={String(query)} query={query} />
   return <Notice kind='warning'>This page does not exist. Select a page in the menu.</Notice>

@@ -13,6 +13,10 @@ export interface Change {
   writeEnd?: number
   /** The tenant from which a promotion has copied the value, and the revision at which it was read */
   promotedFrom?: { tenant: string, revision: number }
+  ttlSeconds?: number
+  lease?: string
+  /** True if an expiry has caused the change */
+  expired?: boolean
   /** Undefined if the change has no value, for example after a deletion. */
   data?: string
 }

@@ -1,8 +1,9 @@
 import { importBytesMax, importChangesMax } from '../model/import-limits.ts'
 import { ApiError, call } from './api.ts'
 import { bytesText, numberText } from './format.ts'
-import { readAllKeys, type Place } from './keys.ts'
+import { readAllKeys, type Place, type StoredKey } from './keys.ts'
 import { OutdatedPlanError, type PlannedChange } from './parts/change-plan.tsx'
+import { isTemporary } from './parts/expiry.tsx'
 
 export interface ImportedChange extends PlannedChange {
   key: string
@@ -18,7 +19,8 @@ export interface ImportedChange extends PlannedChange {
  */
 export async function planImport (place: Place, values: Map<string, string>): Promise<ImportedChange[]> {
   const current = new Map((await readAllKeys(place)).map((stored) => [stored.key, stored]))
-  return [...values].filter(([key, data]) => current.get(key)?.data !== data).map(([key, data]) => (
+  const isStored = (data: string, stored?: StoredKey): boolean => stored?.data === data && !isTemporary(stored)
+  return [...values].filter(([key, data]) => !isStored(data, current.get(key))).map(([key, data]) => (
     { type: 'put', ...place, key, ifRevision: current.get(key)?.revision ?? 0, before: current.get(key)?.data, data }))
 }
 

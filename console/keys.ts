@@ -14,6 +14,9 @@ export interface StoredKey {
   from?: string
   /** With `inherit=true`: the tenant whose shared value this one hides */
   overrides?: string
+  /** The key is not deleted before this time. */
+  expiresAt?: string
+  lease?: string
   /** JSON text */
   data: string
 }

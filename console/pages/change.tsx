@@ -6,6 +6,7 @@ import { timeText } from '../format.ts'
 import { membersOf, partsOf } from '../json-parts.ts'
 import { useLoaded } from '../load.ts'
 import { DiffView } from '../parts/diff-view.tsx'
+import { ExpiryNote } from '../parts/expiry.tsx'
 import { Failure } from '../parts/notice.tsx'
 import { Revert } from '../parts/revert.tsx'
 import { ValueView } from '../parts/value-view.tsx'
@@ -24,7 +25,7 @@ export function ChangePage ({ revision }: { revision: string }) {
       <p class='path'><a href={link(['changes'])}>Changes</a></p>
       <h1>Revision {revision}</h1>
       <dl class='facts'>
-        <dt>Change</dt><dd><span class={`badge ${type.split('-').at(-1)}`}>{type}</span> {update}</dd>
+        <dt>Change</dt><dd><span class={`badge ${type.split('-').at(-1)}`}>{type}</span> {update}<ExpiryNote change={change} /></dd>
         <dt>Place</dt>
         <dd>
           {key === undefined && update === undefined

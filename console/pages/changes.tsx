@@ -2,6 +2,7 @@ import { useState } from 'preact/hooks'
 import { listedMax, useChangeList, type ChangeList, type Selection } from '../change-list.ts'
 import { placeOf, type Change } from '../change.ts'
 import { countText, numberText, timeText } from '../format.ts'
+import { ExpiryNote } from '../parts/expiry.tsx'
 import { Failure } from '../parts/notice.tsx'
 import { VirtualList } from '../parts/virtual-list.tsx'
 import { link } from '../route.ts'
@@ -90,7 +91,7 @@ function ChangeRow ({ change }: { change: Change }) {
   return (
     <a class='change' href={link(['changes', String(revision)])}>
       <span class='line'>
-        <span class='change-place'><span class={`badge ${type.split('-').at(-1)}`}>{type}</span> {placeOf(change)}{promotedFrom !== undefined && <span class='source'> promoted from {promotedFrom.tenant}</span>}</span>
+        <span class='change-place'><span class={`badge ${type.split('-').at(-1)}`}>{type}</span> {placeOf(change)}{promotedFrom !== undefined && <span class='source'> promoted from {promotedFrom.tenant}</span>}<ExpiryNote change={change} /></span>
         <span class='change-revision'>{revision}</span>
       </span>
       <span class='line muted'>

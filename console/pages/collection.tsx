@@ -5,6 +5,7 @@ import { timeText } from '../format.ts'
 import { toMarkers } from '../invisible.ts'
 import { readKeys, type StoredKey } from '../keys.ts'
 import { useLoaded, usePages } from '../load.ts'
+import { Expiry } from '../parts/expiry.tsx'
 import { Export } from '../parts/export.tsx'
 import { Import } from '../parts/import.tsx'
 import { NameForm } from '../parts/name-form.tsx'
@@ -82,6 +83,7 @@ export function CollectionPage ({ tenant, collection }: { tenant: string, collec
             <a class={`row ${sourceOf(tenant, origin)}`} href={link(['data', tenant, collection, key])} title={toMarkers(key)}>
               <span class='name'>{key}</span>
               <code class='excerpt'>{data}</code>
+              <Expiry value={origin} />
               <Source tenant={tenant} value={origin} />
               <span class='row-revision wide'>{revision}</span>
               <time class='wide' dateTime={timestamp}>{timeText(timestamp)}</time>

@@ -6,6 +6,7 @@ import { usePages } from '../load.ts'
 import type { Written } from '../written.ts'
 import { Details } from './details.tsx'
 import { DiffView } from './diff-view.tsx'
+import { ExpiryNote } from './expiry.tsx'
 import { Failure } from './notice.tsx'
 import { Revert } from './revert.tsx'
 
@@ -65,13 +66,15 @@ export function KeyHistory ({ tenant, collection, name, mayWrite, revision: curr
   )
 }
 
-function Summary ({ change: { revision, timestamp, type, author, message, promotedFrom } }: { change: Change }) {
+function Summary ({ change }: { change: Change }) {
+  const { revision, timestamp, type, author, message, promotedFrom } = change
   return (
     <>
       <span class='line'>
         <span>
           {message ?? (type === 'delete' ? 'Deleted' : 'Changed')}
           {promotedFrom !== undefined && <span class='source'> promoted from {promotedFrom.tenant}</span>}
+          <ExpiryNote change={change} />
         </span>
         <span class='change-revision'>{revision}</span>
       </span>

@@ -1,6 +1,6 @@
 import type { ComponentChildren } from 'preact'
 import { useState } from 'preact/hooks'
-import { ApiError, call, url, type CallOptions } from '../api.ts'
+import { ApiError, call, url } from '../api.ts'
 import { canRead, canWrite, useCaller } from '../caller.ts'
 import { takeFocus } from '../focus.ts'
 import { timeText } from '../format.ts'
@@ -11,6 +11,7 @@ import { link } from '../route.ts'
 import { checkValue } from '../violations.ts'
 import type { Written } from '../written.ts'
 import { DiffView } from './diff-view.tsx'
+import { Expiry, isTemporary, LifetimeChoice, type Lifetime } from './expiry.tsx'
 import { Failure, Notice } from './notice.tsx'
 import { Reach, readReach, reachText } from './reach.tsx'
 import { sourceOf } from './source.tsx'
@@ -38,25 +39,38 @@ export function KeyValue ({ tenant, collection, name, title, onWritten, actions,
   const [isRejected, setRejected] = useState(false)
   const [isResetting, setResetting] = useState(false)
   const [message, setMessage] = useState('')
+  const [chosenLifetime, setLifetime] = useState<Lifetime>()
   const [writeError, setWriteError] = useState<Error>()
   if (current === undefined) return <Failure error={error} />
 
+  const replaced = isRejected ? current : edited ?? null
+  const replacesOwn = replaced !== null && sourceOf(tenant, replaced) !== 'inherited'
+  const offersSame = replacesOwn && isTemporary(replaced)
+  const lifetime = chosenLifetime !== undefined && chosenLifetime !== 'same' ? chosenLifetime : offersSame ? 'same' : 'never'
+
+  const save = (json: string, headers: Record<string, string>): Promise<Response> => {
+    const note = message === '' ? {} : { message }
+    // Only a patch keeps the time or the lease of a key.
+    if (lifetime === 'same') {
+      return callInCollection(place, `${url`keys/${name}`}?${new URLSearchParams(note)}`, {
+        method: 'PATCH', headers: { ...headers, 'content-type': 'application/json-patch+json' }, body: `[{"op":"replace","path":"","value":${json}}]`,
+      })
+    }
+    const fields = JSON.stringify({ ...note, ...lifetime !== 'never' && { ttlSeconds: Number(lifetime) } }).slice(1)
+    return callInCollection(place, url`keys/${name}`, { method: 'PUT', headers, body: `{"data":${json}${fields === '}' ? '' : ','}${fields}` })
+  }
   /** @param verb describes the write after it has succeeded */
   const write = async (verb: string, base: StoredKey | null, json?: string): Promise<void> => {
-    const options: CallOptions = {
-      method: json === undefined ? 'DELETE' : 'PUT',
-      headers: base === null ? { 'if-none-match': '*' } : { 'if-match': `"${base.revision}"` },
-      ...json !== undefined && { body: `{"data":${json}${message === '' ? '' : `,"message":${JSON.stringify(message)}`}}` },
-    }
+    const headers = base === null ? { 'if-none-match': '*' } : { 'if-match': `"${base.revision}"` }
     try {
       const response = await (json === undefined
-        ? call(url`tenants/${tenant}/collections/${collection}/keys/${name}`, options)
-        : callInCollection(place, url`keys/${name}`, options))
+        ? call(url`tenants/${tenant}/collections/${collection}/keys/${name}`, { method: 'DELETE', headers })
+        : save(json, headers))
       const { revision } = await response.json() as { revision: number }
       close()
       onWritten({ text: `${verb} ${name} in ${tenant}`, ...place, name, previous: revision - 1, revision })
     } catch (reason) {
-      const isConflict = reason instanceof ApiError && reason.code === 'PRECONDITION_FAILED'
+      const isConflict = reason instanceof ApiError && (reason.code === 'PRECONDITION_FAILED' || reason.code === 'KEY_NOT_FOUND')
       if (isConflict && json !== undefined) setRejected(true)
       setWriteError(isConflict && json !== undefined ? undefined : reason as Error)
       // Another request would open the sign-in page and discard the text.
@@ -66,6 +80,7 @@ export function KeyValue ({ tenant, collection, name, title, onWritten, actions,
   }
   const close = (): void => {
     setMessage('')
+    setLifetime(undefined)
     setEdited(undefined)
     setRejected(false)
     setResetting(false)
@@ -76,7 +91,6 @@ export function KeyValue ({ tenant, collection, name, title, onWritten, actions,
     if (confirm(toMarkers([`Delete ${name}?`, ...reach].join(' ')))) await write('Deleted', current)
   }
   const isEditing = edited !== undefined
-  const replaced = isRejected ? current : edited ?? null
   const source = current === null ? null : sourceOf(tenant, current)
   const showsReset = isResetting && source === 'overridden'
   const isIdle = !isEditing && !showsReset
@@ -105,6 +119,8 @@ export function KeyValue ({ tenant, collection, name, title, onWritten, actions,
           check={(json, signal) => checkValue(place, name, json, signal)}
         >
           <Reach {...place} keys={[name]} />
+          <LifetimeChoice value={lifetime} offersSame={offersSame} onChange={setLifetime} />
+          {replacesOwn && !offersSame && lifetime !== 'never' && <p class='hint muted'>The expiry deletes the key. The current value does not return.</p>}
           <input
             aria-label='Message' placeholder='Message (optional)' value={message}
             onInput={({ currentTarget }) => setMessage(currentTarget.value)}
@@ -133,6 +149,7 @@ function Facts ({ tenant, collection, value }: Place & { value: StoredKey }) {
           {canRead(caller, ancestor) ? <a href={link(['data', ancestor, collection, value.key])}>{ancestor}</a> : ancestor}
         </span>
       )}
+      <Expiry value={value} hasLink />
     </p>
   )
 }

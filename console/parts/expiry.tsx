@@ -1,0 +1,62 @@
+import { useEffect, useState } from 'preact/hooks'
+import type { Change } from '../change.ts'
+import { ageText, timeText } from '../format.ts'
+import type { StoredKey } from '../keys.ts'
+import { link } from '../route.ts'
+
+type Ending = Pick<StoredKey, 'expiresAt' | 'lease'>
+
+export function isTemporary ({ expiresAt, lease }: Ending): boolean {
+  return expiresAt !== undefined || lease !== undefined
+}
+
+/** Says when a value ends. Shows nothing for a permanent value. */
+export function Expiry ({ value: { expiresAt, lease }, hasLink = false }: { value: Ending, hasLink?: boolean }) {
+  if (expiresAt !== undefined) return <Countdown until={expiresAt} />
+  if (lease === undefined) return null
+  return <span class='source expiry'>ends with {hasLink ? <a href={link(['leases'])}>lease {lease}</a> : 'a lease'}</span>
+}
+
+function Countdown ({ until }: { until: string }) {
+  const [now, setNow] = useState(Date.now)
+  useEffect(() => {
+    const timer = setInterval(() => setNow(Date.now()), 1000)
+    return () => clearInterval(timer)
+  }, [])
+  const seconds = (Date.parse(until) - now) / 1000
+  return <time class='source expiry' dateTime={until} title={timeText(until)}>{seconds > 0 ? `expires in ${ageText(seconds)}` : 'time is over'}</time>
+}
+
+/** Marks an expiry, the end of a lease, and the put of a temporary value. */
+export function ExpiryNote ({ change: { type, ttlSeconds, lease, expired } }: { change: Change }) {
+  const text = expired === true
+    ? `${lease === undefined ? '' : 'lease '}expired`
+    : lease !== undefined
+      ? type === 'delete' ? 'lease revoked' : 'with a lease'
+      : ttlSeconds === undefined ? undefined : `for ${ageText(ttlSeconds)}`
+  return text === undefined ? null : <span class='source expiry'> {text}</span>
+}
+
+/** Seconds until a saved value expires. `same` keeps the time or the lease of the replaced value. */
+export type Lifetime = 'never' | 'same' | `${number}`
+
+const lifetimes = { 300: '5 minutes', 1800: '30 minutes', 3600: '1 hour', 28800: '8 hours', 86400: '1 day', 604800: '7 days' }
+
+interface ChoiceProps {
+  value: Lifetime
+  offersSame: boolean
+  onChange: (value: Lifetime) => void
+}
+
+export function LifetimeChoice ({ value, offersSame, onChange }: ChoiceProps) {
+  return (
+    <label class='choice'>
+      Expires
+      <select value={value} onChange={({ currentTarget }) => onChange(currentTarget.value as Lifetime)}>
+        {offersSame && <option value='same'>As before</option>}
+        <option value='never'>Never</option>
+        {Object.entries(lifetimes).map(([seconds, text]) => <option key={seconds} value={seconds}>In {text}</option>)}
+      </select>
+    </label>
+  )
+}
