@@ -71,6 +71,7 @@ add('Data', 'watch', 'Print new changes, or run a script for each change', () =>
 add('Data', 'tenants', 'List, create, rename and delete tenants', () => import('./cli/data/tenants.ts'))
 add('Data', 'collections', 'List, create, share and delete collections', () => import('./cli/data/collections.ts'))
 add('Data', 'schema', 'Show, set and remove the JSON Schemas of a collection', () => import('./cli/schema/schema.ts'))
+add('Data', 'leases', 'List, grant, renew and revoke leases', () => import('./cli/data/leases.ts'))
 add('Data', 'du', 'Show the size of tenants and collections', () => import('./cli/data/du.ts'))
 add('Delivery', 'sync', 'Keep files equal to a collection', () => import('./cli/delivery/sync.ts'))
 add('Delivery', 'run', 'Run a program with a collection as its environment', () => import('./cli/delivery/run.ts'))

@@ -1,6 +1,7 @@
 import { stdout } from 'node:process'
 import { Option, type Command } from 'commander'
 import { ExplainedError } from '../../../model/explained-error.ts'
+import { isTemporary } from '../data/expiry.ts'
 import { FaultList } from '../transfer/fault-list.ts'
 import { extensions, formatOf, printWarning } from '../transfer/files/format.ts'
 import type { Target } from '../transfer/files/read-files.ts'
@@ -52,7 +53,7 @@ async function run (
   const send = inheriting(await openStreamCall(url), own ?? isTopLevel(tenant))
   const { body } = await send('GET', `/snapshot?${new URLSearchParams({ tenant, ...at })}`)
   const warnings = new FaultList()
-  let [count, inherited] = [0, 0]
+  let [count, inherited, temporary] = [0, 0, 0]
   try {
     await withProgress({ label: 'exporting', unit: 'keys', total: null }, async (update) => {
       async function * values (): AsyncGenerator<Value> {
@@ -65,6 +66,7 @@ async function run (
           exists = true
           if (item.value === undefined) continue
           if (item.value.from !== undefined) inherited++
+          if (isTemporary(item.value)) temporary++
           yield item.value
           update(++count)
         }
@@ -79,5 +81,6 @@ async function run (
   if (inherited > 0) {
     printWarning(`${inherited} of the keys ${inherited === 1 ? 'is' : 'are'} inherited. An import would turn them into overrides. To leave them out, add --own`)
   }
+  if (temporary > 0) printWarning(`${temporary} of the keys ${temporary === 1 ? 'expires' : 'expire'}. An import would make them permanent`)
   if (!isStandardOutput(path)) stdout.write(`Saved ${count.toLocaleString('en-GB')} keys in ${path}.\n`)
 }

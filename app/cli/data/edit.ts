@@ -14,7 +14,9 @@ import type { Target } from '../transfer/files/read-files.ts'
 import { inheritedFrom, readEffective } from '../transfer/inheritance.ts'
 import { collectionArgument, messageOption, tagOption } from '../arguments.ts'
 import { addNodeOptions, openStreamCall, RejectedError } from '../call.ts'
+import { isTemporary } from './expiry.ts'
 import { putValue, type WriteOptions } from './key-writes.ts'
+import { patchValue } from './patch.ts'
 import { keyWords, shellWord, textToJson } from './value-input.ts'
 
 /** A value in a temporary file. */
@@ -30,7 +32,7 @@ interface Draft {
 export default function edit (command: Command): void {
   addNodeOptions(command)
     .description('Opens a value in the editor that VISUAL or EDITOR names, and writes the result if no one else has changed the key. ' +
-      'Opens a JSON string as text. An edited inherited value becomes an override. If the write fails, your version stays in a file.')
+      'Opens a JSON string as text. An edited inherited value becomes an override. A key keeps its time or lease. If the write fails, your version stays in a file.')
     .addArgument(collectionArgument())
     .argument('<key>', 'Name of the key')
     .addOption(tagOption())
@@ -52,8 +54,11 @@ async function run (target: Target, key: string, options: WriteOptions): Promise
   const draft = await createDraft(directory, key, stored.data.bytes)
   try {
     await editAndSave(draft, async (data) => {
-      await putValue(target, key, data, { ...options, ifRevision: stored.revision })
       const from = inheritedFrom(stored)
+      const conditional = { ...options, ifRevision: stored.revision }
+      // Only a patch keeps the time or the lease of a key.
+      if (from !== undefined || !isTemporary(stored)) await putValue(target, key, data, conditional)
+      else await patchValue(target, key, 'application/json-patch+json', `[{"op":"replace","path":"","value":${data.toString()}}]`, conditional)
       if (from !== undefined) stderr.write(`changewell: ${target.tenant} now overrides the whole value. Changes in ${from} no longer reach it.\n`)
     })
   } catch (error) {

@@ -1,4 +1,4 @@
-import { stdout } from 'node:process'
+import { stderr, stdout } from 'node:process'
 import { Option, type Command } from 'commander'
 import { textOfValue } from '../../../model/json/text-value.ts'
 import { ExplainedError } from '../../../model/explained-error.ts'
@@ -9,6 +9,7 @@ import { collectionArgument } from '../arguments.ts'
 import { addNodeOptions, openStreamCall } from '../call.ts'
 import { momentOption, type Moment } from '../moment.ts'
 import { keyPath } from '../paths.ts'
+import { endText, isTemporary } from './expiry.ts'
 
 interface Options {
   url: string
@@ -29,7 +30,7 @@ export default function get (command: Command): void {
       .choices(['linearizable', 'local']))
     .addOption(new Option('--raw', 'Print a text value byte for byte, without quotes, escapes or an added line end').conflicts('json'))
     .addOption(ownOption())
-    .option('--json', 'Also print the revision and the time of the last change, and the source of an inherited or overriding value')
+    .option('--json', 'Also print the revision and the time of the last change, the expiry, and the source of an inherited or overriding value')
     .action(run)
     .addHelpText('after', `
 Examples:
@@ -48,6 +49,7 @@ async function run (target: Target, key: string, { url, at, consistency, json, r
     if (error instanceof ExplainedError) error.message = error.message.replace('consistency=local', '--consistency local')
     throw error
   })
+  if (stdout.isTTY && !json && at === undefined && isTemporary(answer)) stderr.write(`This value expires ${endText(answer)}.\n`)
   const value = json ? Buffer.from(toJsonText((await originFilter(send, target.tenant))(answer))) : answer.data.bytes
   if (!raw) return void stdout.write(Buffer.concat([value, Buffer.from('\n')]))
   const text = textOfValue(value)

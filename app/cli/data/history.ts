@@ -14,6 +14,7 @@ import { startOf, valueChanges } from '../terminal/value-differences.ts'
 import { integerOption, placeArgument } from '../arguments.ts'
 import { addNodeOptions, openStreamCall, RejectedError, type StreamCall } from '../call.ts'
 import { keyPath } from '../paths.ts'
+import { expiryNote, withNote, type Expiry } from './expiry.ts'
 import { describePromotion } from './listed-changes.ts'
 import { printLog } from './log.ts'
 import { keyWords } from './value-input.ts'
@@ -24,7 +25,7 @@ interface Options {
   json?: true
 }
 
-interface Change {
+interface Change extends Expiry {
   revision: number
   timestamp: string
   type: string
@@ -81,7 +82,8 @@ async function printKeyHistory (target: Target, key: string, { url, limit, json 
   }
   const described = listed.map((change, index) => describe(change, changes[index + 1]))
   const rows = listed.map((change, index) => (
-    [String(change.revision), timeText(change.timestamp), change.author ?? '', messageOf(change), described[index]!.cell]))
+    [String(change.revision), timeText(change.timestamp), change.author ?? '', messageOf(change),
+      withNote(described[index]!.cell, expiryNote(change, change.data === undefined))]))
   printRows(['REVISION', 'TIME', 'AUTHOR', 'MESSAGE', 'CHANGE'], rows, described.map(({ details = '' }) => details))
 }
 

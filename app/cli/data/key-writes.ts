@@ -1,23 +1,31 @@
 import { stdout } from 'node:process'
 import { json as jsonOf } from 'node:stream/consumers'
 import { Option } from 'commander'
+import { ExplainedError } from '../../../model/explained-error.ts'
 import { RawJson } from '../../../model/json/raw-json.ts'
 import { assertCanWait, waitForConsumers, type WaitOptions } from '../delivery/wait.ts'
 import { explainOldNode } from '../failures/old-node.ts'
 import { printRevision } from '../terminal/print-revision.ts'
+import { timeText } from '../terminal/time.ts'
 import { renderChange, type Change } from '../transfer/changes.ts'
+import { printWarning } from '../transfer/files/format.ts'
 import type { Target } from '../transfer/files/read-files.ts'
 import { findEffective, inheritedFrom, type EffectiveValue } from '../transfer/inheritance.ts'
 import { toJsonText } from '../transfer/raw-json.ts'
 import { describeReach, readReach, withReach } from '../transfer/reach.ts'
-import { openStreamCall } from '../call.ts'
+import { openStreamCall, RejectedError } from '../call.ts'
 import { keyPath } from '../paths.ts'
+import { isTemporary } from './expiry.ts'
 import { describeChange, type ListedChange } from './listed-changes.ts'
+import { keyWords } from './value-input.ts'
 
 /* The writes of put, patch, edit and rm, and their dry runs. */
 
 export interface WriteOptions extends WaitOptions {
   ifRevision?: number
+  /** In seconds. */
+  ttl?: number | undefined
+  lease?: string | undefined
   tag?: string[]
   message?: string
   dryRun?: true
@@ -30,20 +38,37 @@ export function dryRunOption (): Option {
 
 /** Writes JSON text to a key, and prints the revision. */
 export async function putValue (target: Target, key: string, data: Buffer, options: WriteOptions): Promise<void> {
-  const { url, ifRevision, tag, message, dryRun } = options
-  if (dryRun) return await previewChanges([{ type: 'put', ...target, key, ...ifRevision !== undefined && { ifRevision }, data }], options)
-  const notes = JSON.stringify({ tags: tag, message }).slice(1)
+  const { url, ifRevision, ttl: ttlSeconds, lease, tag, message, dryRun } = options
+  await warnAboutPermanentValue(target, key, options)
+  if (dryRun) return await previewChanges([{ type: 'put', ...target, key, ...ifRevision !== undefined && { ifRevision }, ttlSeconds, lease, data }], options)
+  const notes = JSON.stringify({ tags: tag, message, ttlSeconds, lease }).slice(1)
   const send = await openStreamCall(url)
   const headers = { 'content-type': 'application/json', ...conditionOf(ifRevision) }
   await assertCanWait(options, target.tenant)
   const { body } = await send('PUT', keyPath(target, key), headers, `{"data":${data.toString()}${notes === '}' ? '' : ','}${notes}`)
+    .catch(explainUnknownExpiry)
   await finishWrite(target, await jsonOf(body), options)
+}
+
+/** People can expect that the replaced value returns after the expiry. */
+export async function warnAboutPermanentValue (target: Target, key: string, { url, ttl }: WriteOptions): Promise<void> {
+  if (ttl === undefined) return
+  const current = await findEffective(await openStreamCall(url), target, key)
+  if (current === null || isTemporary(current) || inheritedFrom(current) !== undefined) return
+  printWarning(`this replaces a permanent value, which does not return when the key expires. To restore it, run: changewell revert ${keyWords(target, key)} --at ${current.revision}`)
+}
+
+/** A node of an earlier release does not know the fields. */
+export function explainUnknownExpiry (error: unknown): never {
+  if (!(error instanceof RejectedError) || !/^\/?(ttlSeconds|lease)$/.test(error.problem.field ?? '') || !error.message.includes('is not a known')) throw error
+  throw new ExplainedError('the node runs a release without keys that expire. Nothing was written. Upgrade all members, then retry.')
 }
 
 /** Prints the response to the write of one key, and waits for the consumers if the options ask for it. */
 export async function finishWrite (target: Target, response: unknown, options: WriteOptions): Promise<void> {
-  const { revision } = response as { revision: number }
+  const { revision, expiresAt } = response as { revision: number, expiresAt?: string }
   printRevision(response, options.json)
+  if (expiresAt !== undefined && stdout.isTTY && !options.json) stdout.write(`expires at ${timeText(expiresAt)}\n`)
   await waitForConsumers(options, { ...target, previous: revision - 1, revision })
 }
 

@@ -8,9 +8,10 @@ import { describeDifference, describeValues } from '../terminal/difference.ts'
 import { inLine } from '../terminal/guard.ts'
 import { nameOf } from '../transfer/item.ts'
 import type { PlaceName } from '../transfer/place.ts'
+import { expiryNote, withNote, type Expiry } from './expiry.ts'
 
 /** A change in the response to a revert or a promotion, or in the history of a tenant. */
-export interface ListedChange {
+export interface ListedChange extends Expiry {
   type: string
   tenant: string
   collection?: string
@@ -52,7 +53,7 @@ function elementsOf (array: Buffer): Buffer[] {
 /** @param comparesLines see `describeDifference` */
 export function describeChange (change: ListedChange, comparesLines?: boolean): string {
   const { type, tenant, collection, key, before, data, inheritedFrom, inherited } = change
-  const name = nameOf(tenant, collection, key)
+  const name = withNote(nameOf(tenant, collection, key), expiryNote(change, type === 'delete'))
   if (type.endsWith('-create')) return describeDifference({ name: `${name}/`, type: 'added' })
   if (type.endsWith('-delete')) return describeDifference({ name: `${name}/`, type: 'removed' })
   if (type === 'tenant-rename') return `~ ${(JSON.parse(data!.bytes.toString()) as { previous: string }).previous}/ → ${name}/\n`

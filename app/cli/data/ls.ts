@@ -10,6 +10,7 @@ import { collectionArgument } from '../arguments.ts'
 import { addNodeOptions, openStreamCall } from '../call.ts'
 import { momentOption, type Moment } from '../moment.ts'
 import { collectionPath } from '../paths.ts'
+import { endText, isTemporary, type Expiry } from './expiry.ts'
 
 interface Options {
   url: string
@@ -19,7 +20,7 @@ interface Options {
   json?: true
 }
 
-interface Key extends Origin {
+interface Key extends Origin, Expiry {
   key: string
   revision: number
   timestamp: string
@@ -28,7 +29,7 @@ interface Key extends Origin {
 
 export default function ls (command: Command): void {
   addNodeOptions(command)
-    .description('Lists the own and the inherited keys of a collection. A terminal also shows the values and their sources. Otherwise, each line contains only one key.')
+    .description('Lists the own and the inherited keys of a collection. A terminal also shows the values, their sources and when they expire. Otherwise, each line contains only one key.')
     .addArgument(collectionArgument())
     .option('--prefix <text>', 'List only keys that start with this text', '')
     .addOption(momentOption('--at <time>', 'List the keys and values at an earlier revision or time'))
@@ -55,8 +56,10 @@ async function run (target: Target, { url, prefix, at, own, json }: Options): Pr
     stdout.write(`{"keys":[${keys.map(toJsonText).join()}]}\n`)
   } else if (stdout.isTTY) {
     const hasSources = keys.some(({ from }) => from !== undefined)
-    printRows(['KEY', 'REVISION', 'CHANGED', ...hasSources ? ['SOURCE'] : [], 'VALUE'], keys.map((value) => [
+    const hasEnds = keys.some(isTemporary)
+    printRows(['KEY', 'REVISION', 'CHANGED', ...hasEnds ? ['EXPIRES'] : [], ...hasSources ? ['SOURCE'] : [], 'VALUE'], keys.map((value) => [
       value.key, String(value.revision), timeText(value.timestamp),
+      ...hasEnds ? [at === undefined || value.expiresAt === undefined ? endText(value) : timeText(value.expiresAt)] : [],
       ...hasSources ? [sourceOf(value)] : [], value.data!.bytes.toString(),
     ]))
   } else {

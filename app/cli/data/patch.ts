@@ -9,7 +9,8 @@ import { inheriting, readEffective } from '../transfer/inheritance.ts'
 import { collectionArgument, integerOption, messageOption, tagOption } from '../arguments.ts'
 import { addNodeOptions, openStreamCall, RejectedError } from '../call.ts'
 import { keyPath } from '../paths.ts'
-import { dryRunOption, finishWrite, putValue, type WriteOptions } from './key-writes.ts'
+import { ttlOption } from './expiry.ts'
+import { dryRunOption, finishWrite, putValue, warnAboutPermanentValue, type WriteOptions } from './key-writes.ts'
 import { readJson } from './value-input.ts'
 
 /** The media type for the first character of a patch. */
@@ -24,6 +25,7 @@ export default function patch (command: Command): void {
     .argument('[patch]', 'Patch as JSON, or - for standard input')
     .option('-f, --file <file>', 'Read the patch from this JSON or YAML file')
     .addOption(integerOption('--if-revision <revision>', 1, Number.MAX_SAFE_INTEGER, 'Write only if the key is still at this revision'))
+    .addOption(ttlOption('Delete the whole key after this time, such as 30m. Otherwise, the key keeps its time or lease.'))
     .addOption(tagOption())
     .addOption(messageOption())
     .addOption(dryRunOption())
@@ -39,20 +41,28 @@ Examples:
 async function run (
   target: Target, key: string, argument: string | undefined, options: WriteOptions & { file?: string }, command: Command
 ): Promise<void> {
-  const { url, file, ifRevision, tag = [], message } = options
+  const { url, file } = options
   if (argument === undefined && file === undefined) command.error('missing patch. Add it as JSON, or use --file.')
   if (argument !== undefined && file !== undefined) command.error('set either a patch or --file')
   const text = (await readJson({ argument, file }, 'patch')).toString()
   const type = types[text[0]!]
   if (type === undefined) throw new ExplainedError('the patch must be an object or a list. To replace the whole value, run: changewell put', 2)
+  if (!options.dryRun) return await patchValue(target, key, type, text, options)
+  const stored = await readEffective(await openStreamCall(url), target, key)
+  await putValue(target, key, await applyPatch(type, text, stored.data.bytes), { ifRevision: stored.revision, ...options })
+}
+
+/** Sends a patch, and prints the revision. */
+export async function patchValue (
+  target: Target, key: string, type: PatchType, text: string, options: WriteOptions
+): Promise<void> {
+  const { url, ifRevision, ttl, tag = [], message } = options
   const query = new URLSearchParams(tag.map((each): [string, string] => ['tag', each]))
   if (message !== undefined) query.set('message', message)
+  if (ttl !== undefined) query.set('ttlSeconds', String(ttl))
   const headers = { 'content-type': type, ...(ifRevision === undefined ? {} : { 'if-match': `"${ifRevision}"` }) }
   const send = await openStreamCall(url)
-  if (options.dryRun) {
-    const { data, revision } = await readEffective(send, target, key)
-    return await putValue(target, key, await applyPatch(type, text, data.bytes), { ifRevision: revision, ...options })
-  }
+  await warnAboutPermanentValue(target, key, options)
   await assertCanWait(options, target.tenant)
   const { body } = await inheriting(send)('PATCH', `${keyPath(target, key)}?${query}`, headers, text).catch((error: unknown) => {
     if (!(error instanceof RejectedError) || error.code !== 'METHOD_NOT_ALLOWED') throw error

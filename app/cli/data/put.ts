@@ -1,10 +1,11 @@
 import { existsSync } from 'node:fs'
-import type { Command } from 'commander'
+import { Option, type Command } from 'commander'
 import { addWaitOptions } from '../delivery/wait.ts'
 import { printWarning } from '../transfer/files/format.ts'
 import type { Target } from '../transfer/files/read-files.ts'
 import { collectionArgument, integerOption, messageOption, tagOption } from '../arguments.ts'
 import { addNodeOptions } from '../call.ts'
+import { ttlOption } from './expiry.ts'
 import { dryRunOption, putValue, type WriteOptions } from './key-writes.ts'
 import { readJson, readText } from './value-input.ts'
 
@@ -19,6 +20,8 @@ export default function put (command: Command): void {
     .option('--text', 'Store the value or the file as a text, byte for byte')
     .addOption(integerOption('--if-revision <revision>', 0, Number.MAX_SAFE_INTEGER,
       'Write only if the key is still at this revision. 0 writes only if the key does not exist.'))
+    .addOption(ttlOption('Delete the key after this time, such as 30m. A later put without a time makes the key permanent.'))
+    .addOption(new Option('--lease <id>', 'Delete the key when this lease ends').conflicts('ttl'))
     .addOption(tagOption())
     .addOption(messageOption())
     .addOption(dryRunOption())
@@ -30,6 +33,7 @@ Examples:
   changewell put acme/web/config greeting --text hello --tag release
   changewell put acme/web/config nginx.conf --text -f nginx.conf
   changewell put acme/web/config http -f http.yaml --if-revision 6 -m 'Fix the timeout'
+  changewell put acme/web/config logLevel '"debug"' --ttl 30m
   changewell put acme/config http '{"timeoutMs":300}' --dry-run
   jq .http settings.json | changewell put acme/web/config http -`)
 }

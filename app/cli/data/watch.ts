@@ -10,6 +10,7 @@ import { readPosition, savePosition } from '../transfer/position-file.ts'
 import { runUntilSuccess } from '../transfer/run-script.ts'
 import { placeArgument } from '../arguments.ts'
 import { addNodeOptions, RejectedError } from '../call.ts'
+import { expiryNote, type Expiry } from './expiry.ts'
 
 interface Options {
   url: string
@@ -70,8 +71,9 @@ async function run (name: string, { url, exec, position: path, inherit, own, jso
 
 /** Returns a line such as `2026-12-16 18:23:03.120  put  acme/web/config/http  {"timeoutMs":250}`. */
 function describe (change: Buffer): string {
-  const { timestamp, type, tenant = '', collection, key, from } = JSON.parse(change.toString()) as Record<string, string>
-  const source = from === undefined ? [] : [`from ${from}`]
+  const fields = JSON.parse(change.toString()) as Record<string, string> & Expiry
+  const { timestamp, type, tenant = '', collection, key, from } = fields
+  const notes = [from === undefined ? undefined : `from ${from}`, expiryNote(fields, type === 'delete')].filter((note) => note !== undefined)
   const data = splitMembers(change)!.get('data')?.toString() ?? ''
-  return `${[timeText(timestamp!), type, nameOf(tenant, collection, key), data, ...source].join(stdout.isTTY ? '  ' : '\t').trimEnd()}\n`
+  return `${[timeText(timestamp!), type, nameOf(tenant, collection, key), data, ...notes].join(stdout.isTTY ? '  ' : '\t').trimEnd()}\n`
 }

@@ -38,3 +38,14 @@ export function relativeTime (time: Date, now: Date): string {
     : seconds < 3600 ? [Math.floor(seconds / 60), 'minute'] : [Math.floor(seconds / 3600), 'hour']
   return `${count} ${unit}${count === 1 ? '' : 's'} ago`
 }
+
+const units = [['d', daySeconds], ['h', 3600], ['m', 60], ['s', 1]] as const
+
+/** Formats whole seconds with the two largest units, rounded down: `30m`, `1h 29m`. */
+export function durationText (seconds: number): string {
+  const first = units.findIndex(([, size]) => size <= seconds)
+  if (first === -1) return '0s'
+  const [[unit, size], [nextUnit, nextSize] = ['', Infinity]] = units.slice(first) as [typeof units[number], typeof units[number]?]
+  const rest = Math.floor(seconds % size / nextSize)
+  return `${Math.floor(seconds / size)}${unit}${rest === 0 ? '' : ` ${rest}${nextUnit}`}`
+}

@@ -13,6 +13,7 @@ import { ExplainedError } from '../../../model/explained-error.ts'
 import { explainPathFailure } from '../failures/path-failure.ts'
 import { withProgress } from '../terminal/progress.ts'
 import type { Source } from './item.ts'
+import { withoutLeased } from './leased.ts'
 import { readDump } from './read-dump.ts'
 import { useTempDirectory } from './temp-directory.ts'
 
@@ -41,7 +42,7 @@ export async function useBackup (
     const store = await openRocksStore(join(directory, 'db')).catch(explain)
     try {
       await unpack(file, bytes, store).catch(explain)
-      await use(() => selected === null ? allValues(store) : valuesOf(store, selected))
+      await use(() => withoutLeased(selected === null ? allValues(store) : valuesOf(store, selected)))
     } finally {
       await store.close()
     }

@@ -11,6 +11,8 @@ export interface Change {
   key?: string
   /** The revision that the comparison has found, so that a newer value is not overwritten. */
   ifRevision?: number
+  ttlSeconds?: number | undefined
+  lease?: string | undefined
   data?: Buffer
 }
 
@@ -28,7 +30,7 @@ export async function * putsOf (comparison: Comparison, source: Source): AsyncGe
     const ifRevision = take(item)
     if (ifRevision === null) continue
     const { tenant, collection, value } = item
-    yield { type: 'put', tenant, collection: collection!, key: value!.key, ifRevision, data: value!.data }
+    yield { type: 'put', tenant, collection: collection!, key: value!.key, ifRevision, ttlSeconds: value!.ttlSeconds, data: value!.data }
   }
 }
 

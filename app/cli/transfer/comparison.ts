@@ -3,7 +3,7 @@ import { isDeepStrictEqual } from 'node:util'
 import type { CollectionUpdate } from '../../../model/collection-update.ts'
 import { escapeLineSeparators } from '../../../model/json/raw-json.ts'
 import { validateCollectionName, validateKey, validateTenantName } from '../../../model/names.ts'
-import type { Item } from './item.ts'
+import type { Item, Value } from './item.ts'
 
 interface Tenant {
   isMissing: boolean
@@ -73,11 +73,11 @@ export class Comparison {
     }
     collection.updates.push(...updates)
     if (value === undefined) return null
-    const { key, data } = value
+    const { key } = value
     // The maximum length is a setting of the node, so only the node can check it.
     const fault = validateKey(key, Infinity)
     if (fault !== null) return `the key ${JSON.stringify(key)} ${fault}`
-    const digest = digestOf(data)
+    const digest = digestOf(value)
     const existing = collection.keys.get(key)
     if (existing !== undefined) return existing === digest ? null : `the key ${JSON.stringify(key)} has more than one value`
     collection.keys.set(key, digest)
@@ -102,11 +102,12 @@ export class Comparison {
       collection.updates = collection.updates.filter((update) => !isDeepStrictEqual(update, found))
     }
     if (value === undefined) return false
-    const { key, data, revision = 0 } = value
+    const { key, lease, revision = 0 } = value
     const digest = collection.keys.get(key)
     if (digest === undefined) {
-      if (this.#findsRemovals) this.removals.push({ tenant, collection: name!, key, revision })
-    } else if (digest === digestOf(data)) {
+      // A key with a lease belongs to a running program.
+      if (this.#findsRemovals && lease === undefined) this.removals.push({ tenant, collection: name!, key, revision })
+    } else if (digest === digestOf(value)) {
       collection.keys.delete(key)
     } else {
       collection.keys.set(key, revision)
@@ -167,7 +168,8 @@ export function parentsOf (tenant: string): string[] {
   return parts.slice(1).map((_, index) => parts.slice(0, parts.length - 1 - index).join('/'))
 }
 
-function digestOf (data: Buffer): string {
+/** A value that expires differs from a permanent one with the same data. */
+function digestOf ({ data, ttlSeconds, lease }: Value): string {
   // Escape line separators as the cluster does. Otherwise, equal data would have different digests.
-  return hash('sha256', escapeLineSeparators(data), 'base64')
+  return hash('sha256', escapeLineSeparators(data), 'base64') + (lease ?? String(ttlSeconds ?? ''))
 }

@@ -1,15 +1,16 @@
 import type { FileHandle } from 'node:fs/promises'
-import { stderr } from 'node:process'
 import { isBackup } from '../../../storage/backup/members.ts'
 import { ExplainedError } from '../../../model/explained-error.ts'
 import { useBackup } from './backup-source.ts'
 import { encodingOf } from '../../../model/files/parse/decode-text.ts'
 import type { Source } from './item.ts'
+import { withoutLeased } from './leased.ts'
 import { isBbolt, openEtcdSnapshot } from './other-systems/etcd-snapshot.ts'
 import { readConsulJson, readEtcdJson } from './other-systems/json-exports.ts'
 import { toItems, type Pair } from './other-systems/pairs.ts'
 import { readDump } from './read-dump.ts'
 import { textChunks } from './text-chunks.ts'
+import { warnOnce } from './warn-once.ts'
 
 type Chunks = () => AsyncIterable<Buffer>
 
@@ -44,7 +45,7 @@ export async function useFileSource (
   const chunks: Chunks = () => textChunks(start, read, name)
   const isDump = /^\s*\{\s*"(dump|tenant|collection|entry)"\s*:/.test(text)
   if (isDump || isBackup(start)) {
-    if (into === undefined) return isDump ? use(() => readDump(chunks(), name)) : useBackup(file, name, null, use)
+    if (into === undefined) return isDump ? use(() => withoutLeased(readDump(chunks(), name))) : useBackup(file, name, null, use)
     throw new ExplainedError(`--into applies only to data of other systems. ${name} contains the names of its tenants.`, 2)
   }
   if (start.subarray(0, gzipMark.length).equals(gzipMark)) {
@@ -79,12 +80,4 @@ async function * reportTemporary (pairs: AsyncIterable<Pair>): AsyncGenerator<Pa
     yield pair
   }
   if (count > 0) warnOnce(`keys with a lease or a session become permanent (${count}, such as ${example}). To leave them out, add --skip-leased.`)
-}
-
-/** A source is read more than once. */
-const warnings = new Set<string>()
-
-function warnOnce (warning: string): void {
-  if (!warnings.has(warning)) stderr.write(`changewell: ${warning}\n`)
-  warnings.add(warning)
 }

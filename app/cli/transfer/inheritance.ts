@@ -17,6 +17,9 @@ export interface Origin {
 export interface EffectiveValue extends Origin {
   revision: number
   data: RawJson
+  ttlSeconds?: number
+  expiresAt?: string
+  lease?: string
 }
 
 export function ownOption (): Option {

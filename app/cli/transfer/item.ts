@@ -21,6 +21,9 @@ export interface Value {
   revision?: number
   /** The ancestor that shares the value. Undefined for an own value. */
   from?: string
+  /** Only for a value that expires. */
+  ttlSeconds?: number
+  lease?: string
 }
 
 /** Each call reads the file from the beginning. Throws ExplainedError if the content is invalid. */

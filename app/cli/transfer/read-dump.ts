@@ -117,10 +117,12 @@ function toItem ({ number, kind, content }: DumpLine, name: string): Item {
   if (kind === 'collection') {
     return { place, tenant: textOf('tenant'), collection: textOf('name'), updates: updatesOf(content, place) }
   }
-  const { data, revision, from } = fields as { data?: RawJson, revision?: number, from?: string }
+  const { data, revision, from, ttlSeconds, lease } = fields as Partial<Omit<Value, 'data'> & { data: RawJson }>
   if (data === undefined) throw new ExplainedError(`${place}: the field "data" is missing. Correct or delete the line.`)
   const value: Value = { key: textOf('key'), data: data.bytes, ...(revision === undefined ? {} : { revision }) }
   if (from !== undefined && from !== fields.tenant) value.from = from
+  if (ttlSeconds !== undefined) value.ttlSeconds = ttlSeconds
+  if (lease !== undefined) value.lease = lease
   return { place, tenant: textOf('tenant'), collection: textOf('collection'), value }
 }
 

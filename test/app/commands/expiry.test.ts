@@ -1,0 +1,69 @@
+import { readFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { test } from 'tap'
+import { durationText } from '../../../app/cli/terminal/time.ts'
+import { matches } from '../../support/matches.ts'
+import { keysPath, startNodeWithCollection } from '../../support/node.ts'
+import { tempDir } from '../../support/temp-dir.ts'
+import { commandsOf, run, start } from '../command.ts'
+import { runInTerminal } from '../terminal.ts'
+
+test('formats durations with two units, rounded down', async (t) => {
+  t.strictSame([0, 59, 1800, 5399, 86_400, 90_061].map(durationText), ['0s', '59s', '30m', '1h 29m', '1d', '1d 1h'])
+})
+
+test('keys that expire', async (t) => {
+  const node = await startNodeWithCollection(t)
+  const changewell = commandsOf(t, node)
+  const settings = { CHANGEWELL_URL: node.url }
+  const read = async (key: string, keys = keysPath) => JSON.parse((await node.get(`${keys}/${key}`)).text)
+
+  await t.test('shows the time left, and the return of the inherited value', async (t) => {
+    await changewell('collections', 'share', 'acme/settings', '--yes')
+    await node.put(`${keysPath}/level`, { data: 'info' })
+    await node.post('/tenants', { name: 'acme/web' })
+    const watch = start(t, ['watch', 'acme/web/settings'], settings)
+    await new Promise((resolve) => watch.child.stderr!.once('data', resolve))
+    matches(t, await changewell('put', 'acme/web/settings', 'level', '"debug"', '--ttl', '30m'), { code: 0, stdout: /^revision \d+\n$/, stderr: '' })
+    t.match((await runInTerminal(t, ['ls', 'acme/web/settings'], [], settings)).output, /EXPIRES +SOURCE.*\nlevel .* in 2\dm( \d+s)? +overrides acme/)
+    t.match((await runInTerminal(t, ['get', 'acme/web/settings', 'level'], [], settings)).output, /This value expires in 2\dm/)
+    await changewell('patch', 'acme/web/settings', 'level', '[]', '--ttl', '1s')
+    t.match(await watch.waitForOutput(/expired\n/), /"debug"\t.*for 30m\n.*"debug"\t.*for 1s\n.*\tput\t.*"info"\tfrom acme\texpired\n$/)
+    t.match((await changewell('history', 'acme/web/settings', 'level')).stdout, /\tdeleted \(expired\)\n.*\tsame value \(for 1s\)\n.*\t"debug" \(for 30m\)\n$/)
+    t.match((await changewell('history', 'acme/web', '--limit', '1')).stdout, '- acme/web/settings/level (expired)\n')
+  })
+
+  await t.test('warns that a permanent value does not return, and keeps the time of an edited key', async (t) => {
+    const { revision } = JSON.parse((await node.put(`${keysPath}/size`, { data: 1 })).text)
+    t.match((await changewell('put', 'acme/settings', 'size', '2', '--ttl', '1h')).stderr, `run: changewell revert acme/settings size --at ${revision}\n`)
+    const { expiresAt } = await read('size')
+    await run(t, ['edit', 'acme/settings', 'size'], { ...settings, VISUAL: 'sed -i s/2/3/' })
+    matches(t, await read('size'), { data: 3, expiresAt })
+  })
+
+  await t.test('grants, lists, renews and revokes a lease', async (t) => {
+    const id = (await changewell('leases', 'grant', '--ttl', '1h', '--description', 'web-1')).stdout.trim()
+    await changewell('put', 'acme/settings', 'here', 'true', '--lease', id)
+    t.match((await changewell('leases')).stdout, new RegExp(`^${id}\t\t[^\t]+\t1h\tweb-1\tacme/settings/here\n$`))
+    t.equal((await changewell('leases', 'show', id)).stdout, 'acme\tsettings\there\n')
+    t.equal((await changewell('leases', 'renew', id)).stdout, `renewed ${id} for 1h\n`)
+    t.equal((await changewell('leases', 'revoke', id)).stdout, `revoked ${id}, deleted 1 key\n`)
+    matches(t, await changewell('leases', 'renew', id), { code: 1, stderr: new RegExp(id) })
+  })
+
+  await t.test('copies times with a dump, and leaves keys with a lease alone', async (t) => {
+    const { id } = JSON.parse((await node.post('/leases', { ttlSeconds: 3600 })).text)
+    await node.put(`${keysPath}/lock`, { data: 1, lease: id })
+    const [dump, file] = [join(tempDir(t), 'dump.ndjson'), join(tempDir(t), 'values.json')]
+    await changewell('dump', dump)
+    writeFileSync(dump, readFileSync(dump, 'utf8').split('\n').slice(1, -2).join('\n').replaceAll('"acme', '"copy'))
+    matches(t, await changewell('load', dump), { code: 0, stderr: /keys with a lease are left out \(1, such as "copy\/settings\/lock"\)/ })
+    const copied = keysPath.replace('acme', 'copy')
+    matches(t, [await read('size', copied), await read('lock', copied)], [{ data: 3, ttlSeconds: 3600 }, { status: 404 }])
+
+    t.match((await changewell('export', 'acme/settings', '-')).stderr, '2 of the keys expire. An import would make them permanent')
+    writeFileSync(file, '{"level":"info","size":3}')
+    matches(t, await changewell('import', 'acme/settings', file, '--delete', '--yes'), { code: 0 })
+    t.strictSame([(await read('size')).expiresAt, (await read('size')).data, (await read('lock')).lease], [undefined, 3, id])
+  })
+})
