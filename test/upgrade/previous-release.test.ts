@@ -41,10 +41,13 @@ t.test('keeps the way back open while CHANGEWELL_CLUSTER_VERSION_MAX is set', { 
   t.match(stderr, `from cluster version 1 to 2 is not complete.\nNode node-1 (${node.id}) supports only version 1.`)
   const refused = await runProgram(t, program(), ['auth', 'enable', '--url', node.url])
   t.match(refused.stderr, /needs cluster version 2/)
+  const putWithTime = () => runProgram(t, program(), ['put', 't/c', 'k', '1', '--ttl', '1h', '--url', node.url])
+  t.match((await putWithTime()).stderr, /needs cluster version 2/)
   t.equal((await node.call('PUT', '/cluster/settings', { historyDays: 7 })).status, 200)
   await node.kill('SIGKILL')
 
   await restartWith(node, old)
+  t.match((await putWithTime()).stderr, /a release without keys that expire/)
   t.equal((await node.get('/tenants/t/collections/c/keys/k')).body.data, 'written by the new release')
 
   await restartWith(node, program())
