@@ -89,6 +89,7 @@ export function Promote ({ comparison, source, keys, onDone, onCancel }: Props) 
       <p class='hint muted'>
         A promotion copies the own values of {from} in one atomic write. It does not copy inherited values.
         {plan !== undefined && plan.keptCount > 0 && ` ${to} keeps ${countText(plan.keptCount, 'other key')}.`}
+        {plan !== undefined && plan.skippedCount > 0 && ` It leaves out ${countText(plan.skippedCount, 'key')} with a time or a lease.`}
       </p>
       {isEmpty && <p>Nothing would change, because {from} does not set these keys itself.</p>}
       <Failure error={error} />

@@ -32,6 +32,8 @@ export interface Plan {
   from: number
   /** Number of keys that stay although the source lacks them. Only a promotion has it. */
   keptCount: number
+  /** Number of keys that a promotion leaves out, because they expire or have a lease */
+  skippedCount: number
   /** The revisions before and after the write */
   previous: number
   revision: number

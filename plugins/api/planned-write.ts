@@ -16,6 +16,7 @@ export const plannedChange = {
   collection: Type.Optional(Type.String({ description: 'Name of the collection.' })),
   key: Type.Optional(Type.String({ description: 'Name of the key.' })),
   before: Type.Optional(Type.Any({ description: 'The value before the change. Absent if the key did not exist.' })),
+  ttlSeconds: Type.Optional(Type.Integer({ description: 'Only in a revert: the restored value expires after this time.' })),
   data: Type.Optional(data),
 }
 
@@ -35,9 +36,9 @@ export async function renderPlan (changes: PlannedOperation[]): Promise<Plan> {
     parts.push(part)
   }
   add(Buffer.from('['))
-  for (const [at, { type, tenant, collection, key, before, inherited, data: value }] of changes.entries()) {
+  for (const [at, { type, tenant, collection, key, ttlSeconds, before, inherited, data: value }] of changes.entries()) {
     if (slices.isOver) await slices.next()
-    const names = JSON.stringify({ type, tenant, collection, key, inheritedFrom: inherited?.from })
+    const names = JSON.stringify({ type, tenant, collection, key, ttlSeconds, inheritedFrom: inherited?.from })
     add(Buffer.concat([
       Buffer.from(`${at === 0 ? '' : ','}${names.slice(0, -1)}`),
       ...(inherited === undefined ? [] : [Buffer.from(',"inherited":'), inherited.data]),

@@ -39,6 +39,11 @@ const body = Type.Object({
 
 type Body = Static<typeof body>
 
+const listedKeys = Type.Array(Type.Object({
+  collection: Type.String({ description: 'Name of the collection.' }),
+  key: Type.String({ description: 'Name of the key.' }),
+}), { description: `The first ${keptListedMax} of these keys.` })
+
 const promoted = Type.Object({
   previous: Type.Integer({ minimum: 0, description: 'The revision before the promotion. To undo the promotion, revert the target to this revision.' }),
   revision: Type.Integer({ minimum: 0, description: 'The revision after the promotion. Equals `previous` if nothing was written.' }),
@@ -49,10 +54,9 @@ const promoted = Type.Object({
   }, { description: 'The origin that each change records in the history.' }),
   unchanged: Type.Integer({ minimum: 0, description: 'Number of keys that already have the value of the source.' }),
   keptCount: Type.Integer({ minimum: 0, description: 'Number of keys that only the target has, and that `delete` would delete.' }),
-  kept: Type.Array(Type.Object({
-    collection: Type.String({ description: 'Name of the collection.' }),
-    key: Type.String({ description: 'Name of the key.' }),
-  }), { description: `The first ${keptListedMax} of these keys.` }),
+  kept: listedKeys,
+  skippedCount: Type.Integer({ minimum: 0, description: 'Number of keys that stay as they are, because they expire in the source or have a lease in either tenant.' }),
+  skipped: listedKeys,
   changes: Type.Array(Type.Object({
     ...plannedChange,
     inheritedFrom: Type.Optional(Type.String({ description: 'Name of the tenant that shares the value in `inherited`.' })),
@@ -67,6 +71,8 @@ const promoted = Type.Object({
     unchanged: 12,
     keptCount: 1,
     kept: [{ collection: 'settings', key: 'legacy' }],
+    skippedCount: 0,
+    skipped: [],
     changes: [{ type: 'put', tenant: 'acme/production', collection: 'settings', key: 'checkout', before: 3, data: 5 }],
   }],
 })
@@ -82,7 +88,7 @@ async function promotions (instance: FastifyInstance): Promise<void> {
       operationId: 'promoteValues',
       summary: 'Promote values to another tenant',
       description: 'Copies the own values of a tenant, a collection or chosen keys to another tenant, in one atomic write. ' +
-        'Creates missing collections. Does not copy inherited values, child tenants, sharing or schemas. ' +
+        'Creates missing collections. Does not copy inherited values, keys that expire, child tenants, sharing or schemas. ' +
         'Requires the role `read` on both tenants, and `write` on the target. ' +
         `A promotion can have ${importChangesMax} changes, with ${importBytesMax / 1024 / 1024} MiB of old and new values. ` +
         'Send `dryRun` to see the changes first. A request with `plan` is safe to retry. ' +
@@ -101,7 +107,7 @@ async function promotions (instance: FastifyInstance): Promise<void> {
       await app.raft.readBarrier()
       const { clusterVersion } = database
       if (clusterVersion < 2) throw new Problem('CLUSTER_VERSION_TOO_LOW', { required: 2, clusterVersion })
-      const { promotedFrom, changes, compare, sourceHash, unchanged, keptCount, kept } = await readPromotion(request)
+      const { promotedFrom, changes, compare, sourceHash, ...counts } = await readPromotion(request)
       const { revision } = promotedFrom
       const rendered = await renderPlan(changes)
       const plan = `${rendered.id}.${sourceHash}`
@@ -120,7 +126,7 @@ async function promotions (instance: FastifyInstance): Promise<void> {
         if (shouldPlanAgain(error, attempt)) continue
         throw error
       }
-      const fields = { ...revisions, plan, promotedFrom, unchanged, keptCount, kept }
+      const fields = { ...revisions, plan, promotedFrom, ...counts }
       return sendJson(reply, renderWithChanges(fields, rendered))
     }
   })

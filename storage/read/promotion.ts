@@ -11,7 +11,7 @@ import { sourcesOf } from './inheritance.ts'
 import type { PlannedOperation } from './revert.ts'
 import { currentValues } from './values.ts'
 
-/** A promotion lists this many of the keys that only the target has. It counts all of them. */
+/** A promotion lists this many of the kept and of the skipped keys. It counts all of them. */
 export const keptListedMax = 1000
 
 /** Number of keys to load together. */
@@ -37,6 +37,9 @@ export interface Promotion {
   /** Keys that only the target has, and that stay. */
   kept: Array<{ collection: string, key: string }>
   keptCount: number
+  /** Keys that expire in the source, or have a lease in either tenant. */
+  skipped: Array<{ collection: string, key: string }>
+  skippedCount: number
   /** Hash of the promoted keys and values of the source, including the unchanged ones. */
   sourceHash: string
 }
@@ -96,7 +99,10 @@ function pairOf (catalog: Catalog, { from, to }: PromotionScope, collection: str
 }
 
 class Planner {
-  readonly #result: Omit<Promotion, 'sourceHash'> = { changes: [], compare: [], unchanged: 0, kept: [], keptCount: 0 }
+  readonly #result: Omit<Promotion, 'sourceHash'> = {
+    changes: [], compare: [], unchanged: 0, kept: [], keptCount: 0, skipped: [], skippedCount: 0,
+  }
+
   readonly #sourceHash = createHash('sha256')
   readonly #slices = new Slices()
   readonly #view: View
@@ -174,9 +180,13 @@ class Planner {
   /** Counts the key if it stays as it is. */
   #needsChange (collection: string, { key, source, target }: Sides): boolean {
     const result = this.#result
+    if ((source?.ttlSeconds ?? source?.lease ?? target?.lease) !== undefined) {
+      if (result.skippedCount++ < keptListedMax) result.skipped.push({ collection, key })
+      return false
+    }
     if (source !== null) {
       this.#sourceHash.update(JSON.stringify([collection, key])).update(source.data)
-      if (target === null || !target.data.equals(source.data)) return true
+      if (target === null || target.ttlSeconds !== undefined || !target.data.equals(source.data)) return true
       result.unchanged++
       return false
     }

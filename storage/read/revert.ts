@@ -49,7 +49,8 @@ export interface Revert {
 /**
  * Returns the changes that set a tenant, collection or key back to its state at a revision. Deleted tenants and
  * collections are created again. Child tenants, collections and keys that did not exist at the revision are deleted.
- * Renamed tenants keep their new names, and existing collections keep their schemas.
+ * Renamed tenants keep their new names, and existing collections keep their schemas. A restored value gets its
+ * `ttlSeconds` again, and keys with a lease stay as they are.
  *
  * @throws Problem TENANT_NOT_FOUND or COLLECTION_NOT_FOUND if the target did not exist; REVERT_TOO_LARGE
  */
@@ -249,10 +250,14 @@ class Planner {
 
   #revertKey (place: Place & { key: string }, wanted: StoredValue | null, existing: StoredValue | null): void {
     if (wanted === null && existing === null) return
-    if (wanted !== null && existing !== null && wanted.data.equals(existing.data)) return
+    // These keys belong to running programs. A restored lock would have no holder.
+    if (wanted?.lease !== undefined || existing?.lease !== undefined) return
+    const ttlSeconds = wanted?.ttlSeconds
+    if (wanted !== null && existing !== null && wanted.data.equals(existing.data) && ttlSeconds === existing.ttlSeconds) return
     this.compare.push({ ...place, revision: existing?.revision ?? 0 })
     const before = existing === null ? {} : { before: existing.data }
-    this.#push(wanted === null ? { type: 'delete', ...place, ...before } : { type: 'put', ...place, data: wanted.data, ...before })
+    if (wanted === null) this.#push({ type: 'delete', ...place, ...before })
+    else this.#push({ type: 'put', ...place, data: wanted.data, ...ttlSeconds !== undefined && { ttlSeconds }, ...before })
   }
 
   #push (change: Revert['changes'][number]): void {

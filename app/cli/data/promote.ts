@@ -35,6 +35,8 @@ interface Promotion {
   unchanged: number
   keptCount: number
   kept: Array<{ collection: string, key: string }>
+  skippedCount: number
+  skipped: Promotion['kept']
   changes: ListedChange[]
 }
 
@@ -44,7 +46,7 @@ const namesMax = 10
 export default function promote (command: Command): void {
   addWaitOptions(addNodeOptions(command))
     .description('Copies the own values of a tenant, a collection or chosen keys to another tenant, in one atomic write. ' +
-      'Creates missing collections. Does not copy inherited values, child tenants, sharing or schemas.')
+      'Creates missing collections. Does not copy inherited values, keys that expire, child tenants, sharing or schemas.')
     .argument('<source>', 'A tenant, such as acme/staging, or a collection, such as acme/staging/config')
     .argument('<target>', 'An existing tenant, such as acme/production, or its collection with the same name')
     .argument('[keys...]', 'Promote only these keys of the collection')
@@ -140,10 +142,11 @@ function explain (error: RejectedError): Error {
   }
 }
 
-function describeKept ({ kept, keptCount }: Promotion, { tenant }: Place): string {
-  if (keptCount === 0) return ''
-  const names = kept.map(({ collection, key }) => `${collection}/${key}`)
-  return `${inLine(`Only in ${tenant}, and kept without --delete: ${shortList(names, keptCount)}`)}\n`
+function describeKept ({ kept, keptCount, skipped, skippedCount }: Promotion, { tenant }: Place): string {
+  const line = (title: string, keys: Promotion['kept'], total: number): string => (
+    total === 0 ? '' : `${inLine(`${title}: ${shortList(keys.map(({ collection, key }) => `${collection}/${key}`), total)}`)}\n`)
+  return line(`Only in ${tenant}, and kept without --delete`, kept, keptCount) +
+    line('Not promoted, because they expire or have a lease', skipped, skippedCount)
 }
 
 /** Other commands include the child tenants, so the output says that they are left out. */
