@@ -253,7 +253,7 @@ class Planner {
     // These keys belong to running programs. A restored lock would have no holder.
     if (wanted?.lease !== undefined || existing?.lease !== undefined) return
     const ttlSeconds = wanted?.ttlSeconds
-    if (wanted !== null && existing !== null && wanted.data.equals(existing.data) && ttlSeconds === existing.ttlSeconds) return
+    if (existing !== null && wanted?.data.equals(existing.data) === true && ttlSeconds === existing.ttlSeconds) return
     this.compare.push({ ...place, revision: existing?.revision ?? 0 })
     const before = existing === null ? {} : { before: existing.data }
     if (wanted === null) this.#push({ type: 'delete', ...place, ...before })

@@ -20,7 +20,9 @@ test('reverts and promotions', async (t) => {
     await node.delete(`${keysPath}/released`)
     await node.put(`${keysPath}/held`, { data: 1, lease })
     matches(t, await post('/tenants/acme/revert', { revision }), { changes: [{ key: 'deleted', ttlSeconds: 600 }, { key: 'permanent' }] })
-    t.strictSame(await state(keysPath), { deleted: [1, 600], held: [1, lease], permanent: [1, undefined], same: [1, 600] })
+    t.strictSame(await state(keysPath), {
+      deleted: [1, 600], held: [1, lease], permanent: [1, undefined], same: [1, 600],
+    })
   })
 
   await t.test('a promotion copies only permanent values', async (t) => {

@@ -57,9 +57,11 @@ async function run (target: Target, { url, prefix, at, own, json }: Options): Pr
   } else if (stdout.isTTY) {
     const hasSources = keys.some(({ from }) => from !== undefined)
     const hasEnds = keys.some(isTemporary)
+    const endOf = (value: Key): string => (
+      at === undefined || value.expiresAt === undefined ? endText(value) : timeText(value.expiresAt))
     printRows(['KEY', 'REVISION', 'CHANGED', ...hasEnds ? ['EXPIRES'] : [], ...hasSources ? ['SOURCE'] : [], 'VALUE'], keys.map((value) => [
       value.key, String(value.revision), timeText(value.timestamp),
-      ...hasEnds ? [at === undefined || value.expiresAt === undefined ? endText(value) : timeText(value.expiresAt)] : [],
+      ...hasEnds ? [endOf(value)] : [],
       ...hasSources ? [sourceOf(value)] : [], value.data!.bytes.toString(),
     ]))
   } else {

@@ -49,7 +49,8 @@ async function run (
   if (type === undefined) throw new ExplainedError('the patch must be an object or a list. To replace the whole value, run: changewell put', 2)
   if (!options.dryRun) return await patchValue(target, key, type, text, options)
   const stored = await readEffective(await openStreamCall(url), target, key)
-  await putValue(target, key, await applyPatch(type, text, stored.data.bytes), { ifRevision: stored.revision, ...options })
+  const data = await applyPatch(type, text, stored.data.bytes)
+  await putValue(target, key, data, { ifRevision: stored.revision, ...options })
 }
 
 /** Sends a patch, and prints the revision. */

@@ -45,7 +45,8 @@ export async function useFileSource (
   const chunks: Chunks = () => textChunks(start, read, name)
   const isDump = /^\s*\{\s*"(dump|tenant|collection|entry)"\s*:/.test(text)
   if (isDump || isBackup(start)) {
-    if (into === undefined) return isDump ? use(() => withoutLeased(readDump(chunks(), name))) : useBackup(file, name, null, use)
+    const dump: Source = () => withoutLeased(readDump(chunks(), name))
+    if (into === undefined) return isDump ? use(dump) : useBackup(file, name, null, use)
     throw new ExplainedError(`--into applies only to data of other systems. ${name} contains the names of its tenants.`, 2)
   }
   if (start.subarray(0, gzipMark.length).equals(gzipMark)) {
