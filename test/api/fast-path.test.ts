@@ -3,6 +3,7 @@ import { Agent, Server, request as httpRequest, type IncomingMessage } from 'nod
 import { Agent as SecureAgent } from 'node:https'
 import { connect, type Socket } from 'node:net'
 import { text as readText } from 'node:stream/consumers'
+import { connect as connectTls } from 'node:tls'
 import type { FastifyBaseLogger } from 'fastify'
 import pino from 'pino'
 import { test, type Test } from 'tap'
@@ -476,6 +477,25 @@ test('ignores data after a CONNECT request, and closes the connection', async (t
   await waitFor(() => peer.destroyed, 'the node to close the connection')
   socket.destroy()
   t.equal((await node.get('/readyz')).status, 200)
+})
+
+test('uses the fast path for a request that arrives before TLS confirms the previous response', async (t) => {
+  const servers = authority('Server CA')
+  const node = await startCounting(t, new PemFolder(t).server(leaf(servers)))
+  await node.post('/tenants', { name: 'acme' })
+  await node.post('/tenants/acme/collections', { name: 'settings' })
+  const socket = connectTls({ host: '127.0.0.1', port: node.port, ca: servers.certificate })
+  t.teardown(() => { socket.destroy() })
+  const put = `PUT ${keysPath}/k HTTP/1.1\r\nhost: localhost\r\ncontent-type: application/json\r\ncontent-length: 10\r\n\r\n{"data":1}`
+  // A client in another process can be this quick.
+  node.app.server.once('request', (_request, response) => response.once('prefinish', () => socket.write(put)))
+  let received = ''
+  socket.on('data', (chunk) => { received += chunk })
+  const before = routed
+  socket.write(put)
+  await waitFor(() => received.split('"timestamp"').length === 3, 'both responses')
+  t.strictSame(received.match(/HTTP\/1\.1 \d+/g), ['HTTP/1.1 201', 'HTTP/1.1 200'])
+  t.equal(routed, before + 1)
 })
 
 test('rejects a client certificate that lost its permissions on a connection that uses the fast path', async (t) => {

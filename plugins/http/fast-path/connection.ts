@@ -83,7 +83,7 @@ export class Connection {
   #head = ''
   /** Missing bytes of the request that Node.js is receiving. */
   #missingBytes = 0
-  /** True until Node.js has sent its response. */
+  /** True until Node.js has written its response to the socket. */
   #isResponding = false
   /** The fast request that waits for its response. */
   #waiting: NonNullable<IncomingMessage['started']> & { chunk: Buffer } | null = null
@@ -106,7 +106,8 @@ export class Connection {
     if (this.#isDisabled) return
     this.#missingBytes += this.#head.length + Number(length)
     this.#isResponding = true
-    response.once('finish', () => { this.#isResponding = false })
+    // With TLS, `finish` follows in a later turn of the event loop, often after the next request.
+    response.once('prefinish', () => { this.#isResponding = false })
   }
 
   /** Makes the current request a template. */
