@@ -3,6 +3,7 @@ import Fastify, {
   LogController, type FastifyBaseLogger, type FastifyInstance, type FastifyReply, type FastifyRequest,
   type FastifyServerOptions,
 } from 'fastify'
+import { LazyLogger } from '../plugins/http/lazy-logger.ts'
 import { clientErrorHandler, connectHandler, frameworkErrors, type RawResponseHooks } from '../plugins/http/problems/index.ts'
 import { setRequestId } from '../plugins/http/trace.ts'
 import { clusterIdHeader } from '../plugins/storage/cluster-id.ts'
@@ -23,6 +24,7 @@ export function createHttpServer (
   }
   const app = Fastify({
     loggerInstance: logger,
+    childLoggerFactory: (parent, bindings, options) => new LazyLogger(parent, bindings, options),
     logController: new LogController({ disableRequestLogging: true }),
     bodyLimit: config.bodyBytesMax,
     requestTimeout,
