@@ -16,6 +16,7 @@ const suites: Record<string, () => Promise<(options: SuiteOptions) => Promise<vo
   history: async () => (await import('./suites/history.ts')).history,
   clients: async () => (await import('./suites/clients.ts')).clients,
   'etcd-grpc': async () => (await import('./suites/etcd-grpc.ts')).etcdGrpc,
+  production: async () => (await import('./suites/production.ts')).production,
   'fan-out': async () => (await import('./suites/fan-out.ts')).fanOut,
   consumers: async () => (await import('./suites/consumers.ts')).consumers,
   environments: async () => (await import('./suites/environments.ts')).environments,

@@ -14,9 +14,11 @@ export interface CallerLoad {
 export interface GoJob extends CallerLoad {
   server: 'changewell' | 'etcd'
   /** `batch` writes 100 keys atomically. `bulk` sends 16 independent writes in one request, and only to Changewell. */
-  operation: 'put' | 'batch' | 'bulk' | 'get'
+  operation: 'put' | 'batch' | 'bulk' | 'get' | 'list' | 'create' | 'mixed'
   /** If true, each write creates a key. By default, the requests use the same 10,000 keys. */
   hasNewKeys?: boolean
+  /** If true, each request to Changewell has its own `X-Request-Id`. */
+  hasRequestId?: boolean
 }
 
 /** The load client in Go, which runs in its own process and does one job at a time. */
@@ -24,9 +26,14 @@ export class GoClient {
   readonly #child: ChildProcess
   readonly #results: AsyncIterator<string>
 
-  /** @param value JSON text to write */
-  constructor (program: string, changewellPort: number, etcdPort: number, value: string) {
-    this.#child = startChild(program, [String(changewellPort), String(etcdPort), value], { stdio: ['pipe', 'pipe', 'inherit'] })
+  /**
+   * @param value JSON text to write
+   * @param certificateFolder enables mutual TLS with the files of `makeCertificates`
+   */
+  constructor (program: string, changewellPort: number, etcdPort: number, value: string, certificateFolder?: string) {
+    const args = [String(changewellPort), String(etcdPort), value]
+    if (certificateFolder !== undefined) args.push(certificateFolder)
+    this.#child = startChild(program, args, { stdio: ['pipe', 'pipe', 'inherit'] })
     this.#results = createInterface({ input: this.#child.stdout! })[Symbol.asyncIterator]()
   }
 

@@ -1,8 +1,9 @@
 // Measures etcd through its official client, and Changewell through HTTP.
 //
-//	etcd-grpc CHANGEWELL-PORT ETCD-PORT VALUE
+//	etcd-grpc CHANGEWELL-PORT ETCD-PORT VALUE [CERTIFICATE-FOLDER]
 //
-// VALUE is the JSON text to write. The program reads jobs as JSON from standard input, and prints a result for each.
+// VALUE is the JSON text to write. With a folder, both clients use mutual TLS.
+// The program reads jobs as JSON from standard input, and prints a result for each.
 package main
 
 import (
@@ -20,6 +21,7 @@ type job struct {
 	Operation     string  `json:"operation"` // "put", "batch", "bulk" or "get"
 	HasNewKeys    bool    `json:"hasNewKeys"`
 	Callers       int     `json:"callers"`
+	HasRequestID  bool    `json:"hasRequestId"`
 	WarmupSeconds float64 `json:"warmupSeconds"`
 	Seconds       float64 `json:"seconds"`
 }
@@ -33,8 +35,12 @@ type result struct {
 
 func main() {
 	port, etcdPort, value := os.Args[1], os.Args[2], os.Args[3]
+	if len(os.Args) > 4 {
+		clientTLS = loadTLS(os.Args[4])
+	}
 	servers := map[string]operations{"changewell": changewell(port, value), "etcd": etcd(etcdPort, value)}
 	for _, server := range servers {
+		server["mixed"] = mixed(server)
 		// Reads need existing keys.
 		for n := range keyCount / batchSize {
 			server["batch"](n)
@@ -46,7 +52,7 @@ func main() {
 		if jobs.Decode(&next) != nil {
 			return
 		}
-		hasNewKeys = next.HasNewKeys
+		hasNewKeys, hasRequestID = next.HasNewKeys, next.HasRequestID
 		if err := results.Encode(run(next, servers[next.Server][next.Operation])); err != nil {
 			log.Fatal(err)
 		}

@@ -25,7 +25,7 @@ const (
 type operations map[string]func(n int)
 
 func etcd(port, value string) operations {
-	client, err := clientv3.New(clientv3.Config{Endpoints: []string{"127.0.0.1:" + port}})
+	client, err := clientv3.New(clientv3.Config{Endpoints: []string{"127.0.0.1:" + port}, TLS: clientTLS})
 	check(err)
 	ctx := context.Background()
 	return operations{
@@ -48,6 +48,19 @@ func etcd(port, value string) operations {
 				log.Fatal("etcd does not have the key ", key(n))
 			}
 		},
+		"list": func(n int) {
+			response, err := client.Get(ctx, prefix(n), clientv3.WithPrefix(), clientv3.WithLimit(listSize))
+			check(err)
+			if len(response.Kvs) != listSize {
+				log.Fatal("etcd lacks keys with the prefix ", prefix(n))
+			}
+		},
+		"create": func(int) {
+			key := unusedKey()
+			isAbsent := clientv3.Compare(clientv3.CreateRevision(key), "=", 0)
+			_, err := client.Txn(ctx).If(isAbsent).Then(clientv3.OpPut(key, value)).Commit()
+			check(err)
+		},
 	}
 }
 
@@ -56,9 +69,10 @@ func changewell(port, value string) operations {
 		// Keeps all connections open between two jobs, but closes them before the server does.
 		MaxIdleConnsPerHost: 1000,
 		IdleConnTimeout:     30 * time.Second,
+		TLSClientConfig:     clientTLS,
 	}}
-	sendAs := func(contentType, method, path, body string) []byte {
-		request, err := http.NewRequest(method, "http://127.0.0.1:"+port+path, strings.NewReader(body))
+	sendAs := func(contentType, method, path, body string, headers ...string) []byte {
+		request, err := newRequest(method, port, path, body, headers)
 		check(err)
 		request.Header.Set("content-type", contentType)
 		response, err := client.Do(request)
@@ -92,6 +106,15 @@ func changewell(port, value string) operations {
 			}
 		},
 		"get": func(n int) { send("GET", keys+key(n), "") },
+		"list": func(n int) {
+			page := sendAs("application/json", "GET", fmt.Sprintf("%s?limit=%d&prefix=%s", keys[:len(keys)-1], listSize, prefix(n)), "")
+			if len(page) < listSize*len(value) {
+				log.Fatal("Changewell lacks keys with the prefix ", prefix(n))
+			}
+		},
+		"create": func(int) {
+			sendAs("application/json", "PUT", keys+unusedKey(), `{"data":`+value+`}`, "if-none-match", "*")
+		},
 	}
 }
 

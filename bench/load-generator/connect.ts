@@ -7,6 +7,8 @@ export interface Target {
   port: number
   /** CA certificate of the server (PEM). Absent for servers without TLS. */
   ca?: string
+  /** Certificate and key for `sendRequest` (PEM). */
+  client?: { cert: string, key: string }
 }
 
 /** The newest TLS session for each port. New connections resume this session, as in real clients. */

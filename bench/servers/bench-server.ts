@@ -43,10 +43,12 @@ export class ResponseError extends Error {
  *
  * @throws ResponseError when the response has an error status
  */
-export async function sendRequest ({ port, ca }: Target, method: string, path: string, body?: object): Promise<string> {
+export async function sendRequest (
+  { port, ca, client }: Target, method: string, path: string, body?: object
+): Promise<string> {
   const headers = body === undefined ? {} : { 'content-type': 'application/json' }
   const options = { host: '127.0.0.1', port, path, method, headers, agent: false as const }
-  const outgoing = ca === undefined ? requestPlain(options) : requestTls({ ...options, ca })
+  const outgoing = ca === undefined ? requestPlain(options) : requestTls({ ...options, ca, ...client })
   outgoing.end(body === undefined ? undefined : JSON.stringify(body))
   const [response] = await once(outgoing, 'response') as [IncomingMessage]
   const content = await text(response)

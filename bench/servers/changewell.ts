@@ -33,8 +33,16 @@ export async function startBuiltNode ({ dist, dataDir, nodeArgs = [], env = {} }
 const keys = '/tenants/bench/collections/values/keys'
 
 /** Starts a node and creates the tenant and the collection of the benchmark. */
-export async function startChangewell (options: NodeOptions, name = 'Changewell'): Promise<BenchServer> {
-  return createBenchServer([await startBuiltNode(options)], name)
+export async function startChangewell (
+  { mutualTls, ...options }: NodeOptions & { mutualTls?: Certificates }, name = 'Changewell'
+): Promise<BenchServer> {
+  if (mutualTls === undefined) return createBenchServer([await startBuiltNode(options)], name)
+  const { ca, caFile, client, server } = mutualTls
+  const env = {
+    CHANGEWELL_TLS_CERT: server.cert, CHANGEWELL_TLS_KEY: server.key, CHANGEWELL_CLIENT_CA: caFile, CHANGEWELL_CLIENT_AUTH: 'required',
+  }
+  const node = await startBuiltNode({ ...options, env: { ...env, ...options.env } })
+  return createBenchServer([node], name, { ca, client })
 }
 
 export interface ClusterOptions {

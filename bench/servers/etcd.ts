@@ -13,8 +13,11 @@ const installed = '/usr/bin/etcd'
  * Starts one etcd member with default settings, so every write is synced. Requests use its JSON API over HTTP. Returns
  * null when etcd is not installed.
  */
-export async function startEtcd (dataDir: string, program = installed): Promise<BenchServer | null> {
-  return await startEtcdMembers({ folder: dataDir, count: 1, program })
+export async function startEtcd (
+  dataDir: string, program = installed, mutualTls?: Certificates
+): Promise<BenchServer | null> {
+  const tls = mutualTls === undefined ? {} : { certificates: mutualTls, verifiesClients: true }
+  return await startEtcdMembers({ folder: dataDir, count: 1, program, ...tls })
 }
 
 /**
@@ -33,10 +36,12 @@ interface MemberOptions {
   program?: string
   name?: string
   certificates?: Certificates
+  /** Clients need a certificate. */
+  verifiesClients?: boolean
 }
 
 async function startEtcdMembers (
-  { folder, count, program = installed, name: title = 'etcd', certificates }: MemberOptions
+  { folder, count, program = installed, name: title = 'etcd', certificates, verifiesClients = false }: MemberOptions
 ): Promise<BenchServer | null> {
   try {
     await access(program, constants.X_OK)
@@ -60,6 +65,7 @@ async function startEtcdMembers (
       // etcd rejects writes when its database reaches this size. Long benchmarks write more than the default of 2 GiB.
       '--quota-backend-bytes', String(8 * 2 ** 30),
       ...certificates === undefined ? [] : tlsArguments(certificates),
+      ...verifiesClients ? ['--trusted-ca-file', certificates!.caFile, '--client-cert-auth'] : [],
     ])
     await waitForLine(child, /ready to serve client requests|serving (insecure )?client requests/)
     return { child, port, ...(certificates === undefined ? {} : { ca: certificates.ca }) }
@@ -88,6 +94,8 @@ function tlsArguments ({ server, peer }: Certificates): string[] {
 }
 
 async function leaderOf<Member extends Target> (members: Member[]): Promise<Member> {
+  // With mutual TLS, the JSON gateway rejects all requests, because it uses the server certificate as a client.
+  if (members.length === 1) return members[0]!
   for (;;) {
     for (const member of members) {
       const status = JSON.parse(await sendRequest(member, 'POST', '/v3/maintenance/status', {})) as {

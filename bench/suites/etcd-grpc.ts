@@ -146,7 +146,8 @@ function goClientOf (program: string, changewell: BenchServer, etcd: BenchServer
   })
 }
 
-async function compare (
+/** Measures both servers in turns, after a warm-up of `firstSeconds` for each. */
+export async function compare (
   { changewell, etcd, unit, keysEach, callers: counts = [1, 64, 256], ...section }: Comparison,
   { rounds, ...schedule }: Schedule, firstSeconds: number
 ): Promise<Section> {

@@ -49,12 +49,15 @@ t.test('counts each request from Go to Changewell and etcd', {
   await client.load({ server: 'etcd', operation: 'get', ...plan })
   for (const server of ['changewell', 'etcd'] as const) {
     // All changes of a transaction in etcd have the same revision.
-    for (const [operation, revisions] of [['put', 1], ['batch', server === 'etcd' ? 1 : 100], ['get', 0]] as const) {
+    for (const [operation, revisions] of [['put', 1], ['batch', server === 'etcd' ? 1 : 100], ['get', 0], ['list', 0], ['create', 1]] as const) {
       const before = await revisionOf[server]()
       const { responses } = await client.load({ server, operation, ...plan })
       t.ok(responses >= plan.callers)
       t.equal(await revisionOf[server](), before + responses * revisions, `${operation} in ${server}`)
     }
+    const before = await revisionOf[server]()
+    const { responses } = await client.load({ server, operation: 'mixed', hasRequestId: true, ...plan })
+    t.equal(await revisionOf[server](), before + Math.floor(responses / 10), `mixed in ${server}`)
   }
   const before = await node.revision()
   const { responses } = await client.load({ server: 'changewell', operation: 'bulk', ...plan })
