@@ -103,7 +103,7 @@ export class Database {
   #exclusive: Promise<void> | null = null
   #writing: Promise<void> = Promise.resolve()
   #writingBytes = 0
-  #changesListener: (changes: StoredChange[]) => void = () => {}
+  readonly #changesListeners: Array<(changes: StoredChange[]) => void> = []
   #expiryListener: (news: ExpiryNews) => void = () => {}
   readonly #nodesListeners: Array<() => void> = []
   readonly #accessListeners: Array<() => void> = []
@@ -260,7 +260,7 @@ export class Database {
 
   /** Called with the changes of each batch, in order, after readers can see them. */
   onChanges (listener: (changes: StoredChange[]) => void): void {
-    this.#changesListener = listener
+    this.#changesListeners.push(listener)
   }
 
   /** Called after a batch that wrote a key with a deadline, or changed a lease. */
@@ -407,7 +407,7 @@ export class Database {
     const { epoch } = this.access
     const hasNodesChanged = this.#cluster.publish()
     if (this.access.epoch !== epoch) for (const listener of this.#accessListeners) listener()
-    if (staging.changes.length > 0) this.#changesListener(staging.changes)
+    if (staging.changes.length > 0) for (const listener of this.#changesListeners) listener(staging.changes)
     const { expiryNews } = staging
     if (expiryNews.deadline < Infinity || expiryNews.leases.length > 0) this.#expiryListener(expiryNews)
     if (hasNodesChanged) for (const listener of this.#nodesListeners) listener()

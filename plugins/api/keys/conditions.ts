@@ -29,6 +29,22 @@ export const notModified = Type.Unsafe<undefined>({
   type: 'null', description: 'The key has not changed since the revision in `If-None-Match`.', headers: etag,
 })
 
+const exampleListTag = '"5d41402abc4b2a76b9719d911017c592"'
+
+export const listEtag = {
+  ETag: Type.String({ description: 'Identifies the content of the page. Send it in `If-None-Match`.', examples: [exampleListTag] }),
+}
+
+export const listConditions = Type.Object({
+  'if-none-match': Type.Optional(Type.String({
+    description: 'Returns 304 if the page still has this `ETag`.', examples: [exampleListTag],
+  })),
+})
+
+export const listNotModified = Type.Unsafe<undefined>({
+  type: 'null', description: 'The page has the `ETag` in `If-None-Match`.', headers: listEtag,
+})
+
 const entityTag = new RegExp(`^${tagPattern}$`)
 
 interface Conditions {

@@ -13,13 +13,18 @@ import {
   newMessage, newTags, problems, withHeaders, written, writtenKey,
 } from '../../http/schemas.ts'
 import { sendJson } from '../../http/send-json.ts'
-import { compareOf, isKnown, notModified, readConditions, writeConditions } from './conditions.ts'
+import { counter, gauge } from '../../metrics/collectors.ts'
+import {
+  compareOf, isKnown, listConditions, listEtag, listNotModified, notModified, readConditions, writeConditions,
+} from './conditions.ts'
 import { fastEffectiveReads, fastReads, fastWrites } from './fast-handlers.ts'
 import { keyRoute, namesInPath, readQuery, writtenKeyOf } from './key-route.ts'
+import { ListCache } from './list-cache.ts'
+import { etagOfPage, renderPage } from './list-page.ts'
 import patchRoute from './patch.ts'
 import { readKey } from './read-key.ts'
-import { readEffectiveList, readOwnList } from './read-list.ts'
-import { etagOf, etagOfKey, renderKey, renderKeys } from './render.ts'
+import { readList } from './read-list.ts'
+import { etagOf, etagOfKey, renderKey } from './render.ts'
 import textRoutes from './text.ts'
 
 const listQuery = Type.Object({
@@ -45,7 +50,11 @@ const base = '/tenants/:tenant/collections/:collection/keys'
 
 async function keys (instance: FastifyInstance): Promise<void> {
   const app = instance.withTypeProvider<TypeBoxTypeProvider>()
-  const { database, config } = app
+  const { database, config, metrics: { registry } } = app
+  const lists = new ListCache(database, config.cacheBytesMax)
+  gauge(registry, 'changewell_list_cache_bytes', 'Size of the collections that are in memory for lists', () => lists.bytes)
+  counter(registry, 'changewell_list_cache_requests_total', 'Lists of current keys, from memory (hit) or from disk (miss)', ['result'],
+    () => Object.entries(lists.counts).map(([result, count]) => [{ result }, count]))
 
   app.get(base, {
     config: { role: 'read', tenant: 'path' },
@@ -56,18 +65,23 @@ async function keys (instance: FastifyInstance): Promise<void> {
       tags: ['keys'],
       params: collectionParams(),
       querystring: listQuery,
-      response: { 200: withHeaders(list, inheritHeader), ...problems },
+      headers: listConditions,
+      response: { 200: withHeaders(list, { ...listEtag, ...inheritHeader }), 304: listNotModified, ...problems },
     },
   }, async (request, reply) => {
     const { prefix, after = null, limit, values, consistency: level } = request.query
     checkLimit(limit, config.pageChangesMax)
     if (level === 'linearizable') await app.raft.readBarrier()
-    const query = { prefix, after, limit, bytesMax: config.pageBytesMax, scanMax: config.pageScanMax }
     const revision = await pastRevisionOf(database, request.query)
     reply.header('changewell-revision', revision ?? database.revision)
-    const readList = confirmInherit(request.query, reply) ? readEffectiveList : readOwnList
-    const page = await readList(app, request, query, revision)
-    return sendJson(reply, renderKeys(page.values, page.next, values))
+    const inherits = confirmInherit(request.query, reply)
+    const page = await readList(app, lists, request, {
+      prefix, after, limit, bytesMax: config.pageBytesMax, scanMax: config.pageScanMax, inherits, revision,
+    })
+    const tag = etagOfPage(page, values)
+    reply.header('etag', tag).header('cache-control', 'no-cache')
+    if (isKnown(request.headers['if-none-match'], tag)) return reply.code(304).send(undefined)
+    return sendJson(reply, renderPage(page, values))
   })
 
   app.get(keyRoute, {

@@ -4,13 +4,29 @@ import { readPastKeys } from '../../../storage/read/past-values.ts'
 import { readKeys, type KeysPage, type KeysQuery } from '../../../storage/read/values.ts'
 import { assertReadable } from '../past-revision.ts'
 import { find, findPast, findPastSources, findSources } from './find.ts'
+import type { ListCache } from './list-cache.ts'
+import { listPageOf, type ListPage } from './list-page.ts'
 
-/**
- * Reads a page of the tenant's own keys in the collection of a request.
- *
- * @param revision null for the current state
- */
-export async function readOwnList (
+export interface ListQuery extends KeysQuery {
+  inherits: boolean
+  /** Null for the current state. */
+  revision: number | null
+}
+
+/** Reads a page of the keys in the collection of a request, from memory if possible. */
+export async function readList (
+  app: FastifyInstance, cache: ListCache, request: FastifyRequest, query: ListQuery
+): Promise<ListPage> {
+  const { inherits, revision } = query
+  const sources = revision === null ? findSources(app, request, inherits).sources : null
+  const cached = sources === null ? null : cache.page(sources, query, inherits)
+  if (cached !== null) return cached
+  const page = await (inherits ? readEffectiveList : readOwnList)(app, request, query, revision)
+  if (sources !== null) cache.countStoreReads(sources, page.values.length)
+  return listPageOf(page)
+}
+
+async function readOwnList (
   app: FastifyInstance, request: FastifyRequest, query: KeysQuery, revision: number | null
 ): Promise<KeysPage> {
   const { database } = app
@@ -22,7 +38,7 @@ export async function readOwnList (
 }
 
 /** Like `readOwnList`, but with inherited keys. */
-export async function readEffectiveList (
+async function readEffectiveList (
   app: FastifyInstance, request: FastifyRequest, query: KeysQuery, revision: number | null
 ): Promise<KeysPage> {
   const { database } = app

@@ -4,10 +4,14 @@ import type { StoredValue } from '../../../model/types.ts'
 import { expiryMembers } from '../../../storage/rows/change.ts'
 
 /** A value with the members of an `EffectiveValue`, if the request has `inherit=true`. */
-export type ShownValue = StoredValue & { from?: string | undefined, overrides?: string | undefined }
+export type ShownValue = StoredValue & Origin
+
+export interface Origin {
+  from?: string | undefined
+  overrides?: string | undefined
+}
 
 const closing = Buffer.from('}')
-const comma = Buffer.from(',')
 
 /** Returns the start of the JSON text of a key: all fields except `data`. */
 export function keyHead (value: ShownValue): string {
@@ -19,7 +23,7 @@ export function keyHead (value: ShownValue): string {
 let lastOrigin = { from: '', overrides: undefined as string | undefined, text: '', hash: 0 }
 
 /** Returns the members `from` and `overrides` as JSON text. Consecutive values often have the same origin. */
-function originOf ({ from = '', overrides }: ShownValue): { text: string, hash: number } {
+export function originOf ({ from = '', overrides }: Origin): { text: string, hash: number } {
   if (from !== lastOrigin.from || overrides !== lastOrigin.overrides) {
     const text = `,${JSON.stringify({ from, overrides }).slice(1, -1)}`
     lastOrigin = { from, overrides, text, hash: crc32c(text) }
@@ -28,19 +32,8 @@ function originOf ({ from = '', overrides }: ShownValue): { text: string, hash: 
 }
 
 /** Renders a key with its value as JSON. Copies the stored bytes of the value without parsing them. */
-export function renderKey (value: ShownValue, withData = true): Buffer {
-  const head = keyHead(value)
-  return withData ? Buffer.concat([Buffer.from(`${head},"data":`), value.data, closing]) : Buffer.from(`${head}}`)
-}
-
-export function renderKeys (values: ShownValue[], next: string | null, withData: boolean): Buffer {
-  const parts: Buffer[] = [Buffer.from('{"keys":[')]
-  values.forEach((value, at) => {
-    if (at > 0) parts.push(comma)
-    parts.push(renderKey(value, withData))
-  })
-  parts.push(Buffer.from(`],"next":${JSON.stringify(next)}}`))
-  return Buffer.concat(parts)
+export function renderKey (value: ShownValue): Buffer {
+  return Buffer.concat([Buffer.from(`${keyHead(value)},"data":`), value.data, closing])
 }
 
 /** The entity tag of a key is the revision of its value. */
