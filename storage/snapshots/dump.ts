@@ -1,9 +1,9 @@
 import { crc32c } from '@node-rs/crc32'
 import { toTenant, type Catalog, type TenantNode } from '../rows/catalog.ts'
-import { readCatalog } from '../read/catalog.ts'
+import { ChangedKeys } from '../read/changed-keys.ts'
 import { effectiveValues } from '../read/inheritance.ts'
-import { findPastTenant, undoChanges } from '../read/past-catalog.ts'
-import { pastValues } from '../read/past-values.ts'
+import { pastValues, readPastValue } from '../read/past-values.ts'
+import type { ReadableDatabase } from '../read/readable-database.ts'
 import { currentValues } from '../read/values.ts'
 import { decodeChange, expiryMembers, timestampOf } from '../rows/change.ts'
 import { changeRange, metaKeys } from '../rows/keys.ts'
@@ -12,8 +12,9 @@ import { describeCollection, effectiveCollections, sourcesOf, type Source } from
 import { escapeLineSeparators } from '../../model/json/raw-json.ts'
 import { Problem } from '../../model/problem.ts'
 import { Slices } from '../../model/slices.ts'
-import type { StoredValue } from '../../model/types.ts'
+import type { CollectionIds, StoredValue } from '../../model/types.ts'
 import { firstRow, type View } from '../rows/store.ts'
+import { readDumpCatalog } from './dump-catalog.ts'
 
 /** Version of the dump format. A release reads only its own version. */
 export const dumpVersion = 1
@@ -45,6 +46,15 @@ export interface DumpOptions {
   revision?: number | null
   /** Exports the effective values of each tenant. */
   inherits?: boolean
+  /** Limits the dump to this collection of `tenant`. */
+  collection?: string | undefined
+  /**
+   * Omits keys that were not written between this revision and that of the dump, where this saves work. Requires
+   * `tenant`. The history must contain all changes since.
+   */
+  comparedTo?: number | null
+  /** The database of the view. With it, the dump of one tenant does not read the rows of all tenants. */
+  database?: ReadableDatabase
 }
 
 /**
@@ -56,28 +66,35 @@ export interface DumpOptions {
  *
  * @throws Problem TENANT_NOT_FOUND
  */
-export async function createDump (
-  view: View, { tenant, isVisible = null, damage = [], revision: wanted = null, inherits = false }: DumpOptions = {}
-): Promise<Dump> {
+export async function createDump (view: View, options: DumpOptions = {}): Promise<Dump> {
+  const { tenant, collection, isVisible = null, damage = [], revision: wanted = null, inherits = false } = options
   try {
     const position = decodePosition(await view.get('meta', metaKeys.applied))
     const clusterId = await view.get('meta', metaKeys.clusterId)
-    const catalog = await readCatalog(view)
     // The revision can be newer than the view.
     const past = wanted === null || wanted >= position.revision ? null : wanted
     const revision = past ?? position.revision
-    const now = past === null ? catalog : catalog.copy()
-    await undoChanges(view, catalog, { from: revision + 1, until: position.revision })
-    const top = findPastTenant(now, catalog, tenant ?? '') ?? undefined
+    const descendants = collection === undefined
+    const selection = { view, newest: position.revision, database: options.database, descendants }
+    const { catalog, top } = await readDumpCatalog(selection, tenant, revision)
     // The tenant may have been renamed since the access check.
     const isHidden = top !== undefined && isVisible !== null && !isVisible(top)
     if (tenant !== undefined && (top === undefined || isHidden)) throw new Problem('TENANT_NOT_FOUND', { tenant })
+    let other: Part['other'] = null
+    if (typeof options.comparedTo === 'number') {
+      const compared = Math.min(options.comparedTo, position.revision)
+      const state = await readDumpCatalog(selection, String(top!.id), compared)
+      const changed = new ChangedKeys(view, Math.min(revision, compared), Math.max(revision, compared))
+      if (state.top !== undefined && isVisible?.(state.top) !== false) other = { ...state, top: state.top, changed }
+    }
+    const part = { catalog, top, collection, isVisible, past, revision, inherits, other }
     const header = {
       version: dumpVersion,
       clusterId: clusterId?.toString() ?? null,
       revision,
       timestamp: new Date(past === null ? position.timestamp : await timeOf(view, revision)).toISOString(),
       ...(top === undefined ? {} : { tenant: top.name }),
+      ...(collection === undefined ? {} : { collection }),
       ...(isVisible === null ? {} : { partial: true }),
       ...(inherits ? { inherit: true } : {}),
       ...(damage.length === 0 ? {} : { damage }),
@@ -90,7 +107,7 @@ export async function createDump (
       sources: inherits && top !== undefined
         ? effectiveCollections(catalog, top).flatMap(({ collection }) => sourcesOf(catalog, top, collection.name))
         : [],
-      chunks: withChecksum(view, dumpRecords(view, { catalog, top, isVisible, past, inherits }, header), start),
+      chunks: withChecksum(view, dumpRecords(view, part, header), start),
       discard: async () => { if (!isStarted) await view.release() },
     }
   } catch (error) {
@@ -102,30 +119,35 @@ export async function createDump (
 interface Part {
   catalog: Catalog
   top: TenantNode | undefined
+  collection: string | undefined
   isVisible: ((tenant: TenantNode) => boolean) | null
   /** Null for the current state. */
   past: number | null
+  revision: number
   inherits: boolean
+  /** The state at `comparedTo`. */
+  other: { catalog: Catalog, top: TenantNode, changed: ChangedKeys } | null
 }
 
-async function * dumpRecords (
-  view: View, { catalog, top, isVisible, past, inherits }: Part, header: object
-): AsyncGenerator<Buffer> {
+type DumpedValue = StoredValue & { from?: string }
+
+async function * dumpRecords (view: View, part: Part, header: object): AsyncGenerator<Buffer> {
+  const { catalog, top, collection: only, isVisible, inherits } = part
   yield line('dump', JSON.stringify(header))
-  for (const tenant of catalog.tenants(top)) {
+  for (const tenant of only === undefined ? catalog.tenants(top) : [top!]) {
     if (top === undefined && isVisible?.(tenant) === false) continue
     yield line('tenant', JSON.stringify({ ...toTenant(tenant), id: String(tenant.id) }))
     const collections = inherits
       ? effectiveCollections(catalog, tenant)
       : [...catalog.collections(tenant)].map((collection) => ({ tenant, collection }))
     for (const source of collections) {
-      const { id, name } = source.collection
-      yield line('collection', collectionText(source, tenant))
+      const { name } = source.collection
+      if (name !== (only ?? name)) continue
+      const sources = inherits ? sourcesOf(catalog, tenant, name) : [source]
+      const keys = part.other === null ? null : await changedKeysOf(part, tenant, sources)
+      yield line('collection', collectionText(source, tenant, keys !== null))
       const place = `"tenant":${JSON.stringify(tenant.name)},"collection":${JSON.stringify(name)}`
-      const ids = { tenant: tenant.id, collection: id }
-      const values: AsyncIterable<StoredValue & { from?: string }> = inherits
-        ? effectiveValues(view, sourcesOf(catalog, tenant, name), {}, past)
-        : past === null ? currentValues(view, ids) : pastValues(view, ids, past)
+      const values = keys === null ? allValues(view, part, sources) : valuesOf(view, part, sources, keys)
       for await (const value of values) {
         const { key, from, revision, timestamp, data } = value
         yield escapeLineSeparators(Buffer.concat([
@@ -139,9 +161,48 @@ async function * dumpRecords (
   }
 }
 
+function allValues (view: View, { past, inherits }: Part, sources: Source[]): AsyncIterable<DumpedValue> {
+  if (inherits) return effectiveValues(view, sources, {}, past)
+  return past === null ? currentValues(view, idsOf(sources[0]!)) : pastValues(view, idsOf(sources[0]!), past)
+}
+
+/** Returns null if any key can differ: the other state has the collection under another name, or with other sources. */
+async function changedKeysOf (
+  { top, inherits, other }: Part, tenant: TenantNode, sources: Source[]
+): Promise<string[] | null> {
+  const same = other!.catalog.tenantById(tenant.id)
+  if (same?.name.slice(other!.top.name.length) !== tenant.name.slice(top!.name.length)) return null
+  const others = sourcesOf(other!.catalog, same, sources[0]!.collection.name)
+    .filter((source) => inherits || source.tenant === same)
+  const [ids, otherIds] = [sources, others].map((list) => list.map(({ collection }) => collection.id).join())
+  return ids === otherIds ? await other!.changed.find(top!.id, sources.map(idsOf)) : null
+}
+
+/** Number of keys to read together. Values can be large. */
+const keysPerRead = 32
+
+async function * valuesOf (
+  view: View, { revision, inherits }: Part, sources: Source[], keys: string[]
+): AsyncGenerator<DumpedValue> {
+  const read = async (key: string): Promise<DumpedValue[]> => {
+    for (const source of sources) {
+      const value = await readPastValue(view, idsOf(source), key, revision)
+      if (value !== null) return [inherits ? { ...value, from: source.tenant.name } : value]
+    }
+    return []
+  }
+  for (let at = 0; at < keys.length; at += keysPerRead) {
+    yield * (await Promise.all(keys.slice(at, at + keysPerRead).map(read))).flat()
+  }
+}
+
+function idsOf ({ tenant, collection }: Source): CollectionIds {
+  return { tenant: tenant.id, collection: collection.id }
+}
+
 /** Adds the tenant's own schemas, by their patterns. */
-function collectionText (source: Source, tenant: TenantNode): string {
-  const text = JSON.stringify(describeCollection(source, tenant))
+function collectionText (source: Source, tenant: TenantNode, isChangedOnly: boolean): string {
+  const text = JSON.stringify({ ...describeCollection(source, tenant), ...isChangedOnly && { changedOnly: true } })
   const { schemas } = source.collection
   if (schemas === undefined || source.tenant !== tenant) return text
   const members = schemas.map(({ pattern, text }) => `${JSON.stringify(pattern)}:${text}`)

@@ -8,6 +8,7 @@ import type { Target } from '../transfer/files/read-files.ts'
 import { writeFiles } from '../transfer/files/write-files.ts'
 import { inheriting, isTopLevel, ownOption } from '../transfer/inheritance.ts'
 import type { Value } from '../transfer/item.ts'
+import { openSnapshot } from '../transfer/place.ts'
 import { readDump } from '../transfer/read-dump.ts'
 import { isStandardOutput } from '../transfer/standard-output.ts'
 import { addNodeOptions, openStreamCall } from '../call.ts'
@@ -51,7 +52,7 @@ async function run (
     printWarning(`--format is ignored, because the name ${path} determines the format`)
   }
   const send = inheriting(await openStreamCall(url), own ?? isTopLevel(tenant))
-  const { body } = await send('GET', `/snapshot?${new URLSearchParams({ tenant, ...at })}`)
+  const body = await openSnapshot(send, { tenant, collection }, at)
   const warnings = new FaultList()
   let [count, inherited, temporary] = [0, 0, 0]
   try {

@@ -5,12 +5,13 @@ import { ExplainedError } from '../../../model/explained-error.ts'
 import { describeDifference, type Difference } from '../terminal/difference.ts'
 import { inheriting, isTopLevel, ownOption } from '../transfer/inheritance.ts'
 import {
-  findCurrentPlace, findPastPlace, findRenamed, meaningsOf, readPlace, throwMissing, type Place, type PlaceName,
+  findCurrentPlace, findPastPlace, findRenamed, identify, meaningsOf, readPlace, throwMissing, type Place,
+  type PlaceName,
 } from '../transfer/place.ts'
 import { toJsonText } from '../transfer/raw-json.ts'
 import { jsonPatch } from '../terminal/value-differences.ts'
 import { placeArgument } from '../arguments.ts'
-import { addNodeOptions, callOf, openStreamCall, type Call, type StreamCall } from '../call.ts'
+import { addNodeOptions, callOf, openStreamCall, RejectedError, type Call, type StreamCall } from '../call.ts'
 import { momentOption, type Moment } from '../moment.ts'
 
 interface Options {
@@ -61,7 +62,8 @@ async function run (
   }
   const read = ({ place }: Side, moment: Moment | undefined): Promise<Map<string, Entry>> => (
     readEntries(place?.collection !== undefined && isTopLevel(place.tenant) ? plain : send, place, moment))
-  const differences = compare(await read(from, old), await read(to, current))
+  const differences = await compareChanged(send, [from.place, old], [to.place, current]) ??
+    compare(await read(from, old), await read(to, current))
   differences.sort((a, b) => a.name < b.name ? -1 : 1)
   if (json) stdout.write(`{"differences":[${differences.map(withPatch).map(toJsonText).join()}]}\n`)
   else for (const difference of differences) stdout.write(describeDifference(difference))
@@ -90,6 +92,33 @@ async function follow (call: Call, send: StreamCall, place: Place, moment: Momen
   return { meaning: found, place: moment === undefined ? found : await findPastPlace(send, [found], moment) }
 }
 
+type State = [place: Place | null, moment: Moment | undefined]
+
+/** Compares two states of one place, and reads only the keys that were written between them. Null if this fails. */
+async function compareChanged (
+  send: StreamCall, [from, old]: State, [to, current]: State
+): Promise<Difference[] | null> {
+  if (from === null || from.tenantId !== to?.tenantId || from.collection !== to.collection) return null
+  if (old === undefined && current === undefined) return null
+  // A name can refer to another tenant in the next request.
+  const place = { ...from, tenant: from.tenantId }
+  try {
+    const revisionAt = async (moment?: Moment): Promise<string> => (
+      String((await identify(send, place.tenant, moment)).revision))
+    const [first, second] = [await revisionAt(old), await revisionAt(current)]
+    const before = await readEntries(send, place, { revision: first, comparedTo: second })
+    const after = await readEntries(send, place, { revision: second, comparedTo: first })
+    // Different nodes can send the snapshots, and each one decides which collections it sends completely.
+    const reduced = (entries: Map<string, Entry>): string => (
+      [...entries].filter(([, { isChangedOnly }]) => isChangedOnly).map(([id]) => id).join())
+    return reduced(before) === reduced(after) ? compare(before, after) : null
+  } catch (error) {
+    // For example, the node runs an earlier release, or the tenant is deleted and the caller cannot read it by id.
+    if (error instanceof RejectedError && error.problem.status! < 500) return null
+    throw error
+  }
+}
+
 function withPatch (difference: Difference): object {
   const { type, before, after } = difference
   return type === 'changed' ? { ...difference, patch: jsonPatch(before!.bytes, after!.bytes) } : difference
@@ -105,7 +134,8 @@ function compare (old: Map<string, Entry>, current: Map<string, Entry>): Differe
   for (const [id, { name, data }] of old) {
     if (!current.has(id)) differences.push({ name, type: 'removed', ...(data === null ? {} : { before: data, after: null }) })
   }
-  return differences
+  // The place itself has the empty name.
+  return differences.filter(({ name }) => name !== '')
 }
 
 interface Entry {
@@ -113,25 +143,28 @@ interface Entry {
   name: string
   /** Null for a tenant or a collection. */
   data: RawJson | null
+  isChangedOnly: boolean
 }
 
 /**
  * Returns the values, collections and child tenants of a place, by id. Names are not unique, because a key can contain
  * slashes.
  */
-async function readEntries (send: StreamCall, place: Place | null, moment?: Moment): Promise<Map<string, Entry>> {
+async function readEntries (
+  send: StreamCall, place: Place | null, query?: Record<string, string>
+): Promise<Map<string, Entry>> {
   const entries = new Map<string, Entry>()
   if (place === null) return entries
   // An earlier state can contain an earlier name of the tenant.
   let top: string | undefined
-  for await (const { tenant, collection, value } of readPlace(send, place, moment)) {
+  for await (const { tenant, collection, value, isChangedOnly = false } of readPlace(send, place, query)) {
     top ??= tenant
     const child = tenant.slice(top.length + 1)
     const parents = place.collection === undefined ? [child, collection] : []
     const parts = [...parents, value?.key ?? ''].filter((part) => part !== undefined)
     const name = parts.filter((part, index) => part !== '' || index === parts.length - 1).join('/')
     const data = value === undefined ? null : new RawJson(value.data)
-    if (name !== '') entries.set(JSON.stringify(parts), { name, data })
+    entries.set(JSON.stringify(parts), { name, data, isChangedOnly })
   }
   return entries
 }

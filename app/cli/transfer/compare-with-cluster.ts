@@ -5,6 +5,7 @@ import { withProgress } from '../terminal/progress.ts'
 import { Comparison, parentsOf } from './comparison.ts'
 import { FaultList } from './fault-list.ts'
 import type { Item, Source } from './item.ts'
+import { openSnapshot } from './place.ts'
 import { readDump } from './read-dump.ts'
 
 /** The current values of the keys that differ, by their revision. */
@@ -46,16 +47,16 @@ async function addFound (comparison: Comparison, url: string, onChanged: (item: 
   const send = await openStreamCall(url)
   await withProgress({ label: 'comparing', unit: 'keys', total: null }, async (update) => {
     let keys = 0
-    for (const tenant of comparison.topTenants()) {
-      const snapshot = await unlessMissing(send('GET', `/snapshot?tenant=${encodeURIComponent(tenant)}`))
+    for (const place of comparison.topPlaces()) {
+      const snapshot = await unlessMissing(openSnapshot(send, place))
       if (snapshot === null) {
-        for (const parent of parentsOf(tenant)) {
+        for (const parent of parentsOf(place.tenant)) {
           if (await unlessMissing(send('GET', `/tenants/${encodeURIComponent(parent)}`)) !== null) break
           comparison.want({ place: '', tenant: parent })
         }
         continue
       }
-      for await (const item of readDump(snapshot.body, url)) {
+      for await (const item of readDump(snapshot, url)) {
         if (comparison.found(item)) onChanged(item)
         if (item.value !== undefined) update(++keys)
       }

@@ -4,6 +4,7 @@ import type { CollectionUpdate } from '../../../model/collection-update.ts'
 import { escapeLineSeparators } from '../../../model/json/raw-json.ts'
 import { validateCollectionName, validateKey, validateTenantName } from '../../../model/names.ts'
 import type { Item, Value } from './item.ts'
+import type { PlaceName } from './place.ts'
 
 interface Tenant {
   isMissing: boolean
@@ -115,9 +116,14 @@ export class Comparison {
     return collection.keys.has(key)
   }
 
-  /** Returns the wanted tenants that have no wanted ancestor. */
-  topTenants (): string[] {
-    return [...this.#tenants.keys()].filter((name) => !parentsOf(name).some((parent) => this.#tenants.has(parent)))
+  /** Returns each wanted tenant that has no wanted ancestor, or its collection if nothing else in it is wanted. */
+  topPlaces (): PlaceName[] {
+    const names = [...this.#tenants.keys()]
+    const parents = new Set(names.flatMap(parentsOf))
+    return names.filter((name) => !parentsOf(name).some((parent) => this.#tenants.has(parent))).map((tenant) => {
+      const [collection, ...others] = this.#tenants.get(tenant)!.collections.keys()
+      return collection === undefined || others.length > 0 || parents.has(tenant) ? { tenant } : { tenant, collection }
+    })
   }
 
   /** Returns the missing tenants. Parents come before their children. */

@@ -11,6 +11,8 @@ export interface Item {
   value?: Value
   /** The schemas and the sharing of a collection. */
   updates?: CollectionUpdate[]
+  /** Set for a collection of which a snapshot contains only the changed keys. */
+  isChangedOnly?: true
 }
 
 export interface Value {

@@ -1,3 +1,4 @@
+import type { Readable } from 'node:stream'
 import { RejectedError, type Call, type StreamCall } from '../call.ts'
 import { collectionPath, tenantPath } from '../paths.ts'
 import { ExplainedError } from '../../../model/explained-error.ts'
@@ -67,8 +68,8 @@ export async function findCurrentPlace (
  */
 export async function findPastPlace (send: StreamCall, meanings: PlaceName[], moment: Moment): Promise<Place | null> {
   for (const { tenant, collection } of meanings) {
-    const tenantId = await unlessMissing(pastTenantId(send, tenant, moment))
-    if (tenantId === null) continue
+    const { tenantId } = await unlessMissing(identify(send, tenant, moment)) ?? {}
+    if (tenantId === undefined) continue
     if (collection === undefined) return { tenant, tenantId }
     const query = new URLSearchParams({ limit: '1', values: 'false', ...moment })
     const keys = await unlessMissing(readJson(send, `${collectionPath({ tenant, collection })}/keys?${query}`))
@@ -77,13 +78,19 @@ export async function findPastPlace (send: StreamCall, meanings: PlaceName[], mo
   return null
 }
 
-/** Reads only the start of a snapshot. */
-async function pastTenantId (send: StreamCall, tenant: string, moment: Moment): Promise<string | null> {
-  const { body } = await send('GET', `/snapshot?${new URLSearchParams({ tenant, ...moment })}`)
+/** Returns the revision of a state, and the id that a tenant has in it. Reads only the start of a snapshot. */
+export async function identify (
+  send: StreamCall, tenant: string, moment?: Moment
+): Promise<{ revision: number, tenantId: string }> {
+  // No collection has the empty name, so the snapshot has no values.
+  const body = await openSnapshot(send, { tenant, collection: '' }, moment)
+  let revision = 0
   for await (const { kind, content } of readDumpLines(body, 'the response')) {
-    if (kind === 'tenant') return (JSON.parse(content.toString()) as { id: string }).id
+    const fields = JSON.parse(content.toString()) as { id: string, revision: number }
+    if (kind === 'tenant') return { revision, tenantId: fields.id }
+    revision = fields.revision
   }
-  return null
+  throwMissing(tenant)
 }
 
 /** Returns the current name of the tenant of an earlier place, or null if the tenant is deleted or hidden. */
@@ -113,14 +120,32 @@ export async function unlessMissing<Answer> (answer: Promise<Answer>): Promise<A
 }
 
 /**
+ * Requests a snapshot that contains a place. A node of an earlier release sends the whole tenant of a collection.
+ *
+ * @param query more parameters of the request
+ */
+export async function openSnapshot (
+  send: StreamCall, { tenant, collection }: PlaceName, query: Record<string, string> = {}
+): Promise<Readable> {
+  const path = `/snapshot?${new URLSearchParams({ tenant, ...query })}`
+  if (collection === undefined) return (await send('GET', path)).body
+  const { body } = await send('GET', `${path}&${new URLSearchParams({ collection })}`).catch((error: unknown) => {
+    if (!(error instanceof RejectedError) || error.problem.field !== 'collection') throw error
+    return send('GET', path)
+  })
+  return body
+}
+
+/**
  * Reads the data of a place, at one revision.
  *
- * @param moment selects an earlier state
+ * @param query can select an earlier state
  */
 export async function * readPlace (
-  send: StreamCall, { tenant, collection }: PlaceName, moment: Moment | undefined = undefined
+  send: StreamCall, place: PlaceName, query: Record<string, string> = {}
 ): AsyncGenerator<Item> {
-  const { body } = await send('GET', `/snapshot?${new URLSearchParams({ tenant, ...moment })}`)
+  const { collection } = place
+  const body = await openSnapshot(send, place, query)
   try {
     // An earlier state can contain an earlier name of the tenant.
     let top: string | undefined

@@ -115,7 +115,8 @@ function toItem ({ number, kind, content }: DumpLine, name: string): Item {
   }
   if (kind === 'tenant') return { place, tenant: textOf('name') }
   if (kind === 'collection') {
-    return { place, tenant: textOf('tenant'), collection: textOf('name'), updates: updatesOf(content, place) }
+    const item = { place, tenant: textOf('tenant'), collection: textOf('name'), updates: updatesOf(content, place) }
+    return fields.changedOnly === true ? { ...item, isChangedOnly: true } : item
   }
   const { data, revision, from, ttlSeconds, lease } = fields as Partial<Omit<Value, 'data'> & { data: RawJson }>
   if (data === undefined) throw new ExplainedError(`${place}: the field "data" is missing. Correct or delete the line.`)

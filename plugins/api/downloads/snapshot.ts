@@ -11,8 +11,13 @@ import type { Downloads } from './downloads.ts'
 
 const query = Type.Object({
   tenant: Type.Optional(Type.String({ description: 'Returns only this tenant and its child tenants.', examples: ['acme'] })),
+  collection: Type.Optional(Type.String({ description: 'Returns only the collection with this name, if it exists, and no child tenants. Requires `tenant`.', examples: ['settings'] })),
   inherit: Type.Optional({ ...inheritQuery.inherit, description: 'Returns the effective values of each tenant, which include inherited ones. Requires `tenant`.' }),
   ...pastQuery,
+  comparedTo: Type.Optional({
+    ...pastQuery.revision,
+    description: 'Another revision, for a comparison of two snapshots. A collection with `changedOnly` then contains only the keys that were written between the two revisions. Requires `tenant`.',
+  }),
   consistency,
 }, { additionalProperties: false })
 
@@ -42,24 +47,34 @@ export function snapshotRoute (instance: FastifyInstance, downloads: Downloads):
     },
   }, async (request, reply) => {
     const access = app.access.of(request)
-    const { tenant, consistency } = request.query
+    const { tenant, collection, comparedTo: other, consistency } = request.query
     if (tenant !== undefined) access.assert('read', tenant)
     const inherits = confirmInherit(request.query, reply)
     if (inherits && tenant === undefined) throw new Problem('INVALID_FIELD', { field: 'inherit', reason: 'requires tenant' })
+    for (const field of ['collection', 'comparedTo'] as const) {
+      if (field in request.query && tenant === undefined) throw new Problem('INVALID_FIELD', { field, reason: 'requires tenant' })
+    }
     const rightsHash = access.readRightsHash
     // A snapshot of all tenants must match the feed of all tenants, which ignores current names.
     const isVisible: DumpOptions['isVisible'] = access.seesAll
       ? null
       : ({ name, path }) => access.seesTenant({ name, path: tenant === undefined ? [] : path })
     const { revision, stream } = await downloads.open(request, consistency, async (view) => {
-      const past = await pastRevisionOf(app.database, request.query).catch(async (error: unknown) => {
+      const { database } = app
+      const [past, comparedTo] = await Promise.all([
+        pastRevisionOf(database, request.query),
+        other === undefined ? null : pastRevisionOf(database, { revision: other }),
+      ]).catch(async (error: unknown) => {
         await view.release()
         throw error
       })
-      const dump = await createDump(view, { tenant, isVisible, revision: past, inherits })
+      const options = { tenant, collection, isVisible, revision: past, comparedTo, inherits, database }
+      const dump = await createDump(view, options)
       try {
         // The name can refer to an earlier tenant, which has its own history limits.
-        if (past !== null) assertReadable(app.database, past, dump.tenant, dump.sources)
+        for (const read of [past, comparedTo]) {
+          if (read !== null) assertReadable(database, read, dump.tenant, dump.sources)
+        }
       } catch (error) {
         await dump.discard()
         throw error
