@@ -1,11 +1,15 @@
 import { createHash } from 'node:crypto'
-import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, statSync, utimesSync } from 'node:fs'
+import {
+  copyFileSync, existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, statSync, utimesSync,
+  writeFileSync,
+} from 'node:fs'
 import { join } from 'node:path'
-import { buildSync } from 'esbuild'
+import { buildSync, type BuildOptions } from 'esbuild'
 import { project } from './project.ts'
 
 /** This directory is in the project, because Node.js looks for packages in the parent directories of the program. */
 const builds = join(project, '.cache/built')
+const loader = 'test/support/load-bundle.cjs'
 const dayMs = 24 * 3600 * 1000
 
 /** True with `npm run test:coverage`, which needs a build with source maps. */
@@ -18,7 +22,7 @@ let built: string | null = null
  * `test/app/package.test.ts` run the published program.
  */
 export function program (): string {
-  built ??= join(buildOnce(programFiles(), compile), 'app/main.js')
+  built ??= join(buildOnce(programFiles(), compile), 'app/main.cjs')
   return built
 }
 
@@ -58,37 +62,68 @@ export function filesIn (folder: string): string[] {
 export const bundleOptions = { bundle: true, format: 'esm', platform: 'node', target: 'node20' } as const
 
 /** Packages with native code, or with files that they read at run time. */
-const separatePackages = ['rocksdb-native', '@node-rs/*', 'pino', 'pino-pretty', '@fastify/swagger-ui']
+const separatePackages = ['rocksdb-native', '@node-rs/*', '@fastify/swagger-ui']
+
+/** Three times as large as the rest of the program, so it has a bundle of its own. */
+const kubernetes = '@kubernetes/client-node'
 
 /**
  * Code at the start of each file. `moduleUrl` replaces `import.meta.url` in all modules. It is the URL of
  * `plugins/console`, which reads files relative to its source. The worker for schemas is found from there too. CommonJS
  * packages need `require` for the modules of Node.js.
  */
-const prelude = `import { createRequire as requireFrom } from 'node:module'
+const preludes = {
+  cjs: `'use strict'
+const moduleUrl = require('node:url').pathToFileURL(__dirname + '/../plugins/console/index.js').href;`,
+  esm: `import { createRequire as requireFrom } from 'node:module'
 const moduleUrl = new URL('../plugins/console/index.js', import.meta['url']).href
-const require = requireFrom(moduleUrl)`
+const require = requireFrom(moduleUrl);`,
+}
 
 function compile (directory: string): void {
-  buildSync({
+  const bundle = (format: 'cjs' | 'esm', options: BuildOptions): unknown => buildSync({
     absWorkingDir: project,
-    entryPoints: ['app/main.ts', 'app/server.ts', 'discovery/contract.ts', 'plugins/schemas/worker.ts'],
-    outbase: project,
-    outdir: directory,
-    chunkNames: 'app/[name]-[hash]',
     ...bundleOptions,
-    splitting: true,
+    format,
     external: separatePackages,
     define: { 'import.meta.url': 'moduleUrl' },
-    banner: { js: prelude },
+    banner: { js: preludes[format] },
     ...isMeasured && { sourcemap: 'linked', packages: 'external', treeShaking: false },
     logLevel: 'warning',
+    ...options,
   })
+  /** Creates a file for `loadBundle`. */
+  const cachedBundle = (name: string, options: BuildOptions): void => {
+    const outfile = join(directory, 'app', name)
+    bundle('cjs', { ...options, outfile })
+    if (isMeasured) return
+    const code = readFileSync(outfile, 'utf8')
+      .replace(/(?<=await |[?:] )import\(/g, 'importModule(')
+      // ASCII needs no decoding and half of the memory.
+      .replace(/[\u0080-\uffff]/g, (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`)
+    writeFileSync(outfile, `(function (module, exports, require, __dirname, importModule) {${code}\n})`)
+  }
+  bundle('esm', { entryPoints: ['discovery/contract.ts', 'plugins/schemas/worker.ts'], outbase: project, outdir: directory })
+  cachedBundle('program.cjs', {
+    stdin: { contents: mainAsFunction(), loader: 'ts', resolveDir: join(project, 'app'), sourcefile: 'main.ts' },
+    external: [...separatePackages, kubernetes],
+  })
+  if (!isMeasured) cachedBundle('kubernetes.cjs', { entryPoints: [kubernetes], minifyWhitespace: true })
+  copyFileSync(join(project, loader), join(directory, 'app/load-bundle.cjs'))
+  writeFileSync(join(directory, 'app/main.cjs'), "require('./load-bundle.cjs').loadBundle('program.cjs').main()\n")
+}
+
+/** Returns `app/main.ts` with its statements in a function, because CommonJS has no `await` outside of functions. */
+function mainAsFunction (): string {
+  const source = readFileSync(join(project, 'app/main.ts'), 'utf8').replace(/^#!.*/, '')
+  return `${source.replace(/^(import .*\n)+/m, '$&export async function main () {')}}
+    export const loadServer = () => import('./server.ts')`
 }
 
 function programFiles (): string[] {
   const { include } = JSON.parse(readFileSync(join(project, 'tsconfig.build.json'), 'utf8')) as { include: string[] }
-  return ['test/support/build.ts', 'tsconfig.json', 'tsconfig.build.json', 'package-lock.json', ...include.flatMap(filesIn)]
+  const settings = ['tsconfig.json', 'tsconfig.build.json', 'package-lock.json']
+  return ['test/support/build.ts', loader, ...settings, ...include.flatMap(filesIn)]
 }
 
 function digest (files: readonly string[]): string {

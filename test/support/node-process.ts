@@ -35,6 +35,9 @@ export interface NodeProcessOptions {
 
 const linesMax = 200
 
+/** Set by `test/run.js`. */
+const v8Options = process.env.TEST_V8_OPTIONS?.match(/\S+/g) ?? []
+
 /** Starts `changewell serve` as a process and does not wait until it listens. Kills the process when the test ends. */
 export function spawnNode (
   t: Test, environment: Environment = {},
@@ -44,7 +47,7 @@ export function spawnNode (
     ...withoutSettings(process.env), CHANGEWELL_PORT: '0', CHANGEWELL_PEER_PORT: '0', CHANGEWELL_LOG_FORMAT: 'json', ...environment,
   }
   variables.CHANGEWELL_DATA_DIR ??= tempDir(t)
-  const [command = '', ...args] = [...through, process.execPath, ...nodeArgs, main, 'serve']
+  const [command = '', ...args] = [...through, process.execPath, ...v8Options, ...nodeArgs, main, 'serve']
   const child = spawn(command, args, { env: variables, cwd: project, stdio: ['ignore', 'pipe', 'pipe'] })
   const ended = new Promise<{ code: number | null, signal: NodeJS.Signals | null }>((resolve) => {
     child.once('close', (code, signal) => { resolve({ code, signal }) })
@@ -101,8 +104,8 @@ export interface PreloadedNode {
  * a node many times.
  */
 export function preloadNode (t: Test, environment: Environment): PreloadedNode {
-  const server = new URL('server.js', pathToFileURL(program()))
-  const preload = `await import('${server}')
+  const loader = new URL('load-bundle.cjs', pathToFileURL(program()))
+  const preload = `await (await import('${loader}')).loadBundle('program.cjs').loadServer()
     const keepAlive = setInterval(() => {}, 1e6)
     const started = new Promise((resolve) => process.once('SIGUSR2', resolve))
     console.log('loaded')

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
-import { cpSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
-import { dirname, join, relative } from 'node:path'
+import { cpSync, readFileSync, writeFileSync } from 'node:fs'
+import { basename, dirname, join, relative } from 'node:path'
 import t from 'tap'
 import { supportedClusterVersion as version } from '../../model/cluster-version.ts'
 import { buildOnce, program } from '../support/build.ts'
@@ -17,14 +17,13 @@ function nextRelease (): string {
     ['function versionFor(proposal) {', `$& if (proposal.then?.some(({ key }) => key === 'feature')) return ${version + 1};`],
   ])
   return join(buildOnce([relative(project, program()), 'test/upgrade/next-release.test.ts'], (directory) => {
-    cpSync(dirname(dirname(program())), directory, { recursive: true })
-    const files = readdirSync(join(directory, 'app')).map((name) => join(directory, 'app', name))
+    cpSync(dirname(dirname(program())), directory, { recursive: true, filter: (path) => !basename(path).includes('.cache') })
+    const file = join(directory, 'app/program.cjs')
     for (const [find, replacement] of edits) {
-      const file = files.find((path) => readFileSync(path, 'utf8').includes(find))
-      assert(file !== undefined, `the program does not contain: ${find}`)
+      assert(readFileSync(file, 'utf8').includes(find), `the program does not contain: ${find}`)
       writeFileSync(file, readFileSync(file, 'utf8').replace(find, replacement))
     }
-  }), 'app/main.js')
+  }), 'app/main.cjs')
 }
 
 const next = nextRelease()
