@@ -2,8 +2,8 @@ import assert from 'node:assert/strict'
 import { mkdtempSync, renameSync, symlinkSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import axe from 'axe-core'
-import { chromium, type BrowserContextOptions, type Locator, type Page } from 'playwright-core'
-import type { Test } from 'tap'
+import { chromium, type Browser, type BrowserContextOptions, type Locator, type Page } from 'playwright-core'
+import root, { type Test } from 'tap'
 import { buildConsole } from '../../console/build.js'
 import { program } from '../support/build.ts'
 
@@ -19,6 +19,20 @@ export async function addConsole (): Promise<void> {
   renameSync(`${folder}.link`, link)
 }
 
+let browser: Promise<Browser> | null = null
+
+/** The tests of a file share one Chromium. Each page has a context of its own, without cookies or stored data. */
+function sharedBrowser (): Promise<Browser> {
+  browser ??= chromium.launch({
+    executablePath: '/usr/bin/chromium',
+    // Chromium does not start as root if its sandbox is enabled.
+    args: process.getuid?.() === 0 ? ['--no-sandbox'] : [],
+  })
+  return browser
+}
+
+root.teardown(async () => { await (await browser)?.close() })
+
 /**
  * Opens a page of the console in Chromium. When the test ends, checks that the page caused no errors, including
  * violations of its Content-Security-Policy, and sent no request to another origin.
@@ -26,13 +40,9 @@ export async function addConsole (): Promise<void> {
  * @param path address of the page, such as `data/acme`
  */
 export async function openPage (t: Test, url: string, path = '', options: BrowserContextOptions = {}): Promise<Page> {
-  const browser = await chromium.launch({
-    executablePath: '/usr/bin/chromium',
-    // Chromium does not start as root if its sandbox is enabled.
-    args: process.getuid?.() === 0 ? ['--no-sandbox'] : [],
-  })
-  t.teardown(() => browser.close())
-  const page = await browser.newPage(options)
+  const context = await (await sharedBrowser()).newContext(options)
+  t.teardown(() => context.close())
+  const page = await context.newPage()
   page.setDefaultTimeout(20_000)
   const faults: string[] = []
   page.on('pageerror', ({ message }) => faults.push(message))
