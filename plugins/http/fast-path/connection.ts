@@ -21,7 +21,7 @@ export interface FastRequest {
 export interface FastResponse {
   status: number
   text: string
-  etag: string
+  etag?: string
   cacheControl: string
   /** Revision of the database. */
   revision: number
@@ -183,7 +183,7 @@ export class Connection {
     let more = this.#options.headers
     for (const name in headers) more = `${name}: ${headers[name]}\r\n${more}`
     this.#socket.write(`HTTP/1.1 ${status} ${STATUS_CODES[status]}\r\nx-request-id: ${requestId}\r\n` +
-      `cache-control: ${cacheControl}\r\netag: ${etag}\r\ncontent-type: ${jsonType}\r\nchangewell-revision: ${revision}\r\n` +
+      `cache-control: ${cacheControl}\r\n${etag === undefined ? '' : `etag: ${etag}\r\n`}content-type: ${jsonType}\r\nchangewell-revision: ${revision}\r\n` +
       `content-length: ${Buffer.byteLength(text)}\r\nDate: ${httpDate()}\r\n${more}\r\n${text}`)
   }
 }

@@ -91,7 +91,8 @@ async function fastPath (app: FastifyInstance, { nextRequestId }: Pick<Connectio
     started.response.then((response) => {
       if (response === null) return next()
       const { status, text, etag, cacheControl, headers } = response
-      reply.code(status).type(jsonType).headers({ etag, 'cache-control': cacheControl, ...headers }).send(text)
+      if (etag !== undefined) reply.header('etag', etag)
+      reply.code(status).type(jsonType).headers({ 'cache-control': cacheControl, ...headers }).send(text)
     }, (error: Error) => {
       // After an error, Fastify skips the hooks that identify the caller.
       request.log = request.log.child(started.logFields)

@@ -3,19 +3,20 @@ import type { FastifyInstance, FastifyRequest } from 'fastify'
 import fp from 'fastify-plugin'
 import type { TypeBoxTypeProvider } from '@fastify/type-provider-typebox'
 import type { Static } from 'typebox'
-import { leaseDescriptionCharactersMax, leaseKeysMax, leasesMax, leaseTtlSecondsMax } from '../../model/expiry.ts'
-import { validateMessage } from '../../model/names.ts'
-import { Problem } from '../../model/problem.ts'
-import { Type } from '../../model/schema-type.ts'
-import { Slices } from '../../model/slices.ts'
-import type { Outcome, Proposal } from '../../model/types.ts'
-import { collectionNames } from '../../storage/rows/catalog.ts'
-import type { Lease } from '../../storage/rows/leases.ts'
-import type { Access } from '../auth/access.ts'
-import { checkFault, rejectConditions } from '../http/checks.ts'
-import { messageLimits } from '../http/limits.ts'
-import { referenceTo } from '../http/references.ts'
-import { leaseId, location, problems, withHeaders } from '../http/schemas.ts'
+import { leaseDescriptionCharactersMax, leaseKeysMax, leasesMax, leaseTtlSecondsMax } from '../../../model/expiry.ts'
+import { validateMessage } from '../../../model/names.ts'
+import { Problem } from '../../../model/problem.ts'
+import { Type } from '../../../model/schema-type.ts'
+import { Slices } from '../../../model/slices.ts'
+import type { Outcome, Proposal } from '../../../model/types.ts'
+import { collectionNames } from '../../../storage/rows/catalog.ts'
+import type { Lease } from '../../../storage/rows/leases.ts'
+import type { Access } from '../../auth/access.ts'
+import { checkFault, rejectConditions } from '../../http/checks.ts'
+import { messageLimits } from '../../http/limits.ts'
+import { referenceTo } from '../../http/references.ts'
+import { leaseId, location, problems, withHeaders } from '../../http/schemas.ts'
+import { fastRenewals } from './fast-renewals.ts'
 
 /** Maximum number of keys that a list shows for each lease. */
 const listedKeysMax = 10
@@ -151,6 +152,7 @@ async function leases (instance: FastifyInstance): Promise<void> {
   }, async (request) => {
     const { id } = request.params
     rejectConditions(request)
+    if (request.body === undefined) app.allowFastPath(request, fastRenewals)
     return { id, ttlSeconds: await leaseTimers.renew(id, checkedAccess(request).identity ?? undefined) }
   })
 
@@ -239,4 +241,4 @@ function firstLeases (all: Iterable<Lease>, count: number, matches: (lease: Leas
   return smallest(first)
 }
 
-export default fp(leases, { name: 'api/leases', fastify: '5.x', encapsulate: true, dependencies: ['storage', 'raft', 'auth', 'expiry'] })
+export default fp(leases, { name: 'api/leases', fastify: '5.x', encapsulate: true, dependencies: ['storage', 'raft', 'auth', 'expiry', 'metrics', 'tls', 'fast-path'] })
