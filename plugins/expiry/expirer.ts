@@ -7,7 +7,7 @@ import { LeaseTimers } from './lease-timers.ts'
 
 export interface ExpirerOptions {
   database: Pick<Database, 'leases' | 'settings' | 'store' | 'expiryClock' | 'onExpiryNews'>
-  /** Returns null unless this node is the leader and has applied an entry of its term. */
+  /** Returns null until this node is the leader and has applied an entry of its term, and again after this term. */
   leaderTime: () => LeaderTime | null
   /** Resolves when this node has applied the command. */
   propose: (proposal: Proposal) => Promise<Outcome>
@@ -20,8 +20,11 @@ export interface ExpirerOptions {
 /** Maximum number of keys, and of leases, in one command. Other writes wait for at most one command. */
 const itemsMax = 256
 
-/** While a key has a deadline, the leader stores the expiry clock at this interval. A restart loses the rest. */
-const checkpointMs = 10_000
+/**
+ * While a key has a deadline, the leader stores the expiry clock at intervals, because a restart loses the time since.
+ * The intervals start short and double, so that keys also expire on a node that restarts often.
+ */
+const checkpointMs = { min: 500, max: 10_000 }
 
 /** A new leader adds this many election timeouts to the leases, so that their holders can find it. */
 const graceElections = 2
@@ -29,6 +32,8 @@ const graceElections = 2
 /** The state of the leader in one term. */
 interface Term {
   term: number
+  /** The expiry clock at the start. */
+  start: number
   timers: LeaseTimers
   /** No key has an earlier deadline. */
   nextDeadline: number
@@ -105,7 +110,9 @@ export class Expirer {
     const { term, clock } = time
     if (this.#term?.term !== term) {
       const timers = new LeaseTimers(database.leases, time, graceElections * database.settings.electionMs)
-      this.#term = { term, timers, nextDeadline: 0, addedDeadline: Infinity, renewed: new Set(), running: null }
+      this.#term = {
+        term, start: clock, timers, nextDeadline: 0, addedDeadline: Infinity, renewed: new Set(), running: null,
+      }
     }
     return { term: this.#term, clock }
   }
@@ -130,9 +137,11 @@ export class Expirer {
   }
 
   /** Returns true if a command is necessary although no key is due. */
-  #needsCommand ({ timers, renewed, nextDeadline, addedDeadline }: Term, clock: number): boolean {
+  #needsCommand ({ start, timers, renewed, nextDeadline, addedDeadline }: Term, clock: number): boolean {
     if (timers.needsTermStart || timers.ended.size > 0 || renewed.size > 0) return true
-    return Math.min(nextDeadline, addedDeadline) < Infinity && clock > this.#options.database.expiryClock + checkpointMs
+    if (Math.min(nextDeadline, addedDeadline) === Infinity) return false
+    const stored = this.#options.database.expiryClock
+    return clock > stored + Math.min(Math.max(stored - start, checkpointMs.min), checkpointMs.max)
   }
 
   /** Starts a command unless one is running, and waits for it. */

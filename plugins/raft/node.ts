@@ -207,7 +207,7 @@ export class RaftNode implements Consensus {
 
   /** See `Replica.leaderTime`. */
   get leaderTime (): LeaderTime | null {
-    return this.isLeader ? this.#active!.replica.leaderTime : null
+    return this.#active?.replica.leaderTime ?? null
   }
 
   get status (): ConsensusStatus {
