@@ -8,6 +8,16 @@ import { startHook } from '../webhooks/hook.ts'
 const place = { tenant: 'acme', collection: 'settings' }
 const mergePatch = { 'content-type': 'application/merge-patch+json' }
 
+test('refuses times and leases in cluster version 1', async (t) => {
+  const node = await startNodeWithCollection(t, { clusterVersionMax: 1 })
+  const responses = await Promise.all([
+    node.post('/leases', { ttlSeconds: 1 }),
+    node.put(`${keysPath}/k?ack=queue`, { data: 1, ttlSeconds: 1 }),
+    node.post('/transactions', { else: [{ ...place, key: 'k', lease: '0'.repeat(16) }] }),
+  ])
+  t.strictSame(responses.map(({ body }) => body.code), Array(3).fill('CLUSTER_VERSION_TOO_LOW'))
+})
+
 test('keys that expire, and leases', async (t) => {
   const node = await startNodeWithCollection(t)
   const put = (key: string, fields: object = {}): Promise<ApiResponse> => node.put(`${keysPath}/${key}`, { data: {}, ...fields })

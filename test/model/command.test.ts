@@ -29,6 +29,10 @@ const commands: Command[] = [
   { kind: 'node-remove', timestamp, id, author: 'ann' },
   { kind: 'access', timestamp, epoch: 1, change: { action: 'token-revoke', name: 'n' }, author: 'ann' },
   { kind: 'tokens-used', timestamp, uses: [{ name: 'n', usedAt: 1 }] },
+  { ...write, expiryClock: 5, then: [{ ...write.then[0]!, ttlSeconds: 6 }, { ...write.then[0]!, lease: id, keepsExpiry: true }] },
+  { kind: 'lease-grant', timestamp, lease: { id, ttlSeconds: 6, holder: 'ann', description: 'd' } },
+  { kind: 'lease-revoke', timestamp, id, author: 'ann' },
+  { kind: 'expiry', timestamp, term: 2, clock: 3, keys: [{ deadline: 4, tenant: 5, collection: 6, key: 'k' }], ended: [id], renewed: ['r'] },
 ]
 const unknown = { code: 'UNKNOWN_COMMAND' }
 

@@ -5,6 +5,8 @@ import { BinaryReader } from '../../../model/binary.ts'
 import { recoverValues } from '../../../storage/engine/pending-values.ts'
 import { auditRows } from '../../../storage/rows/access.ts'
 import { decodeChange } from '../../../storage/rows/change.ts'
+import { deadlineRows, leasedKeyRows } from '../../../storage/rows/expiry.ts'
+import { leaseRows } from '../../../storage/rows/leases.ts'
 import { decodeValue, isLive } from '../../../storage/rows/value.ts'
 import { readCatalog } from '../../../storage/read/catalog.ts'
 import { decodeLostRanges } from '../../../storage/rows/meta.ts'
@@ -13,6 +15,7 @@ import { decodeTrimmedVersion } from '../../../storage/rows/versions.ts'
 import { decodeRequest } from '../../../storage/rows/outcomes.ts'
 import { openRocksStore } from '../../../storage/engine/rocksdb.ts'
 import type { Family, Range, Row, Store } from '../../../storage/rows/store.ts'
+import { assertExpiryIndex } from './expiry-index.ts'
 import { hex, Replay, type DerivedFamily } from './replay.ts'
 import { assertUsage } from './usage.ts'
 
@@ -33,6 +36,9 @@ export interface Verified {
 
 const all = { start: Buffer.of(0), end: Buffer.alloc(64, 0xff) }
 const faultsShown = 10
+
+/** The history does not contain nodes, audit records and leases. Other functions check the usage and the expiry index. */
+const notReplayed = [nodeRows, auditRows, leaseRows, usageRows, deadlineRows, leasedKeyRows]
 
 /**
  * Verifies a copy of the database of a stopped node, so that the original stays unchanged.
@@ -80,7 +86,7 @@ export async function verifyStore (store: Store, known: readonly string[] = []):
   for (const { key, value } of await rowsOf(store, 'changes')) {
     const next = lastRevision + 1
     lastRevision = skipLost(next)
-    const { scope, text } = decodeChange(next, value)
+    const { scope: { expiry, ...scope }, text } = decodeChange(next, value)
     const { change, tenants, collection } = replay.apply(text.toString())
     texts.push(text.toString())
     if (key.toString('hex') !== hex(next) || change.revision !== next) {
@@ -99,6 +105,7 @@ export async function verifyStore (store: Store, known: readonly string[] = []):
   }
   const requests = await verifyRequests(store, revision, replay, faults)
   await assertUsage(store)
+  await assertExpiryIndex(store)
   if (faults.length > 0) {
     throw new Error(`Inconsistent families at revision ${revision} (${faults.length} errors):\n` +
       faults.slice(0, faultsShown).join('\n'))
@@ -112,9 +119,7 @@ async function compareFamily (store: Store, family: DerivedFamily, expected: Row
   const missing = new Map(expected)
   for (const { key, value } of await rowsOf(store, family)) {
     const name = key.toString('hex')
-    // The history does not contain the node records and the audit log, so a replay cannot restore them. `assertUsage`
-    // checks the usage rows.
-    if (family === 'catalog' && [nodeRows, auditRows, usageRows].some((range) => isWithin(key, range))) continue
+    if (family === 'catalog' && notReplayed.some((range) => isWithin(key, range))) continue
     compare(`${family} ${name}`, shown(family, key, value), expected.get(name) ?? 'nothing', faults)
     missing.delete(name)
   }
