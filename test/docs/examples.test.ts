@@ -46,6 +46,8 @@ const separator = '\x1e'
 /** The tutorial needs two users. The other pages use a node without authentication. */
 const pages: Array<{ path: string, tokens: string[], section?: string }> = [
   { path: 'docs/concepts/data-model.md', tokens: [], section: 'Text values' },
+  { path: 'docs/concepts/expiry.md', tokens: [], section: 'Keys with a time' },
+  { path: 'docs/concepts/expiry.md', tokens: [], section: 'Leases' },
   { path: 'docs/concepts/inheritance.md', tokens: [] },
   { path: 'docs/concepts/schemas.md', tokens: [] },
   { path: 'docs/concepts/writes.md', tokens: [], section: 'Patches' },
