@@ -42,7 +42,9 @@ function randomOperation (random: Random): Operation {
 }
 
 /** The keys of an expiry command come from an earlier state, like those of a leader. */
-async function randomCommand (random: Random, { store, revision }: Database, index: number, term: number): Promise<Command> {
+async function randomCommand (
+  random: Random, { store, revision }: Database, index: number, term: number
+): Promise<Command> {
   const [timestamp, clock, id] = [1000 + index, 100 * index, random.pick(ids)]
   const then = Array.from({ length: 1 + random.below(2) }, () => randomOperation(random))
   const keys = await readExpiringKeys(store, 0, 3)

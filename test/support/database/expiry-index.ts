@@ -7,7 +7,7 @@ import { allKeys, valueKeyName } from '../../../storage/rows/keys.ts'
 import type { Store } from '../../../storage/rows/store.ts'
 import { valueExpiry } from '../../../storage/rows/value.ts'
 
-/** Checks that exactly the values with a deadline or a lease are in the index. Ignores deadlines in deleted collections. */
+/** Checks that the index lists exactly the values with an expiry. Ignores deadlines in deleted collections. */
 export async function assertExpiryIndex (store: Store): Promise<void> {
   const [expected, found]: [string[], string[]] = [[], []]
   for await (const { key, value } of store.scan('entries', allKeys)) {

@@ -37,7 +37,7 @@ export interface Verified {
 const all = { start: Buffer.of(0), end: Buffer.alloc(64, 0xff) }
 const faultsShown = 10
 
-/** The history does not contain nodes, audit records and leases. Other functions check the usage and the expiry index. */
+/** The history has no nodes, audit records or leases. Other functions check the usage and the expiry index. */
 const notReplayed = [nodeRows, auditRows, leaseRows, usageRows, deadlineRows, leasedKeyRows]
 
 /**
