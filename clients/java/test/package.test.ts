@@ -90,7 +90,9 @@ t.test('the Java client', { skip: without('mvn') }, async (t) => {
     mkdirSync(join(cwd, 'classes'))
     writeFileSync(join(cwd, 'Examples.java'), `
       import io.changewell.client.*;
+      import java.time.Duration;
       import java.util.concurrent.Flow;
+      import java.util.concurrent.TimeUnit;
       class Examples {\n${methods.join('')}}`)
     await run('javac', ['-cp', jar, '-d', 'classes', 'Examples.java'], { cwd })
   })

@@ -29,6 +29,9 @@ final class Blocks {
     private static final int DROP = 4;
     private static final int INHERITED_PUT = 5;
 
+    /** Starts the key of a deletion that contains the expiry of the next record. No real key starts like this. */
+    private static final String EXPIRY = "\0";
+
     private Blocks() {}
 
     /** A copy with the time in milliseconds since 1970 at which a node last confirmed it, or 0. */
@@ -91,6 +94,9 @@ final class Blocks {
             writeName(out, identity.tenantId());
             writeName(out, identity.tenant());
         } else if (edit instanceof Edit.Put put) {
+            if (put.row() != null && put.row().expiry != Expiry.NONE) {
+                write(out, new Edit.Put(put.collection(), EXPIRY + put.row().expiry.json(), null));
+            }
             out.writeByte(put.row() == null ? DELETE : put.row().from == null ? PUT : INHERITED_PUT);
             writeName(out, put.collection());
             writeName(out, put.key());
@@ -148,7 +154,7 @@ final class Blocks {
                     edits.clear();
                     copy = Copy.NONE;
                 }
-                while (content.hasRemaining()) edits.add(readEdit(content));
+                while (content.hasRemaining()) edits.add(readEdit(content, Expiry.NONE));
             } catch (RuntimeException unknownContent) {
                 return saved;
             }
@@ -159,7 +165,7 @@ final class Blocks {
         }
     }
 
-    private static Edit readEdit(ByteBuffer content) {
+    private static Edit readEdit(ByteBuffer content, Expiry expiry) {
         int kind = content.get();
         return switch (kind) {
             case IDENTITY -> new Edit.Identity(readName(content), readName(content), readName(content));
@@ -170,9 +176,14 @@ final class Blocks {
                 long timestamp = content.getLong();
                 String text = readText(content, content.getInt());
                 String from = kind == PUT ? null : readName(content);
-                yield new Edit.Put(collection, key, new Row(text, revision, timestamp, from));
+                yield new Edit.Put(collection, key, new Row(text, revision, timestamp, from, expiry));
             }
-            case DELETE -> new Edit.Put(readName(content), readName(content), null);
+            case DELETE -> {
+                String collection = readName(content);
+                String key = readName(content);
+                if (!key.startsWith(EXPIRY)) yield new Edit.Put(collection, key, null);
+                yield readEdit(content, Expiry.of(Json.readObject(key.substring(EXPIRY.length()))));
+            }
             case CREATE -> new Edit.Reset(readName(content), true);
             case DROP -> new Edit.Reset(readName(content), false);
             default -> throw new IllegalArgumentException("unknown record " + kind);

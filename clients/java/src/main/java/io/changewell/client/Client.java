@@ -2,10 +2,12 @@ package io.changewell.client;
 
 import java.net.http.HttpRequest;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.StringJoiner;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 
@@ -144,16 +146,20 @@ public final class Client {
         });
     }
 
+    static String keysPath(String tenant, String collection) {
+        return "/tenants/" + Http.escape(tenant) + "/collections/" + Http.escape(collection) + "/keys";
+    }
+
     private static String keyPath(String tenant, String collection, String key) {
-        return "/tenants/" + Http.escape(tenant) + "/collections/" + Http.escape(collection) + "/keys/"
-            + Http.escape(key);
+        return keysPath(tenant, collection) + "/" + Http.escape(key);
     }
 
     private static Versioned<String> entry(String response) {
         Map<String, Object> members = FeedLine.membersOf(response);
         String text = FeedLine.dataOf(response);
-        return new Versioned<>(
-            text, text, (Long) members.get("revision"), Instant.parse((String) members.get("timestamp")));
+        Expiry expiry = Expiry.of(members);
+        return new Versioned<>(text, text, (Long) members.get("revision"),
+            Instant.parse((String) members.get("timestamp")), expiry.expiresAt(), expiry.lease());
     }
 
     /**
@@ -177,7 +183,7 @@ public final class Client {
      * @param collection the name of the collection
      * @param key the key
      * @param json the new value as JSON text
-     * @param options the condition, idempotency key and timeout
+     * @param options the condition, expiry, idempotency key and timeout
      * @return the revision of the write
      * @throws IllegalArgumentException if the text is not valid JSON
      */
@@ -210,7 +216,7 @@ public final class Client {
      * @param collection the name of the collection
      * @param key the key
      * @param json an object is a JSON Merge Patch (RFC 7396), and an array is a JSON Patch (RFC 6902)
-     * @param options the condition, idempotency key, message and timeout
+     * @param options the condition, expiry, idempotency key, message and timeout
      * @return the revision of the write
      * @throws IllegalArgumentException if the text is not a JSON object or array
      */
@@ -229,8 +235,11 @@ public final class Client {
                 "The patch must be an object or an array. Use put() to replace the whole value.");
         }
         String type = first == '{' ? "application/merge-patch+json" : "application/json-patch+json";
-        String query = inherit ? INHERIT : "";
-        if (options.message() != null) query += (inherit ? "&" : "?") + "message=" + Http.escape(options.message());
+        StringJoiner query = new StringJoiner("&", "?", "").setEmptyValue("");
+        if (inherit) query.add("inherit=true");
+        if (options.message() != null) query.add("message=" + Http.escape(options.message()));
+        if (options.ttl() != null) query.add("ttlSeconds=" + Expiry.secondsOf(options.ttl()));
+        if (options.lease() != null) query.add("lease=" + Http.escape(options.lease()));
         Body body = new Body("PATCH", type, json, options.ifRevision());
         return call(keyPath(tenant, collection, key) + query, body, options)
             .thenApply(response -> Json.revisionOf(FeedLine.membersOf(response)));
@@ -282,6 +291,90 @@ public final class Client {
         return call("/transactions", new Body("POST", "application/json", Objects.requireNonNull(json), null), options);
     }
 
+    /**
+     * Grants a lease, which renews itself until it is closed.
+     *
+     * @param ttl the time for which the lease outlasts its last renewal, up to one day; rounded up to whole seconds
+     * @return the lease
+     * @throws IllegalArgumentException if the time is not positive
+     */
+    public CompletableFuture<Lease> lease(Duration ttl) {
+        return lease(ttl, null);
+    }
+
+    /**
+     * Grants a lease with a description.
+     *
+     * @param ttl the time for which the lease outlasts its last renewal, up to one day; rounded up to whole seconds
+     * @param description up to 200 characters for the list of leases, or null
+     * @return the lease
+     * @throws IllegalArgumentException if the time is not positive
+     */
+    public CompletableFuture<Lease> lease(Duration ttl, String description) {
+        return Lease.grant(http, ttl, description);
+    }
+
+    /**
+     * Lists the leases of this identity, or all leases for an administrator.
+     *
+     * @return an unmodifiable list
+     */
+    public CompletableFuture<List<LeaseStatus>> leases() {
+        return LeaseStatus.list(http);
+    }
+
+    /**
+     * Waits for a lock. Waiters get the lock in the order of their arrival. A waiter that loses its lease, for example
+     * during an outage, joins the queue again. To stop waiting, call {@code cancel} or {@code orTimeout} on the future
+     * that this method returns.
+     *
+     * @param tenant the name or id of the tenant
+     * @param collection the name of the collection
+     * @param name the name of the lock
+     * @return the lock; close it to release it
+     */
+    public CompletableFuture<FencedLock> lock(String tenant, String collection, String name) {
+        return lock(tenant, collection, name, LockOptions.DEFAULT);
+    }
+
+    /**
+     * Waits for a lock, with another time or value.
+     *
+     * @param tenant the name or id of the tenant
+     * @param collection the name of the collection
+     * @param name the name of the lock
+     * @param options the time of the lease and the value of the key
+     * @return the lock; close it to release it
+     */
+    public CompletableFuture<FencedLock> lock(String tenant, String collection, String name, LockOptions options) {
+        return Contender.start(new LockQueue(this, tenant, collection, name), options, true);
+    }
+
+    /**
+     * Acquires a lock only if it is free.
+     *
+     * @param tenant the name or id of the tenant
+     * @param collection the name of the collection
+     * @param name the name of the lock
+     * @param options the time of the lease and the value of the key
+     * @return the lock, or null if another contender is first
+     */
+    public CompletableFuture<FencedLock> tryLock(String tenant, String collection, String name, LockOptions options) {
+        return Contender.start(new LockQueue(this, tenant, collection, name), options, false);
+    }
+
+    /**
+     * Returns an election. This method sends no request.
+     *
+     * @param tenant the name or id of the tenant
+     * @param collection the name of the collection
+     * @param name the name of the election
+     * @return an object to campaign, and to read the leader
+     */
+    public Election election(String tenant, String collection, String name) {
+        return new Election(new LockQueue(this, tenant, collection, name));
+    }
+
     /** The content of a write. {@code ifRevision} is null if the write has no condition. */
     private record Body(String method, String type, String json, Long ifRevision) {}
 
@@ -289,25 +382,15 @@ public final class Client {
     private CompletableFuture<String> call(String path, Body body, WriteOptions options) {
         Retries.Pending<String> pending = new Retries.Pending<>(options.timeout());
         String idempotencyKey = Writer.idempotencyKey(options);
-        Mailbox.THREADS.execute(() -> {
-            try {
-                Retries.run(http.nodes, pending::isDone, node -> {
-                    try (Response response = http.sendShort(node, request(node, path, body, idempotencyKey, pending))) {
-                        if (body == null && path.endsWith(INHERIT)) response.checkInherited();
-                        if (response.status >= 300) throw response.problem();
-                        String text = response.text().strip();
-                        Json.revisionOf(FeedLine.membersOf(text));
-                        pending.complete(text, null);
-                    } catch (RuntimeException error) {
-                        pending.failed(ChangewellException.of(error));
-                        throw error;
-                    }
-                });
-            } catch (RuntimeException | InterruptedException error) {
-                pending.reject(ChangewellException.of(error));
+        return Retries.call(http.nodes, pending, node -> {
+            try (Response response = http.sendShort(node, request(node, path, body, idempotencyKey, pending))) {
+                if (body == null && path.endsWith(INHERIT)) response.checkInherited();
+                if (response.status >= 300) throw response.problem();
+                String text = response.text().strip();
+                Json.revisionOf(FeedLine.membersOf(text));
+                return text;
             }
         });
-        return pending.result;
     }
 
     private HttpRequest.Builder request(

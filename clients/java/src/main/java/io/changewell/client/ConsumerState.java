@@ -14,7 +14,7 @@ final class ConsumerState {
     private static final AtomicInteger COUNT = new AtomicInteger();
 
     /** The lookup can block, so it happens with the first report and not when a replica opens. */
-    private static final class Host {
+    static final class Host {
         static final String NAME = shorten(find(), NAME_LENGTH_MAX - 30);
 
         private static String find() {

@@ -68,7 +68,7 @@ final class FeedLine {
         return new FeedLine(edit(members, line), (Long) members.get("revision"), false, false);
     }
 
-    /** Returns null unless the line is a put without escapes in its names. Much faster than the JSON reader. */
+    /** Much faster than the JSON reader. Returns null unless the line is a put without expiry and escaped names. */
     private static FeedLine parsePlainPut(String line) {
         int time = line.indexOf(',') + TIME.length();
         boolean isPut = line.startsWith(REVISION) && line.startsWith(TIME, time - TIME.length())
@@ -81,15 +81,21 @@ final class FeedLine {
         int escape = line.indexOf('\\');
         boolean isPlain = line.startsWith(COLLECTION, collection - COLLECTION.length())
             && line.startsWith(KEY, key - KEY.length()) && keyEnd > 0 && (escape < 0 || escape > keyEnd) && data > 0;
-        if (!isPlain) return null;
+        if (!isPlain || data > keyEnd + 1 && hasExpiry(line.substring(keyEnd, data))) return null;
         // Most lines have no source tenant, and only those with one can have `valueRevision`.
         int from = line.lastIndexOf(FROM, data);
         if (from >= 0 && (escape >= 0 && escape < data || line.lastIndexOf(VALUE_REVISION, data) >= 0)) return null;
         String source = from < 0 ? null : line.substring(from + FROM.length(), line.indexOf('"', from + FROM.length()));
         long revision = digits(line, REVISION.length(), time - TIME.length());
-        Row row = new Row(dataOf(line), revision, milliseconds(line.substring(time, time + TIME_LENGTH)), source);
+        long timestamp = milliseconds(line.substring(time, time + TIME_LENGTH));
+        Row row = new Row(dataOf(line), revision, timestamp, source, Expiry.NONE);
         Edit put = new Edit.Put(line.substring(collection, key - KEY.length()), line.substring(key, keyEnd), row);
         return new FeedLine(put, revision, false, false);
+    }
+
+    private static boolean hasExpiry(String members) {
+        // The first text is the start of `expiresAt` and of `expired`.
+        return members.contains(",\"expire") || members.contains(",\"lease\"");
     }
 
     private static Edit edit(Map<String, Object> members, String line) {
@@ -97,11 +103,13 @@ final class FeedLine {
         String key = (String) members.get("key");
         // A deletion can uncover an inherited value, which keeps its revision.
         Long revision = (Long) members.getOrDefault("valueRevision", members.get("revision"));
+        boolean expired = Boolean.TRUE.equals(members.get("expired"));
         return switch ((String) members.get("type")) {
             // A put without a key is an event.
             case "put" -> key == null ? null : new Edit.Put(collection, key, new Row(dataOf(line), revision,
-                milliseconds((String) members.get("timestamp")), (String) members.get("from")));
-            case "delete" -> new Edit.Put(collection, key, null);
+                milliseconds((String) members.get("timestamp")), (String) members.get("from"), Expiry.of(members)),
+                expired);
+            case "delete" -> new Edit.Put(collection, key, null, expired);
             case "collection-create" -> new Edit.Reset(collection, true);
             case "collection-delete" -> new Edit.Reset(collection, false);
             case "tenant-delete" -> throw new ChangewellException("TENANT_NOT_FOUND", "The tenant was deleted.", null);

@@ -149,6 +149,14 @@ final class Http {
         return renewToken(request, response) ? sendShortOnce(node, request) : response;
     }
 
+    /** Returns the body of a short response. Throws ChangewellException after an error response. */
+    String text(Node node, HttpRequest.Builder request) throws InterruptedException {
+        try (Response response = sendShort(node, request)) {
+            if (response.status >= 300) throw response.problem();
+            return response.text();
+        }
+    }
+
     private Response sendShortOnce(Node node, HttpRequest.Builder request) throws InterruptedException {
         checkCluster(node);
         return ofSameCluster(node, exchange(node, request));

@@ -234,7 +234,7 @@ public final class Replica implements AutoCloseable {
      * @param collection the name of the collection
      * @param key the key
      * @param json the new value as JSON text
-     * @param options the condition, idempotency key and timeout
+     * @param options the condition, expiry, idempotency key and timeout
      * @return the revision of the write
      * @throws IllegalArgumentException if the text is not valid JSON
      */
@@ -264,7 +264,7 @@ public final class Replica implements AutoCloseable {
      * @param collection the name of the collection
      * @param key the key
      * @param json an object is a JSON Merge Patch (RFC 7396), and an array is a JSON Patch (RFC 6902)
-     * @param options the condition, idempotency key, message and timeout
+     * @param options the condition, expiry, idempotency key, message and timeout
      * @return the revision of the write
      * @throws IllegalArgumentException if the text is not a JSON object or array
      */
@@ -296,7 +296,7 @@ public final class Replica implements AutoCloseable {
     }
 
     /**
-     * Returns the client of this replica, for transactions and for writes to other tenants.
+     * Returns the client of this replica, for transactions, leases and locks, and for writes to other tenants.
      *
      * @return a client with the same nodes and credentials
      */

@@ -85,15 +85,16 @@ public final class ReplicaMap<V> extends AbstractMap<String, V> implements Sorte
     }
 
     /**
-     * Returns the value of a key with its JSON text, revision and time.
+     * Returns the value of a key with its JSON text, revision, time and expiry.
      *
      * @param key the key
      * @return the entry, or null if the key does not exist
      */
     public Versioned<V> entry(String key) {
         Row row = row(key);
-        return row == null ? null
-            : new Versioned<>(row.decode(decoder), row.text, row.revision, Instant.ofEpochMilli(row.timestamp));
+        if (row == null) return null;
+        return new Versioned<>(row.decode(decoder), row.text, row.revision, Instant.ofEpochMilli(row.timestamp),
+            row.expiry.expiresAt(), row.expiry.lease());
     }
 
     /**

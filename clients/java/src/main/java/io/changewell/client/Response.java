@@ -45,6 +45,11 @@ final class Response implements BodySubscriber<Response>, AutoCloseable {
         return headers.firstValue("Changewell-Cluster-Id").orElse(null);
     }
 
+    /** Returns the revision of a list. Throws NoSuchElementException if the response does not come from a node. */
+    long revision() {
+        return headers.firstValueAsLong("Changewell-Revision").orElseThrow();
+    }
+
     /**
      * Checks the response to a request with {@code inherit=true}.
      *

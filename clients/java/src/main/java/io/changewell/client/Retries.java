@@ -26,6 +26,11 @@ final class Retries {
         void run(Node node) throws InterruptedException;
     }
 
+    interface Request<T> {
+        /** Throws ChangewellException if the request failed. */
+        T send(Node node) throws InterruptedException;
+    }
+
     /** A result that the caller receives before the time limit. */
     static class Pending<T> {
         final CompletableFuture<T> result = new CompletableFuture<>();
@@ -100,6 +105,30 @@ final class Retries {
     }
 
     private Retries() {}
+
+    /** Sends a request that can be repeated without harm, with the default time limit. */
+    static <T> CompletableFuture<T> call(Nodes nodes, Request<T> request) {
+        return call(nodes, new Pending<>(WriteOptions.DEFAULT.timeout()), request);
+    }
+
+    /** Sends a request on another thread until the call has a result. */
+    static <T> CompletableFuture<T> call(Nodes nodes, Pending<T> pending, Request<T> request) {
+        Mailbox.THREADS.execute(() -> {
+            try {
+                run(nodes, pending::isDone, node -> {
+                    try {
+                        pending.complete(request.send(node), null);
+                    } catch (RuntimeException error) {
+                        pending.failed(ChangewellException.of(error));
+                        throw error;
+                    }
+                });
+            } catch (RuntimeException | InterruptedException error) {
+                pending.reject(ChangewellException.of(error));
+            }
+        });
+        return pending.result;
+    }
 
     /**
      * Runs attempts on one node after another until one succeeds.

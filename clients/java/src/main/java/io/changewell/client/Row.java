@@ -12,6 +12,7 @@ final class Row {
     final long timestamp;
     /** The tenant that has the value. Null without inheritance. */
     final String from;
+    final Expiry expiry;
     /**
      * The last decoder and its object. Written under a lock and read without one, which is safe because this class has
      * only final fields.
@@ -20,15 +21,16 @@ final class Row {
 
     /** @param timestamp time of the write in milliseconds since 1970 */
     Row(String text, long revision, long timestamp) {
-        this(text, revision, timestamp, null);
+        this(text, revision, timestamp, null, Expiry.NONE);
     }
 
-    Row(String text, long revision, long timestamp, String from) {
+    Row(String text, long revision, long timestamp, String from, Expiry expiry) {
         this.text = text;
         this.revision = revision;
         this.timestamp = timestamp;
         // Many rows have the same source.
         this.from = from == null ? null : from.intern();
+        this.expiry = expiry;
     }
 
     /** Keeps only the object of the last decoder, because most collections are read with one decoder. */

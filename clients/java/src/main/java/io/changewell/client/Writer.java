@@ -73,6 +73,8 @@ final class Writer {
             .append(",\"idempotencyKey\":").append(Json.quote(idempotencyKey(options)));
         if (options.ifRevision() != null) line.append(",\"ifRevision\":").append(options.ifRevision());
         if (options.message() != null) line.append(",\"message\":").append(Json.quote(options.message()));
+        if (options.ttl() != null) line.append(",\"ttlSeconds\":").append(Expiry.secondsOf(options.ttl()));
+        if (options.lease() != null) line.append(",\"lease\":").append(Json.quote(options.lease()));
         if (text == null) line.append(",\"type\":\"delete\"");
         else {
             // Otherwise, an invalid text could change other members of the line.

@@ -41,7 +41,7 @@ class ReplicaMapTest {
     }
 
     private void apply(Edit edit) {
-        live.publish(live.view().copy.apply(List.of(edit), revision), false);
+        live.publish(live.view().copy.apply(List.of(edit), revision), false, List.of());
     }
 
     private static String owner(Object value) {

@@ -22,6 +22,7 @@ import java.io.PrintStream;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.LinkedHashMap;
@@ -60,7 +61,7 @@ public final class Adapter {
     }
 
     /** The parameters of one call. */
-    private record Call(Map<?, ?> members) {
+    record Call(Map<?, ?> members) {
         String text(String name) {
             return (String) members.get(name);
         }
@@ -151,7 +152,16 @@ public final class Adapter {
         Effective found = Client.at(call.texts("urls")).build()
             .getEffective(call.text("tenant"), call.text("collection"), call.text("key")).join();
         if (found == null) return null;
-        return Map.of("text", found.entry().text(), "revision", found.entry().revision(), "from", found.from());
+        Versioned<String> entry = found.entry();
+        return withExpiry(Map.of("text", entry.text(), "revision", entry.revision(), "from", found.from()),
+            entry.expiresAt(), entry.lease());
+    }
+
+    private static Map<String, Object> withExpiry(Map<String, Object> members, Instant expiresAt, String lease) {
+        Map<String, Object> result = new LinkedHashMap<>(members);
+        if (expiresAt != null) result.put("expiresAt", expiresAt.toEpochMilli());
+        if (lease != null) result.put("lease", lease);
+        return result;
     }
 
     private static CompletableFuture<Object> tryOpen(Call call) {
@@ -226,7 +236,7 @@ public final class Adapter {
                 }
                 yield null;
             }
-            default -> throw new IllegalArgumentException("unknown call " + call.text("call"));
+            default -> LeaseCalls.run(call);
         };
     }
 
@@ -235,6 +245,8 @@ public final class Adapter {
         if (call.has("ifRevision")) options = options.ifRevision(call.number("ifRevision"));
         if (call.has("idempotencyKey")) options = options.idempotencyKey(call.text("idempotencyKey"));
         if (call.has("message")) options = options.message(call.text("message"));
+        if (call.has("ttlSeconds")) options = options.ttl(Duration.ofSeconds(call.number("ttlSeconds")));
+        if (call.has("lease")) options = options.lease(call.text("lease"));
         if (call.has("timeoutMs")) options = options.timeout(Duration.ofMillis(call.number("timeoutMs")));
         return options;
     }
@@ -261,7 +273,7 @@ public final class Adapter {
                 Map<String, Object> members = new LinkedHashMap<>(Map.of("text", entry.text(),
                     "revision", entry.revision(), "timestamp", entry.timestamp().toEpochMilli()));
                 if (map.sourceOf(key) != null) members.put("from", map.sourceOf(key));
-                entries.put(key, members);
+                entries.put(key, withExpiry(members, entry.expiresAt(), entry.lease()));
             }
             collections.put(name, entries);
         }
@@ -288,7 +300,8 @@ public final class Adapter {
                 result.put("collection", change.collection());
                 result.put("key", change.key());
                 if (!change.isDelete()) result.put("text", change.text());
-                changes.add(result);
+                if (change.expired()) result.put("expired", true);
+                changes.add(withExpiry(result, change.expiresAt(), change.lease()));
             }
             steps.add(Map.of("revision", step.revision(), "changes", changes));
         }

@@ -1,0 +1,185 @@
+package io.changewell.client;
+
+import java.net.http.HttpRequest.BodyPublishers;
+import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+
+/**
+ * A lease that renews itself until it is closed. The server deletes the keys of a lease when it ends, for example after
+ * a crash of this program.
+ *
+ * <p>The lease counts as lost when 80 % of its time have passed since the last successful renewal was sent. This is
+ * before the server can end it, if the clock rates of the machines differ by less than 10 %. A lost lease stays lost.
+ */
+public final class Lease implements AutoCloseable {
+    private static final long CHECK_MS_MAX = 1000;
+    private static final long CLOSE_SECONDS_MAX = 5;
+
+    /** A reading of both clocks. The monotonic clock can stop while the machine is suspended. */
+    private record Moment(long nanos, long wallMs) {
+        static Moment now() {
+            return new Moment(System.nanoTime(), System.currentTimeMillis());
+        }
+
+        long ageMs() {
+            return Math.max((System.nanoTime() - nanos) / 1_000_000, System.currentTimeMillis() - wallMs);
+        }
+    }
+
+    private final Http http;
+    private final String id;
+    private final long ttlMs;
+    private final CompletableFuture<ChangewellException> lost = new CompletableFuture<>();
+    /** The moment at which the last successful grant or renewal was sent. */
+    private Moment confirmed;
+    /** The node of the last renewal, until one succeeds. */
+    private Node asked;
+    /** The error of the last renewal, or null. */
+    private ChangewellException problem;
+    private boolean hasEnded;
+
+    private Lease(Http http, String id, long ttlSeconds, Moment sent) {
+        this.http = http;
+        this.id = id;
+        ttlMs = ttlSeconds * 1000;
+        confirmed = sent;
+    }
+
+    /** @param description null for none */
+    static CompletableFuture<Lease> grant(Http http, Duration ttl, String description) {
+        long seconds = Expiry.secondsOf(ttl);
+        String body = "{\"ttlSeconds\":" + seconds
+            + (description == null ? "" : ",\"description\":" + Json.quote(description)) + "}";
+        CompletableFuture<Lease> result = new CompletableFuture<>();
+        // If a response is lost, its lease has no keys and ends by itself.
+        Retries.call(http.nodes, node -> {
+            Moment sent = Moment.now();
+            String response = http.text(node, http.request(node, "/leases")
+                .header("Content-Type", "application/json").POST(BodyPublishers.ofString(body)));
+            Lease lease = new Lease(http, idOf(response), seconds, sent);
+            if (sent.ageMs() < lease.ttlMs / 2) return lease;
+            throw new ChangewellException("UNREACHABLE",
+                "The node needed more than half of the time of the lease to grant it. Use a longer time.", null);
+        }).whenComplete((lease, error) -> {
+            if (error != null) result.completeExceptionally(error);
+            else {
+                lease.check();
+                if (!result.complete(lease)) lease.revoke();
+            }
+        });
+        return result;
+    }
+
+    /** Throws IllegalArgumentException if a successful response is not from a node, but for example from a proxy. */
+    private static String idOf(String response) {
+        if (Json.readObject(response).get("id") instanceof String text) return text;
+        throw new IllegalArgumentException("The response has no lease id.");
+    }
+
+    /**
+     * Returns the id.
+     *
+     * @return 16 hexadecimal digits, for {@link WriteOptions#lease(String)} and the changes of a transaction
+     */
+    public String id() {
+        return id;
+    }
+
+    /**
+     * Returns whether the lease is valid. This method reads the clocks, so it is also correct directly after a pause of
+     * the program.
+     *
+     * @return false if the lease was closed or may have ended
+     */
+    public synchronized boolean isHeld() {
+        if (!hasEnded && leftMs() <= 0) {
+            end(new ChangewellException("LEASE_UNCONFIRMED",
+                "No node has renewed lease " + id + " in time. Stop the work that depends on it.", problem));
+        }
+        return !hasEnded;
+    }
+
+    /**
+     * Reports the end of the lease.
+     *
+     * @return a future that completes with the reason: {@code LEASE_UNCONFIRMED} if no node has renewed the lease in
+     *     time, {@code LEASE_NOT_FOUND} if the server has ended it, or {@code CLOSED} if this object has revoked it
+     */
+    public CompletableFuture<ChangewellException> lost() {
+        return lost.copy();
+    }
+
+    /**
+     * Ends the lease and deletes its keys. The renewals stop even if the request fails.
+     *
+     * @return a future that completes when the lease no longer exists
+     */
+    public CompletableFuture<Void> revoke() {
+        end(new ChangewellException("CLOSED", "Lease " + id + " was revoked.", null));
+        return Retries.call(http.nodes, node -> {
+            try {
+                Json.revisionOf(Json.readObject(http.text(node, http.request(node, "/leases/" + id).DELETE())));
+            } catch (ChangewellException error) {
+                if (!error.code().equals("LEASE_NOT_FOUND")) throw error;
+            }
+            return null;
+        });
+    }
+
+    /** Revokes the lease, and waits up to five seconds for this. If no node responds, the lease ends after its time. */
+    @Override
+    public void close() {
+        revoke().exceptionally(error -> null).completeOnTimeout(null, CLOSE_SECONDS_MAX, TimeUnit.SECONDS).join();
+    }
+
+    /** Stops the renewals. Only the first reason counts. */
+    synchronized void end(ChangewellException reason) {
+        if (hasEnded) return;
+        hasEnded = true;
+        // On another thread, because the application can add slow actions to the future.
+        lost.completeAsync(() -> reason, Mailbox.THREADS);
+    }
+
+    private long leftMs() {
+        return ttlMs * 8 / 10 - confirmed.ageMs();
+    }
+
+    /**
+     * Starts a renewal if one is due. It does not wait for the previous one, so a silent node costs only one interval,
+     * and the response of a slow node still counts.
+     */
+    private synchronized void check() {
+        if (!isHeld()) return;
+        if (confirmed.ageMs() >= ttlMs / 3) {
+            if (asked != null) http.nodes.skip(asked);
+            Node node = http.nodes.current();
+            asked = node;
+            Mailbox.THREADS.execute(() -> renew(node));
+        }
+        long delayMs = Math.min(Math.min(CHECK_MS_MAX, ttlMs / 10), leftMs());
+        CompletableFuture.delayedExecutor(delayMs, TimeUnit.MILLISECONDS, Mailbox.THREADS).execute(this::check);
+    }
+
+    private void renew(Node node) {
+        Moment sent = Moment.now();
+        try {
+            idOf(http.text(node, http.request(node, "/leases/" + id + "/renew").POST(BodyPublishers.noBody())));
+            renewed(sent);
+        } catch (RuntimeException | InterruptedException error) {
+            failed(ChangewellException.of(error));
+        }
+    }
+
+    private synchronized void renewed(Moment sent) {
+        if (!isHeld() || sent.nanos - confirmed.nanos < 0) return;
+        confirmed = sent;
+        asked = null;
+        problem = null;
+    }
+
+    private synchronized void failed(ChangewellException error) {
+        problem = error;
+        if (error.code().equals("LEASE_NOT_FOUND")) end(error);
+    }
+}
