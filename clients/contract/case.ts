@@ -13,6 +13,11 @@ t.jobs = 8
 /** The cases of a test file share one process for each language. */
 const adapters = new Map<Language, Adapter>()
 
+export function adapterOf (language: Language): Adapter {
+  if (!adapters.has(language)) adapters.set(language, Adapter.start(t, language))
+  return adapters.get(language)!
+}
+
 /** Starts a node for all cases of a test file. */
 export function startSharedNode (): Promise<TestNode> {
   return startNode(t, { streamHeartbeatSeconds: 1, snapshotsMax: 100 })
@@ -24,8 +29,7 @@ export function testClients (
 ): void {
   for (const language of languages) {
     void t.test(`${language.name}: ${name}`, { skip: language.missing }, async (test) => {
-      if (!adapters.has(language)) adapters.set(language, Adapter.start(t, language))
-      await run(test, adapters.get(language)!, language)
+      await run(test, adapterOf(language), language)
     })
   }
 }

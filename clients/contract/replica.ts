@@ -29,7 +29,16 @@ export interface Status {
 
 export interface Step {
   revision: number
-  changes: { type: 'put' | 'delete', collection: string, key: string, text?: string }[]
+  changes: {
+    type: 'put' | 'delete'
+    collection: string
+    key: string
+    text?: string
+    /** Milliseconds since 1970. */
+    expiresAt?: number
+    lease?: string
+    expired?: true
+  }[]
 }
 
 /** Long enough for 500 replicas on a busy machine. */

@@ -7,15 +7,14 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
 import {
   ChangewellError, Client, openReplica, RawJson, type ConsumerOptions, type Index, type Replica, type Step,
-  type Transaction, type WriteOptions,
+  type PutOptions, type Transaction,
 } from '../src/index.ts'
+import { leaseCalls, type LeaseCall } from './lease-calls.ts'
 
-interface Call {
+interface Call extends LeaseCall {
   id: number
   call: string
   replica: string
-  urls: string[]
-  tenant: string
   folder?: string
   inherit?: boolean
   consumer?: false | ConsumerOptions
@@ -27,13 +26,13 @@ interface Call {
   onForbidden?: 'keep' | 'clear'
   waitForCurrentMs?: number
   timeoutMs?: number
-  collection: string
   member: string
   value: unknown
   fault: 'throw' | 'block' | 'slow'
   revision: number
   reason: string
   text: string
+  lease?: string
   ifRevision?: number
   message?: string
   idempotencyKey?: string
@@ -82,6 +81,8 @@ async function answer (call: Call): Promise<void> {
 }
 
 const calls: Record<string, (call: Call) => unknown> = {
+  ...leaseCalls,
+
   async open (call) {
     const { replica: name, urls, tenant, folder, token, tokenFile, ca, cert, key, onForbidden, timeoutMs } = call
     const closing = new AbortController()
@@ -118,8 +119,8 @@ const calls: Record<string, (call: Call) => unknown> = {
     return {
       revision,
       collections: toObject([...collections].map(([name, view]) => [name, toObject([...view.keys()].map((key) => {
-        const { text, revision, timestamp, from } = view.entry(key)!
-        return [key, { text, revision, timestamp, from }]
+        const { text, revision, timestamp, from, expiresAt, lease } = view.entry(key)!
+        return [key, { text, revision, timestamp, from, expiresAt, lease }]
       }))])),
     }
   },
@@ -131,7 +132,9 @@ const calls: Record<string, (call: Call) => unknown> = {
 
   async fetch ({ urls, tenant, collection, key }) {
     const entry = await new Client({ url: urls, tenant, inherit: true }).get(collection, key!)
-    return entry === undefined ? null : { text: entry.text, revision: entry.revision, from: entry.from }
+    if (entry === undefined) return null
+    const { text, revision, from, expiresAt, lease } = entry
+    return { text, revision, from, expiresAt, lease }
   },
 
   confirm ({ replica, revision }) {
@@ -154,7 +157,9 @@ const calls: Record<string, (call: Call) => unknown> = {
   },
 
   steps: ({ replica }) => find(replica).steps.splice(0).map(({ revision, changes }) => ({
-    revision, changes: changes.map(({ type, collection, key, text }) => ({ type, collection, key, text })),
+    revision,
+    changes: changes.map(({ type, collection, key, text, expiresAt, lease, expired }) => (
+      { type, collection, key, text, expiresAt, lease, ...expired && { expired } })),
   })),
 
   listen ({ replica: name, fault }) {
@@ -220,12 +225,14 @@ const calls: Record<string, (call: Call) => unknown> = {
   },
 }
 
-function optionsOf ({ ifRevision, message, idempotencyKey, timeoutMs }: Partial<Call>): WriteOptions {
+function optionsOf ({ ifRevision, message, idempotencyKey, timeoutMs, ttlSeconds, lease }: Partial<Call>): PutOptions {
   return {
     timeoutMs,
     ...ifRevision !== undefined && { ifRevision },
     ...message !== undefined && { message },
     ...idempotencyKey !== undefined && { idempotencyKey },
+    ...ttlSeconds !== undefined && { ttlSeconds },
+    ...lease !== undefined && { lease },
   }
 }
 
