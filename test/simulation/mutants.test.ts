@@ -2,6 +2,7 @@ import { join } from 'node:path'
 import t from 'tap'
 import { tempDir } from '../support/temp-dir.ts'
 import { compileCode, loadCode } from './environment/code-under-test.ts'
+import { usesExpiry } from './environment/plan.ts'
 import { plant } from './mutants/mutant.ts'
 import { mutants } from './mutants/mutants.ts'
 import { detectsMutant, simulate } from './simulation.ts'
@@ -21,9 +22,11 @@ for (const [at, mutant] of mutants.entries()) {
     await compileCode(codeDir)
     const code = await loadCode(codeDir)
     const seeds = [mutant.seed, ...Array.from({ length: additionalSeeds }, (_, more) => more + 1)]
+      .filter((seed) => usesExpiry(seed) || !usesExpiry(mutant.seed))
     for (const seed of seeds) {
       const result = await simulate(seed, { code })
       if (!detectsMutant(result)) continue
+      if (mutant.invariant !== undefined && mutant.invariant !== result.violation!.invariant) continue
       t.pass(`seed ${seed}: ${result.violation!.invariant}`)
       return
     }

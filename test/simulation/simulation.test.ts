@@ -17,6 +17,7 @@ t.test('keeps all invariants under faults and recovers afterwards', async (t) =>
   t.strictSame(failed, [], 'no violations')
   t.ok(counts.all.reverts! > 0, 'some writes were reverts')
   t.ok(counts.all['access changes']! > 0, 'some runs changed tokens')
+  for (const name of ['expired keys', 'ended leases', 'renewals']) t.ok(counts.all[name]! > 0, `some runs had ${name}`)
   t.strictSame(faultKinds.filter((kind) => counts.all[kind] === undefined), [], 'every kind of fault occurred')
 })
 
@@ -32,4 +33,7 @@ t.test('runs a seed identically each time, with or without a trace', async (t) =
   t.not(other.fingerprint, first.fingerprint, 'another seed gives another run')
   // Repeats the run with seed 8, because only this run uses receipts.
   t.equal((await simulate(8, { code: currentCode })).fingerprint, other.fingerprint)
+  // Seed 4 lets keys and leases expire.
+  const expiring = await simulate(4, { code: currentCode })
+  t.equal((await simulate(4, { code: currentCode })).fingerprint, expiring.fingerprint)
 })

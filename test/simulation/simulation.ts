@@ -7,6 +7,7 @@ import { Auditor } from './checks/receipt-auditor.ts'
 import { checkReceipts } from './checks/receipt-outcomes.ts'
 import { Recovery } from './checks/recovery.ts'
 import { Client } from './clients/client.ts'
+import { ExpiryClient } from './clients/expiry-client.ts'
 import { FeedReader } from './clients/feed-reader.ts'
 import type { CodeUnderTest } from './environment/code-under-test.ts'
 import { Counts } from './environment/counts.ts'
@@ -78,12 +79,14 @@ async function run (env: Environment): Promise<Result['violation']> {
     const operator = new Operator(env, cluster)
     operator.start()
     if (env.plan.changesAccess) changeAccess(env, cluster)
+    const expiry = env.plan.expires ? new ExpiryClient(env, cluster) : null
+    expiry?.start()
     const faults = new Faults(env, cluster)
     faults.start()
     let recovery: Recovery | undefined
     env.events.after(env.plan.faultsEndMicros, async () => {
       await faults.end()
-      recovery = new Recovery(env, committedLog, cluster, { clients, operator, auditor })
+      recovery = new Recovery(env, committedLog, cluster, { clients, operator, auditor, expiry })
       await recovery.check()
     })
     while (recovery?.isComplete !== true) await step(env)
@@ -91,6 +94,7 @@ async function run (env: Environment): Promise<Result['violation']> {
     checkKeys(history, committedLog)
     const databases = recovery.members.map(({ machine }) => machine.database)
     await checkReceipts(history, committedLog, databases, env.code.readReceipt)
+    expiry?.addCounts()
     env.counts.add('entries', committedLog.lastIndex)
     for (const { machine } of cluster.up) env.trace.mix(machine.checksum)
     return null

@@ -13,7 +13,7 @@ type Hook = keyof Check
 
 /** Runs all invariant checks. */
 export class Checks implements Required<Check> {
-  readonly #checks: readonly Check[]
+  readonly #checks: Check[]
   readonly #turned: readonly Check[]
   readonly #received: readonly Check[]
 
@@ -27,6 +27,11 @@ export class Checks implements Required<Check> {
     ]
     this.#turned = this.#with('turned')
     this.#received = this.#with('received')
+  }
+
+  /** Adds a check that runs after the others. */
+  add (check: Pick<Check, 'applied'>): void {
+    this.#checks.push(check)
   }
 
   started (node: SimNode): void {

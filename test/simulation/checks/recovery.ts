@@ -3,6 +3,7 @@ import { families } from '../../../storage/rows/store.ts'
 import type { CommittedLog } from '../../support/consistency/committed-log.ts'
 import { Violation } from '../../support/consistency/violation.ts'
 import type { Client } from '../clients/client.ts'
+import type { ExpiryClient } from '../clients/expiry-client.ts'
 import type { Environment } from '../environment/environment.ts'
 import type { Operator } from '../faults/operator.ts'
 import type { Cluster } from '../nodes/cluster.ts'
@@ -20,6 +21,7 @@ export interface Participants {
   clients: readonly Client[]
   operator: Operator
   auditor: Auditor
+  expiry: ExpiryClient | null
 }
 
 /** After the last fault, checks that the cluster recovers by itself and that all databases are equal. */
@@ -30,6 +32,7 @@ export class Recovery {
   readonly #clients: readonly Client[]
   readonly #operator: Operator
   readonly #auditor: Auditor
+  readonly #expiry: ExpiryClient | null
   readonly #deadline: number
   #completed: { writes: number, reads: number }[] = []
   /**
@@ -44,7 +47,7 @@ export class Recovery {
   isComplete = false
 
   constructor (
-    env: Environment, committedLog: CommittedLog, cluster: Cluster, { clients, operator, auditor }: Participants
+    env: Environment, committedLog: CommittedLog, cluster: Cluster, { clients, operator, auditor, expiry }: Participants
   ) {
     this.#env = env
     this.#committedLog = committedLog
@@ -52,6 +55,7 @@ export class Recovery {
     this.#clients = clients
     this.#operator = operator
     this.#auditor = auditor
+    this.#expiry = expiry
     this.#deadline = env.events.now + timeoutMicros
     this.#stage = env.plan.pauseClients ? 'idle' : 'serving'
     if (this.#stage === 'idle') for (const client of clients) client.pause()
@@ -123,6 +127,7 @@ export class Recovery {
     const busy = this.#clients.find(({ isBusy }) => isBusy)
     if (busy !== undefined) return `${busy.name} waits for its last response`
     if (this.#auditor.blocker !== null) return this.#auditor.blocker
+    if (this.#expiry?.blocker != null) return this.#expiry.blocker
     const { lastIndex } = leader.disk.appended
     const behind = this.members.find(({ machine }) => machine.applied.index < lastIndex)
     if (behind !== undefined) return `${behind.name} has applied ${behind.machine.applied.index} of ${lastIndex}`

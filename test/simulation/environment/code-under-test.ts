@@ -1,8 +1,10 @@
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { build } from 'esbuild'
+import * as expirer from '../../../plugins/expiry/expirer.ts'
 import * as core from '../../../plugins/raft/core/index.ts'
 import * as driver from '../../../plugins/raft/replica/driver.ts'
+import * as expiryClock from '../../../plugins/raft/replica/expiry-clock.ts'
 import * as database from '../../../storage/database/database.ts'
 import * as receipts from '../../../storage/read/receipts.ts'
 import { bundleOptions } from '../../support/build.ts'
@@ -13,10 +15,17 @@ export interface CodeUnderTest {
   Driver: typeof driver.Driver
   Database: typeof database.Database
   readReceipt: typeof receipts.readReceipt
+  Expirer: typeof expirer.Expirer
+  ExpiryClock: typeof expiryClock.ExpiryClock
 }
 
 export const currentCode: CodeUnderTest = {
-  Core: core.Core, Driver: driver.Driver, Database: database.Database, readReceipt: receipts.readReceipt,
+  Core: core.Core,
+  Driver: driver.Driver,
+  Database: database.Database,
+  readReceipt: receipts.readReceipt,
+  Expirer: expirer.Expirer,
+  ExpiryClock: expiryClock.ExpiryClock,
 }
 
 /**
@@ -26,7 +35,10 @@ export const currentCode: CodeUnderTest = {
 export async function compileCode (folder: string): Promise<void> {
   await build({
     absWorkingDir: folder,
-    entryPoints: ['plugins/raft/core/index.ts', 'plugins/raft/replica/driver.ts', 'storage/database/database.ts', 'storage/read/receipts.ts'],
+    entryPoints: [
+      'plugins/raft/core/index.ts', 'plugins/raft/replica/driver.ts', 'storage/database/database.ts', 'storage/read/receipts.ts',
+      'plugins/expiry/expirer.ts', 'plugins/raft/replica/expiry-clock.ts',
+    ],
     outdir: 'compiled',
     ...bundleOptions,
     splitting: true,
@@ -42,5 +54,7 @@ export async function loadCode (folder: string): Promise<CodeUnderTest> {
   const { Driver } = await load('plugins/raft/replica/driver.js') as typeof driver
   const { Database } = await load('storage/database/database.js') as typeof database
   const { readReceipt } = await load('storage/read/receipts.js') as typeof receipts
-  return { Core, Driver, Database, readReceipt }
+  const { Expirer } = await load('plugins/expiry/expirer.js') as typeof expirer
+  const { ExpiryClock } = await load('plugins/raft/replica/expiry-clock.js') as typeof expiryClock
+  return { Core, Driver, Database, readReceipt, Expirer, ExpiryClock }
 }

@@ -6,6 +6,7 @@ export const faultKinds = [
   'leader attack phases', 'attacked leaders', 'direct core calls', 'client timeouts', 'retries', 'unknown outcomes',
   'membership changes', 'returning members', 'leadership transfers', 'compactions', 'snapshots', 'lost snapshots',
   'delayed writes', 'resent writes', 'receipt queries', 'committed receipts', 'rejected receipts',
+  'pauses', 'repeated elections', 'outdated expiry commands',
 ] as const
 
 /** Event counters by name. */

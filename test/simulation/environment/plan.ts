@@ -4,6 +4,8 @@ import type { Random } from '../../support/random.ts'
 export interface Plan {
   /** True if an administrator changes tokens, rules and issuers. */
   changesAccess: boolean
+  /** True if a client uses leases and keys that expire. */
+  expires: boolean
   voters: number
   learners: number
   clients: number
@@ -78,12 +80,17 @@ export interface Plan {
 /** Simulations use receipts if their seed is a multiple of this number. */
 const receiptsEvery = 8
 
+export function usesExpiry (seed: number): boolean {
+  return seed % 9 === 4
+}
+
 export function planOf (random: Random, seed: number): Plan {
   const plan = {
     ...anyPlan(random),
     receipts: seed % receiptsEvery === 0,
     pendingValuesMax: seed % 4 === 3 ? 3 : 0,
     changesAccess: seed % 20 === 7,
+    expires: usesExpiry(seed),
   }
   return random.chance(0.25) ? leaderAttackPlan(plan, random) : plan
 }
@@ -106,7 +113,7 @@ function leaderAttackPlan (plan: Plan, random: Random): Plan {
   }
 }
 
-function anyPlan (random: Random): Omit<Plan, 'receipts' | 'pendingValuesMax' | 'changesAccess'> {
+function anyPlan (random: Random): Omit<Plan, 'receipts' | 'pendingValuesMax' | 'changesAccess' | 'expires'> {
   const limit = (small: number): number => random.weighted([[2, 1_000_000], [1, small], [1, 1]])
   const weight = (): number => random.weighted([[1, 0], [2, 1], [1, 4]])
   const electionTicks = random.between(4, 10)

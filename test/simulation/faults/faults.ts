@@ -35,6 +35,8 @@ export class Faults {
           [lostDisks, () => this.#loseDisk()],
           [leaderAttacks, () => { this.#attackLeaders() }],
           [coreCalls, () => { this.#callCore() }],
+          // Lease reads are unsafe if a node misses its ticks.
+          [plan.expires && !plan.leaseReads ? 3 : 0, () => { this.#pauseLeader() }],
           [0.5, () => this.#stopRemoved()],
         ])()
       }
@@ -138,6 +140,15 @@ export class Faults {
     this.#count('disk stalls')
     logEvent(this.#env, node.name, () => `disk stalls for ${micros / 1000} ms`)
     node.disk.stall(micros)
+  }
+
+  #pauseLeader (): void {
+    const leader = this.#cluster.leaders.at(0)
+    if (leader === undefined || leader.isPaused) return
+    const micros = this.#env.random.pick([50_000, 250_000, 500_000])
+    this.#count('pauses')
+    logEvent(this.#env, leader.name, () => `pauses for ${micros / 1000} ms`)
+    leader.pause(micros)
   }
 
   /** The next write fails, which stops the node. */

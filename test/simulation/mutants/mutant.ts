@@ -18,10 +18,14 @@ export interface Mutant {
   edits: readonly Edit[]
   /** A seed that detects this mutant. Tests run this seed first. */
   seed: number
+  /** The invariant that must detect this mutant. By default, any invariant may. */
+  invariant?: string
 }
 
 /** Paths to copy. Symbolic links are not enough, because a linked module would import the original files. */
-const copied = ['model', 'storage', 'plugins/raft/core', 'plugins/raft/replica/driver.ts']
+const copied = [
+  'model', 'storage', 'plugins/raft/core', 'plugins/raft/replica/driver.ts', 'plugins/raft/replica/expiry-clock.ts', 'plugins/expiry',
+]
 
 /**
  * Copies the code under test to the directory and applies the mutant to the copy.

@@ -1,6 +1,7 @@
+import { expiryMutants } from './expiry.ts'
 import type { Mutant } from './mutant.ts'
 import { raftMutants } from './raft.ts'
 import { receiptMutants } from './receipts.ts'
 import { storageMutants } from './storage.ts'
 
-export const mutants: readonly Mutant[] = [...raftMutants, ...receiptMutants, ...storageMutants]
+export const mutants: readonly Mutant[] = [...raftMutants, ...receiptMutants, ...storageMutants, ...expiryMutants]

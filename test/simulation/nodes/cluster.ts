@@ -5,6 +5,7 @@ import type { CommittedLog } from '../../support/consistency/committed-log.ts'
 import { Checks } from '../checks/checks.ts'
 import { logEvent, type Environment } from '../environment/environment.ts'
 import { describeMessage, shortId } from './describe.ts'
+import { NodeExpiry } from './expiry.ts'
 import { emptyState, initialState, nodeIdOf } from './initial-state.ts'
 import { Network } from './network.ts'
 import { SimNode, type ClusterServices } from './node.ts'
@@ -86,6 +87,10 @@ export class Cluster implements ClusterServices {
       const { diskLost, machine } = this.nodes.get(member)!
       return member === id || (!diskLost && allMembers(machine.configuration).includes(id))
     })
+  }
+
+  startExpiry (node: SimNode): NodeExpiry | null {
+    return this.#env.plan.expires ? new NodeExpiry(this.#env, this, node) : null
   }
 
   send (message: Message): void {

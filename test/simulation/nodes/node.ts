@@ -12,12 +12,15 @@ import { jitter, logEvent, type Environment } from '../environment/environment.t
 import { Applier, type ApplyCallback } from './applier.ts'
 import { describeEvent } from './describe.ts'
 import { Disk, type DiskOwner } from './disk.ts'
+import type { NodeExpiry } from './expiry.ts'
 import { LogImage } from './log-image.ts'
 import type { SnapshotContents, StateMachine } from './state-machine.ts'
 
 /** The parts of the cluster that a node uses. */
 export interface ClusterServices {
   checks: Checks
+  /** Returns null if nothing expires in this run. */
+  startExpiry (node: SimNode): NodeExpiry | null
   send (message: Message): void
   /** Transfers the contents of a snapshot, then delivers the message. */
   transfer (message: Extract<Message, { type: 'snapshot' }>, contents: SnapshotContents, report: (arrived: boolean) => void): void
@@ -39,6 +42,7 @@ interface RunningNode {
   core: Core
   driver: Driver<Outcome | null>
   applier: Applier
+  expiry: NodeExpiry | null
 }
 
 /** Number of created snapshots to keep for transfers in progress. */
@@ -75,6 +79,7 @@ export class SimNode implements DriverIo<Outcome | null>, DiskOwner {
   #hasBeenMember = false
   #turnScheduled = false
   #failing = false
+  #pausedUntil = 0
   /** Start of each pending disk write, in ticks. */
   #writes: number[] = []
   readonly #reads = new Map<string, ReadCallback>()
@@ -109,6 +114,19 @@ export class SimNode implements DriverIo<Outcome | null>, DiskOwner {
     return this.core.status
   }
 
+  get expiry (): NodeExpiry | null {
+    return this.#running?.expiry ?? null
+  }
+
+  get isPaused (): boolean {
+    return this.#env.events.now < this.#pausedUntil
+  }
+
+  /** Stops the process for a while, as SIGSTOP does. Its monotonic clock continues, but it misses its ticks. */
+  pause (micros: number): void {
+    this.#pausedUntil = this.#env.events.now + micros
+  }
+
   /** Whether the node has ever applied a configuration that contains the node itself. */
   get wasMember (): boolean {
     return this.#hasBeenMember
@@ -131,9 +149,10 @@ export class SimNode implements DriverIo<Outcome | null>, DiskOwner {
     const core = new code.Core(this.#coreOptions())
     const driver = new code.Driver<Outcome | null>(core, this, { diskTicksMax: plan.electionTicks })
     const schedule = (action: () => Promise<void>): void => {
-      this.#schedule(jitter(this.#env, plan.applyMicros), action)
+      this.schedule(jitter(this.#env, plan.applyMicros), action)
     }
-    this.#running = { core, driver, applier: new Applier(schedule, (request) => this.#applyNow(request)) }
+    const applier = new Applier(schedule, (request) => this.#applyNow(request))
+    this.#running = { core, driver, applier, expiry: this.#cluster.startExpiry(this) }
     this.ticks = 0
     this.soft = { leader: null, role: 'follower' }
     this.configurations = [this.machine.configuration]
@@ -177,6 +196,7 @@ export class SimNode implements DriverIo<Outcome | null>, DiskOwner {
     this.#runs++
     this.#turnScheduled = false
     this.#failing = false
+    this.#pausedUntil = 0
     this.#writes = []
     this.#requested = []
     this.#created = []
@@ -192,6 +212,9 @@ export class SimNode implements DriverIo<Outcome | null>, DiskOwner {
   }
 
   receive (message: Message, contents?: SnapshotContents): void {
+    // After a pause, timers run before the node reads its connections.
+    const pausedMicros = this.#pausedUntil - this.#env.events.now
+    if (pausedMicros > 0) return this.schedule(pausedMicros + 1, () => this.receive(message, contents))
     if (contents !== undefined) this.#received = [...this.#received.slice(1 - receivedSnapshotsMax), contents]
     this.#cluster.checks.received(this, message)
     this.core.step(message)
@@ -224,11 +247,11 @@ export class SimNode implements DriverIo<Outcome | null>, DiskOwner {
   /** Schedules a turn of the driver. */
   scheduleTurn (): void {
     const { plan } = this.#env
-    if (plan.turnMicros === 0) {
+    if (plan.turnMicros === 0 && !this.isPaused) {
       this.#turn()
     } else if (!this.#turnScheduled) {
       this.#turnScheduled = true
-      this.#schedule(plan.turnMicros, () => {
+      this.schedule(plan.turnMicros, () => {
         this.#turnScheduled = false
         this.#turn()
       })
@@ -262,7 +285,7 @@ export class SimNode implements DriverIo<Outcome | null>, DiskOwner {
     this.#proposeRequested()
     this.#running!.driver.processPending()
     if (this.#failing) {
-      this.#schedule(0, () => this.crash('disk full'))
+      this.schedule(0, () => this.crash('disk full'))
       return
     }
     this.#cluster.checks.turned(this)
@@ -273,13 +296,17 @@ export class SimNode implements DriverIo<Outcome | null>, DiskOwner {
     this.ticks++
     this.#running!.driver.tick()
     this.scheduleTurn()
-    this.#schedule(this.tickMicros, () => { this.#tick() })
+    this.schedule(this.tickMicros, () => { this.#tick() })
   }
 
-  /** Runs the action after the delay, unless the node stops during the delay. */
-  #schedule (micros: number, action: () => void | Promise<void>): void {
+  /** Runs the action after the delay and after any pause, unless the node stops before. */
+  schedule (micros: number, action: () => void | Promise<void>): void {
+    const { events } = this.#env
     const run = this.#runs
-    this.#env.events.after(micros, () => run === this.#runs ? action() : undefined)
+    events.after(micros, () => {
+      if (run !== this.#runs) return
+      return this.isPaused ? this.schedule(this.#pausedUntil - events.now, action) : action()
+    })
   }
 
   // The driver calls the following methods.
@@ -325,6 +352,7 @@ export class SimNode implements DriverIo<Outcome | null>, DiskOwner {
   async #applyNow (request: ApplyRequest): Promise<Array<Outcome | null>> {
     this.#cluster.checks.applying(this, request.entries)
     const outcomes = await this.machine.apply(request)
+    this.expiry?.observe()
     this.#cluster.checks.applied(this, request)
     return outcomes
   }
@@ -375,6 +403,7 @@ export class SimNode implements DriverIo<Outcome | null>, DiskOwner {
 
   async install (snapshot: Snapshot): Promise<void> {
     await this.machine.install(this.#contentsOf(snapshot))
+    this.expiry?.observe()
     this.#cluster.checks.installed(this)
   }
 
@@ -390,7 +419,7 @@ export class SimNode implements DriverIo<Outcome | null>, DiskOwner {
 
   #scheduleFlush (): void {
     const { plan, counts } = this.#env
-    this.#schedule(jitter(this.#env, plan.flushMicros), async () => {
+    this.schedule(jitter(this.#env, plan.flushMicros), async () => {
       await this.machine.flush()
       if (this.disk.compact(this.machine.flushedIndex - plan.keepEntries)) counts.add('compactions')
       this.#scheduleFlush()
