@@ -39,6 +39,12 @@ const bundledPackages = /^(typebox|fastify|@fastify\/(?!swagger-ui)|ajv|env-sche
 const { NODE_EXTRA_CA_CERTS, ...environment } = process.env
 environment.TEST_EXTRA_CA_CERTS = NODE_EXTRA_CA_CERTS
 
+// Node.js 20 spends a tenth of the CPU time on optimizing functions that a test then hardly calls again.
+const v8Options = process.versions.node.startsWith('20.') ? ['--ticks-before-optimization=100'] : []
+environment.TEST_V8_OPTIONS = v8Options.join(' ')
+// No Java program in a test runs long enough to gain from the optimizing compiler.
+environment.JAVA_TOOL_OPTIONS = `${process.env.JAVA_TOOL_OPTIONS ?? ''} -XX:TieredStopAtLevel=1 -XX:+UseSerialGC`
+
 const usage = `Usage: node test/run.js [options] [file or folder ...]
 
 Runs all tests, or the tests in the given files and folders.
@@ -202,7 +208,7 @@ async function run (file, job) {
   if (values.grep !== undefined) env.TAP_GREP = values.grep
   // The processes that a test starts inherit this variable.
   if (values.coverage) env.NODE_V8_COVERAGE = join(output, 'coverage')
-  const child = spawn(process.execPath, [join(output, file.replace(/\.ts$/, '.js'))], {
+  const child = spawn(process.execPath, [...v8Options, join(output, file.replace(/\.ts$/, '.js'))], {
     cwd: project,
     env,
     stdio: ['ignore', 'pipe', 'pipe'],
