@@ -11,6 +11,7 @@ import { bearer, files, tokenOf } from '../auth/files.ts'
 import { blocksOf, codeOf } from '../docs/code.ts'
 import { startInBackground } from '../support/background.ts'
 import { freePort } from '../support/free-port.ts'
+import { buildGo } from '../support/go.ts'
 import { project } from '../support/project.ts'
 import { skipOutsideCi, without } from '../support/requirements.ts'
 import { buildSpringApp, startSpringApp } from '../support/spring-app.ts'
@@ -97,11 +98,10 @@ global: { checkNewVersion: false, sendAnonymousUsage: false }
   })
 
   await t.test('programs in Go', { skip: without('go') }, async (t) => {
-    // One module for both programs compiles the client only once. Optimizations would slow down the build.
+    // One module for both programs compiles the client only once.
     await copyFile(join(project, 'test/consul/go/main.go'), join(cwd, 'main.go'))
     await writeFile(join(cwd, 'go.mod'), 'module client\ngo 1.24\nrequire github.com/hashicorp/consul-template v0.41.1\n')
-    const flags = ['-mod=mod', '-gcflags=all=-N -l -dwarf=false', '-ldflags=-s -w']
-    await run('go', ['build', ...flags, '-o', 'bin/', '.', 'github.com/hashicorp/consul-template'], { cwd, env: { ...process.env, CGO_ENABLED: '0' } })
+    await buildGo(cwd, '-mod=mod', '-o', 'bin/', '.', 'github.com/hashicorp/consul-template')
 
     await t.test("Consul's Go client", async (t) => {
       const lines = (await run('bin/client', [], options)).stdout.trim().split('\n')

@@ -7,6 +7,7 @@ import { objectsIn } from '../deploy/objects.ts'
 import { codeOf } from '../docs/code.ts'
 import { program } from '../support/build.ts'
 import { containing, matches } from '../support/matches.ts'
+import { buildGo } from '../support/go.ts'
 import { project } from '../support/project.ts'
 import { without } from '../support/requirements.ts'
 import { waitFor } from '../support/wait-for.ts'
@@ -21,7 +22,7 @@ test('the programs in Python and Go apply and confirm changes', { skip: without(
     const code = await codeOf('docs/start/other-languages.md', language)
     writeFileSync(join(site.folder, file), code.replace('http://localhost:9000', site.node.url))
   }
-  await execute('go', ['build', 'main.go'], { cwd: site.folder })
+  await buildGo(site.folder, 'main.go')
   const outputs = [['python3', 'main.py'], ['./main']].map(([file, ...args]) => {
     const child = spawn(file!, args, { cwd: site.folder })
     t.teardown(() => child.kill('SIGKILL'))
