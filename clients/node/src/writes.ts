@@ -38,8 +38,6 @@ export interface Written {
   readonly revision: number
   /** Time of the write, in milliseconds since 1970. */
   readonly timestamp: number
-  /** With `ttlSeconds`: the key is not deleted before this time, in milliseconds since 1970. */
-  readonly expiresAt?: number
 }
 
 /**
@@ -52,9 +50,8 @@ export function assertRevision (response: { revision?: unknown } | null): void {
 }
 
 /** Converts a successful response of the server. */
-export function writtenOf (response: { revision: number, timestamp: string, expiresAt?: string }): Written {
-  const written = { revision: response.revision, timestamp: parseTimestamp(response.timestamp) }
-  return response.expiresAt === undefined ? written : { ...written, expiresAt: Date.parse(response.expiresAt) }
+export function writtenOf ({ revision, timestamp }: { revision: number, timestamp: string }): Written {
+  return { revision, timestamp: parseTimestamp(timestamp) }
 }
 
 /**
