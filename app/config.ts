@@ -219,7 +219,9 @@ export const clientSettings = {
   token: Type.String({ default: '', description: 'Bearer token' }),
   tokenFile: file('File with a bearer token. Commands read it again when it changes.'),
   user: Type.String({ default: '', allowsWhiteSpace: true, description: 'User name and password, separated by a colon. Alternative to a token.' }),
-} as Record<'url' | 'callCa' | 'callCert' | 'callKey' | 'token' | 'tokenFile' | 'user', Setting>
+  lock: Type.String({ default: '', description: 'Path of the key of a lock in the API, for `--if-lock`. `changewell lock` sets it for its program.' }),
+  fencingToken: Type.String({ default: '', description: 'Revision of the key of a lock, for `--if-lock`. `changewell lock` sets it for its program.' }),
+} as Record<'url' | 'callCa' | 'callCert' | 'callKey' | 'token' | 'tokenFile' | 'user' | 'lock' | 'fencingToken', Setting>
 
 /** The settings of a node, with defaults applied. */
 export type Config = Static<TObject<typeof schemas>>
@@ -244,6 +246,12 @@ export function loadCallSettings (environment: Environment = process.env): CallS
   const { url = '', token = '', tokenFile = '', user = '', callCa: ca = '', callCert: cert = '', callKey: key = '' } =
     textsOf(clientSettings, environment)
   return { url, token, tokenFile, user, ca, cert, key }
+}
+
+/** Returns the lock under which this process runs. The texts are empty if they are not set. */
+export function loadLockSettings (environment: Environment = process.env): { lock: string, fencingToken: string } {
+  const { lock = '', fencingToken = '' } = textsOf(clientSettings, environment)
+  return { lock, fencingToken }
 }
 
 /**

@@ -5,6 +5,7 @@ import { ExplainedError } from '../../../model/explained-error.ts'
 import { RawJson } from '../../../model/json/raw-json.ts'
 import { assertCanWait, waitForConsumers, type WaitOptions } from '../delivery/wait.ts'
 import { explainOldNode } from '../failures/old-node.ts'
+import { writeIfLocked } from '../locks/if-lock.ts'
 import { printRevision } from '../terminal/print-revision.ts'
 import { timeText } from '../terminal/time.ts'
 import { renderChange, type Change } from '../transfer/changes.ts'
@@ -23,6 +24,7 @@ import { keyWords } from './value-input.ts'
 
 export interface WriteOptions extends WaitOptions {
   ifRevision?: number
+  ifLock?: true
   /** In seconds. */
   ttl?: number | undefined
   lease?: string | undefined
@@ -40,11 +42,16 @@ export function dryRunOption (): Option {
 export async function putValue (target: Target, key: string, data: Buffer, options: WriteOptions): Promise<void> {
   const { url, ifRevision, ttl: ttlSeconds, lease, tag, message, dryRun } = options
   await warnAboutPermanentValue(target, key, options)
-  if (dryRun) return await previewChanges([{ type: 'put', ...target, key, ...ifRevision !== undefined && { ifRevision }, ttlSeconds, lease, data }], options)
+  const change: Change = { type: 'put', ...target, key, ...ifRevision !== undefined && { ifRevision }, ttlSeconds, lease, data }
+  if (dryRun) return await previewChanges([change], options)
   const notes = JSON.stringify({ tags: tag, message, ttlSeconds, lease }).slice(1)
   const send = await openStreamCall(url)
   const headers = { 'content-type': 'application/json', ...conditionOf(ifRevision) }
   await assertCanWait(options, target.tenant)
+  if (options.ifLock) {
+    const [written] = await writeIfLocked(send, [change], { tags: tag, message })
+    return await finishWrite(target, written, options)
+  }
   const { body } = await send('PUT', keyPath(target, key), headers, `{"data":${data.toString()}${notes === '}' ? '' : ','}${notes}`)
     .catch(explainUnknownExpiry)
   await finishWrite(target, await jsonOf(body), options)

@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs'
 import { Option, type Command } from 'commander'
 import { addWaitOptions } from '../delivery/wait.ts'
+import { ifLockOption } from '../locks/if-lock.ts'
 import { printWarning } from '../transfer/files/format.ts'
 import type { Target } from '../transfer/files/read-files.ts'
 import { collectionArgument, integerOption, messageOption, tagOption } from '../arguments.ts'
@@ -20,6 +21,7 @@ export default function put (command: Command): void {
     .option('--text', 'Store the value or the file as a text, byte for byte')
     .addOption(integerOption('--if-revision <revision>', 0, Number.MAX_SAFE_INTEGER,
       'Write only if the key is still at this revision. 0 writes only if the key does not exist.'))
+    .addOption(ifLockOption())
     .addOption(ttlOption('Delete the key after this time, such as 30m. A later put without a time makes the key permanent.'))
     .addOption(new Option('--lease <id>', 'Delete the key when this lease ends').conflicts('ttl'))
     .addOption(tagOption())

@@ -2,6 +2,7 @@ import { stderr } from 'node:process'
 import type { Command } from 'commander'
 import { ExplainedError } from '../../../model/explained-error.ts'
 import { addWaitOptions, assertCanWait, waitForConsumers } from '../delivery/wait.ts'
+import { ifLockOption, writeIfLocked } from '../locks/if-lock.ts'
 import { printRevision } from '../terminal/print-revision.ts'
 import type { Target } from '../transfer/files/read-files.ts'
 import { findSource } from '../transfer/inheritance.ts'
@@ -18,6 +19,7 @@ export default function rm (command: Command): void {
     .description('Deletes keys. If one of the keys does not exist, nothing is deleted. If a key overrides an inherited value, that value applies again.')
     .addArgument(collectionArgument())
     .argument('<keys...>', 'Names of the keys')
+    .addOption(ifLockOption())
     .addOption(tagOption())
     .addOption(messageOption())
     .addOption(dryRunOption())
@@ -37,8 +39,11 @@ async function run (target: Target, keys: string[], options: WriteOptions): Prom
   let written: Array<{ revision: number }>
   try {
     if (dryRun) return await previewChanges(changes, options)
-    const { body } = await callOf(send)('POST', '/changes', { changes: changes.map((change) => ({ ...change, tags: tag, message })) })
-    written = (body as { changes: typeof written }).changes
+    if (options.ifLock) written = await writeIfLocked(send, changes, { tags: tag, message })
+    else {
+      const { body } = await callOf(send)('POST', '/changes', { changes: changes.map((change) => ({ ...change, tags: tag, message })) })
+      written = (body as { changes: typeof written }).changes
+    }
     printRevision(written.at(-1), json)
   } catch (error) {
     if (!(error instanceof RejectedError) || error.problem.status !== 404) throw error

@@ -8,6 +8,9 @@ export interface Exit {
   signal: NodeJS.Signals | null
 }
 
+/** Commands pass these signals on to their program. */
+export const forwardedSignals = ['SIGTERM', 'SIGINT', 'SIGQUIT', 'SIGHUP', 'SIGUSR1', 'SIGUSR2', 'SIGWINCH'] as const
+
 /** A terminal or a service manager sends these signals to all processes of a program. */
 const groupSignals: readonly NodeJS.Signals[] = ['SIGTERM', 'SIGINT', 'SIGQUIT', 'SIGWINCH']
 
@@ -45,6 +48,11 @@ export class Program {
       const fix = code === 'E2BIG' ? 'The variables are too large in total.' : 'Check its name and its permissions.'
       throw new ExplainedError(`cannot start ${file} (${code}). ${fix}`, code === 'ENOENT' ? 127 : 126)
     }
+  }
+
+  /** Also the id of its process group and of its session. */
+  get pid (): number {
+    return this.#child.pid!
   }
 
   signal (signal: NodeJS.Signals): void {

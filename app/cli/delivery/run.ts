@@ -11,7 +11,7 @@ import { addNodeOptions } from '../call.ts'
 import { durationOption } from '../duration.ts'
 import type { Target } from '../transfer/files/read-files.ts'
 import { Fallback, type Variables } from './fallback.ts'
-import { exitLike, Program, type Exit } from './program.ts'
+import { exitLike, forwardedSignals, Program, type Exit } from './program.ts'
 import { addSubscriptionOptions, Subscription, type State, type SubscriptionOptions } from './subscription.ts'
 import { variablesOf } from './variables.ts'
 
@@ -21,8 +21,6 @@ interface Options extends SubscriptionOptions {
   stopTimeout: number
   startTime: number
 }
-
-const forwarded = ['SIGTERM', 'SIGINT', 'SIGQUIT', 'SIGHUP', 'SIGUSR1', 'SIGUSR2', 'SIGWINCH'] as const
 
 export default function runCommand (command: Command): void {
   addNodeOptions(command)
@@ -83,7 +81,7 @@ class Supervisor {
   async run (): Promise<Exit> {
     const subscription = this.#subscription
     const lastGood = await this.#fallback.load()
-    for (const signal of forwarded) process.on(signal, () => this.#forward(signal))
+    for (const signal of forwardedSignals) process.on(signal, () => this.#forward(signal))
     const first = subscription.read()
     if (lastGood === null) {
       await this.#start(this.#variablesOf(first))

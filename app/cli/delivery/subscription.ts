@@ -7,8 +7,7 @@ import { Replica, type ReplicaOptions } from '../../../clients/node/src/replica.
 import type { Status } from '../../../clients/node/src/status.ts'
 import { ExplainedError } from '../../../model/explained-error.ts'
 import { cacheDirectory } from '../../config.ts'
-import { changingToken } from '../call.ts'
-import { targetOf } from '../connection.ts'
+import { clientOptionsOf } from '../client-options.ts'
 import type { Target } from '../transfer/files/read-files.ts'
 import type { KeyValue } from './destination.ts'
 
@@ -67,7 +66,7 @@ export class Subscription {
   ): Promise<Subscription> {
     const folder = folderOf(options)
     const replica = await openReplica({
-      ...await connectionOf(options.url),
+      ...await clientOptionsOf(options.url),
       tenant: target.tenant,
       folder,
       waitForCurrentMs: currentMs,
@@ -148,19 +147,6 @@ async function openReplica (options: ReplicaOptions, inherit = true): Promise<Re
 }
 
 const refusals = ['UNAUTHENTICATED', 'FORBIDDEN', 'TENANT_NOT_FOUND', 'INHERITANCE_UNSUPPORTED']
-
-async function connectionOf (urls: string): Promise<Omit<ReplicaOptions, 'tenant'>> {
-  const changing = await changingToken(urls)
-  const all = urls.split(',').map((url) => new URL(url.trim()))
-  const { authorization = '', certificates: { ca, cert, key } } = await targetOf(urls.split(',')[0]!.trim(), false)
-  const [scheme, secret = ''] = authorization.split(' ')
-  // The client library takes a password only as a part of the URL.
-  const [, user = '', password = ''] = /^(.*?):(.*)$/s.exec(scheme === 'Basic' ? Buffer.from(secret, 'base64').toString() : '') ?? []
-  const credentials = { username: encodeURIComponent(user), password: encodeURIComponent(password) }
-  for (const url of all) Object.assign(url, credentials)
-  const token = changing ?? (scheme === 'Bearer' ? secret : undefined)
-  return { url: all.map(({ href }) => href), token, ca: ca?.toString(), cert: cert?.toString(), key: key?.toString() }
-}
 
 /** Each cluster has its own default folder, because clusters can have tenants with the same name. */
 function folderOf ({ url, cache }: SubscriptionOptions): string | undefined {

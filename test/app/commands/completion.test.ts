@@ -10,7 +10,7 @@ test('completes commands, subcommands and options in bash', async (t) => {
   t.strictSame(complete('ten'), ['tenants'])
   t.strictSame(complete('tenants', 're'), ['rename'])
   t.strictSame([complete('pro'), complete('promote', '--pl'), complete('collections', 'uns')], [['promote'], ['--plan'], ['unshare']])
-  t.strictSame(complete('put', '--if'), ['--if-revision'])
+  t.strictSame(complete('put', '--if'), ['--if-revision', '--if-lock'])
   t.strictSame(complete('tenants', 'delete', '--y'), ['--yes'])
 })
 

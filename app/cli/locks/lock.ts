@@ -1,0 +1,22 @@
+import type { Command } from 'commander'
+import type { Target } from '../transfer/files/read-files.ts'
+import { collectionArgument } from '../arguments.ts'
+import { addNodeOptions } from '../call.ts'
+import { addLockOptions, nameArgument, runLocked, type LockOptions } from './run-locked.ts'
+
+export default function lock (command: Command): void {
+  addLockOptions(addNodeOptions(command))
+    .description('Waits for a lock, runs a program, and releases the lock when the program ends. Waiters get the lock in the order ' +
+      'of their arrival. Passes on standard input, signals and the exit code. The collection must exist.')
+    .usage('[options] <collection> <name> -- <program> [arguments...]')
+    .addArgument(collectionArgument())
+    .addArgument(nameArgument('Name of the lock'))
+    .argument('<program...>', 'The program and its arguments')
+    .action((target: Target, name: string, words: string[], options: LockOptions) => (
+      runLocked(target, name, undefined, words, options)))
+    .addHelpText('after', `
+Examples:
+  changewell lock acme/jobs nightly -- ./report.sh
+  changewell lock acme/jobs migration --timeout 5m -- ./migrate.sh
+  changewell lock acme/jobs nightly --timeout 0 -- changewell put acme/jobs state '"done"' --if-lock`)
+}
