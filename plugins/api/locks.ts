@@ -69,7 +69,7 @@ async function locksRoute (app: FastifyInstance): Promise<void> {
     schema: {
       operationId: 'getLocks',
       summary: 'List write locks',
-      description: 'Returns the locks that writes hold or wait for, to find what blocks a write. The leader manages all locks, and other nodes forward this request to the leader.',
+      description: 'Returns the locks that writes hold or wait for, to find what blocks a write. The leader manages all locks, and other nodes forward this request to the leader. These locks last for one write. The locks of programs, such as those of `changewell lock`, are keys with a lease: see `GET /leases`.',
       tags: ['cluster'],
       querystring: query,
       response: { 200: locksReply, ...problems },
