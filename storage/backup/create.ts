@@ -5,12 +5,11 @@ import { Slices } from '../../model/slices.ts'
 import { toTenant, type Catalog, type TenantNode } from '../rows/catalog.ts'
 import type { View } from '../rows/store.ts'
 import { readCatalog, readGaps } from '../read/catalog.ts'
-import { decodeChange, type Scope } from '../rows/change.ts'
-import { changeRange, metaKeys, requestKeyName, requestRows, tenantRange } from '../rows/keys.ts'
+import { decodeChange, type Change } from '../rows/change.ts'
+import { allKeys, changeRange, metaKeys, requestKeyName, requestRows, tenantRange } from '../rows/keys.ts'
 import type { HistoryGap } from '../rows/history-gap.ts'
 import { decodeLostRanges, decodePosition, readClusterVersion } from '../rows/meta.ts'
-import { decodeRequest } from '../rows/outcomes.ts'
-import { packOutcome } from '../rows/packed-outcome.ts'
+import { decodePackedRequest } from '../rows/outcomes.ts'
 import { accessLines } from './access-lines.ts'
 import { earlierStates } from './earlier-states.ts'
 import { leaseLines } from './lease-lines.ts'
@@ -155,7 +154,7 @@ async function * allLines (
   view: View, header: BackupHeader, gaps: HistoryGap[], catalog: Catalog, top: TenantNode | null
 ): Lines {
   const parents = (top?.path ?? []).slice(0, -1).map((id) => catalog.tenantById(id)!)
-  const isIncluded = (scope: Scope): boolean => top === null || scope.tenants.includes(top.id) ||
+  const isIncluded = ({ scope }: Change): boolean => top === null || scope.tenants.includes(top.id) ||
     (scope.type.startsWith('tenant-') && parents.some(({ id }) => id === scope.tenants.at(-1)))
   const tenants = [...parents, ...catalog.tenants(top ?? undefined)]
   for (const tenant of tenants) {
@@ -167,19 +166,14 @@ async function * allLines (
   }
   yield gapLines(gaps.filter((gap) => top === null || gap.tenants.includes(top.id)))
   const current = new RevisionSet()
-  for (const { id } of tenants) {
-    for await (const rows of view.scanChunks('tenant_changes', tenantRange(id))) {
-      const changes = rows.map(({ key, value }) => decodeChange(readU64(key, 8), value))
-        .filter(({ scope }) => isIncluded(scope))
+  for (const range of top === null ? [allKeys] : tenants.map(({ id }) => tenantRange(id))) {
+    for await (const rows of view.scanChunks('tenant_changes', range)) {
+      const changes = rows.map(({ key, value }) => decodeChange(readU64(key, 8), value)).filter(isIncluded)
       for (const { revision } of changes) current.add(revision)
-      yield { pieces: changes.flatMap((change) => encodeChangeLine(change, true)), changes: changes.length }
+      yield changeLines(changes, true)
     }
   }
-  for await (const rows of view.scanChunks('changes', changeRange(header.firstRevision, header.revision + 1))) {
-    const changes = rows.filter(({ key }) => !current.has(readU64(key, 0)))
-      .map(({ key, value }) => decodeChange(readU64(key, 0), value)).filter(({ scope }) => isIncluded(scope))
-    yield { pieces: changes.flatMap((change) => encodeChangeLine(change, false)), changes: changes.length }
-  }
+  for await (const changes of otherChanges(view, header, current)) yield changeLines(changes.filter(isIncluded), false)
   // All earlier states follow from a complete history.
   if (header.statesSince !== undefined && (header.firstRevision > 1 || gaps.length > 0)) {
     const idsOf = (nodes: Iterable<TenantNode>): Set<number> => new Set([...nodes].map(({ id }) => id))
@@ -191,11 +185,38 @@ async function * allLines (
   else yield * leaseLines(view, new Set([...catalog.tenants(top)].map(({ id }) => id)))
 }
 
+/** A new scan is cheaper than reading this many changes. */
+const skippedMin = 4096
+
+/** Returns the changes of the history that are not in a set. */
+async function * otherChanges (
+  view: View, { firstRevision, revision }: BackupHeader, known: RevisionSet
+): AsyncGenerator<Change[]> {
+  for (let next = known.firstMissing(firstRevision); next <= revision;) {
+    const range = changeRange(next, revision + 1)
+    next = Infinity
+    for await (const rows of view.scanChunks('changes', range)) {
+      yield rows.filter(({ key }) => !known.has(readU64(key, 0)))
+        .map(({ key, value }) => decodeChange(readU64(key, 0), value))
+      const last = readU64(rows.at(-1)!.key, 0)
+      const missing = known.firstMissing(last + 1)
+      if (missing - last < skippedMin) continue
+      next = missing
+      break
+    }
+  }
+}
+
+function changeLines (changes: Change[], isCurrent: boolean): { pieces: Buffer[], changes: number } {
+  const pieces: Buffer[] = []
+  for (const change of changes) pieces.push(...encodeChangeLine(change, isCurrent))
+  return { pieces, changes: changes.length }
+}
+
 async function * newLines (view: View, { revision }: BackupHeader, gaps: HistoryGap[], since: number): Lines {
   yield gapLines(gaps)
   for await (const rows of view.scanChunks('changes', changeRange(since + 1, revision + 1))) {
-    const changes = rows.map(({ key, value }) => decodeChange(readU64(key, 0), value))
-    yield { pieces: changes.flatMap((change) => encodeChangeLine(change, false)), changes: changes.length }
+    yield changeLines(rows.map(({ key, value }) => decodeChange(readU64(key, 0), value)), false)
   }
   yield * clusterLines(view, since)
 }
@@ -214,12 +235,15 @@ function gapLines (gaps: HistoryGap[]): { pieces: Buffer[], changes: number } {
 /** @param since omits requests that were certainly executed before this revision */
 async function * requestLines (view: View, since: number): Lines {
   const slices = new Slices()
-  for await (const { key, value } of view.scan('requests', requestRows)) {
-    // One row can contain the outcomes of a thousand bulk lines.
-    if (slices.isOver) await slices.next()
-    const { fingerprint, outcome, ...request } = { key: requestKeyName(key), ...decodeRequest(value) }
-    if (outcome.revision < since) continue
-    const line = encodeLine('request', { ...request, fingerprint: fingerprint.toString('hex'), outcome: packOutcome(outcome) })
-    yield { pieces: [line], changes: 0 }
+  for await (const rows of view.scanChunks('requests', requestRows)) {
+    const pieces: Buffer[] = []
+    for (const { key, value } of rows) {
+      // One row can contain the outcomes of a thousand bulk lines.
+      if (slices.isOver) await slices.next()
+      const { expiresAt, fingerprint, outcome } = decodePackedRequest(value)
+      if (outcome.revision < since) continue
+      pieces.push(encodeLine('request', { key: requestKeyName(key), expiresAt, fingerprint: fingerprint.toString('hex'), outcome }))
+    }
+    yield { pieces, changes: 0 }
   }
 }

@@ -120,7 +120,7 @@ export function encodeLine<Kind extends keyof Lines> (kind: Kind, content: Lines
 }
 
 /** Cache of the last encoded ids, because consecutive changes often have the same tenant and collection. */
-let lastEncoded = { text: '', bytes: Buffer.alloc(0) }
+let lastEncoded: Pick<Scope, 'tenants' | 'collection'> & { deadline: number | null, isCurrent: boolean, bytes: Buffer } | undefined
 
 const changeMark = Buffer.from('{"change":')
 const placeMark = Buffer.from(',"tenants":[')
@@ -132,11 +132,20 @@ const placeMark = Buffer.from(',"tenants":[')
  * @param isCurrent true if there is no newer change of the same key, so the change is in the feed of its tenant
  */
 export function encodeChangeLine ({ scope, text }: Change, isCurrent: boolean): Buffer[] {
-  const place = `,"tenants":[${scope.tenants.join()}]${scope.collection === 0 ? '' : `,"collection":${scope.collection}`}` +
-    (scope.expiry !== undefined && 'deadline' in scope.expiry ? `,"deadline":${scope.expiry.deadline}` : '') +
-    `${isCurrent ? ',"current":true' : ''}}\n`
-  if (lastEncoded.text !== place) lastEncoded = { text: place, bytes: Buffer.from(place) }
-  return [changeMark, text, lastEncoded.bytes]
+  const { tenants, collection, expiry } = scope
+  const deadline = expiry !== undefined && 'deadline' in expiry ? expiry.deadline : null
+  const isSame = lastEncoded?.collection === collection && lastEncoded.deadline === deadline &&
+    lastEncoded.isCurrent === isCurrent && isSameList(lastEncoded.tenants, tenants)
+  if (!isSame) {
+    const place = `,"tenants":[${tenants.join()}]${collection === 0 ? '' : `,"collection":${collection}`}` +
+      `${deadline === null ? '' : `,"deadline":${deadline}`}${isCurrent ? ',"current":true' : ''}}\n`
+    lastEncoded = { tenants, collection, deadline, isCurrent, bytes: Buffer.from(place) }
+  }
+  return [changeMark, text, lastEncoded!.bytes]
+}
+
+function isSameList (a: number[], b: number[]): boolean {
+  return a.length === b.length && a.every((id, at) => id === b[at])
 }
 
 const trimmedMark = Buffer.from('{"trimmed":')
@@ -174,7 +183,9 @@ export function * decodeLines (content: Buffer): Generator<BackupLine> {
 }
 
 function startsWith (line: Buffer, mark: Buffer): boolean {
-  return line.subarray(0, mark.length).equals(mark)
+  // For so few bytes, a loop is faster than a call of a native function.
+  for (let at = 0; at < mark.length; at++) if (line[at] !== mark[at]) return false
+  return true
 }
 
 interface Place {

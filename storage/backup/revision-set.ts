@@ -12,6 +12,13 @@ export class RevisionSet {
     block[(revision % blockSize) >> 3]! |= 1 << (revision & 7)
   }
 
+  /** Returns the lowest revision from `from` on that is not in the set. */
+  firstMissing (from: number): number {
+    let revision = from
+    while (this.has(revision)) revision++
+    return revision
+  }
+
   has (revision: number): boolean {
     const block = this.#blocks.get(Math.floor(revision / blockSize))
     return block !== undefined && (block[(revision % blockSize) >> 3]! & (1 << (revision & 7))) !== 0

@@ -1,14 +1,14 @@
+import { setImmediate } from 'node:timers/promises'
 import type { Batch, Store } from '../rows/store.ts'
 import { buildHistoryIndex } from '../database/history-indexing.ts'
-import { encodeStoredChange } from '../rows/change.ts'
+import { encodeStoredChanges, type StoredChange } from '../rows/change.ts'
 import { putChange } from '../rows/change-rows.ts'
 import {
   catalogRevisionKey, collectionRowKey, expiryKey, gapKey, metaKeys, requestKey, tenantRowKey, versionKey,
 } from '../rows/keys.ts'
 import { encodeGap, type HistoryGap } from '../rows/history-gap.ts'
 import { encodePosition, type Position } from '../rows/meta.ts'
-import { encodeRequest } from '../rows/outcomes.ts'
-import { unpackOutcome } from '../rows/packed-outcome.ts'
+import { encodePackedRequest } from '../rows/outcomes.ts'
 import { encodeTrimmedVersion } from '../rows/versions.ts'
 import type { RestoredAccess } from './access-lines.ts'
 import {
@@ -18,7 +18,10 @@ import {
 
 const emptyValue = Buffer.alloc(0)
 
-/** Writes the rows of the first part. Only the indexes depend on other rows. */
+/** The objects of larger batches live long enough to make garbage collections expensive. */
+const changesPerBatch = 512
+
+/** Writes the rows of the first part. Only the tenant lists and the earlier catalogs depend on other rows. */
 export class RowWriter {
   readonly #store: Store
   readonly #header: BackupHeader
@@ -35,21 +38,35 @@ export class RowWriter {
   }
 
   async write (content: Buffer, others: Pick<RestoredAccess, 'add'>): Promise<void> {
-    const batch = this.#store.batch()
+    let batch = this.#store.batch()
+    const changes: BackupChange[] = []
     for (const line of decodeLines(content)) {
-      if ('change' in line) this.#change(batch, line.change)
+      if ('change' in line) changes.push(line.change)
       else if ('tenant' in line) this.#tenant(batch, line.tenant)
       else if ('collection' in line) this.#collection(batch, line.collection)
       else if ('gap' in line) this.#gap(batch, line.gap)
-      else if ('trimmed' in line) putTrimmed(batch, line.trimmed)
+      else if ('trimmed' in line) putTrimmed(batch, encodeStoredChanges([line.trimmed])[0]!)
       else if ('undo' in line) batch.put('history', catalogRevisionKey(line.undo.revision), json(line.undo.mutations))
       else if ('request' in line) putRequest(batch, line.request)
       else others.add(line)
+      if (changes.length < changesPerBatch) continue
+      await this.#send(batch, changes.splice(0))
+      batch = this.#store.batch()
     }
+    await this.#send(batch, changes)
+  }
+
+  async #send (batch: Batch, changes: BackupChange[]): Promise<void> {
+    // The store combines changes into blocks, and expects them in ascending order.
+    changes.sort((a, b) => a.revision - b.revision)
+    encodeStoredChanges(changes).forEach((change, at) => this.#change(batch, change, changes[at]!.isCurrent))
     // This write continues while the next lines are decoded.
     await this.#writing
     this.#writing = batch.write()
     this.#writing.catch(() => {})
+    // The store starts the write at the end of this turn of the event loop, which is after the first call.
+    await setImmediate()
+    await setImmediate()
   }
 
   async finish (): Promise<void> {
@@ -64,7 +81,12 @@ export class RowWriter {
   /** Returns the oldest revision at which values can be read. */
   async #buildIndexes (position: Position): Promise<number> {
     const since = await buildHistoryIndex({
-      store: this.#store, position: () => position, gaps: () => this.#gaps, step: (run) => run(), onProgress: () => {},
+      store: this.#store,
+      position: () => position,
+      gaps: () => this.#gaps,
+      step: (run) => run(),
+      onProgress: () => {},
+      isRestore: true,
     })
     return this.#header.statesSince ?? since
   }
@@ -90,25 +112,24 @@ export class RowWriter {
     batch.put('catalog', gapKey(tenant), encodeGap(gap))
   }
 
-  #change (batch: Batch, line: BackupChange): void {
-    const change = encodeStoredChange(line)
-    const gap = this.#gaps.get(line.scope.tenants.at(-1) ?? 0)
+  #change (batch: Batch, change: StoredChange, isCurrent: boolean): void {
+    const { revision, scope } = change
+    const gap = this.#gaps.get(scope.tenants.at(-1) ?? 0)
     // A current change stays in the feed of its tenant after it was removed from the history.
-    const isTrimmed = line.revision < this.#header.firstRevision || line.revision <= (gap?.until ?? 0)
-    if (line.isCurrent) putChange(batch.list, change, ['tenant_changes', 'entries', 'catalog'])
-    if (!line.isCurrent || !isTrimmed) putChange(batch.list, change, ['changes', 'tags'])
+    const isTrimmed = revision < this.#header.firstRevision || revision <= (gap?.until ?? 0)
+    if (isCurrent) putChange(batch.list, change, ['tenant_changes', 'entries', 'catalog'])
+    if (!isCurrent || !isTrimmed) putChange(batch.list, change, this.#hasPast ? ['changes', 'tags', 'history'] : ['changes', 'tags'])
+    else if (this.#hasPast && scope.type === 'put' && scope.key !== null) putTrimmed(batch, change)
   }
 }
 
-function putTrimmed (batch: Batch, line: BackupChange): void {
-  const { tenants, collection, key } = line.scope
-  const value = encodeTrimmedVersion(line.revision, encodeStoredChange(line).row)
-  batch.put('history', versionKey(tenants.at(-1)!, collection, key!, 0), value)
+function putTrimmed (batch: Batch, { revision, scope: { tenants, collection, key }, row }: StoredChange): void {
+  batch.put('history', versionKey(tenants.at(-1)!, collection, key!, 0), encodeTrimmedVersion(revision, row))
 }
 
 export function putRequest (batch: Batch, { key, fingerprint, expiresAt, outcome }: BackupRequest): void {
-  const request = { fingerprint: Buffer.from(fingerprint, 'hex'), expiresAt, outcome: unpackOutcome(outcome) }
-  batch.put('requests', requestKey(key), encodeRequest(request))
+  const request = { fingerprint: Buffer.from(fingerprint, 'hex'), expiresAt, outcome }
+  batch.put('requests', requestKey(key), encodePackedRequest(request))
   batch.put('requests', expiryKey(expiresAt, key), emptyValue)
 }
 

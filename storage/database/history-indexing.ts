@@ -19,10 +19,12 @@ interface Options {
   /** Runs a step while no entries are applied. */
   step: (task: () => Promise<void>) => Promise<void>
   onProgress: (changes: number) => void
+  /** A restore has already written the versions, and no writes wait for its steps. */
+  isRestore?: boolean
 }
 
 /** Limits of each step. New writes wait for the end of a step. */
-const stepRows = 500
+const stepRowsMax = { node: 500, restore: 4096 }
 const stepBytes = 8 * 1024 * 1024
 
 const progressMs = 5000
@@ -33,7 +35,10 @@ const progressMs = 5000
  * @returns the oldest revision at which values can be read. If the history was already trimmed, some older values are
  * unknown, so this is the revision at the end of the build.
  */
-export async function buildHistoryIndex ({ store, position, gaps, step, onProgress }: Options): Promise<number> {
+export async function buildHistoryIndex (
+  { store, position, gaps, step, onProgress, isRestore = false }: Options
+): Promise<number> {
+  const stepRows = stepRowsMax[isRestore ? 'restore' : 'node']
   const isTrimmed = (): boolean => position().firstRevision > 1 || gaps().size > 0
   let read = 0
   let reportedAt = performance.now()
@@ -45,9 +50,12 @@ export async function buildHistoryIndex ({ store, position, gaps, step, onProgre
       await step(async () => {
         const rows: Row[] = []
         let bytes = 0
-        for await (const row of store.scan(family, { start, end: range.end }, { limit: stepRows })) {
-          rows.push(row)
-          bytes += row.value.length
+        for await (const chunk of store.scanChunks(family, { start, end: range.end }, { limit: stepRows })) {
+          for (const row of chunk) {
+            rows.push(row)
+            bytes += row.value.length
+            if (bytes >= stepBytes) break
+          }
           if (bytes >= stepBytes) break
         }
         isDone = rows.length < stepRows && bytes < stepBytes
@@ -65,7 +73,7 @@ export async function buildHistoryIndex ({ store, position, gaps, step, onProgre
   }
 
   // The newest change of a key is always in the feed of its tenant, even if the history no longer contains it.
-  if (isTrimmed()) {
+  if (isTrimmed() && !isRestore) {
     await forEachStep('tenant_changes', allKeys, (batch, rows) => {
       for (const { key, value } of rows) {
         const [tenant, revision] = [readU64(key, 0), readU64(key, 8)]
@@ -84,7 +92,7 @@ export async function buildHistoryIndex ({ store, position, gaps, step, onProgre
     lists.add(batch, changes)
     lists.store(batch)
     for (const change of changes) {
-      putChange(batch.list, change, ['history'])
+      if (!isRestore) putChange(batch.list, change, ['history'])
       if (isTrimmed() || !isCatalogChange(change.scope.type) || change.revision > last) continue
       const undo = mutationsOf(change, past).map((mutation) => past.mutate(mutation)).reverse()
       batch.put('history', catalogRevisionKey(change.revision), Buffer.from(JSON.stringify(undo)))

@@ -125,14 +125,20 @@ export function recordsOf (changes: readonly StoredChange[]): Buffer[] {
   return parts
 }
 
-/** Encodes the row of a change from its existing JSON text. */
-export function encodeStoredChange ({ revision, scope, text }: Omit<Change, 'bytes'>): StoredChange {
-  const out = new BinaryWriter().u32(0)
-  writeScope(out, scope)
-  const scopeBytes = out.length - scopeLengthBytes
-  const row = out.raw(text).finish()
-  row.writeUInt32BE(scopeBytes, 0)
-  return new StoredChange(revision, row, 0, row.length, scope)
+/** Encodes the rows of changes from their existing JSON texts. The rows are records in one new slab. */
+export function encodeStoredChanges (changes: ReadonlyArray<Omit<Change, 'bytes'>>): StoredChange[] {
+  const out = new BinaryWriter()
+  const bounds = changes.map(({ scope, text }) => {
+    const start = out.u32(0).length
+    writeScope(out.u32(0), scope)
+    return { start, textStart: out.length, end: out.raw(text).length }
+  })
+  const records = out.finish()
+  return bounds.map(({ start, textStart, end }, at) => {
+    writeU32(records, recordFlag | (end - start), start - recordHeaderBytes)
+    writeU32(records, textStart - start - scopeLengthBytes, start)
+    return new StoredChange(changes[at]!.revision, records, start, end, changes[at]!.scope)
+  })
 }
 
 const scopeLengthBytes = 4

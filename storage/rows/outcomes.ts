@@ -50,8 +50,15 @@ export interface StoredRequest {
 
 const shortRequestBytes = 45
 
-/** Most outcomes report one successful change. They have a binary form, which follows an empty JSON text. */
+/** A request with its outcome as it is stored. */
+export type PackedRequest = Omit<StoredRequest, 'outcome'> & { outcome: PackedOutcome }
+
 export function encodeRequest ({ fingerprint, expiresAt, outcome }: StoredRequest): Buffer {
+  return encodePackedRequest({ fingerprint, expiresAt, outcome: packOutcome(outcome) })
+}
+
+/** Most outcomes report one successful change. They have a binary form, which follows an empty JSON text. */
+export function encodePackedRequest ({ fingerprint, expiresAt, outcome }: PackedRequest): Buffer {
   if (outcome.ok && outcome.branch === 'then' && outcome.written.length === 1) {
     const { revision, timestamp, created, id } = outcome.written[0]!
     if (revision === outcome.revision && id === undefined) {
@@ -61,16 +68,21 @@ export function encodeRequest ({ fingerprint, expiresAt, outcome }: StoredReques
     }
   }
   const out = new BinaryWriter().u64(expiresAt).raw(fingerprint)
-  const text = JSON.stringify(packOutcome(outcome))
+  const text = JSON.stringify(outcome)
   return out.u32(Buffer.byteLength(text)).rawText(text).finish()
 }
 
 export function decodeRequest (row: Buffer): StoredRequest {
+  const { expiresAt, fingerprint, outcome } = decodePackedRequest(row)
+  return { expiresAt, fingerprint, outcome: unpackOutcome(outcome) }
+}
+
+export function decodePackedRequest (row: Buffer): PackedRequest {
   const from = new BinaryReader(row)
   const expiresAt = from.u64()
   const fingerprint = from.raw(16)
   const text = from.bytes().toString()
-  if (text !== '') return { expiresAt, fingerprint, outcome: unpackOutcome(JSON.parse(text) as PackedOutcome) }
+  if (text !== '') return { expiresAt, fingerprint, outcome: JSON.parse(text) as PackedOutcome }
   const revision = from.u64()
   const written = [{ revision, timestamp: from.u64(), created: from.u8() === 1 }]
   return { expiresAt, fingerprint, outcome: { ok: true, branch: 'then', written, revision } }
