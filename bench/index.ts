@@ -18,6 +18,7 @@ const suites: Record<string, () => Promise<(options: SuiteOptions) => Promise<vo
   'etcd-grpc': async () => (await import('./suites/etcd-grpc.ts')).etcdGrpc,
   production: async () => (await import('./suites/production.ts')).production,
   'fan-out': async () => (await import('./suites/fan-out.ts')).fanOut,
+  readers: async () => (await import('./suites/readers.ts')).readers,
   consumers: async () => (await import('./suites/consumers.ts')).consumers,
   environments: async () => (await import('./suites/environments.ts')).environments,
   stalls: async () => (await import('./suites/stalls.ts')).stalls,

@@ -34,9 +34,11 @@ const keys = '/tenants/bench/collections/values/keys'
 
 /** Starts a node and creates the tenant and the collection of the benchmark. */
 export async function startChangewell (
-  { mutualTls, ...options }: NodeOptions & { mutualTls?: Certificates }, name = 'Changewell'
+  { mutualTls, ca: serverCa, ...options }: NodeOptions & { mutualTls?: Certificates, ca?: string }, name = 'Changewell'
 ): Promise<BenchServer> {
-  if (mutualTls === undefined) return createBenchServer([await startBuiltNode(options)], name)
+  if (mutualTls === undefined) {
+    return createBenchServer([await startBuiltNode(options)], name, serverCa === undefined ? {} : { ca: serverCa })
+  }
   const { ca, caFile, client, server } = mutualTls
   const env = {
     CHANGEWELL_TLS_CERT: server.cert, CHANGEWELL_TLS_KEY: server.key, CHANGEWELL_CLIENT_CA: caFile, CHANGEWELL_CLIENT_AUTH: 'required',
@@ -89,7 +91,7 @@ export async function startChangewellCluster (
 
 const nodesInCluster = 3
 
-function peerSettings ({ peer }: Certificates): Record<string, string> {
+export function peerSettings ({ peer }: Certificates): Record<string, string> {
   return {
     CHANGEWELL_PEER_TLS_CERT: peer.cert, CHANGEWELL_PEER_TLS_KEY: peer.key, CHANGEWELL_PEER_TLS_CA: peer.ca,
   }
