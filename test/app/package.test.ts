@@ -1,5 +1,5 @@
 import { execFile, execFileSync } from 'node:child_process'
-import { cpSync, existsSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
+import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import t, { type Test } from 'tap'
@@ -12,12 +12,18 @@ import { tempDir } from '../support/temp-dir.ts'
 import { waitFor } from '../support/wait-for.ts'
 import { start } from './command.ts'
 
+/**
+ * Three in four packages belong to these tools, which the build does not use. One test installs them too, with
+ * their scripts. The others leave them out.
+ */
+const testTools = ['@eslint/markdown', 'axe-core', 'c8', 'eslint', 'neostandard', 'oidc-provider', 'playwright-core', 'tap', 'typedoc']
+
 // Each test downloads the dependencies and compiles the program, so the tests run at the same time.
 t.jobs = 3
 
 t.test('installs the command globally from a Git URL', async (t) => {
   const prefix = tempDir(t)
-  await npm(tempDir(t), 'install', '--global', '--prefix', prefix, `git+file://${freshClone(t)}`)
+  await npm(tempDir(t), 'install', '--global', '--prefix', prefix, `git+file://${freshClone(t, testTools)}`)
   await checkNode(t, join(prefix, 'bin/changewell'))
 })
 
@@ -58,7 +64,7 @@ t.test('installs the package in a project from a Git URL', async (t) => {
 })
 
 t.test('packs a fresh clone, and installs the file without scripts', async (t) => {
-  const [clone, prefix] = [freshClone(t), tempDir(t)]
+  const [clone, prefix] = [freshClone(t, testTools), tempDir(t)]
   const file = (await npm(clone, 'pack', '--silent')).trim()
   await npm(clone, 'install', '--global', '--prefix', prefix, '--ignore-scripts', file)
   rmSync(clone, { recursive: true })
@@ -82,13 +88,16 @@ t.test('leaves a checkout unchanged after npm ci without development dependencie
   t.notOk(existsSync(join(clone, 'dist')))
 })
 
-/** Creates a Git repository with the current files of the project. */
-function freshClone (t: Test): string {
+/** Creates a Git repository with the current files of the project, without some development dependencies. */
+function freshClone (t: Test, omitted: readonly string[] = []): string {
   const clone = tempDir(t)
   const listed = execFileSync('git', ['ls-files', '-z', '--cached', '--others', '--exclude-standard'], { cwd: project, encoding: 'utf8' })
   for (const path of listed.split('\0')) {
     if (path !== '' && existsSync(join(project, path))) cpSync(join(project, path), join(clone, path))
   }
+  const manifest = JSON.parse(readFileSync(join(clone, 'package.json'), 'utf8'))
+  for (const name of omitted) delete manifest.devDependencies[name]
+  writeFileSync(join(clone, 'package.json'), JSON.stringify(manifest))
   for (const command of ['init', 'add --all --force', '-c user.name=test -c user.email=test@example.org commit --message=test']) {
     execFileSync('git', command.split(' '), { cwd: clone, stdio: 'pipe' })
   }
