@@ -7,7 +7,7 @@ import type { Adapter } from './adapter.ts'
 import { adapterOf, startSharedNode, testClients } from './case.ts'
 import { FaultProxy, hangUp, loseResponse, respond, silence } from './fault-proxy.ts'
 import { Handle } from './handle.ts'
-import { languages } from './languages.ts'
+import { languages, type Language } from './languages.ts'
 import type { Replica, Step } from './replica.ts'
 import { Tenant } from './tenant.ts'
 
@@ -35,6 +35,11 @@ async function elapse (tenant: Tenant, seconds: number): Promise<void> {
 async function changesOf (replica: Replica): Promise<Step['changes']> {
   await replica.reached(node.app.database.revision)
   return (await replica.steps()).flatMap(({ changes }) => changes)
+}
+
+/** The released record `Change` of Java cannot get components for an expiry. */
+function inChange ({ name }: Language, expiry: object): object {
+  return name === 'Java' ? {} : expiry
 }
 
 async function queueOf (tenant: Tenant): Promise<string[]> {
@@ -68,7 +73,7 @@ function followedKeys ({ requests, url }: FaultProxy): (string | null)[] {
   return requests.filter((request) => request.url.startsWith('/changes?')).map((request) => new URL(request.url, url).searchParams.get('key'))
 }
 
-testClients('sets, keeps and removes the time of a key', async (t, adapter) => {
+testClients('sets, keeps and removes the time of a key', async (t, adapter, language) => {
   const tenant = await Tenant.create(node)
   const replica = await adapter.open(t, { urls: [node.url], tenant: tenant.name })
   const place = { collection, key: 'debug' }
@@ -76,7 +81,7 @@ testClients('sets, keeps and removes the time of a key', async (t, adapter) => {
   const stored = await read(tenant, 'debug')
   const expiresAt = Date.parse(stored.expiresAt)
   t.equal(stored.ttlSeconds, 600)
-  t.strictSame(await changesOf(replica), [{ type: 'put', ...place, text: '{}', expiresAt }])
+  t.strictSame(await changesOf(replica), [{ type: 'put', ...place, text: '{}', ...inChange(language, { expiresAt }) }])
   t.equal((await replica.call('dump')).collections.settings.debug.expiresAt, expiresAt)
   t.equal((await adapter.call('fetch', { urls: [node.url], tenant: tenant.name, ...place })).expiresAt, expiresAt)
   await replica.call('patch', { ...place, text: '{"a":1}' })
@@ -89,7 +94,7 @@ testClients('sets, keeps and removes the time of a key', async (t, adapter) => {
   t.equal((await replica.call('dump')).collections.settings.debug.expiresAt, undefined)
 })
 
-testClients('marks an expiry, also if an inherited value returns', async (t, adapter) => {
+testClients('reports an expiry, also if an inherited value returns', async (t, adapter, language) => {
   const parent = await Tenant.create(node)
   await node.request('PUT', `/tenants/${parent.name}/collections/settings/sharing`)
   const child = new Tenant(node, `${parent.name}/web`)
@@ -103,8 +108,8 @@ testClients('marks an expiry, also if an inherited value returns', async (t, ada
   await waitFor(async () => await read(child, 'first') === null && await read(child, 'own') === null, 'the expiry')
   const expired = (await changesOf(replica)).filter(({ text }) => text !== '2')
   t.strictSame(expired, [
-    { type: 'put', collection, key: 'first', text: '1', expired: true },
-    { type: 'delete', collection, key: 'own', expired: true },
+    { type: 'put', collection, key: 'first', text: '1', ...inChange(language, { expired: true }) },
+    { type: 'delete', collection, key: 'own', ...inChange(language, { expired: true }) },
   ])
 })
 
@@ -125,7 +130,7 @@ testClients('stores times and leases in a file that all client libraries read', 
   }
 })
 
-testClients('renews a lease past a silent node, and deletes its keys when it is revoked', async (t, adapter) => {
+testClients('renews a lease past a silent node, and deletes its keys when it is revoked', async (t, adapter, language) => {
   const tenant = await Tenant.create(node)
   const proxies = [await FaultProxy.open(t, node.url), await FaultProxy.open(t, node.url)]
   const replica = await adapter.open(t, { urls: [node.url], tenant: tenant.name })
@@ -143,7 +148,7 @@ testClients('renews a lease past a silent node, and deletes its keys when it is 
   await handle.call('release')
   t.equal(await handle.call('lost'), 'CLOSED')
   const deleted = (await changesOf(replica)).sort((a, b) => a.key < b.key ? -1 : 1)
-  t.strictSame(deleted, ['alive', 'first'].map((key) => ({ type: 'delete', collection, key, lease })))
+  t.strictSame(deleted, ['alive', 'first'].map((key) => ({ type: 'delete', collection, key, ...inChange(language, { lease }) })))
   await t.rejects(replica.call('put', { collection, key: 'alive', text: '1', lease }), { code: 'LEASE_NOT_FOUND' })
 })
 

@@ -94,7 +94,7 @@ final class Blocks {
             writeName(out, identity.tenantId());
             writeName(out, identity.tenant());
         } else if (edit instanceof Edit.Put put) {
-            if (put.row() != null && put.row().expiry != Expiry.NONE) {
+            if (put.row() != null && put.row().expiry != null) {
                 write(out, new Edit.Put(put.collection(), EXPIRY + put.row().expiry.json(), null));
             }
             out.writeByte(put.row() == null ? DELETE : put.row().from == null ? PUT : INHERITED_PUT);
@@ -154,7 +154,7 @@ final class Blocks {
                     edits.clear();
                     copy = Copy.NONE;
                 }
-                while (content.hasRemaining()) edits.add(readEdit(content, Expiry.NONE));
+                while (content.hasRemaining()) edits.add(readEdit(content, null));
             } catch (RuntimeException unknownContent) {
                 return saved;
             }

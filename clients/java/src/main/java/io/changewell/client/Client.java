@@ -131,11 +131,13 @@ public final class Client {
      * @param tenant the name or id of the tenant
      * @param collection the name of the collection
      * @param key the key
-     * @return the value with its source; null if the key does not exist
+     * @return the value with its source and expiry; null if the key does not exist
      */
     public CompletableFuture<Effective> getEffective(String tenant, String collection, String key) {
-        return orNull(call(keyPath(tenant, collection, key) + INHERIT, null, WriteOptions.DEFAULT)
-            .thenApply(text -> new Effective(entry(text), (String) FeedLine.membersOf(text).get("from"))));
+        return orNull(call(keyPath(tenant, collection, key) + INHERIT, null, WriteOptions.DEFAULT).thenApply(text -> {
+            Map<String, Object> members = FeedLine.membersOf(text);
+            return new Effective(entry(text), (String) members.get("from"), Expiry.of(members));
+        }));
     }
 
     private static <T> CompletableFuture<T> orNull(CompletableFuture<T> read) {
@@ -157,9 +159,8 @@ public final class Client {
     private static Versioned<String> entry(String response) {
         Map<String, Object> members = FeedLine.membersOf(response);
         String text = FeedLine.dataOf(response);
-        Expiry expiry = Expiry.of(members);
-        return new Versioned<>(text, text, (Long) members.get("revision"),
-            Instant.parse((String) members.get("timestamp")), expiry.expiresAt(), expiry.lease());
+        return new Versioned<>(
+            text, text, (Long) members.get("revision"), Instant.parse((String) members.get("timestamp")));
     }
 
     /**
@@ -183,13 +184,30 @@ public final class Client {
      * @param collection the name of the collection
      * @param key the key
      * @param json the new value as JSON text
-     * @param options the condition, expiry, idempotency key and timeout
+     * @param options the condition, idempotency key and timeout
      * @return the revision of the write
      * @throws IllegalArgumentException if the text is not valid JSON
      */
     public CompletableFuture<Long> put(
             String tenant, String collection, String key, String json, WriteOptions options) {
-        return writer.write(tenant, tenant, collection, key, Objects.requireNonNull(json), options);
+        return put(tenant, collection, key, json, options, null);
+    }
+
+    /**
+     * Sets a key that expires.
+     *
+     * @param tenant the name or id of the tenant
+     * @param collection the name of the collection
+     * @param key the key
+     * @param json the new value as JSON text
+     * @param options the condition, idempotency key, message and timeout
+     * @param expiry the time to live or the lease; null makes the key permanent
+     * @return the revision of the write
+     * @throws IllegalArgumentException if the text is not valid JSON
+     */
+    public CompletableFuture<Long> put(
+            String tenant, String collection, String key, String json, WriteOptions options, Expiry expiry) {
+        return writer.write(tenant, tenant, collection, key, Objects.requireNonNull(json), options, expiry);
     }
 
     /**
@@ -216,18 +234,35 @@ public final class Client {
      * @param collection the name of the collection
      * @param key the key
      * @param json an object is a JSON Merge Patch (RFC 7396), and an array is a JSON Patch (RFC 6902)
-     * @param options the condition, expiry, idempotency key, message and timeout
+     * @param options the condition, idempotency key, message and timeout
      * @return the revision of the write
      * @throws IllegalArgumentException if the text is not a JSON object or array
      */
     public CompletableFuture<Long> patch(
             String tenant, String collection, String key, String json, WriteOptions options) {
-        return patch(tenant, collection, key, json, options, false);
+        return patch(tenant, collection, key, json, options, null);
+    }
+
+    /**
+     * Changes a part of a value, and its expiry.
+     *
+     * @param tenant the name or id of the tenant
+     * @param collection the name of the collection
+     * @param key the key
+     * @param json an object is a JSON Merge Patch (RFC 7396), and an array is a JSON Patch (RFC 6902)
+     * @param options the condition, idempotency key, message and timeout
+     * @param expiry the time to live or the lease; null keeps the expiry of the key
+     * @return the revision of the write
+     * @throws IllegalArgumentException if the text is not a JSON object or array
+     */
+    public CompletableFuture<Long> patch(
+            String tenant, String collection, String key, String json, WriteOptions options, Expiry expiry) {
+        return patch(tenant, collection, key, json, options, expiry, false);
     }
 
     /** @param inherit if true, a patch of an inherited value stores the result as an override */
-    CompletableFuture<Long> patch(
-            String tenant, String collection, String key, String json, WriteOptions options, boolean inherit) {
+    CompletableFuture<Long> patch(String tenant, String collection, String key, String json, WriteOptions options,
+            Expiry expiry, boolean inherit) {
         Json.check(json);
         char first = json.strip().charAt(0);
         if (first != '{' && first != '[') {
@@ -238,8 +273,7 @@ public final class Client {
         StringJoiner query = new StringJoiner("&", "?", "").setEmptyValue("");
         if (inherit) query.add("inherit=true");
         if (options.message() != null) query.add("message=" + Http.escape(options.message()));
-        if (options.ttl() != null) query.add("ttlSeconds=" + Expiry.secondsOf(options.ttl()));
-        if (options.lease() != null) query.add("lease=" + Http.escape(options.lease()));
+        if (expiry != null) query.add(expiry.parameter());
         Body body = new Body("PATCH", type, json, options.ifRevision());
         return call(keyPath(tenant, collection, key) + query, body, options)
             .thenApply(response -> Json.revisionOf(FeedLine.membersOf(response)));
@@ -267,7 +301,7 @@ public final class Client {
      * @return the revision of the write
      */
     public CompletableFuture<Long> delete(String tenant, String collection, String key, WriteOptions options) {
-        return writer.write(tenant, tenant, collection, key, null, options);
+        return writer.write(tenant, tenant, collection, key, null, options, null);
     }
 
     /**

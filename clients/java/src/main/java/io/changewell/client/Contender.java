@@ -62,8 +62,9 @@ final class Contender {
         lease = client.lease(options.ttl).join();
         stopped = CompletableFuture.anyOf(lease.lost(), result);
         String key = queue.keyOf(lease);
-        WriteOptions create = WriteOptions.DEFAULT.ifRevision(0).lease(lease.id());
-        own = new Place(key, await(client.put(queue.tenant(), queue.collection(), key, value, create)));
+        WriteOptions create = WriteOptions.DEFAULT.ifRevision(0);
+        Expiry expiry = Expiry.with(lease.id());
+        own = new Place(key, await(client.put(queue.tenant(), queue.collection(), key, value, create, expiry)));
         hasJoined = true;
     }
 

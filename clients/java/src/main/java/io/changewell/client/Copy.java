@@ -1,13 +1,10 @@
 package io.changewell.client;
 
-import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HashMap;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import java.util.Set;
 
 /** All data of the tenant at one revision. Immutable. */
 final class Copy {
@@ -72,33 +69,17 @@ final class Copy {
      * Returns the differences to a later copy, ordered by collection and key.
      *
      * @param isReload if true, a key that was written again with the same text is not a difference
-     * @param edits the edits of the feed that have led to the later copy
      */
-    List<Change> changesTo(Copy later, boolean isReload, List<Edit> edits) {
-        Set<List<String>> expired = expiredKeys(edits);
+    List<Change> changesTo(Copy later, boolean isReload) {
         List<Change> changes = new ArrayList<>();
         Tree.compare(collections, later.collections, (collection, before, after) ->
             Tree.compare(before == null ? null : before.tree, after == null ? null : after.tree, (key, old, now) -> {
                 String text = now == null ? null : now.text;
                 String previousText = old == null ? null : old.text;
                 if (isReload && Objects.equals(text, previousText)) return;
-                Instant expiresAt = now == null ? null : now.expiry.expiresAt();
-                String lease = (now == null ? old : now).expiry.lease();
-                changes.add(new Change(collection, key, text, previousText, expiresAt, lease,
-                    !expired.isEmpty() && expired.contains(List.of(collection, key))));
+                changes.add(new Change(collection, key, text, previousText));
             }));
         return changes;
-    }
-
-    /** Returns the collection and name of each key whose last edit is an expiry. */
-    private static Set<List<String>> expiredKeys(List<Edit> edits) {
-        Set<List<String>> keys = new HashSet<>();
-        for (Edit edit : edits) {
-            if (!(edit instanceof Edit.Put put)) continue;
-            if (put.expired()) keys.add(List.of(put.collection(), put.key()));
-            else if (!keys.isEmpty()) keys.remove(List.of(put.collection(), put.key()));
-        }
-        return keys;
     }
 
     /** Returns the edits that turn this copy into a later one. */

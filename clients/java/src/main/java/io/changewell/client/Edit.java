@@ -5,12 +5,8 @@ sealed interface Edit {
     /** Tells which tenant of which cluster the copy belongs to. {@code tenant} is {@link ReplicaBuilder#copyName}. */
     record Identity(String clusterId, String tenantId, String tenant) implements Edit {}
 
-    /** Sets a key, or deletes it if the row is null. {@code expired} is true if the previous value has expired. */
-    record Put(String collection, String key, Row row, boolean expired) implements Edit {
-        Put(String collection, String key, Row row) {
-            this(collection, key, row, false);
-        }
-    }
+    /** Sets a key, or deletes it if the row is null. */
+    record Put(String collection, String key, Row row) implements Edit {}
 
     /** Deletes all keys of a collection. The collection then exists without keys, or does not exist. */
     record Reset(String collection, boolean exists) implements Edit {}

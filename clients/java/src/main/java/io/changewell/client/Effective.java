@@ -5,5 +5,6 @@ package io.changewell.client;
  *
  * @param entry the value with its JSON text, and the revision and time of the write in its source tenant
  * @param from the name of the tenant that has the value
+ * @param expiry tells when the value ends; null if it is permanent
  */
-public record Effective(Versioned<String> entry, String from) {}
+public record Effective(Versioned<String> entry, String from, Expiry expiry) {}

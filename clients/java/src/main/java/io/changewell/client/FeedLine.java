@@ -88,14 +88,13 @@ final class FeedLine {
         String source = from < 0 ? null : line.substring(from + FROM.length(), line.indexOf('"', from + FROM.length()));
         long revision = digits(line, REVISION.length(), time - TIME.length());
         long timestamp = milliseconds(line.substring(time, time + TIME_LENGTH));
-        Row row = new Row(dataOf(line), revision, timestamp, source, Expiry.NONE);
+        Row row = new Row(dataOf(line), revision, timestamp, source, null);
         Edit put = new Edit.Put(line.substring(collection, key - KEY.length()), line.substring(key, keyEnd), row);
         return new FeedLine(put, revision, false, false);
     }
 
     private static boolean hasExpiry(String members) {
-        // The first text is the start of `expiresAt` and of `expired`.
-        return members.contains(",\"expire") || members.contains(",\"lease\"");
+        return members.contains(",\"expiresAt\"") || members.contains(",\"lease\"");
     }
 
     private static Edit edit(Map<String, Object> members, String line) {
@@ -103,13 +102,11 @@ final class FeedLine {
         String key = (String) members.get("key");
         // A deletion can uncover an inherited value, which keeps its revision.
         Long revision = (Long) members.getOrDefault("valueRevision", members.get("revision"));
-        boolean expired = Boolean.TRUE.equals(members.get("expired"));
         return switch ((String) members.get("type")) {
             // A put without a key is an event.
             case "put" -> key == null ? null : new Edit.Put(collection, key, new Row(dataOf(line), revision,
-                milliseconds((String) members.get("timestamp")), (String) members.get("from"), Expiry.of(members)),
-                expired);
-            case "delete" -> new Edit.Put(collection, key, null, expired);
+                milliseconds((String) members.get("timestamp")), (String) members.get("from"), Expiry.of(members)));
+            case "delete" -> new Edit.Put(collection, key, null);
             case "collection-create" -> new Edit.Reset(collection, true);
             case "collection-delete" -> new Edit.Reset(collection, false);
             case "tenant-delete" -> throw new ChangewellException("TENANT_NOT_FOUND", "The tenant was deleted.", null);

@@ -88,9 +88,8 @@ final class Follower implements Runnable {
     private void follow(Node node, Copy copy) throws InterruptedException {
         boolean isReload = copy.revision == 0;
         String id = Http.escape(copy.identity.tenantId());
-        List<Edit> edits = new ArrayList<>();
         // This feed is short and always complete, but its intermediate states can lack keys.
-        copy = load(node, "/tenants/" + id + "/changes?since=", copy, edits);
+        copy = load(node, "/tenants/" + id + "/changes?since=", copy);
         Copy old = live.view().copy;
         // Only a restore can make the newest revision lower.
         if (copy.revision < old.revision && copy.identity.equals(old.identity)
@@ -98,9 +97,7 @@ final class Follower implements Runnable {
             throw new ChangewellException("REVISION_AHEAD", "The node has older data than the copy.", null);
         }
         http.nodes.setCluster(copy.identity.clusterId());
-        live.publish(copy, isReload, edits);
-        // This method runs as long as the connection, and must not keep old values in memory.
-        edits = null;
+        live.publish(copy, isReload);
         reporter.request();
         reloadCode = null;
         hasConnected = true;
@@ -112,10 +109,9 @@ final class Follower implements Runnable {
     /**
      * Returns the copy with all newer changes. If the connection fails, the next attempt must not continue with the
      * changes so far: another node can be older and not send the previous value of a key that this node has skipped.
-     *
-     * @param edits an empty list, which receives the changes
      */
-    private Copy load(Node node, String path, Copy start, List<Edit> edits) throws InterruptedException {
+    private Copy load(Node node, String path, Copy start) throws InterruptedException {
+        List<Edit> edits = new ArrayList<>();
         try (Response response = getFeed(node, path + start.revision)) {
             check(response, start);
             while (true) {
@@ -143,9 +139,9 @@ final class Follower implements Runnable {
                 // Without `atEnd`, the last change can be in the middle of a batch.
                 if (!line.atEnd && !(line.isProgress && edits.isEmpty())) continue;
                 copy = copy.apply(edits, line.revision);
-                backoff.reset();
-                live.publish(copy, false, edits);
                 edits.clear();
+                backoff.reset();
+                live.publish(copy, false);
                 if (hasWrite) reporter.request();
                 hasWrite = false;
             }

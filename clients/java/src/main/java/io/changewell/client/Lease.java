@@ -80,7 +80,7 @@ public final class Lease implements AutoCloseable {
     /**
      * Returns the id.
      *
-     * @return 16 hexadecimal digits, for {@link WriteOptions#lease(String)} and the changes of a transaction
+     * @return 16 hexadecimal digits, for {@link Expiry#with(String)} and the changes of a transaction
      */
     public String id() {
         return id;

@@ -53,14 +53,13 @@ final class LiveCopy {
      * Makes a copy visible that a node has confirmed.
      *
      * @param isReload true if the copy was loaded again from the start
-     * @param edits the edits of the feed that have led to the copy
      */
-    synchronized void publish(Copy copy, boolean isReload, List<Edit> edits) {
+    synchronized void publish(Copy copy, boolean isReload) {
         if (isClosed()) return;
         Instant now = Instant.now();
         // The program can end as soon as it sees the copy, so the copy must be queued for the disk first.
         if (disk != null) disk.save(copy, now.toEpochMilli());
-        replace(copy, isReload, edits);
+        replace(copy, isReload);
         set(new Status(Status.State.CURRENT, copy.revision, now, null, status.storageProblem()));
     }
 
@@ -68,7 +67,7 @@ final class LiveCopy {
     synchronized void clear(Status.State state, ChangewellException problem) {
         if (isClosed()) return;
         if (disk != null) disk.save(Copy.NONE, 0);
-        replace(Copy.NONE, true, List.of());
+        replace(Copy.NONE, true);
         set(new Status(state, view().revision(), status.confirmedAt(), problem, status.storageProblem()));
     }
 
@@ -84,10 +83,10 @@ final class LiveCopy {
         set(new Status(status.state(), status.revision(), status.confirmedAt(), status.problem(), problem));
     }
 
-    private void replace(Copy copy, boolean isReload, List<Edit> edits) {
+    private void replace(Copy copy, boolean isReload) {
         boolean isFirst = status.state() == Status.State.STARTING;
         boolean needsStep = !stepReceivers.isEmpty() || !isFirst && consumer != null && consumer.needsSteps();
-        List<Change> changes = needsStep ? view().copy.changesTo(copy, isReload, edits) : List.of();
+        List<Change> changes = needsStep ? view().copy.changesTo(copy, isReload) : List.of();
         Step step = changes.isEmpty() ? null : new Step(copy.revision, changes);
         if (consumer != null && isFirst) consumer.start(copy.revision);
         else if (consumer != null && step != null) consumer.add(step);

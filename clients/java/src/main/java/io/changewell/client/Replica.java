@@ -234,13 +234,30 @@ public final class Replica implements AutoCloseable {
      * @param collection the name of the collection
      * @param key the key
      * @param json the new value as JSON text
-     * @param options the condition, expiry, idempotency key and timeout
+     * @param options the condition, idempotency key and timeout
      * @return the revision of the write
      * @throws IllegalArgumentException if the text is not valid JSON
      */
     public CompletableFuture<Long> put(String collection, String key, String json, WriteOptions options) {
+        return put(collection, key, json, options, null);
+    }
+
+    /**
+     * Sets a key that expires.
+     *
+     * @param collection the name of the collection
+     * @param key the key
+     * @param json the new value as JSON text
+     * @param options the condition, idempotency key, message and timeout
+     * @param expiry the time to live or the lease; null makes the key permanent
+     * @return the revision of the write
+     * @throws IllegalArgumentException if the text is not valid JSON
+     */
+    public CompletableFuture<Long> put(
+            String collection, String key, String json, WriteOptions options, Expiry expiry) {
         Objects.requireNonNull(json);
-        return write(options, reference -> client.writer.write(tenant, reference, collection, key, json, options));
+        return write(options,
+            reference -> client.writer.write(tenant, reference, collection, key, json, options, expiry));
     }
 
     /**
@@ -264,12 +281,28 @@ public final class Replica implements AutoCloseable {
      * @param collection the name of the collection
      * @param key the key
      * @param json an object is a JSON Merge Patch (RFC 7396), and an array is a JSON Patch (RFC 6902)
-     * @param options the condition, expiry, idempotency key, message and timeout
+     * @param options the condition, idempotency key, message and timeout
      * @return the revision of the write
      * @throws IllegalArgumentException if the text is not a JSON object or array
      */
     public CompletableFuture<Long> patch(String collection, String key, String json, WriteOptions options) {
-        return write(options, reference -> client.patch(reference, collection, key, json, options, inherit));
+        return patch(collection, key, json, options, null);
+    }
+
+    /**
+     * Changes a part of a value, and its expiry.
+     *
+     * @param collection the name of the collection
+     * @param key the key
+     * @param json an object is a JSON Merge Patch (RFC 7396), and an array is a JSON Patch (RFC 6902)
+     * @param options the condition, idempotency key, message and timeout
+     * @param expiry the time to live or the lease; null keeps the expiry of the key
+     * @return the revision of the write
+     * @throws IllegalArgumentException if the text is not a JSON object or array
+     */
+    public CompletableFuture<Long> patch(
+            String collection, String key, String json, WriteOptions options, Expiry expiry) {
+        return write(options, reference -> client.patch(reference, collection, key, json, options, expiry, inherit));
     }
 
     /**
@@ -292,7 +325,8 @@ public final class Replica implements AutoCloseable {
      * @return the revision of the write
      */
     public CompletableFuture<Long> delete(String collection, String key, WriteOptions options) {
-        return write(options, reference -> client.writer.write(tenant, reference, collection, key, null, options));
+        return write(options,
+            reference -> client.writer.write(tenant, reference, collection, key, null, options, null));
     }
 
     /**

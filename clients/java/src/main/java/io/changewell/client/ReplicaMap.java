@@ -85,16 +85,15 @@ public final class ReplicaMap<V> extends AbstractMap<String, V> implements Sorte
     }
 
     /**
-     * Returns the value of a key with its JSON text, revision, time and expiry.
+     * Returns the value of a key with its JSON text, revision and time.
      *
      * @param key the key
      * @return the entry, or null if the key does not exist
      */
     public Versioned<V> entry(String key) {
         Row row = row(key);
-        if (row == null) return null;
-        return new Versioned<>(row.decode(decoder), row.text, row.revision, Instant.ofEpochMilli(row.timestamp),
-            row.expiry.expiresAt(), row.expiry.lease());
+        return row == null ? null
+            : new Versioned<>(row.decode(decoder), row.text, row.revision, Instant.ofEpochMilli(row.timestamp));
     }
 
     /**
@@ -107,6 +106,17 @@ public final class ReplicaMap<V> extends AbstractMap<String, V> implements Sorte
     public String sourceOf(String key) {
         Row row = row(key);
         return row == null ? null : row.from;
+    }
+
+    /**
+     * Returns when a key ends.
+     *
+     * @param key the key
+     * @return its time to live or its lease; null if the key is permanent or does not exist
+     */
+    public Expiry expiryOf(String key) {
+        Row row = row(key);
+        return row == null ? null : row.expiry;
     }
 
     /**

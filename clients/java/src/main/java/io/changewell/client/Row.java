@@ -12,6 +12,7 @@ final class Row {
     final long timestamp;
     /** The tenant that has the value. Null without inheritance. */
     final String from;
+    /** Null for a permanent key. */
     final Expiry expiry;
     /**
      * The last decoder and its object. Written under a lock and read without one, which is safe because this class has
@@ -21,7 +22,7 @@ final class Row {
 
     /** @param timestamp time of the write in milliseconds since 1970 */
     Row(String text, long revision, long timestamp) {
-        this(text, revision, timestamp, null, Expiry.NONE);
+        this(text, revision, timestamp, null, null);
     }
 
     Row(String text, long revision, long timestamp, String from, Expiry expiry) {

@@ -28,8 +28,7 @@ public record Step(long revision, List<Change> changes) {
         for (Change change : next.changes) {
             merged.merge(List.of(change.collection(), change.key()), change, (first, last) ->
                 first.previousText() == null && last.text() == null
-                    ? null : new Change(last.collection(), last.key(), last.text(), first.previousText(),
-                        last.expiresAt(), last.lease(), last.expired()));
+                    ? null : new Change(last.collection(), last.key(), last.text(), first.previousText()));
         }
         return new Step(next.revision, List.copyOf(merged.values()));
     }

@@ -1,7 +1,6 @@
 package io.changewell.client;
 
 import java.time.Duration;
-import java.util.Objects;
 
 /**
  * Conditions and limits of a write. Start with {@link #DEFAULT}:
@@ -12,25 +11,10 @@ import java.util.Objects;
  * @param idempotencyKey 1 to 255 visible ASCII characters that identify the write; null: a new random key
  * @param message the reason for the change, stored in the history of the key; null: no reason
  * @param timeout the time limit, which includes all retries
- * @param ttl the time after which the server deletes the key, or null
- * @param lease the id of the lease that the key belongs to, or null
  */
-public record WriteOptions(
-        Long ifRevision, String idempotencyKey, String message, Duration timeout, Duration ttl, String lease) {
+public record WriteOptions(Long ifRevision, String idempotencyKey, String message, Duration timeout) {
     /** Writes without a condition, with a new idempotency key, and with a timeout of 30 seconds. */
     public static final WriteOptions DEFAULT = new WriteOptions(null, null, null, Duration.ofSeconds(30));
-
-    /**
-     * Creates options without an expiry.
-     *
-     * @param ifRevision the expected revision of the key, or null
-     * @param idempotencyKey identifies the write, or null
-     * @param message the reason for the change, or null
-     * @param timeout the time limit, which includes all retries
-     */
-    public WriteOptions(Long ifRevision, String idempotencyKey, String message, Duration timeout) {
-        this(ifRevision, idempotencyKey, message, timeout, null, null);
-    }
 
     /**
      * Writes only if the key is unchanged. Otherwise, the write fails with {@code PRECONDITION_FAILED}.
@@ -40,7 +24,7 @@ public record WriteOptions(
      * @return new options
      */
     public WriteOptions ifRevision(long revision) {
-        return new WriteOptions(revision, idempotencyKey, message, timeout, ttl, lease);
+        return new WriteOptions(revision, idempotencyKey, message, timeout);
     }
 
     /**
@@ -51,7 +35,7 @@ public record WriteOptions(
      * @return new options
      */
     public WriteOptions idempotencyKey(String key) {
-        return new WriteOptions(ifRevision, key, message, timeout, ttl, lease);
+        return new WriteOptions(ifRevision, key, message, timeout);
     }
 
     /**
@@ -61,7 +45,7 @@ public record WriteOptions(
      * @return new options
      */
     public WriteOptions message(String text) {
-        return new WriteOptions(ifRevision, idempotencyKey, text, timeout, ttl, lease);
+        return new WriteOptions(ifRevision, idempotencyKey, text, timeout);
     }
 
     /**
@@ -72,35 +56,6 @@ public record WriteOptions(
      * @return new options
      */
     public WriteOptions timeout(Duration limit) {
-        return new WriteOptions(ifRevision, idempotencyKey, message, limit, ttl, lease);
-    }
-
-    /**
-     * Lets the key expire. Without this option or a lease, a put makes the key permanent, and a patch keeps its expiry.
-     *
-     * @param time the time from the write until the server deletes the key, up to 365 days; rounded up to whole seconds
-     * @return new options
-     * @throws IllegalArgumentException if the time is not positive
-     */
-    public WriteOptions ttl(Duration time) {
-        Duration rounded = Duration.ofSeconds(Expiry.secondsOf(time));
-        return new WriteOptions(ifRevision, idempotencyKey, message, timeout, rounded, lease);
-    }
-
-    /**
-     * Attaches the key to a lease, instead of {@link #ttl(Duration)}. The write fails with {@code LEASE_NOT_FOUND} if
-     * the lease has ended.
-     *
-     * @param id the result of {@link Lease#id()}
-     * @return new options
-     */
-    public WriteOptions lease(String id) {
-        return new WriteOptions(ifRevision, idempotencyKey, message, timeout, ttl, Objects.requireNonNull(id));
-    }
-
-    @Override
-    public String toString() {
-        return "WriteOptions[ifRevision=" + ifRevision + ", idempotencyKey=" + idempotencyKey + ", message=" + message
-            + ", timeout=" + timeout + Expiry.describe("ttl", ttl, lease);
+        return new WriteOptions(ifRevision, idempotencyKey, message, limit);
     }
 }

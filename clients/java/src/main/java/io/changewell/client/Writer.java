@@ -63,18 +63,18 @@ final class Writer {
      *
      * @param name identifies the tenant, even if {@code tenant} changes between its name and its id
      * @param text the new value as valid JSON, or null to delete the key
+     * @param expiry null for a permanent key
      * @return the revision of the write
      */
-    CompletableFuture<Long> write(
-            String name, String tenant, String collection, String key, String text, WriteOptions options) {
+    CompletableFuture<Long> write(String name, String tenant, String collection, String key, String text,
+            WriteOptions options, Expiry expiry) {
         String members = ",\"collection\":" + Json.quote(collection) + ",\"key\":" + Json.quote(key);
         String place = Json.quote(name) + members;
         StringBuilder line = new StringBuilder("{\"tenant\":").append(Json.quote(tenant)).append(members)
             .append(",\"idempotencyKey\":").append(Json.quote(idempotencyKey(options)));
         if (options.ifRevision() != null) line.append(",\"ifRevision\":").append(options.ifRevision());
         if (options.message() != null) line.append(",\"message\":").append(Json.quote(options.message()));
-        if (options.ttl() != null) line.append(",\"ttlSeconds\":").append(Expiry.secondsOf(options.ttl()));
-        if (options.lease() != null) line.append(",\"lease\":").append(Json.quote(options.lease()));
+        if (expiry != null) line.append(',').append(expiry.member());
         if (text == null) line.append(",\"type\":\"delete\"");
         else {
             // Otherwise, an invalid text could change other members of the line.

@@ -47,7 +47,7 @@ class ChangesTest {
 
     private void put(long revision, String key) {
         Edit put = new Edit.Put("s", key, new Row(Long.toString(revision), revision, 0));
-        live.publish(live.view().copy.apply(List.of(put), revision), false, List.of());
+        live.publish(live.view().copy.apply(List.of(put), revision), false);
     }
 
     @Test

@@ -23,7 +23,7 @@ class CopyTest {
         Copy copy = after(before, new Edit.Reset("s", false), new Edit.Reset("s", true), put("s", "b", "3"));
         assertEquals(1, Tree.size(copy.rows("s")));
         assertEquals(List.of(new Change("s", "a", null, "1"), new Change("s", "b", "3", "2")),
-            before.changesTo(copy, false, List.of()));
+            before.changesTo(copy, false));
     }
 
     @Test
@@ -31,7 +31,7 @@ class CopyTest {
         Copy copy = after(Copy.NONE, put("s", "c", "1"), put("s", "a", "1"), put("s", "b", "1"), put("s", "c", "2"),
             new Edit.Put("s", "a", null), new Edit.Put("s", "b", null), put("s", "a", "2"));
         assertEquals(List.of(new Change("s", "a", "2", null), new Change("s", "c", "2", null)),
-            Copy.NONE.changesTo(copy, false, List.of()));
+            Copy.NONE.changesTo(copy, false));
     }
 
     @Test
@@ -43,15 +43,15 @@ class CopyTest {
     void omitsAKeyThatWasSetAndDeletedInTheSameStep() {
         Copy before = after(Copy.NONE, new Edit.Reset("s", true));
         Copy copy = after(before, put("s", "a", "1"), new Edit.Put("s", "a", null));
-        assertEquals(List.of(), before.changesTo(copy, false, List.of()));
+        assertEquals(List.of(), before.changesTo(copy, false));
     }
 
     @Test
     void reportsAKeyWithTheSameTextOnlyIfTheCopyWasNotReloaded() {
         Copy before = after(Copy.NONE, put("s", "a", "1"));
         Copy copy = after(before, put("s", "a", "1"));
-        assertEquals(List.of(new Change("s", "a", "1", "1")), before.changesTo(copy, false, List.of()));
-        assertEquals(List.of(), before.changesTo(copy, true, List.of()));
+        assertEquals(List.of(new Change("s", "a", "1", "1")), before.changesTo(copy, false));
+        assertEquals(List.of(), before.changesTo(copy, true));
     }
 
     @Test

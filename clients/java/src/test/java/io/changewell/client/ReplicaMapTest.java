@@ -41,7 +41,7 @@ class ReplicaMapTest {
     }
 
     private void apply(Edit edit) {
-        live.publish(live.view().copy.apply(List.of(edit), revision), false, List.of());
+        live.publish(live.view().copy.apply(List.of(edit), revision), false);
     }
 
     private static String owner(Object value) {

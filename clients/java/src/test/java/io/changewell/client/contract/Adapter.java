@@ -4,6 +4,7 @@ import io.changewell.client.Change;
 import io.changewell.client.ChangewellException;
 import io.changewell.client.Client;
 import io.changewell.client.Effective;
+import io.changewell.client.Expiry;
 import io.changewell.client.Index;
 import io.changewell.client.Json;
 import io.changewell.client.Replica;
@@ -22,7 +23,6 @@ import java.io.PrintStream;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.LinkedHashMap;
@@ -154,13 +154,14 @@ public final class Adapter {
         if (found == null) return null;
         Versioned<String> entry = found.entry();
         return withExpiry(Map.of("text", entry.text(), "revision", entry.revision(), "from", found.from()),
-            entry.expiresAt(), entry.lease());
+            found.expiry());
     }
 
-    private static Map<String, Object> withExpiry(Map<String, Object> members, Instant expiresAt, String lease) {
+    private static Map<String, Object> withExpiry(Map<String, Object> members, Expiry expiry) {
+        if (expiry == null) return members;
         Map<String, Object> result = new LinkedHashMap<>(members);
-        if (expiresAt != null) result.put("expiresAt", expiresAt.toEpochMilli());
-        if (lease != null) result.put("lease", lease);
+        if (expiry.expiresAt() != null) result.put("expiresAt", expiry.expiresAt().toEpochMilli());
+        if (expiry.lease() != null) result.put("lease", expiry.lease());
         return result;
     }
 
@@ -221,10 +222,11 @@ public final class Adapter {
                     .orTimeout(call.number("timeoutMs"), TimeUnit.MILLISECONDS).join();
                 yield status(call.replica().status());
             }
-            case "put" -> Map.of("revision",
-                call.replica().put(call.text("collection"), call.text("key"), call.text("text"), options(call)).join());
+            case "put" -> Map.of("revision", call.replica()
+                .put(call.text("collection"), call.text("key"), call.text("text"), options(call), expiry(call)).join());
             case "patch" -> Map.of("revision", call.replica()
-                .patch(call.text("collection"), call.text("key"), call.text("text"), options(call)).join());
+                .patch(call.text("collection"), call.text("key"), call.text("text"), options(call), expiry(call))
+                .join());
             case "delete" -> Map.of("revision",
                 call.replica().delete(call.text("collection"), call.text("key"), options(call)).join());
             case "transaction" -> Json.read(call.replica().client().transaction(json(call.members.get("body"))).join());
@@ -245,10 +247,13 @@ public final class Adapter {
         if (call.has("ifRevision")) options = options.ifRevision(call.number("ifRevision"));
         if (call.has("idempotencyKey")) options = options.idempotencyKey(call.text("idempotencyKey"));
         if (call.has("message")) options = options.message(call.text("message"));
-        if (call.has("ttlSeconds")) options = options.ttl(Duration.ofSeconds(call.number("ttlSeconds")));
-        if (call.has("lease")) options = options.lease(call.text("lease"));
         if (call.has("timeoutMs")) options = options.timeout(Duration.ofMillis(call.number("timeoutMs")));
         return options;
+    }
+
+    private static Expiry expiry(Call call) {
+        if (call.has("lease")) return Expiry.with(call.text("lease"));
+        return call.has("ttlSeconds") ? Expiry.after(Duration.ofSeconds(call.number("ttlSeconds"))) : null;
     }
 
     private static Map<String, Object> status(Status status) {
@@ -273,7 +278,7 @@ public final class Adapter {
                 Map<String, Object> members = new LinkedHashMap<>(Map.of("text", entry.text(),
                     "revision", entry.revision(), "timestamp", entry.timestamp().toEpochMilli()));
                 if (map.sourceOf(key) != null) members.put("from", map.sourceOf(key));
-                entries.put(key, withExpiry(members, entry.expiresAt(), entry.lease()));
+                entries.put(key, withExpiry(members, map.expiryOf(key)));
             }
             collections.put(name, entries);
         }
@@ -300,8 +305,7 @@ public final class Adapter {
                 result.put("collection", change.collection());
                 result.put("key", change.key());
                 if (!change.isDelete()) result.put("text", change.text());
-                if (change.expired()) result.put("expired", true);
-                changes.add(withExpiry(result, change.expiresAt(), change.lease()));
+                changes.add(result);
             }
             steps.add(Map.of("revision", step.revision(), "changes", changes));
         }
