@@ -6,7 +6,7 @@ import type { LeaderTime } from '../raft/replica/expiry-clock.ts'
 import { LeaseTimers } from './lease-timers.ts'
 
 export interface ExpirerOptions {
-  database: Pick<Database, 'leases' | 'settings' | 'store' | 'expiryClock' | 'onExpiryNews'>
+  database: Pick<Database, 'leases' | 'settings' | 'store' | 'cache' | 'expiryClock' | 'onExpiryNews'>
   /** Returns null until this node is the leader and has applied an entry of its term, and again after this term. */
   leaderTime: () => LeaderTime | null
   /** Resolves when this node has applied the command. */
@@ -153,6 +153,8 @@ export class Expirer {
     const { database, propose, onExpired } = this.#options
     const { keys, nextDeadline } = await this.#dueKeys(term)
     if (keys.length === 0) term.nextDeadline = nextDeadline
+    // The state machine would delay other writes while it reads the values.
+    await Promise.all(new Set(keys.map((key) => database.cache.prefetch(key))))
     const { clock } = this.#leading(term)
     if (keys.length === 0 && !this.#needsCommand(term, clock)) return
     const ended = firstOf(term.timers.ended, (id) => Math.max(1, database.leases.keyCountOf(id)))

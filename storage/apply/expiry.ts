@@ -23,7 +23,7 @@ export function executeExpiry (staging: Staging, command: LeaseOrExpiryCommand):
   const { leases, position } = staging
   if (command.kind === 'lease-revoke') {
     if (!leases.byId.has(command.id)) throw new Problem('LEASE_NOT_FOUND', { lease: command.id })
-    return endLease(staging, command.id, {}, command.author)
+    return endLeases(staging, [command.id], {}, command.author)
   }
   if (command.kind === 'lease-grant') {
     if (leases.byId.size >= leasesMax) throw new Problem('LEASE_LIMIT_REACHED', { kind: 'leases', limit: leasesMax })
@@ -37,7 +37,7 @@ export function executeExpiry (staging: Staging, command: LeaseOrExpiryCommand):
     const lease = leases.byId.get(id)
     if (lease !== undefined) setLease(staging, id, { ...lease, term: position.term })
   }
-  for (const id of command.ended) if (leases.byId.has(id)) endLease(staging, id, { expired: true })
+  endLeases(staging, command.ended.filter((id) => leases.byId.has(id)), { expired: true })
   expireKeys(staging, command.keys)
   // A rollback does not restore the results of these steps, so they come last.
   position.expiryClock = Math.max(position.expiryClock, command.clock)
@@ -68,15 +68,17 @@ function expireKeys (staging: Staging, keys: readonly ExpiringKey[]): void {
   }
 }
 
-/** Deletes a lease and, in one write, its keys. */
-function endLease (staging: Staging, lease: string, notes: Pick<Operation, 'expired'>, author?: string): OperationResult[] {
+/** Deletes leases. The keys of each lease are deleted in one write. */
+function endLeases (staging: Staging, ended: string[], notes: Pick<Operation, 'expired'>, author?: string): OperationResult[] {
   const { catalog, leases, position } = staging
-  const keys = leases.keysOf(lease)
-  const writer = new Writer(staging, timestampText(position.timestamp), author, position.revision + keys.length)
   const namesOf = collectionNames(catalog)
-  for (const ids of keys) writer.execute({ type: 'delete', ...namesOf(ids)!, key: ids.key, lease, ...notes })
-  setLease(staging, lease, undefined)
-  return writer.written
+  return ended.flatMap((lease) => {
+    const keys = leases.keysOf(lease)
+    const writer = new Writer(staging, timestampText(position.timestamp), author, position.revision + keys.length)
+    for (const ids of keys) writer.execute({ type: 'delete', ...namesOf(ids)!, key: ids.key, lease, ...notes })
+    setLease(staging, lease, undefined)
+    return writer.written
+  })
 }
 
 /** @param lease undefined deletes the lease */
