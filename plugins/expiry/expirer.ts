@@ -21,8 +21,8 @@ export interface ExpirerOptions {
 const itemsMax = 256
 
 /**
- * While a key has a deadline, the leader stores the expiry clock at intervals, because a restart loses the time since.
- * The intervals start short and double, so that keys also expire on a node that restarts often.
+ * The leader stores the expiry clock at intervals while a key has a deadline or a lease is not renewed in its term,
+ * because a restart loses the time since. The intervals start short and double, for nodes that restart often.
  */
 const checkpointMs = { min: 500, max: 10_000 }
 
@@ -139,7 +139,7 @@ export class Expirer {
   /** Returns true if a command is necessary although no key is due. */
   #needsCommand ({ start, timers, renewed, nextDeadline, addedDeadline }: Term, clock: number): boolean {
     if (timers.needsTermStart || timers.ended.size > 0 || renewed.size > 0) return true
-    if (Math.min(nextDeadline, addedDeadline) === Infinity) return false
+    if (Math.min(nextDeadline, addedDeadline) === Infinity && timers.unrenewed.size === 0) return false
     const stored = this.#options.database.expiryClock
     return clock > stored + Math.min(Math.max(stored - start, checkpointMs.min), checkpointMs.max)
   }

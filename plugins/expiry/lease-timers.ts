@@ -5,8 +5,10 @@ import type { LeaderTime } from '../raft/replica/expiry-clock.ts'
 export class LeaseTimers {
   /** Leases whose end is decided, but not applied yet. They can no longer be renewed. */
   readonly ended = new Set<string>()
+  /** Leases of earlier terms that are not renewed in this term. */
+  readonly unrenewed = new Set<string>()
   /** True while leases of earlier terms wait for the first expiry command of this term. */
-  needsTermStart = false
+  needsTermStart: boolean
   readonly #leases: Leases
   readonly #term: number
   readonly #graceMs: number
@@ -21,8 +23,9 @@ export class LeaseTimers {
     this.#graceMs = graceMs
     for (const lease of leases.byId.values()) {
       if (lease.term === term) this.extend(lease, clock)
-      else this.needsTermStart = true
+      else this.unrenewed.add(lease.id)
     }
+    this.needsTermStart = this.unrenewed.size > 0
   }
 
   /** Starts the timers of the leases of earlier terms. Call this after an expiry command of this term. */
@@ -44,6 +47,7 @@ export class LeaseTimers {
   /** Call this after a command has granted, changed or deleted a lease. */
   update (id: string, clock: number): void {
     const lease = this.#leases.byId.get(id)
+    if (lease === undefined || lease.term === this.#term) this.unrenewed.delete(id)
     if (lease === undefined) {
       this.#ends.delete(id)
       this.ended.delete(id)

@@ -163,3 +163,14 @@ test('does not count the time in which no node runs, and ends a key despite rest
   }
   t.strictSame(exists, [true, true, true, false])
 })
+
+test('ends an abandoned lease although the node restarts more often than its time', async (t) => {
+  const leader = await Leader.start()
+  const exists: boolean[] = []
+  for (let start = 0; start < 3; start++) {
+    await leader.restart()
+    await leader.pass(5000)
+    exists.push(leader.hasLease)
+  }
+  t.strictSame(exists, [true, true, false])
+})
