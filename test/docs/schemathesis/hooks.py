@@ -41,7 +41,7 @@ inexpressible = re.compile("|".join([
     "bytes of UTF-8", "segments of at most", "invisible characters", "normalization form NFC",
     # OpenAPI describes each parameter on its own.
     "cannot be combined with If-Match", "cannot be combined with collection", "cannot be combined with revision",
-    "^requires tenant", "^requires cluster", "cannot be combined with (descendants|deleted)",
+    "^requires tenant", "^requires cluster", "cannot be combined with (descendants|deleted|ttlSeconds)",
     # JSON Schema can require unique items, but not unique names of items.
     "is already in the list",
     # A pattern for all IPv6 addresses would be unreadable.
