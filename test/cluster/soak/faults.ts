@@ -8,8 +8,10 @@ import type { Random } from '../../support/random.ts'
 import { smallDisk } from '../../support/disks/small-disk.ts'
 import { waitFor } from '../../support/wait-for.ts'
 
+type Load = Pick<Clients, 'waitForWrites'>
+
 /** Injects a fault into a cluster of three nodes under load. Resolves when the fault has ended. */
-type Fault = (cluster: Cluster, clients: Clients, random: Random, t: Test) => Promise<void>
+type Fault = (cluster: Cluster, clients: Load, random: Random, t: Test) => Promise<void>
 
 /** Number of writes that must succeed during a fault if a majority of the nodes still works. */
 const writesDuringFault = 20
@@ -147,7 +149,7 @@ async function writeLargeValues (node: ClusterNode, count: number): Promise<void
   }
 }
 
-async function killAndRestart (node: ClusterNode, clients: Clients): Promise<void> {
+async function killAndRestart (node: ClusterNode, clients: Load): Promise<void> {
   await node.kill()
   await clients.waitForWrites(writesDuringFault)
   await node.start()

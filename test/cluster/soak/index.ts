@@ -2,6 +2,7 @@ import { parseArgs } from 'node:util'
 import type { Test } from 'tap'
 import { Clients, createCollection } from '../../support/cluster/clients.ts'
 import { Cluster } from '../../support/cluster/cluster.ts'
+import { ExpiryClients, waitForVersion2 } from '../../support/cluster/expiry-clients.ts'
 import { hangable } from '../../support/disks/hung-disk.ts'
 import { Random } from '../../support/random.ts'
 import { faults } from './faults.ts'
@@ -9,7 +10,7 @@ import { faults } from './faults.ts'
 const help = `Usage: npm run soak -- [options]
 
 Runs three node processes under load and injects one fault after the other. After each fault it compares the databases
-and checks the history of all client operations.
+and checks the history of all client operations, including keys that expire, leases and a lock.
 
   --minutes N  duration (default: 5)
   --seed S     integer that determines the order of the faults (default: random)
@@ -76,15 +77,18 @@ async function soak (): Promise<void> {
   const random = new Random(seed)
   const cluster = await Cluster.start(t, 3, environment)
   await createCollection(cluster.nodes[0]!)
+  await waitForVersion2(cluster)
   while (elapsedMinutes() < minutes) {
     // Inject each fault once, in random order, before any fault is repeated.
     for (const name of random.shuffled(Object.keys(faults))) {
       if (elapsedMinutes() >= minutes) return
       const clients = Clients.start(cluster, 4)
+      const expiring = await ExpiryClients.start(cluster)
       await clients.waitForWrites(20)
       await faults[name]!(cluster, clients, random, t)
       await clients.waitForWrites(20)
       await clients.stop()
+      await expiring.stopAndCheck()
       await cluster.settled()
       const checksum = await cluster.checksum()
       await clients.check(t)
