@@ -10,6 +10,7 @@ const suites: Record<string, () => Promise<(options: SuiteOptions) => Promise<vo
   profile: async () => (await import('./suites/profile.ts')).profile,
   'cluster-profile': async () => (await import('./suites/profile.ts')).clusterProfile,
   locks: async () => (await import('./suites/locks.ts')).locks,
+  expiry: async () => (await import('./suites/expiry.ts')).expiry,
   schemas: async () => (await import('./suites/schemas.ts')).schemas,
   identity: async () => (await import('./suites/identity.ts')).identity,
   lifecycle: async () => (await import('./suites/lifecycle.ts')).lifecycle,
@@ -33,7 +34,7 @@ Suites: ${Object.keys(suites).join(', ')} (default: single-node)
 
   --quick      run fewer and shorter rounds, and do not update bench/results
   --dist DIR   measure this build instead of building the project
-  --records N  number of records for the suites identity, lifecycle, history, clients, proportion, scale and long-history (default: 100000)
+  --records N  number of records for the suites expiry, identity, lifecycle, history, clients, proportion, scale and long-history (default: 100000)
   --help       print this help
 `
 

@@ -13,8 +13,11 @@ export interface CallerLoad {
 
 export interface GoJob extends CallerLoad {
   server: 'changewell' | 'etcd'
-  /** `batch` writes 100 keys atomically. `bulk` sends 16 independent writes in one request, and only to Changewell. */
-  operation: 'put' | 'batch' | 'bulk' | 'get' | 'list' | 'create' | 'mixed'
+  /**
+   * `batch` writes 100 keys atomically. `bulk` sends 16 independent writes in one request, and only to Changewell.
+   * `expiring` puts a key with its own time to live, and `renew` renews a lease.
+   */
+  operation: 'put' | 'batch' | 'bulk' | 'get' | 'list' | 'create' | 'mixed' | 'expiring' | 'renew'
   /** If true, each write creates a key. By default, the requests use the same 10,000 keys. */
   hasNewKeys?: boolean
   /** If true, each request to Changewell has its own `X-Request-Id`. */

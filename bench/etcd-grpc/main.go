@@ -18,7 +18,7 @@ import (
 
 type job struct {
 	Server        string  `json:"server"`    // "changewell" or "etcd"
-	Operation     string  `json:"operation"` // "put", "batch", "bulk" or "get"
+	Operation     string  `json:"operation"` // a name in operations
 	HasNewKeys    bool    `json:"hasNewKeys"`
 	Callers       int     `json:"callers"`
 	HasRequestID  bool    `json:"hasRequestId"`

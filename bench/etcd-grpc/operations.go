@@ -3,6 +3,7 @@ package main
 import (
 	"bytes"
 	"context"
+	"encoding/json"
 	"fmt"
 	"io"
 	"log"
@@ -33,6 +34,13 @@ func etcd(port, value string) operations {
 			_, err := client.Put(ctx, key(n), value)
 			check(err)
 		},
+		"expiring": func(n int) {
+			lease, err := client.Grant(ctx, ttlSeconds)
+			check(err)
+			_, err = client.Put(ctx, key(n), value, clientv3.WithLease(lease.ID))
+			check(err)
+		},
+		"renew": renewals(func() func() { return grantInEtcd(client) }),
 		"batch": func(n int) {
 			puts := make([]clientv3.Op, batchSize)
 			for i := range puts {
@@ -74,7 +82,9 @@ func changewell(port, value string) operations {
 	sendAs := func(contentType, method, path, body string, headers ...string) []byte {
 		request, err := newRequest(method, port, path, body, headers)
 		check(err)
-		request.Header.Set("content-type", contentType)
+		if body != "" {
+			request.Header.Set("content-type", contentType)
+		}
 		response, err := client.Do(request)
 		check(err)
 		defer response.Body.Close()
@@ -94,8 +104,15 @@ func changewell(port, value string) operations {
 		return all
 	}
 	keys := "/tenants/bench/collections/values/keys/"
+	ttl := fmt.Sprintf(`"ttlSeconds":%d`, ttlSeconds)
 	return operations{
-		"put": func(n int) { send("PUT", keys+key(n), `{"data":`+value+`}`) },
+		"put":      func(n int) { send("PUT", keys+key(n), `{"data":`+value+`}`) },
+		"expiring": func(n int) { send("PUT", keys+key(n), `{"data":`+value+`,`+ttl+`}`) },
+		"renew": renewals(func() func() {
+			var lease struct{ ID string }
+			check(json.Unmarshal(sendAs("application/json", "POST", "/leases", "{"+ttl+"}"), &lease))
+			return func() { send("POST", "/leases/"+lease.ID+"/renew", "") }
+		}),
 		"batch": func(n int) {
 			send("POST", "/changes", `{"changes":[`+strings.Join(changes(n, batchSize), ",")+`]}`)
 		},
