@@ -57,7 +57,7 @@ interface Conditions {
  *
  * @throws Problem INVALID_FIELD for unsupported values: several tags, or a tag in `If-None-Match`
  */
-export function compareOf (headers: Conditions, key: Omit<Compare, 'revision'>): Compare[] {
+export function compareOf (headers: Conditions, { tenant, collection, key }: Omit<Compare, 'revision'>): Compare[] {
   const ifMatch = headers['if-match']
   const ifNoneMatch = headers['if-none-match']
   if (ifMatch !== undefined && ifNoneMatch !== undefined) {
@@ -65,13 +65,13 @@ export function compareOf (headers: Conditions, key: Omit<Compare, 'revision'>):
   }
   if (ifNoneMatch !== undefined) {
     if (ifNoneMatch.trim() !== '*') throw invalid('if-none-match', 'must be * on a write: the key is then written only if it does not exist')
-    return [{ ...key, revision: 0 }]
+    return [{ tenant, collection, key, revision: 0 }]
   }
   if (ifMatch === undefined) return []
-  if (ifMatch.trim() === '*') return [{ ...key, revision: 'exists' }]
+  if (ifMatch.trim() === '*') return [{ tenant, collection, key, revision: 'exists' }]
   const tag = entityTag.exec(originalTag(ifMatch))?.[1]
   if (tag === undefined) throw invalid('if-match', 'must be * or one entity tag: the revision in double quotes, such as "12"')
-  return [{ ...key, revision: Number(tag) }]
+  return [{ tenant, collection, key, revision: Number(tag) }]
 }
 
 /** Returns true if `If-None-Match` is `*` or contains the entity tag. */
