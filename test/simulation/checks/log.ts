@@ -51,13 +51,16 @@ export function leaderCompleteness (committedLog: CommittedLog): Check {
 /** A node never removes a committed entry from its log, except by compaction. */
 export function committedEntriesKept (committedLog: CommittedLog): Check {
   return {
-    persisting ({ name, disk: { appended } }, { entries, snapshot }) {
+    persisting (node, { entries, snapshot }) {
+      const { name, disk: { appended } } = node
       const first = snapshot !== null ? snapshot.index + 1 : entries[0]?.index
       if (first === undefined) return
       const last = Math.min(appended.lastIndex, committedLog.lastIndex)
       for (let index = first; index <= last; index++) {
         const committed = committedLog.committed(index)
         if (committed === undefined || appended.term(index) !== committed.term) continue
+        // This node was not in the quorum that has committed the entry, and may still follow an earlier leader.
+        if (node.status.term < committed.leaderTerm) continue
         const replacement = entries[index - (entries[0]?.index ?? 0)]
         if (replacement?.term === committed.term) continue
         throw new Violation('committed entries kept', `${name} removes the committed entry ${index}`)
