@@ -80,6 +80,8 @@ declare module 'rocksdb-native' {
     write (options?: { capacity?: number, autoDestroy?: boolean }): WriteBatch
     iterator (range: RangeOptions): RowStream
     flush (): Promise<void>
+    deleteRange (start: Buffer, end: Buffer): Promise<void>
+    compact (): Promise<void>
     approximateSize (start: Buffer, end: Buffer): Promise<number>
     getProperty (name: string): Promise<string | null>
   }

@@ -17,7 +17,6 @@ import type { Leases } from '../rows/leases.ts'
 import type { OutcomeChunks } from '../rows/outcomes.ts'
 import type { TenantLists } from '../rows/tenant-lists.ts'
 import { Problem } from '../../model/problem.ts'
-import { restoreRows, type NewRows } from './restore-rows.ts'
 import { RowCache } from '../engine/row-cache.ts'
 import { Staging, type ExpiryNews } from '../apply/staging.ts'
 import { PendingValues } from '../engine/pending-values.ts'
@@ -57,6 +56,9 @@ export interface DatabaseOptions {
    */
   onUsageProgress?: (rows: number) => void
 }
+
+/** Replaces all rows of a store. After a crash, the store must have the old rows, the new rows, or be incomplete. */
+type Replace = (store: Store) => Promise<void>
 
 /** Reason in the problem NOT_READY while a restore is running, or after it was interrupted. */
 const notReadyReason = 'a snapshot is being installed'
@@ -484,16 +486,16 @@ export class Database {
   /**
    * Replaces all rows. During the restore, `apply` and all reads fail, including reads in progress.
    *
-   * @param open returns the new rows. If it fails, no row changes.
+   * @param open returns the function that replaces the rows. If it fails, no row changes.
    * @throws the error of the rows or of the store. If rows were already replaced, the database stays incomplete until
    * another restore succeeds. Reopening the database does not help.
    */
-  async restore (open: () => Promise<NewRows>): Promise<void> {
-    const rows = await this.#prepareRestore(open)
+  async restore (open: () => Promise<Replace>): Promise<void> {
+    const replace = await this.#prepareRestore(open)
     this.#gate.block()
     try {
       this.cache.clear(Infinity)
-      await restoreRows(this.#gate.inner, rows)
+      await replace(this.#gate.inner)
       this.#setState(await readState(this.#gate.inner, this.#onUsageProgress))
     } catch (error) {
       this.#setState(incompleteState(this.access))
@@ -505,7 +507,7 @@ export class Database {
   }
 
   /** Rejects new entries, waits until the current batch is stored, and opens the new rows. */
-  async #prepareRestore (open: () => Promise<NewRows>): Promise<NewRows> {
+  async #prepareRestore (open: () => Promise<Replace>): Promise<Replace> {
     const wasIncomplete = this.#isIncomplete
     this.#isIncomplete = true
     try {

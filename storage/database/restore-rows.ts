@@ -2,7 +2,7 @@ import { allKeys, metaKeys } from '../rows/keys.ts'
 import { families, type FamilyRow, type Store } from '../rows/store.ts'
 
 /** All rows of a database, in chunks. */
-export type NewRows = AsyncIterable<FamilyRow[]>
+type NewRows = AsyncIterable<FamilyRow[]>
 
 const emptyValue = Buffer.alloc(0)
 

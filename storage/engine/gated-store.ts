@@ -8,7 +8,7 @@ export type WithAllValues = <Result>(read: () => Promise<Result>) => Promise<Res
 
 /**
  * A store whose reads can be blocked while its rows are replaced. Readers therefore never see a mixture of old and new
- * rows. A read also fails if the store was blocked at any time during the read. Existing views stay valid.
+ * rows. A read also fails if the store was blocked at any time during the read. Views are not blocked.
  *
  * Scans and views also wait for pending values. `get` and `getMany` do not, so use the cache to read single values.
  */
@@ -93,6 +93,16 @@ export class GatedStore implements Store {
 
   flush (): Promise<void> {
     return this.inner.flush()
+  }
+
+  async copyFiles (directory: string): Promise<void> {
+    const entered = this.#begin()
+    await this.inner.copyFiles(directory)
+    this.#assertNotBlockedSince(entered)
+  }
+
+  replaceFiles (directory: string): Promise<void> {
+    return this.inner.replaceFiles(directory)
   }
 
   close (): Promise<void> {

@@ -8,43 +8,65 @@ import { ReadError, type Range, type Row, type ScanOptions } from '../rows/store
  */
 const scanRows = 128
 
+/** The scans of an open database. RocksDB cannot close until all of them have ended. */
+export class OpenScans {
+  readonly iterators = new Set<{ destroy: () => void }>()
+  #reason: Error | null = null
+
+  /** Makes current and later scans fail with this error. */
+  abort (reason: Error): void {
+    this.#reason = reason
+    for (const iterator of this.iterators) iterator.destroy()
+  }
+
+  throwIfAborted (): void {
+    if (this.#reason !== null) throw this.#reason
+  }
+}
+
+export interface ScanSource {
+  session: RocksDB
+  scans: OpenScans
+}
+
 /**
  * Reads a range of one column family in chunks.
  *
  * @throws ReadError
  */
-export function nativeScan (session: RocksDB, range: Range, options: ScanOptions = {}): AsyncGenerator<Row[]> {
+export function nativeScan (source: ScanSource, range: Range, options: ScanOptions = {}): AsyncGenerator<Row[]> {
   return options.reverse === true && options.limit !== 0
-    ? scanInReverse(session, range, options)
-    : iterate(session, range, options)
+    ? scanInReverse(source, range, options)
+    : iterate(source, range, options)
 }
 
 /**
  * A reverse iterator first seeks the end of its range. If this seek fails, the native module clears the error and
  * returns no rows. Forward iterators report all errors, so they must confirm an empty result.
  */
-async function * scanInReverse (session: RocksDB, range: Range, options: ScanOptions): AsyncGenerator<Row[]> {
+async function * scanInReverse (source: ScanSource, range: Range, options: ScanOptions): AsyncGenerator<Row[]> {
   for (;;) {
     let isEmpty = true
-    for await (const rows of iterate(session, range, options)) {
+    for await (const rows of iterate(source, range, options)) {
       isEmpty = false
       yield rows
     }
-    if (!isEmpty || !await hasRows(session, range)) return
+    if (!isEmpty || !await hasRows(source, range)) return
     // Repeats the seek to get its error. If the seek succeeds, the error was temporary, or the rows are new.
-    await hasRows(session, { start: range.end, end: range.end })
+    await hasRows(source, { start: range.end, end: range.end })
   }
 }
 
-async function hasRows (session: RocksDB, range: Range): Promise<boolean> {
+async function hasRows (source: ScanSource, range: Range): Promise<boolean> {
   let count = 0
-  for await (const rows of iterate(session, range, { limit: 1 })) count += rows.length
+  for await (const rows of iterate(source, range, { limit: 1 })) count += rows.length
   return count > 0
 }
 
 async function * iterate (
-  session: RocksDB, range: Range, { reverse = false, limit }: ScanOptions
+  { session, scans }: ScanSource, range: Range, { reverse = false, limit }: ScanOptions
 ): AsyncGenerator<Row[]> {
+  scans.throwIfAborted()
   // The scan ends when RocksDB returns fewer rows than `capacity`. If the capacity is higher than the limit, the first
   // response therefore ends the scan.
   const capacity = limit === undefined ? scanRows : Math.min(limit + 1, scanRows)
@@ -61,8 +83,10 @@ async function * iterate (
   iterator.on('readable', () => wake())
   iterator.on('error', (error) => { fault = error })
   iterator.on('close', () => wake())
+  scans.iterators.add(iterator)
   try {
     for (;;) {
+      scans.throwIfAborted()
       const rows: Row[] = []
       for (let row = iterator.read(); row !== null; row = iterator.read()) rows.push(row)
       if (rows.length > 0) yield rows
@@ -71,6 +95,7 @@ async function * iterate (
       else await new Promise<void>((resolve) => { wake = resolve })
     }
   } finally {
+    scans.iterators.delete(iterator)
     iterator.destroy()
   }
 }

@@ -5,15 +5,17 @@ import { join, resolve } from 'node:path'
 import type RocksDB from 'rocksdb-native'
 import type { NativeOperation, ReadBatch } from 'rocksdb-native'
 import { blockKeyOf, findChange, packChanges, scanChanges, splitBlocks } from './change-blocks.ts'
+import { beginReplacement, copyOpenDatabase, finishReplacement, isTable, removeFiles } from './database-files.ts'
 import { makeDirectory } from './directory.ts'
 import { InfoLog } from './info-log.ts'
 import { lockHolder } from './lock-holder.ts'
 import { explainNativeFailure } from './native-failure.ts'
-import { nativeScan } from './native-scan.ts'
+import { nativeScan, OpenScans, type ScanSource } from './native-scan.ts'
 import { SpaceReclaimer } from './space-reclaimer.ts'
 import { WriteBatcher } from './write-batcher.ts'
 import { Problem } from '../../model/problem.ts'
 import { runBackgroundJob } from '../../model/thread-pool.ts'
+import { allKeys } from '../rows/keys.ts'
 import {
   families, ReadError, RowOperations, type Batch, type CompleteWrite, type Family, type GetOptions, type Range,
   type Row, type RowKey, type RowOperation, type ScanOptions, type Store, type View,
@@ -43,12 +45,22 @@ export class StorageOpenError extends Error {
  * @throws NodeJS.ErrnoException if the directory cannot be created or accessed
  */
 export async function openRocksStore (directory: string): Promise<Store> {
+  return new RocksStore(directory, await openNative(directory))
+}
+
+interface OpenDatabase {
+  root: RocksDB
+  infoLog: InfoLog | null
+}
+
+async function openNative (directory: string): Promise<OpenDatabase> {
   const Native = loadNative()
   await makeDirectory(directory)
   await access(directory, constants.R_OK | constants.W_OK | constants.X_OK)
   // RocksDB renames the file `LOG` of the running process before it checks the lock, so check the lock first.
   const holder = await lockHolder(join(directory, 'LOCK'))
   if (holder !== null && holder !== process.pid) throw lockedError(directory, holder)
+  await finishReplacement(directory)
   await InfoLog.keepOnlyLast(directory)
   const root = new Native(directory, {
     columnFamilies: families.map((name) => new Native.ColumnFamily(name, {
@@ -65,7 +77,53 @@ export async function openRocksStore (directory: string): Promise<Store> {
   }
   // Windows does not allow changes to the open file.
   const infoLog = await InfoLog.takeOver(directory).catch(() => null)
-  return new RocksStore(root, openSessions(root), infoLog)
+  return { root, infoLog }
+}
+
+/** Opens a result of `Store.copyFiles` for reading, and deletes the tables that it does not use. */
+export async function openCopy (directory: string): Promise<Store> {
+  const Native = loadNative()
+  const root = new Native(directory, { columnFamilies: [...families], readOnly: true })
+  await runBackgroundJob(() => root.ready())
+    .catch((error: Error) => { throw new Error(errorReason(error), { cause: error }) })
+  try {
+    const used = new Set<number>()
+    for (const session of Object.values(openSessions(root))) {
+      const tables = await session.getProperty('rocksdb.sstables')
+      // Each table has a line that starts with its number and its size.
+      for (const [, number] of tables!.matchAll(/^ (\d+):\d+\[/gm)) used.add(Number(number))
+    }
+    await removeFiles(directory, (name) => isTable(name) && !used.has(parseInt(name)))
+    return new RocksStore(directory, { root, infoLog: null })
+  } catch (error) {
+    await root.close()
+    throw error
+  }
+}
+
+/**
+ * Verifies the checksums of all rows in a directory, and deletes the rows. The binding has no call for this check, and
+ * a scan is slow. A compaction of deleted rows reads all blocks, and writes nothing.
+ *
+ * @returns the value that this row of the family `meta` had
+ */
+export async function verifyAndErase (directory: string, metaKey: Buffer, signal: AbortSignal): Promise<Buffer | null> {
+  const { root, infoLog } = await openNative(directory)
+  try {
+    const sessions = Object.values(openSessions(root))
+    const value = await root.columnFamily('meta').get(metaKey)
+    for (const session of sessions) await session.deleteRange(allKeys.start, allKeys.end)
+    for (const session of sessions) {
+      signal.throwIfAborted()
+      await runBackgroundJob(() => session.compact())
+    }
+    return value
+  } catch (error) {
+    throw new Error(errorReason(error), { cause: error })
+  } finally {
+    await root.close()
+    await infoLog?.close()
+  }
 }
 
 /**
@@ -85,7 +143,7 @@ export async function openDamagedStore (directory: string): Promise<{ store: Sto
     const root = new Native(directory, { columnFamilies: [...families], readOnly: true, bestEffortsRecovery })
     try {
       await root.ready()
-      return { store: new RocksStore(root, openSessions(root), null), problem }
+      return { store: new RocksStore(directory, { root, infoLog: null }), problem }
     } catch (error) {
       problem = errorReason(error)
     }
@@ -98,18 +156,29 @@ function openSessions (root: RocksDB): Record<Family, RocksDB> {
 }
 
 class RocksStore implements Store {
-  readonly #root: RocksDB
-  readonly #sessions: Record<Family, RocksDB>
-  readonly #native: NativeOperations
+  readonly #directory: string
+  #root!: RocksDB
+  #sessions!: Record<Family, RocksDB>
+  #native!: NativeOperations
+  #scans!: OpenScans
   /** Collects the reads of one turn of the event loop. */
   #reads: ReadBatch | null = null
   /** Unfinished writes. Reads wait for these writes. After a write fails, all reads fail. */
   readonly #writes = new WriteBatcher((operations) => this.#write(operations))
   #hasFailed = false
-  readonly #space: SpaceReclaimer
-  readonly #infoLog: InfoLog | null
+  #space!: SpaceReclaimer
+  #infoLog!: InfoLog | null
+  /** The last flush or replacement. They run one after another. */
+  #fileWork: Promise<void> = Promise.resolve()
 
-  constructor (root: RocksDB, sessions: Record<Family, RocksDB>, infoLog: InfoLog | null) {
+  constructor (directory: string, database: OpenDatabase) {
+    this.#directory = directory
+    this.#use(database)
+  }
+
+  #use ({ root, infoLog }: OpenDatabase): void {
+    const sessions = openSessions(root)
+    this.#scans = new OpenScans()
     this.#root = root
     this.#infoLog = infoLog
     this.#sessions = sessions
@@ -174,15 +243,17 @@ class RocksStore implements Store {
   async * scanChunks (family: Family, range: Range, options?: ScanOptions): AsyncGenerator<Row[]> {
     const writes = this.#writes.pendingForRead()
     if (writes !== null) await this.#waitForWrites(writes)
-    yield * scanFamily(this.#sessions[family], family, range, options)
+    yield * scanFamily({ session: this.#sessions[family], scans: this.#scans }, family, range, options)
   }
 
   async view (): Promise<View> {
     const writes = this.#writes.pending()
     if (writes !== null) await this.#waitForWrites(writes)
     const root = this.#root.snapshot()
+    const scans = this.#scans
     const sessions = new Map<Family, RocksDB>()
     const sessionOf = (family: Family): RocksDB => {
+      scans.throwIfAborted()
       const session = sessions.get(family) ?? root.columnFamily(family)
       sessions.set(family, session)
       return session
@@ -195,9 +266,9 @@ class RocksStore implements Store {
         return findChange(key, ...await Promise.all([read(key), read(blockKeyOf(key))]))
       },
       async * scan (family, range, options) {
-        for await (const rows of scanFamily(sessionOf(family), family, range, options)) yield * rows
+        for await (const rows of scanFamily({ session: sessionOf(family), scans }, family, range, options)) yield * rows
       },
-      scanChunks: (family, range, options) => scanFamily(sessionOf(family), family, range, options),
+      scanChunks: (family, range, options) => scanFamily({ session: sessionOf(family), scans }, family, range, options),
       release: async () => {
         for (const session of sessions.values()) await session.close()
         await root.close()
@@ -246,23 +317,54 @@ class RocksStore implements Store {
   async flush (): Promise<void> {
     const writes = this.#writes.pending()
     if (writes !== null) await this.#waitForWrites(writes)
-    // Each call occupies a thread until its table is synced, and RocksDB writes only one table at a time.
-    for (const family of families) await runBackgroundJob(() => this.#sessions[family].flush())
+    await this.#inTurn(async () => {
+      // Each call occupies a thread until its table is synced, and RocksDB writes only one table at a time.
+      for (const family of families) await runBackgroundJob(() => this.#sessions[family].flush())
+    })
+  }
+
+  async copyFiles (directory: string): Promise<void> {
+    // After a flush, the write-ahead log is short. Unlike tables, it must be copied.
+    await this.flush()
+    await copyOpenDatabase(this.#directory, directory)
+  }
+
+  async replaceFiles (directory: string): Promise<void> {
+    // A running compaction can still need a flush.
+    await this.#space.close()
+    await this.#inTurn(async () => {
+      await beginReplacement(this.#directory, directory)
+      this.#scans.abort(new Problem('NOT_READY', { reason: 'a snapshot has replaced the data' }))
+      await this.#closeNative()
+      this.#use(await openNative(this.#directory))
+    })
+  }
+
+  #inTurn (work: () => Promise<void>): Promise<void> {
+    const done = this.#fileWork.then(work)
+    this.#fileWork = done.catch(() => {})
+    return done
   }
 
   async close (): Promise<void> {
+    await this.#fileWork
+    await this.#closeNative()
+  }
+
+  async #closeNative (): Promise<void> {
     // Reads that wait for the last batch must start before the sessions are closed.
     await this.#writes.pending()?.catch(() => {})
     await this.#space.close()
     for (const family of families) await this.#sessions[family].close()
     await this.#root.close()
     await this.#infoLog?.close()
+    this.#infoLog = null
   }
 }
 
-function scanFamily (session: RocksDB, family: Family, range: Range, options?: ScanOptions): AsyncGenerator<Row[]> {
-  if (family !== 'changes') return nativeScan(session, range, options)
-  return scanChanges((stored, limits) => nativeScan(session, stored, limits), range, options)
+function scanFamily (source: ScanSource, family: Family, range: Range, options?: ScanOptions): AsyncGenerator<Row[]> {
+  if (family !== 'changes') return nativeScan(source, range, options)
+  return scanChanges((stored, limits) => nativeScan(source, stored, limits), range, options)
 }
 
 /**

@@ -128,5 +128,12 @@ export interface Store {
   view (): Promise<View>
   /** Makes everything written before the call durable, in all families. */
   flush (): Promise<void>
+  /** Copies the store to a new directory, with at least all earlier writes. Writes can continue meanwhile. */
+  copyFiles (directory: string): Promise<void>
+  /**
+   * Replaces all rows with those of a copy, atomically and durably. Existing views and scans then fail with the problem
+   * NOT_READY. The caller must not read or write until the call is complete.
+   */
+  replaceFiles (directory: string): Promise<void>
   close (): Promise<void>
 }

@@ -2,14 +2,26 @@ import { crc32c } from '@node-rs/crc32'
 import { BinaryReader, BinaryWriter } from '../../model/binary.ts'
 import { firstClusterVersion, supportedClusterVersion } from '../../model/cluster-version.ts'
 import type { Database } from '../database/database.ts'
+import { restoreRows } from '../database/restore-rows.ts'
+import { isDatabaseFile } from '../engine/database-files.ts'
 import {
   type AppliedConfiguration, decodeConfiguration, decodePosition, formatOf, readClusterVersion,
 } from '../rows/meta.ts'
 import { allKeys, metaKeys } from '../rows/keys.ts'
 import { families, type FamilyRow, type View } from '../rows/store.ts'
 
-/** Version of the image format. A release reads only its own version. */
+/** Version of an image that contains rows. */
 export const imageVersion = 1
+
+/** Version of an image that lists files (`file-image.ts`). Needs cluster version 2. */
+export const fileImageVersion = 2
+
+/** A copy of the files of a database. Two copies at one log position can have different files. */
+export interface DatabaseCopy {
+  /** 16 random hex digits. */
+  id: string
+  files: Array<{ name: string, bytes: number }>
+}
 
 /** Describes an image. The header of a dump uses the same field names. */
 export interface ImageHeader {
@@ -25,6 +37,8 @@ export interface ImageHeader {
   index: number
   term: number
   configuration: AppliedConfiguration | null
+  /** Present only in `fileImageVersion`. */
+  copy?: DatabaseCopy
 }
 
 /** Thrown if an image cannot be used. The message contains the reason. */
@@ -60,25 +74,30 @@ const usualBytesMax = 1024 * 1024
  */
 export async function createImage (view: View): Promise<{ header: ImageHeader, chunks: AsyncGenerator<Buffer> }> {
   try {
-    const position = decodePosition(await view.get('meta', metaKeys.applied))
-    const configuration = await view.get('meta', metaKeys.configuration)
-    const clusterId = await view.get('meta', metaKeys.clusterId)
-    const clusterVersion = await readClusterVersion(view)
-    const header: ImageHeader = {
-      version: imageVersion,
-      format: formatOf(clusterVersion),
-      clusterVersion,
-      clusterId: clusterId?.toString() ?? null,
-      revision: position.revision,
-      timestamp: new Date(position.timestamp).toISOString(),
-      index: position.index,
-      term: position.term,
-      configuration: configuration === null ? null : decodeConfiguration(configuration),
-    }
-    return { header, chunks: encodeImage(view, header) }
+    const header = await readHeader(view)
+    return { header, chunks: encodeImage(header, view) }
   } catch (error) {
     await view.release()
     throw error
+  }
+}
+
+/** Returns the header for an image of these rows. */
+export async function readHeader (view: Pick<View, 'get'>): Promise<ImageHeader> {
+  const position = decodePosition(await view.get('meta', metaKeys.applied))
+  const configuration = await view.get('meta', metaKeys.configuration)
+  const clusterId = await view.get('meta', metaKeys.clusterId)
+  const clusterVersion = await readClusterVersion(view)
+  return {
+    version: imageVersion,
+    format: formatOf(clusterVersion),
+    clusterVersion,
+    clusterId: clusterId?.toString() ?? null,
+    revision: position.revision,
+    timestamp: new Date(position.timestamp).toISOString(),
+    index: position.index,
+    term: position.term,
+    configuration: configuration === null ? null : decodeConfiguration(configuration),
   }
 }
 
@@ -88,10 +107,15 @@ export async function createImage (view: View): Promise<{ header: ImageHeader, c
  * @throws ImageError, and see `Database.restore`
  */
 export function installImage (database: Database, chunks: AsyncIterable<Buffer>): Promise<void> {
-  return database.restore(async () => (await readImage(chunks)).rows)
+  return database.restore(async () => {
+    const { header, rows } = await readImage(chunks)
+    if (header.copy !== undefined) throw new ImageError('IMAGE_VERSION', 'the snapshot image lists files, and has no rows')
+    return (store) => restoreRows(store, rows)
+  })
 }
 
-async function * encodeImage (view: View, header: ImageHeader): AsyncGenerator<Buffer> {
+/** @param view null for an image without rows */
+export async function * encodeImage (header: ImageHeader, view: View | null): AsyncGenerator<Buffer> {
   try {
     let checksum = crc32c(magic)
     const block = (kind: number, content: Buffer): Buffer => {
@@ -108,7 +132,7 @@ async function * encodeImage (view: View, header: ImageHeader): AsyncGenerator<B
     let rows: FamilyRow[] = []
     let bytes = 0
     for (const family of families) {
-      for await (const piece of view.scanChunks(family, allKeys)) {
+      for await (const piece of view?.scanChunks(family, allKeys) ?? []) {
         for (const { key, value } of piece) {
           rows.push({ family, key, value })
           count++
@@ -123,7 +147,7 @@ async function * encodeImage (view: View, header: ImageHeader): AsyncGenerator<B
     if (rows.length > 0) yield block(kinds.rows, encodeRows(rows))
     yield block(kinds.end, new BinaryWriter().u64(count).finish())
   } finally {
-    await view.release()
+    await view?.release()
   }
 }
 
@@ -180,10 +204,15 @@ function decodeHeader (content: Buffer): ImageHeader {
     clusterVersion?: number
     configuration: { bytes: string, voters: string[], learners: string[] } | null
   }
-  const { version, format, clusterVersion = firstClusterVersion, configuration } = header
-  if (version !== imageVersion || clusterVersion > supportedClusterVersion || format !== formatOf(clusterVersion)) {
+  const { version, format, clusterVersion = firstClusterVersion, configuration, copy } = header
+  const expected = copy === undefined ? imageVersion : fileImageVersion
+  if (version !== expected || clusterVersion > supportedClusterVersion || format !== formatOf(clusterVersion)) {
     throw new ImageError('IMAGE_VERSION', `this release cannot read a snapshot image with version ${version}, database format ` +
       `${format} and cluster version ${clusterVersion}. Run the same release on all nodes.`)
+  }
+  // The id and the names become paths.
+  if (copy !== undefined && !(/^[0-9a-f]{16}$/.test(copy.id) && copy.files.every(({ name }) => isDatabaseFile(name)))) {
+    throw new ImageError('IMAGE_DAMAGED', 'the snapshot image is damaged: invalid file name')
   }
   const bytes = Buffer.from(configuration?.bytes ?? '', 'base64')
   return { ...header, clusterVersion, configuration: configuration && { ...configuration, bytes } }

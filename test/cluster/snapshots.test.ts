@@ -1,3 +1,5 @@
+import { readdirSync } from 'node:fs'
+import { join } from 'node:path'
 import t from 'tap'
 import { Clients, createCollection } from '../support/cluster/clients.ts'
 import { Cluster } from '../support/cluster/cluster.ts'
@@ -20,6 +22,7 @@ t.test('sends a snapshot to a follower that missed compacted entries', async (t)
   await away!.start()
   await waitFor(async () => (await away!.get('/readyz')).status === 200, 'the follower to become ready', 60)
   await waitFor(() => away!.process.lines.some((line) => line.includes('snapshot installed')), 'the snapshot to be installed')
+  t.match(readdirSync(join(leader.dataDir, 'snapshots/made'), { recursive: true }).join(), /\.sst/, 'the leader sends its tables')
   await clients.waitForWrites(20)
   await clients.stopAndCheck(t)
 

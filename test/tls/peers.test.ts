@@ -186,6 +186,7 @@ test('checks the host in the certificate of snapshot and identity requests', asy
   const foreign = { status: 403, body: { code: 'PEER_CERTIFICATE' } }
   const asMemberElsewhere = { 'changewell-node': member, 'changewell-address': 'elsewhere.example:1' }
   matches(t, await node.send('GET', '/snapshots/1-1', elsewhere, asMemberElsewhere), foreign, 'the member has another host')
+  matches(t, await node.send('GET', `/snapshots/1-1/${'0'.repeat(16)}/CURRENT`, elsewhere, asMemberElsewhere), foreign, 'a listed file')
   const asMember = { 'changewell-node': member }
   matches(t, await node.send('GET', '/snapshots/1-1', memberHost, asMember), { status: 404, body: { code: 'SNAPSHOT_GONE' } })
   matches(t, await node.send('POST', '/identity', memberHost, asMemberElsewhere), foreign)

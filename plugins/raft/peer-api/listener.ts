@@ -1,8 +1,10 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { Readable } from 'node:stream'
+import type { ServerResponse } from 'node:http'
 import type { AddressInfo, Socket } from 'node:net'
 import type { Server as TlsServer } from 'node:tls'
-import Fastify, { LogController, type FastifyBaseLogger, type FastifyInstance, type FastifyRequest } from 'fastify'
+import Fastify, {
+  LogController, type FastifyBaseLogger, type FastifyInstance, type FastifyRequest, type RouteHandler,
+} from 'fastify'
 import { joinAddress } from '../../../discovery/address.ts'
 import { Problem } from '../../../model/problem.ts'
 import { buildValidatorCompiler } from '../../http/validation/compilers.ts'
@@ -33,6 +35,11 @@ export interface PeerListenerOptions {
   identity: () => Identity
   renderProblem: RenderProblem
   log: FastifyBaseLogger
+}
+
+interface SnapshotRequest {
+  Params: { name: string, copy?: string, listed?: string }
+  Querystring: { offset?: string }
 }
 
 /** Idle timeout of HTTP connections. Upgraded connections have their own idle timeout. */
@@ -105,20 +112,27 @@ export class PeerListener {
       return options.join(body)
     })
 
-    this.#app.get<{ Params: { name: string }, Querystring: { offset?: string } }>('/snapshots/:name', async (request, reply) => {
+    const sendSnapshot: RouteHandler<SnapshotRequest> = async (request, reply) => {
       const { from } = callerOf(request)
       // A snapshot contains all data. The certificate must therefore match the address that this node knows for the
       // member, not an address in the request.
       assertCertificate(request.raw.socket, { id: from, host: hostOf(addressOf(from)) })
       if (!isMember(from)) throw new Problem('MEMBER_NOT_FOUND', { id: from })
-      const at = parseImageName(request.params.name)
-      const file = at === null ? null : imageAt(at.index, at.term)
+      const { name, copy, listed } = request.params
+      const at = parseImageName(name)
+      const image = at === null ? null : imageAt(at.index, at.term)
+      const file = image === null ? null : await images.findDownload(image, copy, listed)
       const offset = Number(request.query.offset ?? 0)
       if (file === null || !(offset >= 0 && offset <= file.bytes)) return reply.code(404).send({ code: 'SNAPSHOT_GONE' })
-      reply.header('changewell-snapshot-bytes', file.bytes).header('content-type', 'application/octet-stream')
-      const chunks = throttle(images.read(file, offset), options.snapshotBytesPerSecond)
-      return reply.send(Readable.from(keepWhileRead(chunks, () => imageAt(file.index, file.term))))
-    })
+      reply.hijack().raw.writeHead(200, { 'changewell-snapshot-bytes': file.bytes, 'content-type': 'application/octet-stream' })
+      const chunks = throttle(file.read(offset), options.snapshotBytesPerSecond)
+      await sendInTurn(reply.raw, keepWhileRead(chunks, () => imageAt(at!.index, at!.term))).catch((error: Error) => {
+        log.warn({ err: error }, 'failed to send snapshot')
+        reply.raw.destroy()
+      })
+    }
+    this.#app.get('/snapshots/:name', sendSnapshot)
+    this.#app.get('/snapshots/:name/:copy/:listed', sendSnapshot)
   }
 
   /** Address as host:port. Null until `listen` resolves. */
@@ -142,6 +156,21 @@ function callerOf ({ headers }: Pick<FastifyRequest, 'headers'>): Caller {
   const caller = readCaller(headers)
   if (caller === null) throw new Problem('BAD_REQUEST', { reason: 'the header changewell-node is missing or invalid' })
   return caller
+}
+
+/** Requests each chunk only after the socket has taken the previous one, so that the chunks can share a buffer. */
+async function sendInTurn (response: ServerResponse, chunks: AsyncIterable<Buffer>): Promise<void> {
+  let wake = (): void => {}
+  // A write to a closed connection may never call back.
+  response.on('close', () => wake())
+  for await (const chunk of chunks) {
+    if (response.destroyed) return
+    await new Promise<void>((resolve) => {
+      wake = resolve
+      response.write(chunk, () => resolve())
+    })
+  }
+  response.end()
 }
 
 /** Calls `keep` for each chunk, so that the snapshot is not deleted during the download. */

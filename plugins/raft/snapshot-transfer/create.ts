@@ -1,8 +1,10 @@
-import { open } from 'node:fs/promises'
+import { open, rename, writeFile } from 'node:fs/promises'
 import { isDeepStrictEqual } from 'node:util'
+import { firstClusterVersion } from '../../../model/cluster-version.ts'
 import { runStorageJob } from '../../../model/thread-pool.ts'
 import type { Database } from '../../../storage/database/database.ts'
-import { createImage } from '../../../storage/snapshots/image.ts'
+import { createFileImage, newCopyId } from '../../../storage/snapshots/file-image.ts'
+import { createImage, type ImageHeader } from '../../../storage/snapshots/image.ts'
 import type { Snapshot } from '../core/index.ts'
 import { configurationOf } from '../replica/configuration-row.ts'
 import type { ImageDirectory, ImageFile } from './image-directory.ts'
@@ -17,10 +19,14 @@ export interface SnapshotCreatorOptions {
 /** An unused snapshot is deleted after this time, because it takes disk space and prevents log compaction. */
 const unusedMs = 10 * 60_000
 
-/** Creates snapshots for lagging followers on demand, and keeps the latest one. */
+/** A follower that has begun to fetch an earlier snapshot can finish it, unless it pauses for this time. */
+const replacedUnusedMs = 60_000
+
+/** Creates snapshots for lagging followers on demand, and keeps them while they are used. */
 export class SnapshotCreator {
   readonly #options: SnapshotCreatorOptions
-  #latest: { snapshot: Snapshot, file: ImageFile, usedAt: number } | null = null
+  /** The latest snapshot is the last. */
+  #kept: Array<{ snapshot: Snapshot, file: ImageFile, usedAt: number }> = []
   #creating: Promise<void> | null = null
   /** The index of the snapshot that is being created; 0 until it is known. */
   #creatingIndex = 0
@@ -35,8 +41,8 @@ export class SnapshotCreator {
    * create a new snapshot and returns undefined.
    */
   latest (indexMin: number): Snapshot | undefined {
-    const latest = this.#latest
-    if (latest !== null && latest.snapshot.index >= indexMin && this.#hasCurrentConfiguration(latest.snapshot)) {
+    const latest = this.#kept.at(-1)
+    if (latest !== undefined && latest.snapshot.index >= indexMin && this.#hasCurrentConfiguration(latest.snapshot)) {
       latest.usedAt = performance.now()
       return latest.snapshot
     }
@@ -44,29 +50,31 @@ export class SnapshotCreator {
     return undefined
   }
 
-  /** Returns the file if this is the latest snapshot, and null otherwise. Each call marks the snapshot as used. */
+  /** Returns null if the snapshot no longer exists. Each call marks the snapshot as used. */
   file (index: number, term: number): ImageFile | null {
-    const latest = this.#latest
-    if (latest === null || latest.snapshot.index !== index || latest.snapshot.term !== term) return null
-    latest.usedAt = performance.now()
-    return latest.file
+    const kept = this.#kept.findLast(({ snapshot }) => snapshot.index === index && snapshot.term === term)
+    if (kept === undefined) return null
+    kept.usedAt = performance.now()
+    return kept.file
   }
 
   /**
-   * The Raft log must keep the entries after this index. Otherwise, a follower that installs the latest snapshot would
-   * need another snapshot.
+   * The Raft log must keep the entries after this index. Otherwise, a follower that installs a snapshot would need
+   * another snapshot.
    */
   get keepFrom (): number {
-    const latest = this.#latest
     // Also keep the entries after a snapshot that is still being created, because the creation can take a long time.
-    if (this.#creating !== null) return Math.min(this.#creatingIndex, latest?.snapshot.index ?? Infinity)
-    if (latest === null) return Infinity
-    if (performance.now() - latest.usedAt > unusedMs) {
-      this.#latest = null
-      void this.#options.images.keepOnly([]).catch(() => {})
-      return Infinity
-    }
-    return latest.snapshot.index
+    if (this.#creating !== null) return Math.min(this.#creatingIndex, this.#kept[0]?.snapshot.index ?? Infinity)
+    this.#deleteUnused()
+    return this.#kept[0]?.snapshot.index ?? Infinity
+  }
+
+  #deleteUnused (): void {
+    const used = this.#kept.filter(({ usedAt }, at) => (
+      performance.now() - usedAt <= (at === this.#kept.length - 1 ? unusedMs : replacedUnusedMs)))
+    if (used.length === this.#kept.length) return
+    this.#kept = used
+    void this.#options.images.keepOnly(used.map(({ snapshot }) => snapshot)).catch(() => {})
   }
 
   async close (): Promise<void> {
@@ -86,11 +94,41 @@ export class SnapshotCreator {
     const { database, images, onCreated } = this.#options
     const startedAt = performance.now()
     this.#creatingIndex = 0
+    // Releases that support only the first cluster version cannot install files.
+    const header = await (database.clusterVersion === firstClusterVersion ? this.#writeRows() : this.#copyFiles())
+    const id = { index: header.index, term: header.term }
+    const file = await images.complete(id)
+    this.#kept.push({
+      snapshot: { ...id, configuration: configurationOf(header.configuration) }, file, usedAt: performance.now(),
+    })
+    await images.keepOnly(this.#kept.map(({ snapshot }) => snapshot))
+    const bytes = (header.copy?.files ?? []).reduce((sum, listed) => sum + listed.bytes, file.bytes)
+    onCreated({ index: id.index, bytes, seconds: (performance.now() - startedAt) / 1000 })
+  }
+
+  async #copyFiles (): Promise<ImageHeader> {
+    const { database, images } = this.#options
+    const copyId = newCopyId()
+    // The position of the copy is known only afterwards.
+    let directory = images.copyPath(database.applied, copyId)
+    try {
+      const { header, chunks } = await createFileImage(database, directory, copyId)
+      await rename(directory, images.copyPath(header, copyId))
+      directory = images.copyPath(header, copyId)
+      await writeFile(images.partPath(header), chunks, { mode: 0o600 })
+      return header
+    } catch (error) {
+      await images.remove(directory)
+      throw error
+    }
+  }
+
+  async #writeRows (): Promise<ImageHeader> {
+    const { database, images } = this.#options
     const view = await database.store.view()
     const { header, chunks } = await createImage(view)
-    const id = { index: header.index, term: header.term }
-    this.#creatingIndex = id.index
-    const part = await open(images.partPath(id), 'w', 0o600).catch(async (error: Error) => {
+    this.#creatingIndex = header.index
+    const part = await open(images.partPath(header), 'w', 0o600).catch(async (error: Error) => {
       await view.release()
       throw error
     })
@@ -101,16 +139,11 @@ export class SnapshotCreator {
       }
     } catch (error) {
       // The next attempt uses another file name.
-      await images.remove(images.partPath(id))
+      await images.remove(images.partPath(header))
       throw error
     } finally {
       await part.close()
     }
-    const file = await images.complete(id)
-    this.#latest = {
-      snapshot: { ...id, configuration: configurationOf(header.configuration) }, file, usedAt: performance.now(),
-    }
-    await images.keepOnly([id])
-    onCreated({ index: id.index, bytes: file.bytes, seconds: (performance.now() - startedAt) / 1000 })
+    return header
   }
 }

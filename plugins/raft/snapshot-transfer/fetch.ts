@@ -1,11 +1,14 @@
 import { createReadStream } from 'node:fs'
-import { open, readFile, rm } from 'node:fs/promises'
+import { open, readFile, rename, rm, stat } from 'node:fs/promises'
 import type { IncomingMessage } from 'node:http'
+import { dirname, join } from 'node:path'
+import type { Readable } from 'node:stream'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { runStorageJob } from '../../../model/thread-pool.ts'
+import { runBackgroundJob, runStorageJob } from '../../../model/thread-pool.ts'
 import type { Database } from '../../../storage/database/database.ts'
-import { writeDurably } from '../../../storage/engine/directory.ts'
-import { ImageError, installImage, readImage } from '../../../storage/snapshots/image.ts'
+import { makeDirectory, syncDirectory, writeDurably } from '../../../storage/engine/directory.ts'
+import { installFiles, trailerBytes, verifyFiles, verifyTrailer } from '../../../storage/snapshots/file-image.ts'
+import { ImageError, installImage, readImage, type DatabaseCopy, type ImageHeader } from '../../../storage/snapshots/image.ts'
 import type { EntryId, InstallSnapshot, NodeId, Snapshot } from '../core/index.ts'
 import type { WriteAheadLog } from '../log/index.ts'
 import { imageName, type ImageDirectory, type ImageFile } from './image-directory.ts'
@@ -16,7 +19,7 @@ export interface SnapshotFetcherOptions {
   images: ImageDirectory
   /** This file exists while a snapshot is being installed. */
   markerPath: string
-  /** Requests an image from a peer. The response starts at byte `offset` of the image. */
+  /** Requests an image, or a file that it lists, from a peer. The response starts at byte `offset`. */
   request: (from: NodeId, path: string, offset: number, signal: AbortSignal) => Promise<IncomingMessage>
   onProgress: (event: SnapshotProgress) => void
 }
@@ -30,10 +33,24 @@ export interface SnapshotProgress {
   error?: Error
 }
 
+/** The download of one snapshot. */
+interface Transfer {
+  from: NodeId
+  snapshot: Snapshot
+  signal: AbortSignal
+  /** Size of the complete files. */
+  doneBytes: number
+  /** Size of all files that the image lists. Null while the image itself is fetched. */
+  totalBytes: number | null
+  reportedAt: number
+}
+
 /** Delay before an interrupted transfer resumes. */
 const retryMs = 500
 /** The transfer fails after this many attempts in a row without new bytes. */
 const attemptsMax = 10
+/** Received bytes are written in pieces of this size, because each write has a high fixed cost. */
+const writeBytes = 1024 * 1024
 /** Interval of progress events. */
 const progressMs = 2000
 
@@ -70,7 +87,9 @@ export class SnapshotFetcher {
     const transfer = { message, abort: new AbortController() }
     this.#current = transfer
     try {
-      await this.#fetch(message.from, message.snapshot, transfer.abort.signal)
+      const { from, snapshot } = message
+      const { signal } = transfer.abort
+      await this.#fetch({ from, snapshot, signal, doneBytes: 0, totalBytes: null, reportedAt: 0 })
       return this.#current === transfer ? transfer.message : null
     } catch (error) {
       if (transfer.abort.signal.aborted) return null
@@ -111,79 +130,166 @@ export class SnapshotFetcher {
 
   async #install (file: ImageFile): Promise<void> {
     const { database, log, images, markerPath, onProgress } = this.#options
-    const { index, term, bytes } = file
+    const { index, term } = file
+    const copy = await listedCopy(images.read(file))
+    const bytes = copy === undefined ? file.bytes : bytesOf(copy)
     onProgress({ from: '', index, bytes, totalBytes: bytes, state: 'installing' })
     const { applied, isIncomplete } = database
     if (isIncomplete || applied.index !== index || applied.term !== term) {
-      await installImage(database, images.read(file))
+      if (copy === undefined) await installImage(database, images.read(file))
+      else await installFiles(database, images.copyPath(file, copy.id))
     }
     if (log.termOf(index) !== term || log.lastIndex < index) await log.reset(index, term)
     await rm(markerPath, { force: true })
-    await images.remove(file.path)
+    await syncDirectory(dirname(markerPath))
+    await images.discard(file)
     this.#complete = this.#complete.filter((id) => id.index > index)
     onProgress({ from: '', index, bytes, totalBytes: bytes, state: 'installed' })
   }
 
-  async #fetch (from: NodeId, snapshot: Snapshot, signal: AbortSignal): Promise<void> {
+  async #fetch (transfer: Transfer): Promise<void> {
     const { images, onProgress } = this.#options
+    const { from, snapshot } = transfer
     if (await images.find(snapshot) !== null) return
     await images.keepOnly([snapshot, ...this.#complete])
-    const { index } = snapshot
-    let attempts = 0
-    for (;;) {
-      const offset = await images.partBytes(snapshot)
-      try {
-        await this.#fetchFrom(offset, from, snapshot, signal)
-        break
-      } catch (error) {
-        signal.throwIfAborted()
-        const bytes = await images.partBytes(snapshot)
-        onProgress({ from, index, bytes, totalBytes: null, state: 'interrupted', error: error as Error })
-        attempts = bytes > offset ? 0 : attempts + 1
-        const isPermanent = error instanceof SnapshotGoneError || error instanceof ImageError
-        if (isPermanent || this.#closed || attempts >= attemptsMax) throw error
-        await sleep(retryMs, undefined, { signal })
-      }
+    try {
+      const path = images.partPath(snapshot)
+      await this.#download(transfer, `/snapshots/${imageName(snapshot)}`, path)
+      const header = await this.#removeIfInvalid(path, verifyImage(path))
+      if (header.copy !== undefined) await this.#fetchFiles(transfer, header, header.copy)
+    } catch (error) {
+      // Another copy at the same position has other files, so the download cannot continue.
+      if (error instanceof SnapshotGoneError) await images.discard(snapshot)
+      throw error
     }
-    const { bytes } = await images.complete(snapshot)
-    this.#complete.push({ index, term: snapshot.term })
-    onProgress({ from, index, bytes, totalBytes: bytes, state: 'fetched' })
+    const file = await images.complete(snapshot)
+    this.#complete.push({ index: snapshot.index, term: snapshot.term })
+    const bytes = transfer.totalBytes ?? file.bytes
+    onProgress({ from, index: snapshot.index, bytes, totalBytes: bytes, state: 'fetched' })
   }
 
-  /** Appends the rest of the image to the incomplete file, then verifies the file. */
-  async #fetchFrom (offset: number, from: NodeId, snapshot: Snapshot, signal: AbortSignal): Promise<void> {
-    const { images, onProgress, request } = this.#options
-    const path = images.partPath(snapshot)
-    const response = await request(from, `/snapshots/${imageName(snapshot)}`, offset, signal)
-    const totalBytes = Number(response.headers['changewell-snapshot-bytes'])
-    if (response.statusCode === 404) throw new SnapshotGoneError(imageName(snapshot))
-    if (response.statusCode !== 200 || !(totalBytes > 0)) {
-      throw new Error(`unexpected response with status ${response.statusCode} to a snapshot request`)
-    }
-    const part = await open(path, 'a', 0o600)
-    let bytes = offset
-    let reportedAt = 0
+  async #fetchFiles (transfer: Transfer, header: ImageHeader, copy: DatabaseCopy): Promise<void> {
+    const { images } = this.#options
+    const { snapshot, signal } = transfer
+    const directory = images.copyPath(snapshot, copy.id)
+    await makeDirectory(directory)
+    transfer.totalBytes = bytesOf(copy)
+    transfer.reportedAt = 0
+    // A file is verified and synced while the next one is downloaded.
+    let completing = Promise.resolve()
     try {
-      for await (const chunk of response as AsyncIterable<Buffer>) {
-        await runStorageJob(() => part.write(chunk))
-        bytes += chunk.length
-        if (performance.now() - reportedAt < progressMs) continue
-        reportedAt = performance.now()
-        onProgress({ from, index: snapshot.index, bytes, totalBytes, state: 'fetching' })
+      for (const { name, bytes } of copy.files) {
+        const path = join(directory, name)
+        if (await sizeOf(path) === null) {
+          await this.#download(transfer, `/snapshots/${imageName(snapshot)}/${copy.id}/${name}`, `${path}.part`)
+          await completing
+          completing = this.#completeFile(path, bytes)
+          completing.catch(() => {})
+        }
+        transfer.doneBytes += bytes + trailerBytes
       }
     } finally {
-      await part.close()
+      await completing
     }
-    if (bytes < totalBytes) throw new Error(`snapshot transfer interrupted after ${bytes} of ${totalBytes} bytes`)
+    await syncDirectory(directory)
+    const scratch = await images.makeScratch(snapshot)
+    await this.#removeIfInvalid(directory, verifyFiles(directory, header, scratch, signal))
+      .finally(() => images.remove(scratch))
+  }
+
+  /** Verifies a downloaded file, removes its trailer, and gives it its final name. */
+  async #completeFile (path: string, bytes: number): Promise<void> {
+    const part = `${path}.part`
+    await this.#removeIfInvalid(part, verifyTrailer(part, bytes))
+    const file = await open(part, 'r+')
+    await runBackgroundJob(() => file.truncate(bytes).then(() => file.sync())).finally(() => file.close())
+    await rename(part, path)
+  }
+
+  async #removeIfInvalid<Result> (path: string, verification: Promise<Result>): Promise<Result> {
     try {
-      // Reading the image to its end verifies the checksum. The installation verifies the checksum again.
-      const { rows } = await readImage(createReadStream(path))
-      for await (const batch of rows) void batch
+      return await verification
     } catch (error) {
-      await images.remove(path)
+      if (error instanceof ImageError) await this.#options.images.remove(path)
       throw error
     }
   }
+
+  /** Appends the rest of a download to an incomplete file. Resumes after interruptions. */
+  async #download (transfer: Transfer, url: string, path: string): Promise<void> {
+    const { from, snapshot: { index }, signal, doneBytes } = transfer
+    for (let attempts = 0; ;) {
+      const offset = await sizeOf(path) ?? 0
+      try {
+        return await this.#downloadFrom(offset, transfer, url, path)
+      } catch (error) {
+        signal.throwIfAborted()
+        const bytes = await sizeOf(path) ?? 0
+        this.#options.onProgress({
+          from, index, bytes: doneBytes + bytes, totalBytes: null, state: 'interrupted', error: error as Error,
+        })
+        attempts = bytes > offset ? 0 : attempts + 1
+        if (error instanceof SnapshotGoneError || this.#closed || attempts >= attemptsMax) throw error
+        await sleep(retryMs, undefined, { signal })
+      }
+    }
+  }
+
+  async #downloadFrom (offset: number, transfer: Transfer, url: string, path: string): Promise<void> {
+    const { onProgress, request } = this.#options
+    const { from, snapshot, signal, doneBytes } = transfer
+    const response = await request(from, url, offset, signal)
+    const fileBytes = Number(response.headers['changewell-snapshot-bytes'])
+    if (response.statusCode === 404) throw new SnapshotGoneError(imageName(snapshot))
+    if (response.statusCode !== 200 || !(fileBytes > 0)) {
+      throw new Error(`unexpected response with status ${response.statusCode} to a snapshot request`)
+    }
+    const totalBytes = transfer.totalBytes ?? fileBytes
+    const part = await open(path, 'a', 0o600)
+    let bytes = offset
+    let writtenBytes = offset
+    const unwritten: Buffer[] = []
+    const write = async (): Promise<void> => {
+      writtenBytes = bytes
+      const chunks = unwritten.splice(0)
+      if (chunks.length > 0) await runStorageJob(() => part.writev(chunks))
+    }
+    try {
+      for await (const chunk of response as AsyncIterable<Buffer>) {
+        unwritten.push(chunk)
+        bytes += chunk.length
+        if (bytes - writtenBytes >= writeBytes) await write()
+        if (performance.now() - transfer.reportedAt < progressMs) continue
+        transfer.reportedAt = performance.now()
+        onProgress({ from, index: snapshot.index, bytes: doneBytes + bytes, totalBytes, state: 'fetching' })
+      }
+    } finally {
+      await write().finally(() => part.close())
+    }
+    if (bytes < fileBytes) throw new Error(`snapshot transfer interrupted after ${bytes} of ${fileBytes} bytes`)
+  }
+}
+
+/** Reading an image to its end verifies the checksums. */
+async function verifyImage (path: string): Promise<ImageHeader> {
+  const { header, rows } = await readImage(createReadStream(path))
+  for await (const batch of rows) void batch
+  return header
+}
+
+/** Returns undefined for an image that contains rows. */
+async function listedCopy (image: Readable): Promise<DatabaseCopy | undefined> {
+  return (await readImage(image).finally(() => image.destroy())).header.copy
+}
+
+/** Returns the size of the downloads. */
+function bytesOf ({ files }: DatabaseCopy): number {
+  return files.reduce((sum, { bytes }) => sum + bytes + trailerBytes, 0)
+}
+
+/** Returns null if the file does not exist. */
+function sizeOf (path: string): Promise<number | null> {
+  return stat(path).then(({ size }) => size, () => null)
 }
 
 /** Thrown if the sender has a newer snapshot, or is no longer the leader. */

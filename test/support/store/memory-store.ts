@@ -126,6 +126,14 @@ export class MemoryStore implements Store {
     return this.rows.families.get(family)!.held.get(latin1(key))?.value ?? null
   }
 
+  async copyFiles (): Promise<void> {
+    throw new Error('a store in memory has no files')
+  }
+
+  replaceFiles (): Promise<void> {
+    return this.copyFiles()
+  }
+
   async getMany (keys: RowKey[]): Promise<Array<Buffer | null>> {
     return keys.map(({ family, key }) => this.rows.families.get(family)!.held.get(latin1(key))?.value ?? null)
   }
