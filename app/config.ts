@@ -183,7 +183,7 @@ const schemas = {
   queueBytesMax: bytes(64 * MiB, 4 * KiB, 512 * MiB, 'Maximum size of the write queue of this node'),
   queueSeconds: seconds(86_400, 1, 2_592_000, 'Time after which a queued write expires if no leader accepts it'),
 
-  cacheBytesMax: bytes(32 * MiB, 0, 16 * GiB, 'Memory for cached values'),
+  cacheBytesMax: bytes(32 * MiB, 0, 16 * GiB, 'Memory for cached values. Often listed collections use the same amount again, up to 128 MiB.'),
   logSegmentBytes: bytes(16 * MiB, 64 * KiB, 1 * GiB, 'Size of a segment file of the Raft log'),
   flushLogBytes: bytes(64 * MiB, 64 * KiB, 16 * GiB,
     'Growth of the Raft log that triggers a database flush and a truncation of the log'),
