@@ -1,4 +1,4 @@
-import { argv, stdout } from 'node:process'
+import { stdout } from 'node:process'
 import type { Command } from 'commander'
 import type { Leader } from '../../../clients/node/src/election.ts'
 import { RawJson } from '../../../clients/node/src/json-text.ts'
@@ -7,7 +7,7 @@ import type { Target } from '../transfer/files/read-files.ts'
 import { collectionArgument } from '../arguments.ts'
 import { addNodeOptions } from '../call.ts'
 import { explained, openClient } from './open-client.ts'
-import { addLockOptions, nameArgument, runLocked, type LockOptions } from './run-locked.ts'
+import { addLockOptions, nameArgument, programWords, runLocked, type LockOptions } from './run-locked.ts'
 
 interface Options extends LockOptions {
   follow?: true
@@ -36,8 +36,7 @@ Examples:
 async function run (
   target: Target, name: string, _value: unknown, _words: unknown, options: Options, command: Command
 ): Promise<void> {
-  // The parser removes "--". Without a value, it would take the program as the value, and run its first argument.
-  const words = argv.includes('--') ? argv.slice(argv.indexOf('--') + 1) : []
+  const words = programWords()
   const values = command.args.slice(2, command.args.length - words.length)
   if (words.length === 0) {
     const isCandidate = values.length > 0 || ['ttl', 'timeout'].some((option) => command.getOptionValueSource(option) === 'cli')

@@ -2,7 +2,7 @@ import type { Command } from 'commander'
 import type { Target } from '../transfer/files/read-files.ts'
 import { collectionArgument } from '../arguments.ts'
 import { addNodeOptions } from '../call.ts'
-import { addLockOptions, nameArgument, runLocked, type LockOptions } from './run-locked.ts'
+import { addLockOptions, nameArgument, programWords, runLocked, type LockOptions } from './run-locked.ts'
 
 export default function lock (command: Command): void {
   addLockOptions(addNodeOptions(command))
@@ -12,11 +12,17 @@ export default function lock (command: Command): void {
     .addArgument(collectionArgument())
     .addArgument(nameArgument('Name of the lock'))
     .argument('<program...>', 'The program and its arguments')
-    .action((target: Target, name: string, words: string[], options: LockOptions) => (
-      runLocked(target, name, undefined, words, options)))
+    .action(run)
     .addHelpText('after', `
 Examples:
   changewell lock acme/jobs nightly -- ./report.sh
   changewell lock acme/jobs migration --timeout 5m -- ./migrate.sh
   changewell lock acme/jobs nightly --timeout 0 -- changewell put acme/jobs state '"done"' --if-lock`)
+}
+
+async function run (
+  target: Target, name: string, words: string[], options: LockOptions, command: Command
+): Promise<void> {
+  if (programWords().length !== words.length) command.error('write the collection and the name of the lock, then --, and then the program')
+  await runLocked(target, name, undefined, words, options)
 }

@@ -1,4 +1,4 @@
-import { stderr } from 'node:process'
+import { argv, stderr } from 'node:process'
 import { Argument, InvalidArgumentError, type Command } from 'commander'
 import type { Lock } from '../../../clients/node/src/lock.ts'
 import { ExplainedError } from '../../../model/explained-error.ts'
@@ -31,6 +31,14 @@ export function nameArgument (description: string): Argument {
     if (name === '') throw new InvalidArgumentError('The name must not be empty.')
     return name
   })
+}
+
+/**
+ * Returns the words after `--`. The parser ignores where `--` is: if an argument is missing, it takes the program
+ * in its place, and the first argument of the program would run.
+ */
+export function programWords (): string[] {
+  return argv.includes('--') ? argv.slice(argv.indexOf('--') + 1) : []
 }
 
 /** Adds the options and the help that `lock` and `elect` have in common. */

@@ -65,6 +65,13 @@ t.test('explains why the program does not start', async (t) => {
   matches(t, await lock(t, 'start', 'echo', old.url).ended, { code: 1, stdout: '', stderr: containing('a release without locks') })
 })
 
+t.test('runs nothing unless -- follows the name', async (t) => {
+  for (const words of ['-- nice echo ran', 'name echo ran --timeout 5s', 'two words -- echo ran']) {
+    matches(t, await run(t, ['lock', 'acme/settings', ...words.split(' ')], settings),
+      { code: 2, stdout: '', stderr: containing('write the collection and the name of the lock, then --, and then the program') })
+  }
+})
+
 t.test('leaves the queue after a timeout or a signal', async (t) => {
   const held = await client.lock('settings', 'busy')
   const interrupted = lock(t, 'busy', 'echo')
