@@ -1,4 +1,4 @@
-import type { Option } from 'commander'
+import { InvalidArgumentError, type Option } from 'commander'
 import { durationOption } from '../duration.ts'
 import { durationText } from '../terminal/time.ts'
 
@@ -13,6 +13,11 @@ export interface Expiry {
 
 export function ttlOption (description: string): Option {
   return durationOption('--ttl <duration>', description, [1, 365])
+}
+
+export function parseLeaseId (text: string): string {
+  if (/^[0-9a-f]{16}$/.test(text)) return text
+  throw new InvalidArgumentError('The id of a lease has 16 hexadecimal digits. To list the ids, run: changewell leases')
 }
 
 export function isTemporary ({ ttlSeconds, lease }: Expiry): boolean {

@@ -14,7 +14,7 @@ import { startOf, valueChanges } from '../terminal/value-differences.ts'
 import { integerOption, placeArgument } from '../arguments.ts'
 import { addNodeOptions, openStreamCall, RejectedError, type StreamCall } from '../call.ts'
 import { keyPath } from '../paths.ts'
-import { expiryNote, withNote, type Expiry } from './expiry.ts'
+import { expiryNote, isTemporary, withNote, type Expiry } from './expiry.ts'
 import { describePromotion } from './listed-changes.ts'
 import { printLog } from './log.ts'
 import { keyWords } from './value-input.ts'
@@ -83,8 +83,13 @@ async function printKeyHistory (target: Target, key: string, { url, limit, json 
   const described = listed.map((change, index) => describe(change, changes[index + 1]))
   const rows = listed.map((change, index) => (
     [String(change.revision), timeText(change.timestamp), change.author ?? '', messageOf(change),
-      withNote(described[index]!.cell, expiryNote(change, change.data === undefined))]))
+      withNote(described[index]!.cell, noteOf(change, changes[index + 1]))]))
   printRows(['REVISION', 'TIME', 'AUTHOR', 'MESSAGE', 'CHANGE'], rows, described.map(({ details = '' }) => details))
+}
+
+function noteOf (change: Change, previous: Change | undefined): string | undefined {
+  const replacesTemporary = change.data !== undefined && previous?.data !== undefined && isTemporary(previous)
+  return expiryNote(change, change.data === undefined) ?? (replacesTemporary ? 'permanent' : undefined)
 }
 
 function messageOf ({ message = '', promotedFrom }: Change): string {

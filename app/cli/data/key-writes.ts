@@ -16,7 +16,7 @@ import { toJsonText } from '../transfer/raw-json.ts'
 import { describeReach, readReach, withReach } from '../transfer/reach.ts'
 import { openStreamCall, RejectedError } from '../call.ts'
 import { keyPath } from '../paths.ts'
-import { isTemporary } from './expiry.ts'
+import { endText, isTemporary } from './expiry.ts'
 import { describeChange, type ListedChange } from './listed-changes.ts'
 import { keyWords } from './value-input.ts'
 
@@ -58,11 +58,23 @@ export async function putValue (target: Target, key: string, data: Buffer, optio
 }
 
 /** People can expect that the replaced value returns after the expiry. */
-export async function warnAboutPermanentValue (target: Target, key: string, { url, ttl }: WriteOptions): Promise<void> {
-  if (ttl === undefined) return
+export async function warnAboutPermanentValue (
+  target: Target, key: string, { url, ttl, lease }: WriteOptions
+): Promise<void> {
+  if (ttl === undefined && lease === undefined) return
   const current = await findEffective(await openStreamCall(url), target, key)
   if (current === null || isTemporary(current) || inheritedFrom(current) !== undefined) return
   printWarning(`this replaces a permanent value, which does not return when the key expires. To restore it, run: changewell revert ${keyWords(target, key)} --at ${current.revision}`)
+}
+
+/** The difference of the values does not show that a put removes the time or the lease. */
+export async function warnAboutTemporaryValue (
+  target: Target, key: string, { url, ttl, lease }: WriteOptions
+): Promise<void> {
+  if (ttl !== undefined || lease !== undefined) return
+  const current = await findEffective(await openStreamCall(url), target, key)
+  if (current === null || !isTemporary(current) || inheritedFrom(current) !== undefined) return
+  printWarning(`this makes the key permanent. Its current value ends ${endText(current)}.`)
 }
 
 /** A node of an earlier release does not know the fields. */

@@ -7,6 +7,7 @@ import { durationText } from '../terminal/time.ts'
 import { nameOf } from '../transfer/item.ts'
 import { addNodeCommand, openCall } from '../call.ts'
 import { durationOption } from '../duration.ts'
+import { parseLeaseId } from './expiry.ts'
 
 interface Options {
   url: string
@@ -36,7 +37,7 @@ Examples:
 
   addNodeCommand(command, 'list', 'List your leases with their time left and their keys. An administrator sees all leases.', true)
     .action(list)
-  addNodeCommand(command, 'show', 'List all keys of a lease').argument('<id>', 'Id of the lease')
+  addNodeCommand(command, 'show', 'List all keys of a lease').argument('<id>', 'Id of the lease', parseLeaseId)
     .action(async (id: string, { url, json }: Options) => {
       const lease = await request<Lease>(url, 'GET', pathOf(id))
       if (json) printJson(lease)
@@ -50,13 +51,13 @@ Examples:
       if (json) printJson(lease)
       else stdout.write(`${lease.id}\n`)
     })
-  addNodeCommand(command, 'renew', 'Give a lease its full time again, once').argument('<id>', 'Id of the lease')
+  addNodeCommand(command, 'renew', 'Give a lease its full time again, once').argument('<id>', 'Id of the lease', parseLeaseId)
     .action(async (id: string, { url, json }: Options) => {
       const lease = await request<Lease>(url, 'POST', `${pathOf(id)}/renew`)
       if (json) printJson(lease)
       else stdout.write(`renewed ${lease.id} for ${durationText(lease.ttlSeconds)}\n`)
     })
-  addNodeCommand(command, 'revoke', 'End a lease, and delete its keys').argument('<id>', 'Id of the lease')
+  addNodeCommand(command, 'revoke', 'End a lease, and delete its keys').argument('<id>', 'Id of the lease', parseLeaseId)
     .action(async (id: string, { url, json }: Options) => {
       const result = await request<{ deleted: number }>(url, 'DELETE', pathOf(id))
       if (json) printJson(result)
@@ -88,7 +89,7 @@ async function request<Body> (url: string, method: 'GET' | 'POST' | 'DELETE', pa
 }
 
 function pathOf (id: string): string {
-  return `/leases/${encodeURIComponent(id)}`
+  return `/leases/${id}`
 }
 
 function printJson (body: unknown): void {

@@ -6,8 +6,8 @@ import { printWarning } from '../transfer/files/format.ts'
 import type { Target } from '../transfer/files/read-files.ts'
 import { collectionArgument, integerOption, messageOption, tagOption } from '../arguments.ts'
 import { addNodeOptions } from '../call.ts'
-import { ttlOption } from './expiry.ts'
-import { dryRunOption, putValue, type WriteOptions } from './key-writes.ts'
+import { parseLeaseId, ttlOption } from './expiry.ts'
+import { dryRunOption, putValue, warnAboutTemporaryValue, type WriteOptions } from './key-writes.ts'
 import { readJson, readText } from './value-input.ts'
 
 export default function put (command: Command): void {
@@ -23,7 +23,7 @@ export default function put (command: Command): void {
       'Write only if the key is still at this revision. 0 writes only if the key does not exist.'))
     .addOption(ifLockOption())
     .addOption(ttlOption('Delete the key after this time, such as 30m. A later put without a time makes the key permanent.'))
-    .addOption(new Option('--lease <id>', 'Delete the key when this lease ends').conflicts('ttl'))
+    .addOption(new Option('--lease <id>', 'Delete the key when this lease ends').argParser(parseLeaseId).conflicts('ttl'))
     .addOption(tagOption())
     .addOption(messageOption())
     .addOption(dryRunOption())
@@ -50,5 +50,7 @@ async function run (
   if (text && argument !== undefined && existsSync(argument)) {
     printWarning(`the value is the text ${JSON.stringify(argument)}. To store the file with this name, add --file.`)
   }
-  await putValue(target, key, text ? await readText({ argument, file }) : await readJson({ argument, file }, 'value'), options)
+  const data = text ? await readText({ argument, file }) : await readJson({ argument, file }, 'value')
+  if (options.dryRun) await warnAboutTemporaryValue(target, key, options)
+  await putValue(target, key, data, options)
 }

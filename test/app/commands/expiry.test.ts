@@ -67,4 +67,19 @@ test('keys that expire', async (t) => {
     matches(t, await changewell('import', file, 'acme/settings', '--delete'), { code: 0 })
     t.strictSame([(await read('size')).expiresAt, (await read('size')).data, (await read('lock')).lease], [undefined, 3, id])
   })
+
+  await t.test('says when a put changes whether a key is permanent', async (t) => {
+    const { id } = JSON.parse((await node.post('/leases', { ttlSeconds: 3600 })).text)
+    await node.put(`${keysPath}/mode`, { data: 1 })
+    t.match((await changewell('put', 'acme/settings', 'mode', '1', '--lease', id)).stderr, /replaces a permanent value/)
+    t.match((await changewell('put', 'acme/settings', 'mode', '1', '--dry-run')).stderr, /makes the key permanent/)
+    await node.put(`${keysPath}/mode`, { data: 1 })
+    t.match((await changewell('history', 'acme/settings', 'mode')).stdout, /^.*\tsame value \(permanent\)\n.*\(with lease \w+\)\n.*\t1\n$/)
+  })
+
+  await t.test('explains an invalid id of a lease', async (t) => {
+    for (const words of [['put', 'acme/settings', 'here', '1', '--lease', ''], ['leases', 'revoke', 'nightly']]) {
+      matches(t, await changewell(...words), { code: 2, stderr: /The id of a lease has 16 hexadecimal digits/ })
+    }
+  })
 })
