@@ -50,7 +50,7 @@ interface ChoiceProps {
 
 export function LifetimeChoice ({ value, offersSame, onChange }: ChoiceProps) {
   return (
-    <label class='choice'>
+    <label class='choice lifetime'>
       Expires
       <select value={value} onChange={({ currentTarget }) => onChange(currentTarget.value as Lifetime)}>
         {offersSame && <option value='same'>As before</option>}

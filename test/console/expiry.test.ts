@@ -33,6 +33,14 @@ test('expiry', { skip: without('chromium') }, async (t) => {
     t.equal((await read()).expiresAt, undefined)
   })
 
+  await t.test('leaves room for the label of the time', async (t) => {
+    await click('Edit')
+    const label = (await page.locator('label', { hasText: 'Expires' }).boundingBox())!
+    const select = (await page.getByLabel('Expires').boundingBox())!
+    t.ok(select.x - label.x > 50)
+    await click('Cancel')
+  })
+
   await t.test('lists and revokes a lease, and marks the deletion', async (t) => {
     const { id } = await (await send(url, 'POST', 'leases', { ttlSeconds: 3600, description: '<b>web</b>' })).json() as { id: string }
     await send(url, 'PUT', `${keys}/here`, { data: true, lease: id })
