@@ -17,6 +17,13 @@ export function assertDefined (members: object): void {
   }
 }
 
+/** @throws TypeError unless the options are an object that has only these members */
+export function assertOptions (options: unknown, names: string[]): void {
+  if (typeof options !== 'object' || options === null) throw new TypeError(`The options must be an object, but they are ${inspect(options)}`)
+  const unknown = Object.keys(options).find((name) => !names.includes(name))
+  if (unknown !== undefined) throw new TypeError(`The option "${unknown}" does not exist. The options are ${names.join(', ')}.`)
+}
+
 /** @throws TypeError unless the value is an integer */
 export function assertInteger (what: string, value: unknown): void {
   if (!Number.isSafeInteger(value)) throw new TypeError(`${what} must be an integer, but it is ${inspect(value)}`)

@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto'
-import { assertDefined, assertName, assertTimeout } from './checks.ts'
+import { assertDefined, assertName, assertOptions, assertTimeout } from './checks.ts'
 import { Election } from './election.ts'
 import { Entry } from './entry.ts'
 import type { ChangewellError } from './error.ts'
@@ -141,6 +141,7 @@ export class TenantRequests {
    * @throws ChangewellError; `ROUTE_NOT_FOUND` if the node has a release without leases
    */
   async lease (options: LeaseOptions = {}): Promise<Lease> {
+    assertOptions(options, ['ttlSeconds', 'description', 'signal'])
     return await Lease.grant(this.#http, options)
   }
 
@@ -164,6 +165,7 @@ export class TenantRequests {
   lock (collection: string, name: string, options?: LockOptions & { wait?: true | undefined }): Promise<Lock>
   lock (collection: string, name: string, options: LockOptions): Promise<Lock | undefined>
   async lock (collection: string, name: string, options: LockOptions = {}): Promise<Lock | undefined> {
+    assertOptions(options, ['ttlSeconds', 'value', 'signal', 'wait'])
     return await Lock.acquire(this.#queue(collection, name), options)
   }
 

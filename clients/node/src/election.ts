@@ -1,4 +1,5 @@
 import { Backoff } from './backoff.ts'
+import { assertOptions } from './checks.ts'
 import { ChangewellError, isTemporary } from './error.ts'
 import { Lock, type LockOptions } from './lock.ts'
 import type { LockQueue } from './lock-queue.ts'
@@ -32,6 +33,7 @@ export class Election<Value = unknown> {
    * @throws the same errors as `Client.lock`
    */
   async campaign (value: Value, options: Pick<LockOptions, 'ttlSeconds' | 'signal'> = {}): Promise<Lock> {
+    assertOptions(options, ['ttlSeconds', 'signal'])
     return (await Lock.acquire(this.#queue(), { ...options, value, wait: true }))!
   }
 

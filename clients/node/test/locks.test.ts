@@ -28,6 +28,14 @@ function hasKeys (name: string, count: number): Promise<void> {
   return waitFor(async () => (await keysOf(name)).length === count, `${count} keys of ${name}`)
 }
 
+t.test('refuses options that it would ignore', async (t) => {
+  const message = 'The option "timeoutMs" does not exist. The options are ttlSeconds, value, signal, wait.'
+  await t.rejects(client.lock('settings', 'options', { timeoutMs: 1000 } as object), { name: 'TypeError', message })
+  await t.rejects(client.election('settings', 'other').campaign('me', { ttl: 60 } as object), { message: /"ttl" does not exist/ })
+  await t.rejects(client.lease({ ttl: 60 } as object), { message: /"ttl" does not exist/ })
+  await t.rejects(client.lease(60 as never), { message: 'The options must be an object, but they are 60' })
+})
+
 t.test('reports a loss after a pause, before any timer has run', async (t) => {
   for (const [clock, method] of [[Date, 'now'], [performance, 'now']] as const) {
     const lock = await client.lock('settings', 'pause', { ttlSeconds: 600 })
