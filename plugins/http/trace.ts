@@ -2,7 +2,8 @@ import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
 import fp from 'fastify-plugin'
 
 /** Restricts request ids of clients to characters that are safe in logs and headers. */
-const requestIdPattern = /^[A-Za-z0-9._~:/+=@-]{1,128}$/
+export const requestIdSource = '[A-Za-z0-9._~:/+=@-]{1,128}'
+const requestIdPattern = new RegExp(`^${requestIdSource}$`)
 
 /** Format: version, trace id, parent id, flags (W3C Trace Context, section 3.2). */
 const traceparentPattern = /^[0-9a-f]{2}-(?!0{32})[0-9a-f]{32}-(?!0{16})[0-9a-f]{16}-[0-9a-f]{2}$/

@@ -126,6 +126,25 @@ test('both paths send the same responses', async (t) => {
   await compare(t, node, { path: `${keysPath}/%ff` }, 'invalid path')
 })
 
+test('uses the request id that a proxy adds', async (t) => {
+  const node = await start(t)
+  /** Returns the id in the response, and whether the request has used the fast path. */
+  async function sendWith (id: string | string[], { method = 'GET', path = `${keysPath}/k`, body }: Request = {}) {
+    const before = routed
+    const request = httpRequest(`${node.url}${path}`, { method, headers: { ...json, 'X-Request-ID': id }, agent })
+    const [response] = await once(request.end(body), 'response') as [IncomingMessage]
+    const { instance } = JSON.parse(await readText(response))
+    return [instance ?? response.headers['x-request-id'], routed === before]
+  }
+  for (const request of [{}, { method: 'PUT', body: '{"data":2}' }]) {
+    t.strictSame([await sendWith('a', request), await sendWith('b/2', request)], [['a', false], ['b/2', true]])
+  }
+  t.strictSame(await sendWith('c', { method: 'PUT', path: '/tenants/acme/collections/none/keys/k', body: '{"data":2}' }), ['c', false])
+  for (const id of ['two words', 'x'.repeat(129), '', ['one', 'two'], ['one', 'two']]) {
+    matches(t, await sendWith(id), [/^[0-9a-f]+-\w+$/, false])
+  }
+})
+
 test('a write that the database rejects gets the same response on both paths', async (t) => {
   const node = await start(t)
   await send(node, {})

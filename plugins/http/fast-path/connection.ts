@@ -1,7 +1,9 @@
 import { performance } from 'node:perf_hooks'
 import { maxHeaderSize, STATUS_CODES, type IncomingMessage, type ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
+import { isDeepStrictEqual } from 'node:util'
 import { hasParser, interceptInput, type Parse } from '../raw-input.ts'
+import { match, templateOf, type Match, type Template } from './template.ts'
 
 declare module 'http' {
   interface IncomingMessage {
@@ -44,15 +46,6 @@ export interface ConnectionOptions {
   headers: string
 }
 
-/** The head of an accepted request, without its path and the value of `Content-Length`. It includes the query. */
-interface Template {
-  beforePath: string
-  afterPath: string
-  /** Null if the request has no `Content-Length`. */
-  afterLength: string | null
-  handler: FastHandler
-}
-
 export const jsonType = 'application/json; charset=utf-8'
 
 /** Number of templates for each connection. */
@@ -63,8 +56,6 @@ const headBytesMax = Math.min(4096, maxHeaderSize)
 
 /** A head whose end is unambiguous: lines of printable ASCII characters, each followed by CR LF. */
 const plainHead = /^[A-Z]+ [!-~]+ HTTP\/1\.1\r\n(?:[!-~][ -~]*\r\n)+\r\n/
-const plainPath = /\/[\w\-.~%/:@=+,]*/y
-const plainLength = /0|[1-9]\d{0,5}/y
 
 /**
  * Receives the data of an HTTP/1.1 connection before the parser of Node.js does. This class parses no headers. A
@@ -77,7 +68,7 @@ export class Connection {
   readonly #socket: Socket
   readonly #options: ConnectionOptions
   readonly #parse: Parse
-  #templates: Template[] = []
+  #templates: Array<{ template: Template, handler: FastHandler }> = []
   #isDisabled = false
   /** The head of the last request that Node.js received. */
   #head = ''
@@ -112,12 +103,10 @@ export class Connection {
 
   /** Makes the current request a template. */
   allow (handler: FastHandler): void {
-    if (this.#isDisabled || !this.#isResponding) return
-    const [, beforePath = '', rest = ''] = /^(\S+ )[^\s?]+(.*)$/s.exec(this.#head)!
-    const [, afterPath = rest, afterLength = null] = /^(.*\ncontent-length: *)\d+(.*)$/is.exec(rest) ?? []
-    const others = this.#templates.filter((other) => (
-      other.beforePath !== beforePath || other.afterPath !== afterPath || other.afterLength !== afterLength))
-    this.#templates = [{ beforePath, afterPath, afterLength, handler }, ...others].slice(0, templatesMax)
+    const template = this.#isDisabled || !this.#isResponding ? null : templateOf(this.#head)
+    if (template === null) return
+    const others = this.#templates.filter((other) => !isDeepStrictEqual(other.template, template))
+    this.#templates = [{ template, handler }, ...others].slice(0, templatesMax)
   }
 
   /** Passes the waiting request and all later data to Node.js. */
@@ -148,17 +137,18 @@ export class Connection {
     // Node.js stops reading if the client does not read the responses.
     if (this.#templates.length === 0 || !this.#socket.writable || this.#socket.writableNeedDrain) return false
     const text = chunk.toString('latin1', 0, headBytesMax)
-    for (const template of this.#templates) {
+    for (const { template, handler } of this.#templates) {
       const found = match(template, text, chunk)
       if (found === null || found.body.length > this.#options.bodyBytesMax) continue
-      const { path, body } = found
-      return this.#handle(template.handler, { id: this.#options.nextRequestId(), path, body }, chunk)
+      return this.#handle(handler, found, chunk)
     }
     return false
   }
 
-  #handle ({ handle, meter, logFields }: FastHandler, request: FastRequest, chunk: Buffer): boolean {
+  #handle ({ handle, meter, logFields }: FastHandler, { id, path, body }: Match, chunk: Buffer): boolean {
     const start = performance.now()
+    const requestId = this.#options.nextRequestId()
+    const request = { id: id ?? requestId, path, body }
     const response = handle(request)
     if (response === null) return false
     const send = (ready: FastResponse): void => {
@@ -167,7 +157,7 @@ export class Connection {
       meter.add(ready.status, start)
     }
     if (response instanceof Promise) {
-      const waiting = this.#waiting = { requestId: request.id, response, logFields, chunk }
+      const waiting = this.#waiting = { requestId, response, logFields, chunk }
       const finish = (ready: FastResponse | null): void => {
         if (this.#waiting !== waiting) return
         if (ready === null) this.#forward(chunk)
@@ -186,28 +176,6 @@ export class Connection {
       `cache-control: ${cacheControl}\r\n${etag === undefined ? '' : `etag: ${etag}\r\n`}content-type: ${jsonType}\r\nchangewell-revision: ${revision}\r\n` +
       `content-length: ${Buffer.byteLength(text)}\r\nDate: ${httpDate()}\r\n${more}\r\n${text}`)
   }
-}
-
-const noBody = Buffer.alloc(0)
-
-/**
- * Returns null unless the chunk is exactly one request that matches the template.
- *
- * @param text the start of the chunk
- */
-function match ({ beforePath, afterPath, afterLength }: Template, text: string, chunk: Buffer): Omit<FastRequest, 'id'> | null {
-  plainPath.lastIndex = beforePath.length
-  if (!text.startsWith(beforePath) || !plainPath.test(text)) return null
-  const path = text.slice(beforePath.length, plainPath.lastIndex)
-  const lengthStart = plainPath.lastIndex + afterPath.length
-  if (text.slice(plainPath.lastIndex, lengthStart) !== afterPath) return null
-  if (afterLength === null) return lengthStart === chunk.length ? { path, body: noBody } : null
-  plainLength.lastIndex = lengthStart
-  if (!plainLength.test(text)) return null
-  const bodyStart = plainLength.lastIndex + afterLength.length
-  if (text.slice(plainLength.lastIndex, bodyStart) !== afterLength) return null
-  const length = Number(text.slice(lengthStart, plainLength.lastIndex))
-  return bodyStart + length === chunk.length ? { path, body: chunk.subarray(bodyStart) } : null
 }
 
 let lastDate = { second: 0, text: '' }

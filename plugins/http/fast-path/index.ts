@@ -32,11 +32,13 @@ declare module 'fastify' {
   }
 }
 
-/** Headers that do not change the response. `fetch` adds the second group, and proxies add the third one. */
+/** Headers that the fast path can ignore or understands. `fetch` adds the second line, and proxies add the others. */
 const plainHeaders = new Set([
   'host', 'connection', 'user-agent', 'accept', 'accept-encoding', 'authorization', 'content-type', 'content-length',
   'accept-language', 'sec-fetch-mode',
   'forwarded', 'via', 'x-forwarded-for', 'x-forwarded-host', 'x-forwarded-port', 'x-forwarded-proto', 'x-real-ip',
+  'x-request-id', 'x-forwarded-scheme', 'x-original-forwarded-for', 'x-scheme',
+  'x-envoy-expected-rq-timeout-ms', 'x-envoy-external-address', 'x-envoy-internal',
 ])
 
 /**
