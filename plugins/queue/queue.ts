@@ -1,7 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import type { FastifyInstance } from 'fastify'
 import { BinaryReader, BinaryWriter } from '../../model/binary.ts'
-import { versionRefusal } from '../../model/cluster-version.ts'
 import { Problem } from '../../model/problem.ts'
 import { decodeProposal, encodeProposal, UnknownCommandError } from '../../model/command.ts'
 import type { Outcome, Receipt, WriteProposal } from '../../model/types.ts'
@@ -20,8 +19,8 @@ export interface QueuedWrite {
 
 export interface QueueOptions {
   file: QueueFile
-  raft: Pick<FastifyInstance['raft'], 'propose' | 'receipts' | 'writeRefusal'>
-  database: Pick<FastifyInstance['database'], 'timestamp' | 'clusterVersion'>
+  raft: Pick<FastifyInstance['raft'], 'propose' | 'receipts' | 'refusalOf'>
+  database: Pick<FastifyInstance['database'], 'timestamp'>
   writesMax: number
   bytesMax: number
   /** Time after which a write is rejected if no leader has accepted it. */
@@ -99,10 +98,10 @@ export class Queue {
    */
   async add (proposal: WriteProposal, { onTimed, ...origin }: Origin): Promise<string> {
     const startedAt = performance.now()
-    const { file, raft, database, seconds, idempotencySeconds } = this.#options
+    const { file, raft, seconds, idempotencySeconds } = this.#options
     if (this.#closing.signal.aborted) throw new Problem('DRAINING', { reason: 'the node is shutting down' })
     // The queue file must stay readable for the previous release until the cluster version rises.
-    const refusal = raft.writeRefusal ?? versionRefusal(proposal, database.clusterVersion)
+    const refusal = raft.refusalOf(proposal)
     if (refusal !== null) throw refusal
     if (file.failure !== null) throw new Problem('STORAGE_FAILED', { reason: reasonOf(file.failure) })
     // The write must leave the queue before its idempotency key expires. After the key expires, the write could be

@@ -238,9 +238,9 @@ export class RaftNode implements Consensus {
     return this.#availability.notReadyReason
   }
 
-  /** Why the node accepts no proposals, or null. */
-  get writeRefusal (): Problem | null {
-    return this.#availability.writeRefusal
+  /** Returns why this node cannot accept a proposal, or null. */
+  refusalOf (proposal: Proposal): Problem | null {
+    return this.#availability.writeRefusal ?? this.#router.refusalOf(proposal)
   }
 
   /** Which voters are missing, or null while a majority of the voters is reachable. */

@@ -84,6 +84,15 @@ export class Router {
     return this.#pending.size
   }
 
+  /** Returns why this node cannot accept a proposal, or null. */
+  refusalOf (proposal: Proposal): Problem | null {
+    // The leader checks the version too, but it may run a release that cannot decode the command.
+    const refusal = this.#writeRefusal() ?? versionRefusal(proposal, this.#options.database.clusterVersion)
+    const isCurrent = this.#replica !== null && (this.#replica.isLeader || this.#replica.isCaughtUp)
+    if (refusal?.code !== 'CLUSTER_VERSION_TOO_LOW' || isCurrent) return refusal
+    return new Problem('NOT_READY', { reason: 'it has not caught up, so it does not know the cluster version' })
+  }
+
   /** Resolves when this node has applied the command. */
   propose (proposal: Proposal, origin?: Origin): Promise<Outcome> {
     try {
@@ -153,8 +162,7 @@ export class Router {
 
   #begin (proposal: Proposal, origin: Origin | undefined, waitFor: WaitFor): PendingProposal {
     if (this.#closed) throw draining()
-    // The leader checks the version too, but it may run a release that cannot decode the command.
-    const refusal = this.#writeRefusal() ?? versionRefusal(proposal, this.#options.database.clusterVersion)
+    const refusal = this.refusalOf(proposal)
     if (refusal !== null) throw refusal
     // The limit applies only to client writes, so that cluster commands still work when clients reach the limit.
     if (proposal.kind === 'write') this.#pending.assertRoom()

@@ -65,3 +65,12 @@ t.test('rejects a forwarded command of a later version', async (t) => {
   t.equal(result.result === 'refused' && result.problem.code, 'CLUSTER_VERSION_TOO_LOW')
   t.equal(propose.calls.length, 0)
 })
+
+t.test('lets a client retry a command of a later version until the node has caught up', async (t) => {
+  const router = new Router({ database: { clusterVersion: 1 }, writesPendingMax: 1 } as unknown as RouterOptions)
+  const replica = { isLeader: false, isCaughtUp: false, watch () {} }
+  router.attach(replica as unknown as Replica, () => null)
+  await t.rejects(router.propose({ kind: 'lease-revoke', id: '0' }), { code: 'NOT_READY' })
+  replica.isCaughtUp = true
+  await t.rejects(router.propose({ kind: 'lease-revoke', id: '0' }), { code: 'CLUSTER_VERSION_TOO_LOW' })
+})

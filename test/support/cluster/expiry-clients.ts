@@ -93,8 +93,6 @@ export class ExpiryClients {
     const { up } = this.#cluster
     const response = await up[n % up.length]?.call(...request).catch(() => null) ?? null
     if (response === null || response.status >= 500 || response.status === 410) return null
-    // A joining node does not know the version of the cluster yet.
-    if (response.body.code === 'CLUSTER_VERSION_TOO_LOW') return null
     if (response.status < 300 || response.body.code === 'LEASE_NOT_FOUND') return response
     throw new Error(`${request[0]} ${request[1]} failed: ${JSON.stringify(response.body)}`)
   }
