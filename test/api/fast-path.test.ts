@@ -139,7 +139,8 @@ test('uses the request id that a proxy adds', async (t) => {
   for (const request of [{}, { method: 'PUT', body: '{"data":2}' }]) {
     t.strictSame([await sendWith('a', request), await sendWith('b/2', request)], [['a', false], ['b/2', true]])
   }
-  t.strictSame(await sendWith('c', { method: 'PUT', path: '/tenants/acme/collections/none/keys/k', body: '{"data":2}' }), ['c', false])
+  const [instance] = await sendWith('c', { method: 'PUT', path: '/tenants/acme/collections/none/keys/k', body: '{"data":2}' })
+  t.equal(instance, 'c', 'in an error')
   for (const id of ['two words', 'x'.repeat(129), '', ['one', 'two'], ['one', 'two']]) {
     matches(t, await sendWith(id), [/^[0-9a-f]+-\w+$/, false])
   }

@@ -17,6 +17,13 @@ async function proposals (ask: (id: string, leader: Leader) => number, appliedTe
   const leader: Leader = { peers: new Set(['b', 'c']), isLeader: true, appliedTerm }
   const proposed: Proposal[] = []
   const stop = new AbortController()
+  const asked = new Set<string>()
+  async function askNode (id: string): Promise<number> {
+    // On a busy machine, the second attempt starts before `setImmediate` ends the first.
+    if (asked.has(id)) stop.abort()
+    asked.add(id)
+    return ask(id, leader)
+  }
   const running = new VersionRaiser({
     database: { clusterVersion: 1, get applied () { return { index: 9, term: leader.appliedTerm } } },
     replica: {
@@ -24,7 +31,7 @@ async function proposals (ask: (id: string, leader: Leader) => number, appliedTe
       status: { term: 2 } as VersionRaiserOptions['replica']['status'],
       propose: (proposal) => { proposed.push(proposal) },
     },
-    queries: { handleOnNode () {}, askNode: async (id) => ask(id, leader) },
+    queries: { handleOnNode () {}, askNode },
     clusterVersionMax: 4,
     peers: () => leader.peers,
     logger: pino({ level: 'silent' }),
