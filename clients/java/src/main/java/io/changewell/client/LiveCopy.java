@@ -61,6 +61,11 @@ final class LiveCopy {
         if (disk != null) disk.save(copy, now.toEpochMilli());
         replace(copy, isReload);
         set(new Status(Status.State.CURRENT, copy.revision, now, null, status.storageProblem()));
+        // After the status, because a caller of reached() can read it at once.
+        SortedMap<Long, CompletableFuture<Void>> reached = awaited.headMap(copy.revision + 1);
+        // On another thread, because the application can add slow actions to the future.
+        for (CompletableFuture<Void> future : reached.values()) future.completeAsync(() -> null, Mailbox.THREADS);
+        reached.clear();
     }
 
     /** Deletes all data, also on disk. */
@@ -92,10 +97,6 @@ final class LiveCopy {
         else if (consumer != null && step != null) consumer.add(step);
         newest.set(view().advance(copy));
         if (step != null) for (Mailbox<Step> receiver : stepReceivers) receiver.add(step);
-        SortedMap<Long, CompletableFuture<Void>> reached = awaited.headMap(copy.revision + 1);
-        // On another thread, because the application can add slow actions to the future.
-        for (CompletableFuture<Void> future : reached.values()) future.completeAsync(() -> null, Mailbox.THREADS);
-        reached.clear();
     }
 
     private void set(Status next) {
