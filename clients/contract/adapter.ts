@@ -50,7 +50,9 @@ export class Adapter {
   /** Starts an adapter and kills it at the end of the test. */
   static start (t: Test, { command }: Language, network: Network = {}): Adapter {
     const [program, ...args] = command(network) as [string, ...string[]]
-    const adapter = new Adapter(spawn(program, args, { cwd: project, stdio: 'pipe' }))
+    // A JVM announces this variable on standard error.
+    const { JAVA_TOOL_OPTIONS, ...env } = process.env
+    const adapter = new Adapter(spawn(program, args, { cwd: project, env, stdio: 'pipe' }))
     t.teardown(() => adapter.kill())
     return adapter
   }
