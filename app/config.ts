@@ -198,7 +198,7 @@ const schemas = {
     description: 'Maximum jump of the clock. After a larger jump, the clock is probably wrong, and writes are rejected. ' +
       'If not set, the limit is 180 days while the node runs, and 1825 days between the newest change and the start of the node.',
   }),
-  snapshotBytesPerSecond: bytes(256 * MiB, 64 * KiB, 16 * GiB, 'Rate limit for snapshots to other nodes, per second'),
+  snapshotBytesPerSecond: bytes(64 * MiB, 64 * KiB, 16 * GiB, 'Rate limit for snapshots to other nodes, per second'),
 }
 
 export const settings = schemas as Record<keyof Config, Setting>

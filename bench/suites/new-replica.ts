@@ -20,6 +20,12 @@ const writers = 4
 const pauseMs = 10
 const baselineMs = 5000
 
+const leaderSettings = {
+  // With the default, a leader with few keys would still have its whole log, and would send no snapshot.
+  CHANGEWELL_FLUSH_LOG_BYTES: String(16 * 2 ** 20),
+  CHANGEWELL_SNAPSHOT_BYTES_PER_SECOND: String(256 * 2 ** 20),
+}
+
 interface System extends Pick<LifecycleSystem, 'name' | 'start' | 'write'> {
   put: (leader: BenchServer, key: string) => Promise<unknown>
   /** Starts a member without a vote. Returns a function that succeeds if this member has the key. */
@@ -43,7 +49,7 @@ export function newReplica (options: SuiteOptions): Promise<void> {
       introduction: [
         `Measured with \`npm run bench -- new-replica --records ${count}\` ([explanation](../../docs/operating/benchmarks.md#scale)). ` +
         `Each value has 200 bytes. ${writers} callers write to the leader, each with a pause of ${pauseMs} ms. Both nodes share ` +
-        'one machine and one disk. Each number is a single measurement.',
+        'one machine and one disk. The rate limit for snapshots is 256 MiB/s. Each number is a single measurement.',
         renderTable([
           ['', ...systems.map(({ name }) => name)],
           ...Object.keys(columns[0]!).map((name) => [name, ...columns.map((column) => shown(column[name]!))]),
@@ -99,8 +105,7 @@ function changewell (dist: string): System {
   const keys = '/tenants/bench/collections/values/keys'
   return {
     ...changewellLifecycle(dist),
-    // With the default, a leader with few keys would still have its whole log, and would send no snapshot.
-    start: (dataDir) => startChangewell({ dist, dataDir, env: { CHANGEWELL_FLUSH_LOG_BYTES: String(16 * 2 ** 20) } }),
+    start: (dataDir) => startChangewell({ dist, dataDir, env: leaderSettings }),
     put: (leader, key) => sendRequest(leader, 'PUT', `${keys}/${key}`, { data: JSON.parse(value) }),
     async addReplica (leader, dataDir, key) {
       const { members } = JSON.parse(await sendRequest(leader, 'GET', '/cluster')) as { members: [{ peerAddress: string }] }
