@@ -1,5 +1,5 @@
 import { once } from 'node:events'
-import { readFile, rm } from 'node:fs/promises'
+import { readFile } from 'node:fs/promises'
 import { request, type IncomingMessage } from 'node:http'
 import { join } from 'node:path'
 import { text as textOf } from 'node:stream/consumers'
@@ -20,9 +20,6 @@ const sampleChanges = 50_000
 /** The suite `long-history` writes the keys of this many tenants repeatedly. */
 const rewrittenTenants = 100
 
-/** With more changes, a new replica would need an hour, and would triple the disk usage. */
-const replicaChangesMax = 20_000_000
-
 /** Lets one node grow to `--records` keys, and measures it at three sizes. */
 export function scale (options: SuiteOptions): Promise<void> {
   return grow(options, {
@@ -39,7 +36,7 @@ export function longHistory (options: SuiteOptions): Promise<void> {
   return grow(options, {
     name: 'long-history',
     title: 'Long history',
-    about: `The same keys are written repeatedly, with values of 14 bytes. New replicas are measured only up to ${shown(replicaChangesMax)} changes.`,
+    about: 'The same keys are written repeatedly, with values of 14 bytes.',
     tenantsMax: rewrittenTenants,
     data: '{"replicas":3}',
   })
@@ -94,12 +91,10 @@ function grow (options: SuiteOptions, growth: Growth): Promise<void> {
           }
         }) * 10,
         'trimming, changes/s': await trimRate(node, changes, sample),
-        ...changes > replicaChangesMax ? {} : await addReplica(node, { dist, dataDir: join(folder, 'replica') }, changes),
       })
       print(JSON.stringify(columns.at(-1)))
     }
-    const rows = Object.keys(columns[0]!).map((name) => (
-      [name, ...columns.map((column) => column[name] === undefined ? 'not measured' : shown(column[name]))]))
+    const rows = Object.keys(columns[0]!).map((name) => [name, ...columns.map((column) => shown(column[name]!))])
     await publish(growth.name, renderMarkdown({
       title: growth.title,
       introduction: [
@@ -146,21 +141,6 @@ async function trimRate (node: NodeProcess, changes: number, count: number): Pro
   const seconds = await secondsOf(() => until(async () => (await historyOf(node)).firstRevision >= wanted))
   await call(node, '/cluster/settings', 'PUT', '{"historyChanges":null}')
   return count / seconds
-}
-
-/** Measures how long a new replica needs to get all data, and removes the replica again. */
-async function addReplica (
-  node: NodeProcess, place: { dist: string, dataDir: string }, changes: number
-): Promise<Record<string, number>> {
-  const members = async (): Promise<Array<{ id: string, peerAddress: string }>> => JSON.parse(await call(node, '/cluster')).members
-  const [leader] = await members()
-  const replica = await startBuiltNode({ ...place, env: { CHANGEWELL_JOIN: leader!.peerAddress, CHANGEWELL_ROLE: 'replica' } })
-  const seconds = await secondsOf(() => until(() => hasTenant(replica, 0)))
-  const memory = await memoryMiB(replica)
-  await replica.stop()
-  for (const { id } of await members()) if (id !== leader!.id) await call(node, `/cluster/members/${id}`, 'DELETE')
-  await rm(place.dataDir, { recursive: true })
-  return { 'new replica, s': seconds, 'new replica, changes/s': changes / seconds, 'memory of the replica, MiB': memory }
 }
 
 async function historyOf (node: NodeProcess): Promise<{ firstRevision: number, revision: number }> {
