@@ -269,8 +269,8 @@ export const errors: ErrorTable = {
   LEASE_NOT_FOUND: {
     status: 404,
     title: 'Lease not found',
-    detail: ({ lease }) => `Lease ${quoted(lease)} has ended, does not exist, or belongs to another identity. An ended lease has ` +
-      'lost its keys. Create a new lease, and write the keys again.',
+    detail: ({ lease }) => `Lease ${quoted(lease)} has ended, does not exist, or belongs to another identity. When a lease ends, ` +
+      'its keys are deleted. Create a new lease, and write the keys again.',
     example: { lease: '5f1c0e9a7b3d2c41' },
   },
   SCHEMA_NOT_FOUND: {

@@ -15,6 +15,17 @@ export const leaseKeysMax = 1000
 export const leasesMax = 100_000
 export const leasedKeysMax = 250_000
 
+/** A lease in the responses of `/leases`. */
+export interface ListedLease {
+  id: string
+  ttlSeconds: number
+  secondsLeft: number
+  holder?: string
+  description?: string
+  keyCount: number
+  keys: Array<{ tenant: string, collection: string, key: string }>
+}
+
 /** Returns true if the leader must add its expiry clock to a write. */
 export function needsExpiryClock ({ then, else: otherwise }: WriteProposal): boolean {
   return then.some(hasTtl) || otherwise?.some(hasTtl) === true

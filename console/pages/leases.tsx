@@ -1,4 +1,5 @@
 import { useState } from 'preact/hooks'
+import type { ListedLease } from '../../model/expiry.ts'
 import { call, get, url } from '../api.ts'
 import { placeOf } from '../change.ts'
 import { ageText, countText, numberText } from '../format.ts'
@@ -7,24 +8,14 @@ import { Failure } from '../parts/notice.tsx'
 import { Table } from '../parts/table.tsx'
 import { link } from '../route.ts'
 
-interface Lease {
-  id: string
-  ttlSeconds: number
-  secondsLeft: number
-  holder?: string
-  description?: string
-  keyCount: number
-  keys: Array<{ tenant: string, collection: string, key: string }>
-}
-
 const updateSeconds = 2
 
 /** The leases of the caller, or all leases for an administrator. Locks and elections appear here with their keys. */
 export function LeasesPage ({ after }: { after: string | null }) {
   const { value, error, reload } = useLoaded((signal) => (
-    get<{ leases: Lease[], next?: string | null }>(after === null ? 'leases' : url`leases?after=${after}`, signal)), [after], updateSeconds)
+    get<{ leases: ListedLease[], next?: string | null }>(after === null ? 'leases' : url`leases?after=${after}`, signal)), [after], updateSeconds)
   const [failure, setFailure] = useState<Error>()
-  const revoke = async ({ id, keyCount }: Lease): Promise<void> => {
+  const revoke = async ({ id, keyCount }: ListedLease): Promise<void> => {
     if (!confirm(`Revoke the lease ${id}, and delete its ${countText(keyCount, 'key')}? If it holds a lock, another program can get the lock while the holder still runs.`)) return
     await call(url`leases/${id}`, { method: 'DELETE' })
     setFailure(undefined)
@@ -52,7 +43,7 @@ export function LeasesPage ({ after }: { after: string | null }) {
   )
 }
 
-function Keys ({ keys, keyCount }: Pick<Lease, 'keys' | 'keyCount'>) {
+function Keys ({ keys, keyCount }: Pick<ListedLease, 'keys' | 'keyCount'>) {
   return (
     <>
       {keys.map((place) => (

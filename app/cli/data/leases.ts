@@ -1,5 +1,6 @@
 import { stdout } from 'node:process'
 import type { Command } from 'commander'
+import type { ListedLease } from '../../../model/expiry.ts'
 import { explainOldNode } from '../failures/old-node.ts'
 import { printRows } from '../terminal/print-rows.ts'
 import { shortList } from '../terminal/short-list.ts'
@@ -12,16 +13,6 @@ import { parseLeaseId } from './expiry.ts'
 interface Options {
   url: string
   json?: true
-}
-
-interface Lease {
-  id: string
-  ttlSeconds: number
-  secondsLeft: number
-  holder?: string
-  description?: string
-  keyCount: number
-  keys: Array<{ tenant: string, collection: string, key: string }>
 }
 
 export default function leases (command: Command): void {
@@ -39,7 +30,7 @@ Examples:
     .action(list)
   addNodeCommand(command, 'show', 'List all keys of a lease').argument('<id>', 'Id of the lease', parseLeaseId)
     .action(async (id: string, { url, json }: Options) => {
-      const lease = await request<Lease>(url, 'GET', pathOf(id))
+      const lease = await request<ListedLease>(url, 'GET', pathOf(id))
       if (json) printJson(lease)
       else printRows(['TENANT', 'COLLECTION', 'KEY'], lease.keys.map(({ tenant, collection, key }) => [tenant, collection, key]))
     })
@@ -47,13 +38,13 @@ Examples:
     .addOption(durationOption('--ttl <duration>', 'The lease ends after this time without a renewal').makeOptionMandatory())
     .option('--description <text>', 'Tells other people what the lease is for')
     .action(async ({ url, json, ttl, description }: Options & { ttl: number, description?: string }) => {
-      const lease = await request<Lease>(url, 'POST', '/leases', { ttlSeconds: ttl, description })
+      const lease = await request<ListedLease>(url, 'POST', '/leases', { ttlSeconds: ttl, description })
       if (json) printJson(lease)
       else stdout.write(`${lease.id}\n`)
     })
   addNodeCommand(command, 'renew', 'Give a lease its full time again, once').argument('<id>', 'Id of the lease', parseLeaseId)
     .action(async (id: string, { url, json }: Options) => {
-      const lease = await request<Lease>(url, 'POST', `${pathOf(id)}/renew`)
+      const lease = await request<ListedLease>(url, 'POST', `${pathOf(id)}/renew`)
       if (json) printJson(lease)
       else stdout.write(`renewed ${lease.id} for ${durationText(lease.ttlSeconds)}\n`)
     })
@@ -66,9 +57,9 @@ Examples:
 }
 
 async function list ({ url, json }: Options): Promise<void> {
-  const all: Lease[] = []
+  const all: ListedLease[] = []
   for (let query: string | null = ''; query !== null;) {
-    const page: { leases: Lease[], next?: string | null } = await request(url, 'GET', `/leases${query}`)
+    const page: { leases: ListedLease[], next?: string | null } = await request(url, 'GET', `/leases${query}`)
     all.push(...page.leases)
     query = typeof page.next === 'string' ? `?after=${page.next}` : null
   }
@@ -79,7 +70,7 @@ async function list ({ url, json }: Options): Promise<void> {
   ]))
 }
 
-function keysText ({ keys, keyCount }: Lease): string {
+function keysText ({ keys, keyCount }: ListedLease): string {
   return shortList(keys.map(({ tenant, collection, key }) => nameOf(tenant, collection, key)), keyCount)
 }
 
