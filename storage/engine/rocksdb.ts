@@ -1,41 +1,26 @@
-import { constants, existsSync } from 'node:fs'
-import { access } from 'node:fs/promises'
-import { createRequire } from 'node:module'
-import { join, resolve } from 'node:path'
+import { existsSync } from 'node:fs'
+import { resolve } from 'node:path'
 import type RocksDB from 'rocksdb-native'
-import type { NativeOperation, ReadBatch } from 'rocksdb-native'
+import type { ReadBatch } from 'rocksdb-native'
 import { blockKeyOf, findChange, packChanges, scanChanges, splitBlocks } from './change-blocks.ts'
-import { beginReplacement, copyOpenDatabase, finishReplacement, isTable, removeFiles } from './database-files.ts'
-import { makeDirectory } from './directory.ts'
-import { InfoLog } from './info-log.ts'
-import { lockHolder } from './lock-holder.ts'
-import { explainNativeFailure } from './native-failure.ts'
+import { beginReplacement, copyOpenDatabase, isTable, removeFiles } from './database-files.ts'
+import type { InfoLog } from './info-log.ts'
+import {
+  errorReason, loadNative, openNative, openSessions, StorageOpenError, type OpenDatabase,
+} from './native-database.ts'
+import { NativeOperations } from './native-operations.ts'
 import { nativeScan, OpenScans, type ScanSource } from './native-scan.ts'
 import { SpaceReclaimer } from './space-reclaimer.ts'
 import { WriteBatcher } from './write-batcher.ts'
 import { Problem } from '../../model/problem.ts'
 import { runBackgroundJob } from '../../model/thread-pool.ts'
-import { allKeys } from '../rows/keys.ts'
 import {
   families, ReadError, RowOperations, type Batch, type CompleteWrite, type Family, type GetOptions, type Range,
   type Row, type RowKey, type RowOperation, type ScanOptions, type Store, type View,
 } from '../rows/store.ts'
 
-/** `inFamily` and `NativeOperations` depend on internals of exactly this version. */
-const pinnedVersion = '3.18.1'
-
 /** Minimum capacity of a native batch. A batch grows by doubling its capacity, so the capacity must not be 0. */
 const operationsMin = 8
-
-/** Thrown if the store cannot be opened. The message says what to do. */
-export class StorageOpenError extends Error {
-  readonly code: 'DATA_DIR_LOCKED' | 'DATA_DIR_UNUSABLE' | 'NATIVE_MODULE'
-  constructor (code: StorageOpenError['code'], message: string, cause?: unknown) {
-    super(message, { cause })
-    this.name = 'StorageOpenError'
-    this.code = code
-  }
-}
 
 /**
  * Opens a RocksDB directory and creates it if necessary. RocksDB locks its `LOCK` file, so only one process can open
@@ -46,38 +31,6 @@ export class StorageOpenError extends Error {
  */
 export async function openRocksStore (directory: string): Promise<Store> {
   return new RocksStore(directory, await openNative(directory))
-}
-
-interface OpenDatabase {
-  root: RocksDB
-  infoLog: InfoLog | null
-}
-
-async function openNative (directory: string): Promise<OpenDatabase> {
-  const Native = loadNative()
-  await makeDirectory(directory)
-  await access(directory, constants.R_OK | constants.W_OK | constants.X_OK)
-  // RocksDB renames the file `LOG` of the running process before it checks the lock, so check the lock first.
-  const holder = await lockHolder(join(directory, 'LOCK'))
-  if (holder !== null && holder !== process.pid) throw lockedError(directory, holder)
-  await finishReplacement(directory)
-  await InfoLog.keepOnlyLast(directory)
-  const root = new Native(directory, {
-    columnFamilies: families.map((name) => new Native.ColumnFamily(name, {
-      writeBufferSize: 32 * 1024 * 1024,
-      // Bloom filters speed up only reads of missing rows, and make each write more expensive.
-      ...(name === 'entries' || name === 'requests' ? {} : { filterPolicy: null }),
-    })),
-    maxBackgroundJobs: 2,
-  })
-  try {
-    await root.ready()
-  } catch (error) {
-    throw openError(resolve(directory), error)
-  }
-  // Windows does not allow changes to the open file.
-  const infoLog = await InfoLog.takeOver(directory).catch(() => null)
-  return { root, infoLog }
 }
 
 /** Opens a result of `Store.copyFiles` for reading, and deletes the tables that it does not use. */
@@ -98,31 +51,6 @@ export async function openCopy (directory: string): Promise<Store> {
   } catch (error) {
     await root.close()
     throw error
-  }
-}
-
-/**
- * Verifies the checksums of all rows in a directory, and deletes the rows. The binding has no call for this check, and
- * a scan is slow. A compaction of deleted rows reads all blocks, and writes nothing.
- *
- * @returns the value that this row of the family `meta` had
- */
-export async function verifyAndErase (directory: string, metaKey: Buffer, signal: AbortSignal): Promise<Buffer | null> {
-  const { root, infoLog } = await openNative(directory)
-  try {
-    const sessions = Object.values(openSessions(root))
-    const value = await root.columnFamily('meta').get(metaKey)
-    for (const session of sessions) await session.deleteRange(allKeys.start, allKeys.end)
-    for (const session of sessions) {
-      signal.throwIfAborted()
-      await runBackgroundJob(() => session.compact())
-    }
-    return value
-  } catch (error) {
-    throw new Error(errorReason(error), { cause: error })
-  } finally {
-    await root.close()
-    await infoLog?.close()
   }
 }
 
@@ -149,10 +77,6 @@ export async function openDamagedStore (directory: string): Promise<{ store: Sto
     }
   }
   throw new StorageOpenError('DATA_DIR_UNUSABLE', `nothing in the database ${resolve(directory)} is readable (${problem}). Restore a backup.`)
-}
-
-function openSessions (root: RocksDB): Record<Family, RocksDB> {
-  return Object.fromEntries(families.map((name) => [name, root.columnFamily(name)])) as Record<Family, RocksDB>
 }
 
 class RocksStore implements Store {
@@ -365,117 +289,4 @@ class RocksStore implements Store {
 function scanFamily (source: ScanSource, family: Family, range: Range, options?: ScanOptions): AsyncGenerator<Row[]> {
   if (family !== 'changes') return nativeScan(source, range, options)
   return scanChanges((stored, limits) => nativeScan(source, stored, limits), range, options)
-}
-
-/**
- * Sets the column family of the next operation in a batch. This allows atomic batches over several families.
- *
- * The public interface of rocksdb-native does not support this. Internally, a batch points to a session, and each added
- * operation gets the column family of this session.
- */
-function inFamily<B extends { _db: RocksDB }> (batch: B, session: RocksDB): B {
-  batch._db = session
-  return batch
-}
-
-/**
- * Converts row operations to the objects that the native module reads. The methods of a native batch create the same
- * objects, but with accessors, which the module reads several times more slowly.
- */
-class NativeOperations {
-  readonly #families: Record<Family, unknown>
-  readonly #types: { get: unknown, put: unknown, delete: unknown, deleteRange: unknown }
-
-  /** Reads the types from a test batch, which is never written. Also checks that `inFamily` works. */
-  constructor (sessions: Record<Family, RocksDB>) {
-    const handles = families.map((name) => [name, sessions[name]._columnFamily?._handle])
-    this.#families = Object.fromEntries(handles) as Record<Family, unknown>
-    const batch = sessions.meta.write()
-    const probe = Buffer.from('shape')
-    for (const family of families) inFamily(batch, sessions[family]).tryPut(probe, probe)
-    batch.tryDelete(probe)
-    batch.tryDeleteRange(probe, probe)
-    const operations = [...batch._operations]
-    inFamily(batch, sessions.meta).destroy()
-    const [put, deletion, rangeDeletion] = [operations[0], operations.at(-2), operations.at(-1)]
-    const reads = sessions.meta.read()
-    reads.get(probe).catch(() => {})
-    const [get] = reads._operations
-    reads.destroy()
-    this.#types = { get: get?.type, put: put?.type, delete: deletion?.type, deleteRange: rangeDeletion?.type }
-    const { get: getType, ...writeTypes } = this.#types
-    const types = Object.values(writeTypes)
-    const hasTypes = new Set(types).size === types.length && ![getType, ...types].includes(undefined)
-    const hasFamilies = families.every((family, at) => {
-      const handle = this.#families[family]
-      return handle !== undefined && operations[at]?.columnFamily === handle
-    })
-    const fields = [get?.key, put?.key, put?.value, deletion?.key, rangeDeletion?.start, rangeDeletion?.end]
-    if (!hasTypes || !hasFamilies || !fields.every((field) => field === probe) || typeof batch._resize !== 'function') {
-      throw new StorageOpenError('NATIVE_MODULE',
-        `the installed rocksdb-native is not compatible with this release. Install version ${pinnedVersion}: npm install rocksdb-native@${pinnedVersion}`)
-    }
-  }
-
-  read ({ family, key }: RowKey): NativeOperation {
-    return { type: this.#types.get, columnFamily: this.#families[family], key }
-  }
-
-  of (operation: RowOperation): NativeOperation {
-    const columnFamily = this.#families[operation.family]
-    if ('range' in operation) {
-      const { start, end } = operation.range
-      return { type: this.#types.deleteRange, columnFamily, start, end }
-    }
-    const { key, value } = operation
-    if (value === null) return { type: this.#types.delete, columnFamily, key }
-    return { type: this.#types.put, columnFamily, key, value }
-  }
-}
-
-function loadNative (): typeof RocksDB {
-  const require = createRequire(import.meta.url)
-  let version: unknown
-  let native: typeof RocksDB
-  try {
-    version = require('rocksdb-native/package').version
-    native = require('rocksdb-native')
-  } catch (error) {
-    throw new StorageOpenError('NATIVE_MODULE', explainNativeFailure('rocksdb-native', error), error)
-  }
-  if (version !== pinnedVersion) {
-    throw new StorageOpenError('NATIVE_MODULE',
-      `rocksdb-native ${String(version)} is installed, but this release requires ${pinnedVersion}. Run: npm install rocksdb-native@${pinnedVersion}`)
-  }
-  return native
-}
-
-/** @param holder id of the process that has locked the directory, or null if it is unknown */
-function lockedError (directory: string, holder: number | null, cause?: unknown): StorageOpenError {
-  return new StorageOpenError('DATA_DIR_LOCKED',
-    `another process${holder === null ? '' : ` (pid ${holder})`} is using the database in ${resolve(directory)}. ` +
-    'Stop it, or set CHANGEWELL_DATA_DIR to another directory.', cause)
-}
-
-function openError (directory: string, error: unknown): Error {
-  const reason = errorReason(error)
-  if (/while lock file|lock hold by/i.test(reason)) return lockedError(directory, null, error)
-  const [, path] = /: ([^:]+): permission denied/i.exec(reason) ?? []
-  if (path !== undefined) return Object.assign(new Error(reason, { cause: error }), { code: 'EACCES', path })
-  if (/column families not opened/i.test(reason)) {
-    return new StorageOpenError('DATA_DIR_UNUSABLE',
-      `a newer release has written the database in ${directory}. Run that release, or a later one.`, error)
-  }
-  if (/no space left/i.test(reason)) {
-    return new StorageOpenError('DATA_DIR_UNUSABLE',
-      `not enough disk space to open the database in ${directory} (${reason}). No data is lost. Free some space and restart the node.`, error)
-  }
-  return new StorageOpenError('DATA_DIR_UNUSABLE',
-    `cannot open the database in ${directory} (${reason}). Check the permissions and the disk. If the database is damaged, restore a backup, or save the readable data with \`changewell recover --salvage\`.`, error)
-}
-
-/** Some errors only say that a batch failed. The `cause` of such an error contains the message of RocksDB. */
-function errorReason (error: unknown): string {
-  if (!(error instanceof Error)) return String(error)
-  return error.cause instanceof Error ? `${error.message}: ${error.cause.message}` : error.message
 }

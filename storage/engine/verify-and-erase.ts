@@ -1,0 +1,28 @@
+import { errorReason, openNative, openSessions } from './native-database.ts'
+import { runBackgroundJob } from '../../model/thread-pool.ts'
+import { allKeys } from '../rows/keys.ts'
+
+/**
+ * Verifies the checksums of all rows in a directory, and deletes the rows. The binding has no call for this check, and
+ * a scan is slow. A compaction of deleted rows reads all blocks, and writes nothing.
+ *
+ * @returns the value that this row of the family `meta` had
+ */
+export async function verifyAndErase (directory: string, metaKey: Buffer, signal: AbortSignal): Promise<Buffer | null> {
+  const { root, infoLog } = await openNative(directory)
+  try {
+    const sessions = Object.values(openSessions(root))
+    const value = await root.columnFamily('meta').get(metaKey)
+    for (const session of sessions) await session.deleteRange(allKeys.start, allKeys.end)
+    for (const session of sessions) {
+      signal.throwIfAborted()
+      await runBackgroundJob(() => session.compact())
+    }
+    return value
+  } catch (error) {
+    throw new Error(errorReason(error), { cause: error })
+  } finally {
+    await root.close()
+    await infoLog?.close()
+  }
+}
