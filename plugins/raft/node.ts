@@ -23,6 +23,7 @@ import { PeerListener } from './peer-api/listener.ts'
 import type { Consensus, ConsensusStatus, Origin } from './proposals/consensus.ts'
 import { LeaderQueries } from './proposals/leader-queries.ts'
 import { ReceiptIssuer } from './proposals/receipts.ts'
+import { ReadPacer } from './read-pacer.ts'
 import { Router } from './proposals/router.ts'
 import { SlowWrites } from './proposals/slow-writes.ts'
 import type { WriteStage } from './proposals/write-pipeline.ts'
@@ -50,6 +51,7 @@ export class RaftNode implements Consensus {
   readonly slowWrites: SlowWrites
   readonly #options: RaftNodeOptions
   readonly #router: Router
+  readonly #reads = new ReadPacer()
   readonly #transport: Transport
   readonly #listener: PeerListener
   readonly #snapshots: Snapshots
@@ -325,10 +327,16 @@ export class RaftNode implements Consensus {
     return inactiveReason === null && replica?.isSoleLeader === true
   }
 
+  /** True if `readBarrier` would not wait. */
+  get canReadNow (): boolean {
+    return this.isCurrent && this.pending === 0
+  }
+
   async readBarrier (): Promise<void> {
     const { replica, inactiveReason } = this.#availability
     if (replica === null || inactiveReason !== null) throw new Problem('NO_LEADER', { reason: this.noLeaderReason })
     await replica.readBarrier()
+    if (this.pending > 0) await this.#reads.wait()
   }
 
   /** Opens the peer port. Resolves to the listen address as host:port. */
