@@ -93,6 +93,9 @@ test('both paths send the same responses', async (t) => {
     { path: `${keysPath}/%C3%A4%2Fb` },
     { path: `${keysPath}/%2541` },
     { path: '/tenants/1/collections/settings/keys/k' },
+    { path: `${keysPath}/k?consistency=local` },
+    { path: `${keysPath}/k?inherit=false&consistency=linearizable` },
+    { path: `${keysPath}/k?consistency=local&inherit=true` },
     put('{"data":{"a":[1, 2]}}'),
     put(' { "data" : "\\u00e9 \u2028" } '),
     put('{"data":null}', { path: `${keysPath}/%C3%A4%2Fb` }),
@@ -102,7 +105,8 @@ test('both paths send the same responses', async (t) => {
     { path: `${keysPath}/missing` },
     { path: `${keysPath}/gone` },
     { path: `${keysPath}/%00` },
-    { path: `${keysPath}/k?consistency=local` },
+    { path: `${keysPath}/k?consistency=local&revision=3` },
+    { path: `${keysPath}/k?consistency=other` },
     { path: `${keysPath}/k?unknown=1` },
     { path: '/tenants/none/collections/settings/keys/k' },
     { path: '/tenants/acme/collections/none/keys/k' },
@@ -116,6 +120,7 @@ test('both paths send the same responses', async (t) => {
     put('{}'),
     put('{"data":1}', { headers: { 'content-type': 'text/plain' } }),
     put('{"data":1}', { headers: { ...json, 'if-match': '"1"' } }),
+    put('{"data":1}', { headers: { ...json, 'if-none-match': '"1"' } }),
     put('{"data":1}', { path: `${keysPath}/k?ack=unknown` }),
     put('{"data":1}', { path: `${keysPath}/${'x'.repeat(1025)}` }),
     put(`{"data":"${'x'.repeat(100_000)}"}`),
@@ -124,6 +129,31 @@ test('both paths send the same responses', async (t) => {
   for (const [at, request] of normal.entries()) t.equal(await compare(t, node, request, `normal ${at}`), false)
   // Fastify rejects this path before it runs any hook.
   await compare(t, node, { path: `${keysPath}/%ff` }, 'invalid path')
+})
+
+test('creates a key on the fast path only if it does not exist', async (t) => {
+  const node = await start(t)
+  const put = (key: string, headers = {}): Promise<Answer> => (
+    send(node, { method: 'PUT', path: `${keysPath}/${key}`, body: '{"data":2}', headers: { ...json, ...headers } }))
+  const create = (key: string): Promise<Answer> => put(key, { 'if-none-match': '*' })
+  await put('plain')
+  const normal = await create('first')
+  const before = routed
+  t.strictSame([await create('second'), await create('gone')], [normal, normal])
+  t.strictSame([normal.status, (await put('second')).status, routed], [201, 200, before])
+  t.equal((await create('k')).status, 412)
+  t.equal((await node.get(`${keysPath}/k`)).body.data, 1)
+})
+
+test('only a local read on the fast path needs no leader', async (t) => {
+  const node = await start(t)
+  const local = { path: `${keysPath}/k?consistency=local` }
+  for (const request of [{}, local]) await send(node, request)
+  Object.defineProperty(node.app.raft, 'isCurrent', { value: false })
+  t.capture(node.app.raft, 'readBarrier', () => Promise.reject(new Problem('NO_LEADER', { reason: 'test' })))
+  const before = routed
+  t.strictSame([(await send(node, local)).status, routed], [200, before])
+  t.equal((await send(node, {})).status, 503)
 })
 
 test('uses the request id that a proxy adds', async (t) => {
@@ -153,6 +183,7 @@ test('a write that the database rejects gets the same response on both paths', a
   for (const path of [`${keysPath}/new`, '/tenants/acme/collections/none/keys/k', '/tenants/none/collections/settings/keys/k']) {
     await compare(t, node, { method: 'PUT', path, body: '{"data":1}', headers: json }, path)
   }
+  await compare(t, node, { method: 'PUT', body: '{"data":1}', headers: { ...json, 'if-none-match': '*' } }, 'existing key')
 })
 
 test('the fast path checks tokens and permissions', async (t) => {
@@ -289,7 +320,7 @@ const knownHooks: Array<[hook: string, reason: string]> = [
   ['metrics onResponse', 'a template has a route'],
   ['tls onRequest', 'concerns HTTP/2'],
   ['tls onRequest', 'a connection keeps its certificate'],
-  ['validation onRequest', 'a template has no query'],
+  ['validation onRequest', 'the query of a template has passed, and cannot change'],
   ['json preValidation', 'the fast path parses no large bodies, and has no pipelining'],
   ['storage onSend', 'the handlers set the revision, and send no errors'],
   ['auth onRequest', 'the template has identified the caller, and each check uses the current credentials'],

@@ -1,4 +1,5 @@
 import type { FastifyInstance, FastifyRequest } from 'fastify'
+import type { Static } from 'typebox'
 import { RawJson, writtenText } from '../../../model/json/raw-json.ts'
 import type { Compare, WriteProposal } from '../../../model/types.ts'
 import { peekEffectiveValue } from '../../../storage/read/inheritance.ts'
@@ -6,7 +7,9 @@ import type { FastHandler, FastRequest, FastResponse } from '../../http/fast-pat
 import type { CheckedRequest } from '../../http/fast-path/index.ts'
 import { parseIfSmall } from '../../http/json/large-body.ts'
 import { envelopeLimits } from '../../http/json/limits.ts'
+import { compareOf } from './conditions.ts'
 import { findSources } from './find.ts'
+import type { readQuery } from './key-route.ts'
 import { etagOf, etagOfKey, keyHead, type ShownValue } from './render.ts'
 
 type KeyRequest = CheckedRequest & Omit<FastRequest, 'path'> & Pick<FastifyRequest, 'headers'> & { params: Omit<Compare, 'revision'> }
@@ -20,8 +23,9 @@ const keyPath = /^\/tenants\/([^/]+)\/collections\/([^/]+)\/keys\/([^/]+)$/
 const inheritHeaders = { 'changewell-inherit': 'true' }
 
 /** Reads cached values on the fast path. */
-export function fastReads (app: FastifyInstance, template: FastifyRequest, inherits = false): FastHandler {
+export function fastReads (app: FastifyInstance, template: FastifyRequest): FastHandler {
   const { database, raft } = app
+  const { inherit: inherits = false, consistency } = template.query as Static<typeof readQuery>
   const headers = inherits ? inheritHeaders : undefined
 
   function read (request: KeyRequest, hasWaited = true): FastResponse | null {
@@ -34,19 +38,16 @@ export function fastReads (app: FastifyInstance, template: FastifyRequest, inher
     return { status: 200, text, etag: etagOfKey(found), cacheControl: 'no-cache', revision, headers }
   }
 
-  return handlerOf(app, template, (request) => (
-    raft.isCurrent ? read(request, false) : raft.readBarrier().then(() => unlessRejected(read, request))))
+  return handlerOf(app, template, (request) => consistency === 'local' || raft.canReadNow
+    ? read(request, false)
+    : raft.readBarrier().then(() => unlessRejected(read, request)))
 }
 
-/** Like `fastReads`, for requests with `inherit=true`. */
-export function fastEffectiveReads (app: FastifyInstance, template: FastifyRequest): FastHandler {
-  return fastReads(app, template, true)
-}
-
-/** Writes values without options on the fast path. */
+/** Writes values on the fast path. The only option is `If-None-Match`. */
 export function fastWrites (app: FastifyInstance, template: FastifyRequest): FastHandler {
   const { config, database, raft } = app
   const limits = envelopeLimits(config)
+  const conditions = { 'if-none-match': template.headers['if-none-match'] }
 
   async function write (request: KeyRequest, proposal: WriteProposal): Promise<FastResponse> {
     const outcome = await raft.propose(proposal, { requestId: request.id, traceparent: undefined })
@@ -61,7 +62,10 @@ export function fastWrites (app: FastifyInstance, template: FastifyRequest): Fas
     const content = parseIfSmall(request.body, limits) as { data?: unknown } | null
     if (!(content?.data instanceof RawJson) || Object.keys(content).length > 1) return null
     const { tenant, collection, key } = request.params
-    return write(request, app.prepareWrite(request, { then: [{ type: 'put', tenant, collection, key, data: content.data.bytes }] }))
+    return write(request, app.prepareWrite(request, {
+      compare: compareOf(conditions, request.params),
+      then: [{ type: 'put', tenant, collection, key, data: content.data.bytes }],
+    }))
   })
 }
 

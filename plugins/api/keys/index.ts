@@ -17,7 +17,7 @@ import { counter, gauge } from '../../metrics/collectors.ts'
 import {
   compareOf, isKnown, listConditions, listEtag, listNotModified, notModified, readConditions, writeConditions,
 } from './conditions.ts'
-import { fastEffectiveReads, fastReads, fastWrites } from './fast-handlers.ts'
+import { fastReads, fastWrites } from './fast-handlers.ts'
 import { keyRoute, namesInPath, readQuery, writtenKeyOf } from './key-route.ts'
 import { ListCache } from './list-cache.ts'
 import { etagOfPage, renderPage } from './list-page.ts'
@@ -101,11 +101,7 @@ async function keys (instance: FastifyInstance): Promise<void> {
       },
     },
   }, async (request, reply) => {
-    // The fast path accepts no request with a condition.
-    if (request.method === 'GET') {
-      if (request.query.inherit === true) app.allowFastPath(request, fastEffectiveReads, '?inherit=true')
-      else app.allowFastPath(request, fastReads)
-    }
+    if (request.method === 'GET') app.allowFastPath(request, fastReads, { parameters: ['inherit', 'consistency'] })
     const found = await readKey(app, request, reply)
     const tag = etagOfKey(found)
     // A cache may store the value, but must send a request with `If-None-Match` before it uses the value.
@@ -128,7 +124,7 @@ async function keys (instance: FastifyInstance): Promise<void> {
       response: { 200: withHeaders(writtenKey, etag), 201: withHeaders(writtenKey, etag), 202: accepted, ...problems },
     },
   }, async (request, reply) => {
-    app.allowFastPath(request, fastWrites)
+    app.allowFastPath(request, fastWrites, { headers: ['if-none-match'] })
     const { data: value, tags: changeTags, message, ttlSeconds, lease } = request.body
     const { tenant, collection, key } = request.params
     const put: Operation = { type: 'put', tenant, collection, key, data: (value as RawJson).bytes }

@@ -14,6 +14,12 @@ type Check = (request: CheckedRequest) => void
 
 type HandlerFactory = (app: FastifyInstance, request: FastifyRequest) => FastHandler
 
+/** Names of the query parameters and additional headers that a handler reads from the first request. */
+interface Understood {
+  parameters?: string[]
+  headers?: string[]
+}
+
 declare module 'fastify' {
   interface FastifyInstance {
     /**
@@ -25,10 +31,8 @@ declare module 'fastify' {
     /**
      * Passes later requests of the same connection to a handler if they have the same method, query and headers as
      * this request. Call this function only after the request has passed all checks.
-     *
-     * @param query the only query that the handler understands, with its question mark. The default is no query.
      */
-    allowFastPath: (request: FastifyRequest, create: HandlerFactory, query?: string) => void
+    allowFastPath: (request: FastifyRequest, create: HandlerFactory, understood?: Understood) => void
   }
 }
 
@@ -82,9 +86,12 @@ async function fastPath (app: FastifyInstance, { nextRequestId }: Pick<Connectio
     })
   })
   app.decorate('runChecks', (request) => { for (const check of checks) check(request) })
-  app.decorate('allowFastPath', (request, create, query = '') => {
+  app.decorate('allowFastPath', (request, create, { parameters = [], headers: more = [] } = {}) => {
     const { headers, socket, url = '' } = request.raw
-    const isPlain = url.replace(/^[^?]*/, '') === query && Object.keys(headers).every((name) => plainHeaders.has(name))
+    // `request.query` also contains the defaults.
+    const query = url.includes('?') ? url.slice(url.indexOf('?') + 1).split('&') : []
+    const isPlain = query.every((pair) => parameters.includes(pair.split('=', 1)[0]!)) &&
+      Object.keys(headers).every((name) => plainHeaders.has(name) || more.includes(name))
     if (isPlain) connections.get(socket)?.allow(create(app, request))
   })
   app.addHook('onRequest', (request, reply, next) => {
