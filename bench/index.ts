@@ -25,6 +25,7 @@ const suites: Record<string, () => Promise<(options: SuiteOptions) => Promise<vo
   stalls: async () => (await import('./suites/stalls.ts')).stalls,
   proportion: async () => (await import('./suites/proportion.ts')).proportion,
   'new-replica': async () => (await import('./suites/new-replica.ts')).newReplica,
+  disk: async () => (await import('./suites/disk.ts')).disk,
   scale: async () => (await import('./suites/scale.ts')).scale,
   'long-history': async () => (await import('./suites/scale.ts')).longHistory,
 }
@@ -35,7 +36,7 @@ Suites: ${Object.keys(suites).join(', ')} (default: single-node)
 
   --quick      run fewer and shorter rounds, and do not update bench/results
   --dist DIR   measure this build instead of building the project
-  --records N  number of records for the suites expiry, identity, lifecycle, history, clients, proportion, new-replica, scale and long-history (default: 100000)
+  --records N  number of records for the suites expiry, identity, lifecycle, history, clients, proportion, new-replica, disk, scale and long-history (default: 100000)
   --help       print this help
 `
 

@@ -46,6 +46,7 @@ export async function restoreBackup (
     if (item.kind === 'header') {
       last = item.header
       assertSupported(last)
+      await writeFormat(store, last)
       for (const each of records) each.startPart()
       writer = last.since === null ? new RowWriter(store, last, hasPast) : replayer ??= await ChangeReplayer.open(store)
     } else if (item.kind === 'lines') {
@@ -57,10 +58,7 @@ export async function restoreBackup (
   const { settings, lostRanges, tenant, revision, clusterVersion } = last!
   const batch = store.batch()
   for (const each of records) each.write(batch)
-  if (clusterVersion !== undefined) {
-    batch.put('meta', metaKeys.format, Buffer.from(String(formatOf(clusterVersion))))
-    batch.put('meta', metaKeys.clusterVersion, Buffer.from(String(clusterVersion)))
-  }
+  if (clusterVersion !== undefined) batch.put('meta', metaKeys.clusterVersion, Buffer.from(String(clusterVersion)))
   if (settings !== null) batch.put('meta', metaKeys.settings, Buffer.from(JSON.stringify(settings)))
   // If the backup contains only one tenant, a reader of all tenants must start again. All earlier revisions therefore
   // count as lost.
@@ -71,6 +69,14 @@ export async function restoreBackup (
   const started = startNewCluster(batch, position, ranges, now)
   await batch.write()
   return { ...started, tenant, wasSecured: last!.secured === true, taken: await takeOver(store, options, now) }
+}
+
+/** The format must precede the changes, because it determines whether the store compresses them. */
+async function writeFormat (store: Store, { clusterVersion }: BackupHeader): Promise<void> {
+  if (clusterVersion === undefined) return
+  const batch = store.batch()
+  batch.put('meta', metaKeys.format, Buffer.from(String(formatOf(clusterVersion))))
+  await batch.write()
 }
 
 /** This release would ignore the lines of a later cluster version, and they can contain restrictions. */

@@ -1,94 +1,164 @@
 /*
- * Stores 16 consecutive changes in one RocksDB row, called a block, because RocksDB has a high cost per row
- * (docs/decisions/0071). Blocks are not visible outside the store: reads return a row for each change.
+ * Stores 16 consecutive changes in one RocksDB row, called a block, because RocksDB has a high cost per row and does
+ * not compress (docs/decisions/0071 and 0124). Blocks are not visible outside the store: reads return a row for each
+ * change.
  *
- * A block starts at a revision that is a multiple of 16, and has the key of its last change. Its value contains the
- * record of each change (see `recordHeaderBytes`).
+ * A block starts at a revision that is a multiple of 16, and has the key of its last change. In `tenant_changes`, all
+ * its changes belong to one tenant.
  */
-import { readU64 } from '../../model/binary.ts'
-import { recordFlag, recordHeaderBytes, recordsOf, StoredChange } from '../rows/change.ts'
-import { changeKey, isInRange } from '../rows/keys.ts'
-import type { Range, Row, RowOperation, ScanOptions } from '../rows/store.ts'
+import { blockChanges, compressedBlock, decodeBlock, fitsInBlock, isBlock, plainBlock } from './block-format.ts'
+import { StoredChange } from '../rows/change.ts'
+import { TenantChangeRow } from '../rows/change-rows.ts'
+import { isInRange } from '../rows/keys.ts'
+import type { Family, Range, Row, RowKey, RowOperation, ScanOptions } from '../rows/store.ts'
 
-const blockChanges = 16
+/** The families with blocks, and the size of their keys. Each key ends with a revision. */
+const keyBytes: Partial<Record<Family, number>> = { changes: 8, tenant_changes: 16 }
 
-/** A read of one change reads the whole block, so large changes keep their own rows. */
-const blockBytesMax = 16 * 1024
+/** Returns the stored rows with these keys. */
+type Read = (rows: RowKey[]) => Promise<Array<Buffer | null>>
 
-const keyBytes = 8
+/** The put of a change that can become part of a block. */
+type NewRow = StoredChange | TenantChangeRow
 
-/** Returns the key of the block that can contain a change. */
-export function blockKeyOf (key: Buffer): Buffer {
-  const last = Buffer.from(key.subarray(0, keyBytes))
-  if (last.length === keyBytes) last[keyBytes - 1]! |= blockChanges - 1
+/** A block, and one bit for each of its changes that a write deletes individually. */
+interface TouchedBlock extends RowKey {
+  deleted: number
+}
+
+export function hasBlocks (family: Family): boolean {
+  return keyBytes[family] !== undefined
+}
+
+/** Returns the key of the block that can contain a change. A shorter key stays as it is. */
+function blockKeyOf (family: Family, key: Buffer): Buffer {
+  const last = Buffer.from(key.subarray(0, keyBytes[family]))
+  if (last.length === keyBytes[family]) last[last.length - 1]! |= blockChanges - 1
   return last
 }
 
-/**
- * Returns the row of a change.
- *
- * @param own the stored row with this key
- * @param block the stored row with the key `blockKeyOf(key)`
- */
-export function findChange (key: Buffer, own: Buffer | null, block: Buffer | null): Buffer | null {
-  if (block === null || !isBlock(block)) return own
-  // Copies the row, so that it does not keep the block in memory.
-  return Buffer.from(valuesOf(block)[key[keyBytes - 1]! % blockChanges]!)
+/** Returns the position of a change in its block. */
+function placeOf (key: Buffer): number {
+  return key[key.length - 1]! % blockChanges
 }
 
-/**
- * Replaces new changes with blocks where possible.
- *
- * @param operations operations of the family `changes`. Only results of `encodeChange` are packed.
- */
-export function packChanges (operations: RowOperation[]): RowOperation[] {
-  if (!operations.every((operation) => operation instanceof StoredChange)) return operations
-  const packed: RowOperation[] = []
-  for (let at = 0; at < operations.length;) {
-    const first = operations[at]!.revision
-    const last = first % blockChanges === 0 ? operations.at(at + blockChanges - 1) : undefined
-    const isComplete = last?.revision === first + blockChanges - 1
-    const value = isComplete ? encodeBlock(operations.slice(at, at + blockChanges)) : null
-    packed.push(value === null ? operations[at]! : { family: 'changes', key: last!.key, value })
-    at += value === null ? 1 : blockChanges
+/** The keys of the two families differ in size, so the name needs no family. */
+function nameOf (blockKey: Buffer): string {
+  return blockKey.toString('latin1')
+}
+
+/** Reads rows of any families. Reads and decodes each block only once. */
+export async function readRows (rows: RowKey[], read: Read): Promise<Array<Buffer | null>> {
+  const blocks = new Map<string, RowKey>()
+  const names = rows.map(({ family, key }) => {
+    if (key.length !== keyBytes[family]) return null
+    const block = { family, key: blockKeyOf(family, key) }
+    blocks.set(nameOf(block.key), block)
+    return nameOf(block.key)
+  })
+  const values = await read([...rows, ...blocks.values()])
+  const decoded = new Map<string | null, Buffer[]>()
+  for (const [at, name] of [...blocks.keys()].entries()) {
+    const value = values[rows.length + at]!
+    if (value !== null && isBlock(value)) decoded.set(name, decodeBlock(value))
   }
-  return packed
+  return rows.map(({ key }, at) => {
+    const row = decoded.get(names[at]!)?.[placeOf(key)]
+    // Copies the row, so that it does not keep the block in memory.
+    return row === undefined ? values[at]! : Buffer.from(row)
+  })
 }
 
 /**
- * Returns operations that split all blocks from which the given operations delete only some changes.
+ * Returns the operations for RocksDB. New changes become blocks where possible, and a block that loses only some of its
+ * changes becomes single rows.
  *
- * @param read returns the stored rows with these keys
+ * @param operations all operations of one write in the families with blocks. Earlier writes must be complete.
+ * @param isCompressed false if the previous release must be able to read the blocks
  */
-export async function splitBlocks (
-  operations: RowOperation[], read: (keys: Buffer[]) => Promise<Array<Buffer | null>>
+export async function packRows (
+  operations: RowOperation[], read: Read, isCompressed: boolean
 ): Promise<RowOperation[]> {
-  const touched = new Map<string, Buffer>()
+  const touched = touchedBlocks(operations)
+  // The blocks are written last, so no other operation may affect their changes.
+  const runs = operations.some((operation) => 'range' in operation)
+    ? []
+    : completeRuns(operations).filter((run) => touched.size === 0 || !touched.has(nameOf(run.at(-1)!.key)))
+  const stored = touched.size === 0 ? [] : await read([...touched.values()])
+  const split = [...touched.values()].flatMap((block, at) => remainingRows(block, stored[at]!))
+
+  const packed = new Set<RowOperation>()
+  // A bulk write adds the same block to both families.
+  const values = new Map<number, Buffer>()
+  const blocks: RowOperation[] = []
+  for (const run of runs) {
+    const { family, key, revision } = run.at(-1)!
+    const changes = run.map((row) => row instanceof StoredChange ? row : row.change)
+    if (!fitsInBlock(changes) || (family === 'tenant_changes' && !isCompressed)) continue
+    const value = values.get(revision) ?? (isCompressed ? compressedBlock : plainBlock)(changes)
+    values.set(revision, value)
+    blocks.push({ family, key, value })
+    for (const row of run) packed.add(row)
+  }
+  return split.concat(operations.filter((operation) => !packed.has(operation)), blocks)
+}
+
+/** Returns the blocks from which the operations can delete some changes, by name. */
+function touchedBlocks (operations: RowOperation[]): Map<string, TouchedBlock> {
+  const touched = new Map<string, TouchedBlock>()
   for (const operation of operations) {
-    if (operation instanceof StoredChange || ('value' in operation && operation.value !== null)) continue
-    for (const key of 'range' in operation ? [operation.range.start, operation.range.end] : [operation.key]) {
-      const block = blockKeyOf(key)
-      if (block.length === keyBytes) touched.set(block.toString('latin1'), block)
+    if (isNewRow(operation) || ('value' in operation && operation.value !== null)) continue
+    const { family } = operation
+    for (const end of 'range' in operation ? [operation.range.start, operation.range.end] : [operation.key]) {
+      const key = blockKeyOf(family, end)
+      if (key.length !== keyBytes[family]) continue
+      const block = touched.get(nameOf(key)) ?? { family, key, deleted: 0 }
+      if ('key' in operation) block.deleted |= 1 << placeOf(end)
+      touched.set(nameOf(key), block)
     }
   }
-  if (touched.size === 0) return []
-  const keys = [...touched.values()]
-  return (await read(keys))
-    .flatMap((value, at) => value !== null && isBlock(value) ? rowsOf({ key: keys[at]!, value }) : [])
-    .map(({ key, value }) => ({ family: 'changes', key, value }))
+  return touched
+}
+
+function remainingRows ({ family, key, deleted }: TouchedBlock, value: Buffer | null): RowOperation[] {
+  if (value === null || !isBlock(value) || deleted === 2 ** blockChanges - 1) return []
+  return rowsOf({ key, value }).filter((_, place) => (deleted & 1 << place) === 0).map((row) => ({ family, ...row }))
+}
+
+function isNewRow (operation: RowOperation): operation is NewRow {
+  return operation instanceof StoredChange || operation instanceof TenantChangeRow
+}
+
+/** Returns the groups of new rows that have all changes of a block. */
+function completeRuns (operations: RowOperation[]): NewRow[][] {
+  const runs: NewRow[][] = []
+  let run: NewRow[] = []
+  for (const row of operations) {
+    if (!isNewRow(row)) continue
+    const last = run.at(-1)
+    if (row.revision % blockChanges === 0) run = [row]
+    else if (last?.revision === row.revision - 1 && tenantOf(last) === tenantOf(row)) run.push(row)
+    else run = []
+    if (run.length === blockChanges) runs.push(run)
+  }
+  return runs
+}
+
+function tenantOf (row: NewRow): number | null {
+  return row instanceof TenantChangeRow ? row.tenant : null
 }
 
 /**
- * Scans the family `changes`.
+ * Scans a family with blocks.
  *
  * @param scan returns the stored rows
  */
-export async function * scanChanges (
-  scan: (range: Range, options: ScanOptions) => AsyncIterable<Row[]>, range: Range,
+export async function * scanRows (
+  scan: (range: Range, options: ScanOptions) => AsyncIterable<Row[]>, family: Family, range: Range,
   { reverse = false, limit }: ScanOptions = {}
 ): AsyncGenerator<Row[]> {
   // The key of the last block can be after the end of the range.
-  const afterBlock = Buffer.concat([blockKeyOf(range.end), Buffer.of(0)])
+  const afterBlock = Buffer.concat([blockKeyOf(family, range.end), Buffer.of(0)])
   const stored = { start: range.start, end: afterBlock.compare(range.end) > 0 ? afterBlock : range.end }
   const options = limit === undefined ? { reverse } : { reverse, limit: reverse ? limit + blockChanges : limit }
   let left = limit ?? Infinity
@@ -109,29 +179,10 @@ export async function * scanChanges (
   }
 }
 
-/** The row of a single change starts with the length of its scope, in which the highest bit is never set. */
-function isBlock (value: Buffer): boolean {
-  return value.length >= recordHeaderBytes && value.readUInt32BE(0) >= recordFlag
-}
-
-/** Returns null if the block would be too large. */
-function encodeBlock (changes: StoredChange[]): Buffer | null {
-  const parts = recordsOf(changes)
-  if (parts.reduce((bytes, { length }) => bytes + length, 0) > blockBytesMax) return null
-  return parts.length === 1 ? parts[0]! : Buffer.concat(parts)
-}
-
-function valuesOf (block: Buffer): Buffer[] {
-  const values: Buffer[] = []
-  for (let at = 0; at < block.length;) {
-    const start = at + recordHeaderBytes
-    at = start + block.readUInt32BE(at) - recordFlag
-    values.push(block.subarray(start, at))
-  }
-  return values
-}
-
 function rowsOf (block: Row): Row[] {
-  const first = readU64(block.key, 0) - (blockChanges - 1)
-  return valuesOf(block.value).map((value, at) => ({ key: changeKey(first + at), value }))
+  return decodeBlock(block.value).map((value, place) => {
+    const key = Buffer.from(block.key)
+    key[key.length - 1]! += place - (blockChanges - 1)
+    return { key, value }
+  })
 }

@@ -42,7 +42,7 @@ export async function openNative (directory: string): Promise<OpenDatabase> {
     columnFamilies: families.map((name) => new Native.ColumnFamily(name, {
       writeBufferSize: 32 * 1024 * 1024,
       // Bloom filters speed up only reads of missing rows, and make each write more expensive.
-      ...(name === 'entries' || name === 'requests' ? {} : { filterPolicy: null }),
+      ...(['entries', 'requests', 'tenant_changes'].includes(name) ? {} : { filterPolicy: null }),
     })),
     maxBackgroundJobs: 2,
   })

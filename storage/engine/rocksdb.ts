@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs'
 import { resolve } from 'node:path'
 import type RocksDB from 'rocksdb-native'
 import type { ReadBatch } from 'rocksdb-native'
-import { blockKeyOf, findChange, packChanges, scanChanges, splitBlocks } from './change-blocks.ts'
+import { hasBlocks, packRows, readRows, scanRows } from './change-blocks.ts'
 import { beginReplacement, copyOpenDatabase, isTable, removeFiles } from './database-files.ts'
 import type { InfoLog } from './info-log.ts'
 import {
@@ -14,6 +14,8 @@ import { SpaceReclaimer } from './space-reclaimer.ts'
 import { WriteBatcher } from './write-batcher.ts'
 import { Problem } from '../../model/problem.ts'
 import { runBackgroundJob } from '../../model/thread-pool.ts'
+import { metaKeys } from '../rows/keys.ts'
+import { hasCompressedBlocks } from '../rows/meta.ts'
 import {
   families, ReadError, RowOperations, type Batch, type CompleteWrite, type Family, type GetOptions, type Range,
   type Row, type RowKey, type RowOperation, type ScanOptions, type Store, type View,
@@ -90,6 +92,8 @@ class RocksStore implements Store {
   /** Unfinished writes. Reads wait for these writes. After a write fails, all reads fail. */
   readonly #writes = new WriteBatcher((operations) => this.#write(operations))
   #hasFailed = false
+  /** Whether the format of the database allows compressed blocks. Null until the next write has read the format. */
+  #isCompressed: boolean | null = null
   #space!: SpaceReclaimer
   #infoLog!: InfoLog | null
   /** The last flush or replacement. They run one after another. */
@@ -103,6 +107,7 @@ class RocksStore implements Store {
   #use ({ root, infoLog }: OpenDatabase): void {
     const sessions = openSessions(root)
     this.#scans = new OpenScans()
+    this.#isCompressed = null
     this.#root = root
     this.#infoLog = infoLog
     this.#sessions = sessions
@@ -118,11 +123,7 @@ class RocksStore implements Store {
     if (rows.length === 0) return []
     const writes = isUnchanged && !this.#hasFailed ? null : this.#writes.pendingForRead()
     if (writes !== null) await this.#waitForWrites(writes)
-    const blocks = rows.filter(({ family }) => family === 'changes').map(({ family, key }) => ({ family, key: blockKeyOf(key) }))
-    if (blocks.length === 0) return this.#read(rows)
-    const values = await this.#read([...rows, ...blocks])
-    let block = rows.length
-    return rows.map(({ family, key }, at) => family === 'changes' ? findChange(key, values[at]!, values[block++]!) : values[at]!)
+    return rows.some(({ family }) => hasBlocks(family)) ? readRows(rows, (all) => this.#read(all)) : this.#read(rows)
   }
 
   /** Reads at least one stored row. All rows are from the same moment. */
@@ -184,10 +185,9 @@ class RocksStore implements Store {
     }
     return {
       async get (family, key) {
-        const read = (key: Buffer): Promise<Buffer | null> => (
+        const read = ({ key }: RowKey): Promise<Buffer | null> => (
           sessionOf(family).get(key).catch((error: Error) => { throw new ReadError(error) }))
-        if (family !== 'changes') return read(key)
-        return findChange(key, ...await Promise.all([read(key), read(blockKeyOf(key))]))
+        return (await readRows([{ family, key }], (rows) => Promise.all(rows.map(read))))[0]!
       },
       async * scan (family, range, options) {
         for await (const rows of scanFamily({ session: sessionOf(family), scans }, family, range, options)) yield * rows
@@ -214,10 +214,12 @@ class RocksStore implements Store {
     // RocksDB is faster if consecutive operations have the same family.
     const lists = families.map((): RowOperation[] => [])
     for (const operation of operations) lists[families.indexOf(operation.family)]!.push(operation)
-    const [changes = []] = lists.splice(families.indexOf('changes'), 1)
+    const [changes = [], others = []] = [true, false].map((isWanted) => (
+      ([] as RowOperation[]).concat(...lists.filter((_, at) => hasBlocks(families[at]!) === isWanted))))
     try {
-      const split = await splitBlocks(changes, (keys) => this.#read(keys.map((key) => ({ family: 'changes', key }))))
-      await this.#writeRows(split.concat(packChanges(changes), ...lists))
+      this.#isCompressed ??= hasCompressedBlocks((await this.#read([{ family: 'meta', key: metaKeys.format }]))[0]!)
+      await this.#writeRows((await packRows(changes, (rows) => this.#read(rows), this.#isCompressed)).concat(others))
+      if (lists[families.indexOf('meta')]!.some(canChangeFormat)) this.#isCompressed = null
     } catch (error) {
       this.#hasFailed = true
       throw new Error(errorReason(error), { cause: error })
@@ -286,7 +288,11 @@ class RocksStore implements Store {
   }
 }
 
+function canChangeFormat (operation: RowOperation): boolean {
+  return 'range' in operation || operation.key.equals(metaKeys.format)
+}
+
 function scanFamily (source: ScanSource, family: Family, range: Range, options?: ScanOptions): AsyncGenerator<Row[]> {
-  if (family !== 'changes') return nativeScan(source, range, options)
-  return scanChanges((stored, limits) => nativeScan(source, stored, limits), range, options)
+  if (!hasBlocks(family)) return nativeScan(source, range, options)
+  return scanRows((stored, limits) => nativeScan(source, stored, limits), family, range, options)
 }

@@ -9,6 +9,28 @@ type ChangeFamily = 'changes' | 'tags' | 'history' | 'tenant_changes' | 'entries
 
 const emptyValue = Buffer.alloc(0)
 
+/** Adds a result of `encodeChange` to the feed of its tenant. The store can combine such rows into blocks. */
+export class TenantChangeRow {
+  readonly family = 'tenant_changes'
+  readonly tenant: number
+  readonly revision: number
+  readonly change: StoredChange
+
+  constructor (tenant: number, change: StoredChange) {
+    this.tenant = tenant
+    this.revision = change.revision
+    this.change = change
+  }
+
+  get key (): Buffer {
+    return tenantChangeKey(this.tenant, this.revision)
+  }
+
+  get value (): Buffer {
+    return this.change.row
+  }
+}
+
 /**
  * Adds the rows of a change in the given families. Writes, crash recovery, restore and salvage all use this function,
  * so they store the same bytes. The caller deletes the rows that the change replaces.
@@ -30,7 +52,9 @@ export function putChange (to: RowOperation[], change: StoredChange, families: r
       const version = versionKeyOf(scope, revision)
       if (version !== null) to.push({ family, key: version, value: emptyValue })
     } else if (family === 'tenant_changes') {
-      if (tenant !== undefined) to.push({ family, key: tenantChangeKey(tenant, revision), value: change.row })
+      if (tenant === undefined) continue
+      const row = new TenantChangeRow(tenant, change)
+      to.push(change.isRecord ? row : { family, key: row.key, value: row.value })
     } else if (family === 'catalog') {
       if (scope.expiry === undefined) continue
       const ids = { tenant: tenant!, collection, key: key! }

@@ -137,8 +137,8 @@ export function decodeLostRanges (row: Buffer | null): LostRange[] {
 
 /**
  * Version of the row layout. Version 1 had no indexes of the history; they are built after the upgrade. Versions 1
- * and 2 had no pending values, and used other keys for the chunks of outcomes. Version 4 adds the row with the cluster
- * version. Releases that do not know this row therefore refuse the data.
+ * and 2 had no pending values, and used other keys for the chunks of outcomes. Version 4 adds compressed blocks, and
+ * the row with the cluster version. Releases that do not know this row therefore refuse the data.
  */
 export const formatVersion = 4
 const upgradableVersions = ['1', '2']
@@ -148,6 +148,11 @@ const firstClusterVersionFormat = 3
 
 export function formatOf (clusterVersion: number): number {
   return clusterVersion === firstClusterVersion ? firstClusterVersionFormat : formatVersion
+}
+
+/** @param format the row `metaKeys.format` */
+export function hasCompressedBlocks (format: Buffer | null): boolean {
+  return Number(format?.toString()) > firstClusterVersionFormat
 }
 
 export async function readClusterVersion (view: Pick<View, 'get'>): Promise<number> {

@@ -1,95 +1,157 @@
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
+import { brotliDecompressSync } from 'node:zlib'
 import { buildSync } from 'esbuild'
 import fc from 'fast-check'
+import RocksDB from 'rocksdb-native'
 import { test, type Test } from 'tap'
-import { packChanges } from '../../storage/engine/change-blocks.ts'
+import { packRows } from '../../storage/engine/change-blocks.ts'
 import { openRocksStore } from '../../storage/engine/rocksdb.ts'
-import type { Range, Row, RowOperation, ScanOptions, View } from '../../storage/rows/store.ts'
+import {
+  families as allFamilies, type Family, type Range, type Row, type RowOperation, type ScanOptions, type View,
+} from '../../storage/rows/store.ts'
 import { encodeChange } from '../../storage/rows/change.ts'
-import { allKeys, changeKey, changeRange, revisionOfKey } from '../../storage/rows/keys.ts'
+import { putChange } from '../../storage/rows/change-rows.ts'
+import {
+  allKeys, changeKey, changeRange, metaKeys, revisionOfKey, tenantChangeKey, tenantChangeRange, tenantRange,
+} from '../../storage/rows/keys.ts'
 import { plant } from '../simulation/mutants/mutant.ts'
 import { bundleOptions } from '../support/build.ts'
 import { MemoryStore } from '../support/store/memory-store.ts'
 import { tempDir } from '../support/temp-dir.ts'
 
-function puts (first: number, count: number, bytes = 10, encode = encodeChange): RowOperation[] {
-  return Array.from({ length: count }, (_, at) => encode(
-    { type: 'put', tenants: [], collection: 0, key: null, tags: [] },
-    { revision: first + at, timestamp: '', data: Buffer.alloc(bytes, '1') }))
-}
-
-async function scan (store: Pick<View, 'scan'>, range: Range, options?: ScanOptions): Promise<Row[]> {
-  const rows: Row[] = []
-  for await (const row of store.scan('changes', range, options)) rows.push(row)
-  return rows
-}
-
-test('packs only complete blocks of small changes', async (t) => {
-  const keysOf = (rows: RowOperation[]): number[] => packChanges(rows).map((row) => revisionOfKey((row as Row).key))
-  t.strictSame(keysOf(puts(14, 36)), [14, 15, 31, 47, 48, 49])
-  t.equal(keysOf(puts(16, 16, 2000)).length, 16)
-  t.equal(keysOf([...puts(16, 8), ...puts(25, 8)]).length, 16)
-})
-
-test('reads the same rows as a store without blocks after any writes and deletions', async (t) => {
-  await compareWithMemory(t, { openRocksStore, encodeChange })
-})
-
-const plantedBugs: Array<[name: string, find: string, replace: string]> = [
-  ['a deletion does not split blocks', 'if (touched.size === 0) return []', 'return []'],
-  ['a scan misses its last block', 'afterBlock.compare(range.end) > 0 ? afterBlock : range.end', 'range.end'],
-  ['a block starts at any revision', 'first % blockChanges === 0 ?', 'true ?'],
-  ['a block lacks the changes in its second slab', 'parts.length === 1 ? parts[0]! : Buffer.concat(parts)', 'parts[0]!'],
-]
-
-for (const [name, find, replace] of plantedBugs) {
-  test(`detects a planted bug: ${name}`, async (t) => {
-    const folder = tempDir(t)
-    await plant({ name, edits: [{ file: 'storage/engine/change-blocks.ts', find, replace }] }, folder)
-    const contents = "export * from './storage/engine/rocksdb.ts'; export * from './storage/rows/change.ts'"
-    const outfile = join(folder, 'code.js')
-    buildSync({ ...bundleOptions, stdin: { contents, resolveDir: folder }, packages: 'external', outfile })
-    const code: Code = await import(pathToFileURL(outfile).href)
-    await t.rejects(compareWithMemory(t, code, { seed: 1, endOnFailure: true }), /Property failed/)
-  })
-}
+const families = ['changes', 'tenant_changes'] as const
 
 interface Code {
   openRocksStore: typeof openRocksStore
   encodeChange: typeof encodeChange
+  putChange: typeof putChange
+}
+
+const realCode: Code = { openRocksStore, encodeChange, putChange }
+
+/** Returns the rows of new changes, ordered by family. */
+function puts (first: number, count: number, { bytes = 10, tenant = 1, code = realCode } = {}): RowOperation[] {
+  const rows: RowOperation[] = []
+  const changes = Array.from({ length: count }, (_, at) => code.encodeChange(
+    { type: 'put', tenants: [tenant], collection: 0, key: null, tags: [] },
+    { revision: first + at, timestamp: '', data: Buffer.alloc(bytes, '1') }))
+  for (const family of families) for (const change of changes) code.putChange(rows, change, [family])
+  return rows
+}
+
+async function scan (store: Pick<View, 'scan'>, family: Family, range: Range, options?: ScanOptions): Promise<Row[]> {
+  const rows: Row[] = []
+  for await (const row of store.scan(family, range, options)) rows.push(row)
+  return rows
+}
+
+async function pack (family: Family, operations: RowOperation[]): Promise<Row[]> {
+  const packed = await packRows(operations, async (rows) => rows.map(() => null), true)
+  return packed.filter((operation) => operation.family === family) as Row[]
+}
+
+const revisionsOf = (rows: Row[]): number[] => rows.map(({ key }) => revisionOfKey(key)).sort((a, b) => a - b)
+
+test('packs only complete blocks of small changes', async (t) => {
+  for (const family of families) {
+    t.strictSame(revisionsOf(await pack(family, puts(14, 36))), [14, 15, 31, 47, 48, 49])
+    t.equal((await pack(family, puts(16, 16, { bytes: 2000 }))).length, 16)
+    t.equal((await pack(family, [...puts(16, 8), ...puts(25, 8)])).length, 16)
+  }
+})
+
+test('compresses blocks only after the format has risen', async (t) => {
+  const folder = tempDir(t)
+  const store = await openRocksStore(folder)
+  for (const [at, format] of ['3', '4', '3'].entries()) {
+    await store.writeLater([{ family: 'meta', key: metaKeys.format, value: Buffer.from(format) }], () => {})
+    await store.writeLater(puts(16 * at, 16, { bytes: 500 }), () => {})
+  }
+  await store.close()
+  const native = new RocksDB(folder, { columnFamilies: [...allFamilies], readOnly: true })
+  const stored = async (family: Family): Promise<Buffer[]> => {
+    const session = native.columnFamily(family)
+    const values: Buffer[] = []
+    for await (const { value } of session.iterator({})) values.push(value)
+    await session.close()
+    return values
+  }
+  const [history, feed] = [await stored('changes'), await stored('tenant_changes')]
+  await native.close()
+  t.strictSame(history.map((value) => value[0]), [0x80, 0xff, 0x80])
+  t.strictSame(feed.map((value) => value[0]), [...Array(16).fill(0), 0xff, ...Array(16).fill(0)])
+  t.strictSame(feed[16], history[1])
+  t.match(brotliDecompressSync(history[1]!.subarray(1)).toString(), /\{"revision":16,.*\{"revision":31,/s)
+})
+
+test('reads the same rows as a store without blocks after any writes and deletions', async (t) => {
+  await compareWithMemory(t, realCode)
+})
+
+const plantedBugs: Array<[name: string, file: string, find: string, replace: string]> = [
+  ['a deletion does not split blocks', 'change-blocks', 'return split.concat(', 'return [].concat('],
+  ['a scan misses its last block', 'change-blocks', 'afterBlock.compare(range.end) > 0 ? afterBlock : range.end', 'range.end'],
+  ['a block has changes of two tenants', 'change-blocks', ' && tenantOf(last) === tenantOf(row)', ''],
+  ['a block has a change that its write deletes', 'change-blocks', '!touched.has(nameOf(run.at(-1)!.key))', 'true'],
+  ['a block lacks the changes in its second slab', 'block-format', 'parts.length === 1 ? parts[0]! : Buffer.concat(parts)', 'parts[0]!'],
+]
+
+for (const [name, file, find, replace] of plantedBugs) {
+  test(`detects a planted bug: ${name}`, async (t) => {
+    const folder = tempDir(t)
+    await plant({ name, edits: [{ file: `storage/engine/${file}.ts`, find, replace }] }, folder)
+    const contents = ['engine/rocksdb', 'rows/change', 'rows/change-rows'].map((path) => `export * from './storage/${path}.ts'`).join('\n')
+    const outfile = join(folder, 'code.js')
+    buildSync({ ...bundleOptions, stdin: { contents, resolveDir: folder }, packages: 'external', outfile })
+    const code: Code = await import(pathToFileURL(outfile).href)
+    await t.rejects(compareWithMemory(t, code, { seed: 1, endOnFailure: true, numRuns: 1000 }), /Property failed/)
+  })
 }
 
 async function compareWithMemory (t: Test, code: Code, options = {}): Promise<void> {
   const store = await code.openRocksStore(tempDir(t))
   t.teardown(() => store.close())
   const revision = fc.nat({ max: 120 })
-  const range = fc.tuple(revision, fc.nat({ max: 50 })).map(([from, count]) => changeRange(from, from + count))
+  const tenant = fc.constantFrom(1, 1, 2)
+  const place = fc.tuple(fc.constantFrom(...families), tenant, revision, fc.nat({ max: 50 }))
+    .map(([family, id, from, count]) => family === 'changes'
+      ? { family, key: changeKey(from), range: changeRange(from, from + count) }
+      : { family, key: tenantChangeKey(id, from), range: tenantChangeRange(id, from, from + count) })
   const bytes = fc.constantFrom(5, 500, 1100)
   const step = fc.oneof(
-    { weight: 3, arbitrary: fc.record({ count: fc.integer({ min: 1, max: 50 }), bytes }) },
-    fc.record({ range }),
-    fc.record({ key: revision.map(changeKey), value: fc.constant(null) }))
-  const read = fc.record({ range, reverse: fc.boolean(), limit: fc.constantFrom(1, 2, 17, 1000) })
-  await fc.assert(fc.asyncProperty(fc.array(fc.tuple(step, fc.array(read, { maxLength: 3 }))), async (steps) => {
+    { weight: 8, arbitrary: fc.record({ count: fc.integer({ min: 1, max: 50 }), bytes, tenant }) },
+    { weight: 2, arbitrary: place.map(({ family, range }) => ({ family, range })) },
+    { weight: 5, arbitrary: place.map(({ family, key }) => ({ family, key, value: null })) },
+    tenant.map((id) => ({ family: 'tenant_changes' as const, range: tenantRange(id) })),
+    fc.constant({ family: 'meta' as const, key: metaKeys.format, value: Buffer.from('4') }))
+  const read = fc.record({ place, reverse: fc.boolean(), limit: fc.constantFrom(1, 2, 17, 1000) })
+  const steps = fc.array(fc.tuple(step, fc.array(read, { maxLength: 2 })))
+  await fc.assert(fc.asyncProperty(fc.constantFrom('3', '4', '4'), steps, async (format, steps) => {
     const expected = new MemoryStore()
+    const batch = store.batch()
+    for (const family of families) batch.deleteRange(family, allKeys)
+    batch.put('meta', metaKeys.format, Buffer.from(format))
+    await batch.write()
     let next = 1
-    for (const [one, reads] of [[{ range: allKeys }, []] as const, ...steps]) {
-      const operations = 'count' in one
-        ? puts(next, one.count, one.bytes, code.encodeChange)
-        : [{ family: 'changes' as const, ...one }]
+    for (const [one, reads] of steps) {
+      const operations = 'count' in one ? puts(next, one.count, { ...one, code }) : [one]
       if ('count' in one) next += one.count
       for (const each of [store, expected]) void each.writeLater(operations, () => {})
-      for (const { range, ...options } of reads) {
+      for (const { place: { family, key, range }, ...options } of reads) {
         const view = await store.view()
         for (const reader of [store, view]) {
-          assert.deepEqual(await scan(reader, range, options), await scan(expected, range, options))
-          assert.deepEqual(await reader.get('changes', range.start), await expected.get('changes', range.start))
+          assert.deepEqual(await scan(reader, family, range, options), await scan(expected, family, range, options))
+          assert.deepEqual(await reader.get(family, key), await expected.get(family, key))
         }
         await view.release()
       }
     }
-    assert.deepEqual(await scan(store, allKeys), await scan(expected, allKeys))
+    for (const family of families) {
+      const rows = await scan(expected, family, allKeys)
+      assert.deepEqual(await scan(store, family, allKeys), rows)
+      assert.deepEqual(await store.getMany(rows.map(({ key }) => ({ family, key }))), rows.map(({ value }) => value))
+    }
   }), { numRuns: 200, ...options })
 }
