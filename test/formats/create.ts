@@ -40,6 +40,10 @@ t.test(`creates ${name}`, { timeout: 600_000 }, async (t) => {
   for (const name of ['settings', 'old']) await send('POST', '/tenants/acme/collections', { name })
   await send('PUT', `${keys}/number`, '{"data":[12345678901234567890,1.0],"tags":["a","ü"]}')
   await send('POST', '/changes', { changes: [{ ...place, key: 'ключ', data: 1 }, { ...place, key: 'deleted', data: 2 }, { data: 'event' }] })
+  // These changes form blocks.
+  const site = { tenant: 'acme/deployments', collection: 'hosts' }
+  await send('POST', '/tenants/acme%2Fdeployments/collections', { name: site.collection })
+  await send('POST', '/changes', { changes: Array.from({ length: 32 }, (_, at) => ({ ...site, key: `host-${at}`, data: at })) })
   // The changes so far are in the database. The later changes are only in the Raft log.
   await node.kill('SIGTERM')
   node = await start()

@@ -33,6 +33,8 @@ async function check (t: Test, example: string, dataDir: string): Promise<void> 
   const node = await startNode(t, { dataDir, clockJumpDaysMax: 36_500 })
   const { changes } = JSON.parse(readFileSync(join(directory, example, 'changes.json'), 'utf8')) as { changes: object[] }
   t.strictSame((await node.get('/changes')).body.changes, changes)
+  const hosts = (list: Array<{ collection?: string }>): object[] => list.filter(({ collection }) => collection === 'hosts')
+  t.strictSame(hosts((await node.get('/tenants/acme%2Fsites/changes')).body.changes), hosts(changes))
   t.match((await node.get('/tenants/acme/collections/settings/keys/number')).text, '"data":[12345678901234567890,1.0]')
   matches(t, (await node.get('/cluster/settings')).body, { heartbeatMs: 120 })
   const retry = await node.put('/tenants/acme/collections/settings/keys/retried', { data: 3 }, { 'idempotency-key': 'example' })
