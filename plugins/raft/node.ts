@@ -327,15 +327,20 @@ export class RaftNode implements Consensus {
     return inactiveReason === null && replica?.isSoleLeader === true
   }
 
-  /** True if `readBarrier` would not wait. */
-  get canReadNow (): boolean {
-    return this.isCurrent && this.pending === 0
-  }
-
   async readBarrier (): Promise<void> {
     const { replica, inactiveReason } = this.#availability
     if (replica === null || inactiveReason !== null) throw new Problem('NO_LEADER', { reason: this.noLeaderReason })
     await replica.readBarrier()
+  }
+
+  /** True if `pacedReadBarrier` would not wait. */
+  get canReadNow (): boolean {
+    return this.isCurrent && this.pending === 0
+  }
+
+  /** Like `readBarrier`, for frequent reads that can take turns with pending writes. */
+  async pacedReadBarrier (): Promise<void> {
+    await this.readBarrier()
     if (this.pending > 0) await this.#reads.wait()
   }
 

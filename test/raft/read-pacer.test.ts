@@ -13,7 +13,7 @@ test('spreads a backlog of reads over several turns only while a write is pendin
   async function readsPerTurn (count: number): Promise<number[]> {
     const served: number[] = []
     const order = Array.from({ length: count }, (_, at) => at)
-    for (const at of order) raft.readBarrier().then(() => served.push(at))
+    for (const at of order) raft.pacedReadBarrier().then(() => served.push(at))
     const turns: number[] = []
     // The barriers get their place in the queue before this turn ends.
     await new Promise((resolve) => { process.nextTick(resolve) })

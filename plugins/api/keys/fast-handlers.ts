@@ -40,7 +40,7 @@ export function fastReads (app: FastifyInstance, template: FastifyRequest): Fast
 
   return handlerOf(app, template, (request) => consistency === 'local' || raft.canReadNow
     ? read(request, false)
-    : raft.readBarrier().then(() => unlessRejected(read, request)))
+    : raft.pacedReadBarrier().then(() => unlessRejected(read, request)))
 }
 
 /** Writes values on the fast path. The only option is `If-None-Match`. */

@@ -71,7 +71,7 @@ async function keys (instance: FastifyInstance): Promise<void> {
   }, async (request, reply) => {
     const { prefix, after = null, limit, values, consistency: level } = request.query
     checkLimit(limit, config.pageChangesMax)
-    if (level === 'linearizable') await app.raft.readBarrier()
+    if (level === 'linearizable') await app.raft.pacedReadBarrier()
     const revision = await pastRevisionOf(database, request.query)
     reply.header('changewell-revision', revision ?? database.revision)
     const inherits = confirmInherit(request.query, reply)

@@ -25,7 +25,7 @@ export async function readKey (app: FastifyInstance, request: FastifyRequest, re
   const query = request.query as Static<typeof readQuery>
   const { key } = request.params as { key: string }
   rejectConditions(request, ['if-match'])
-  if (query.consistency === 'linearizable') await raft.readBarrier()
+  if (query.consistency === 'linearizable') await raft.pacedReadBarrier()
   const revision = await pastRevisionOf(database, query)
   if (confirmInherit(query, reply)) return await readEffectiveKey(app, request, reply, revision)
   const { tenant, collection } = revision === null ? find(app, request) : await findPast(app, request, revision)
