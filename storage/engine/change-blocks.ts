@@ -18,6 +18,15 @@ const keyBytes: Partial<Record<Family, number>> = { changes: 8, tenant_changes: 
 /** Returns the stored rows with these keys. */
 type Read = (rows: RowKey[]) => Promise<Array<Buffer | null>>
 
+/** The rows as RocksDB has them. */
+interface StoredRows {
+  read: Read
+  write: (operations: RowOperation[]) => Promise<void>
+}
+
+/** Number of blocks that one write splits. This takes about 10 ms on the main thread. */
+const blocksPerSplit = 100
+
 /** The put of a change that can become part of a block. */
 type NewRow = StoredChange | TenantChangeRow
 
@@ -70,23 +79,21 @@ export async function readRows (rows: RowKey[], read: Read): Promise<Array<Buffe
 }
 
 /**
- * Returns the operations for RocksDB. New changes become blocks where possible, and a block that loses only some of its
- * changes becomes single rows.
+ * Prepares a write, and returns its operations for RocksDB. New changes become blocks where possible. Blocks that will
+ * lose only some of their changes become single rows first.
  *
  * @param operations all operations of one write in the families with blocks. Earlier writes must be complete.
  * @param isCompressed false if the previous release must be able to read the blocks
  */
 export async function packRows (
-  operations: RowOperation[], read: Read, isCompressed: boolean
+  operations: RowOperation[], stored: StoredRows, isCompressed: boolean
 ): Promise<RowOperation[]> {
   const touched = touchedBlocks(operations)
+  await splitBlocks([...touched.values()].filter(({ deleted }) => deleted !== 2 ** blockChanges - 1), stored)
   // The blocks are written last, so no other operation may affect their changes.
   const runs = operations.some((operation) => 'range' in operation)
     ? []
     : completeRuns(operations).filter((run) => touched.size === 0 || !touched.has(nameOf(run.at(-1)!.key)))
-  const stored = touched.size === 0 ? [] : await read([...touched.values()])
-  const split = [...touched.values()].flatMap((block, at) => remainingRows(block, stored[at]!))
-
   const packed = new Set<RowOperation>()
   // A bulk write adds the same block to both families.
   const values = new Map<number, Buffer>()
@@ -100,7 +107,7 @@ export async function packRows (
     blocks.push({ family, key, value })
     for (const row of run) packed.add(row)
   }
-  return split.concat(operations.filter((operation) => !packed.has(operation)), blocks)
+  return operations.filter((operation) => !packed.has(operation)).concat(blocks)
 }
 
 /** Returns the blocks from which the operations can delete some changes, by name. */
@@ -120,9 +127,15 @@ function touchedBlocks (operations: RowOperation[]): Map<string, TouchedBlock> {
   return touched
 }
 
-function remainingRows ({ family, key, deleted }: TouchedBlock, value: Buffer | null): RowOperation[] {
-  if (value === null || !isBlock(value) || deleted === 2 ** blockChanges - 1) return []
-  return rowsOf({ key, value }).filter((_, place) => (deleted & 1 << place) === 0).map((row) => ({ family, ...row }))
+/** A split changes no result of a read, so it needs no atomicity with the deletion. */
+async function splitBlocks (keys: RowKey[], { read, write }: StoredRows): Promise<void> {
+  if (keys.length === 0) return
+  const blocks = (await read(keys))
+    .flatMap((value, at) => value !== null && isBlock(value) ? { ...keys[at]!, value } : [])
+  for (let at = 0; at < blocks.length; at += blocksPerSplit) {
+    await write(blocks.slice(at, at + blocksPerSplit).flatMap((block) => (
+      rowsOf(block).map(({ key, value }) => ({ family: block.family, key, value })))))
+  }
 }
 
 function isNewRow (operation: RowOperation): operation is NewRow {

@@ -218,7 +218,8 @@ class RocksStore implements Store {
       ([] as RowOperation[]).concat(...lists.filter((_, at) => hasBlocks(families[at]!) === isWanted))))
     try {
       this.#isCompressed ??= hasCompressedBlocks((await this.#read([{ family: 'meta', key: metaKeys.format }]))[0]!)
-      await this.#writeRows((await packRows(changes, (rows) => this.#read(rows), this.#isCompressed)).concat(others))
+      const stored = { read: this.#read.bind(this), write: this.#writeRows.bind(this) }
+      await this.#writeRows((await packRows(changes, stored, this.#isCompressed)).concat(others))
       if (lists[families.indexOf('meta')]!.some(canChangeFormat)) this.#isCompressed = null
     } catch (error) {
       this.#hasFailed = true

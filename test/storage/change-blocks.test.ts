@@ -48,7 +48,7 @@ async function scan (store: Pick<View, 'scan'>, family: Family, range: Range, op
 }
 
 async function pack (family: Family, operations: RowOperation[]): Promise<Row[]> {
-  const packed = await packRows(operations, async (rows) => rows.map(() => null), true)
+  const packed = await packRows(operations, { read: async () => [], write: async () => {} }, true)
   return packed.filter((operation) => operation.family === family) as Row[]
 }
 
@@ -60,6 +60,18 @@ test('packs only complete blocks of small changes', async (t) => {
     t.equal((await pack(family, puts(16, 16, { bytes: 2000 }))).length, 16)
     t.equal((await pack(family, [...puts(16, 8), ...puts(25, 8)])).length, 16)
   }
+})
+
+test('splits many blocks in several writes, but no block that is deleted completely', async (t) => {
+  const [block] = await pack('tenant_changes', puts(16, 16))
+  const deletion = (revision: number): RowOperation => ({ family: 'tenant_changes', key: tenantChangeKey(1, revision), value: null })
+  const deletions = Array.from({ length: 4016 }, (_, at) => at).filter((at) => at < 16 || at % 16 === 0).map(deletion)
+  const written: number[] = []
+  await packRows(deletions, {
+    read: async (rows) => rows.map(() => block!.value),
+    write: async (operations) => { written.push(operations.length / 16) },
+  }, true)
+  t.strictSame(written, [100, 100, 50])
 })
 
 test('compresses blocks only after the format has risen', async (t) => {
@@ -91,7 +103,7 @@ test('reads the same rows as a store without blocks after any writes and deletio
 })
 
 const plantedBugs: Array<[name: string, file: string, find: string, replace: string]> = [
-  ['a deletion does not split blocks', 'change-blocks', 'return split.concat(', 'return [].concat('],
+  ['a deletion does not split blocks', 'change-blocks', 'if (keys.length === 0) return', 'return'],
   ['a scan misses its last block', 'change-blocks', 'afterBlock.compare(range.end) > 0 ? afterBlock : range.end', 'range.end'],
   ['a block has changes of two tenants', 'change-blocks', ' && tenantOf(last) === tenantOf(row)', ''],
   ['a block has a change that its write deletes', 'change-blocks', '!touched.has(nameOf(run.at(-1)!.key))', 'true'],
