@@ -53,11 +53,14 @@ interface TenantNode extends TenantRow {
   name: string
   /** Tenant ids from the top level down to this tenant. */
   path: number[]
-  children: Map<string, TenantNode>
-  collections: Map<string, CollectionRow>
+  children: ReadonlyMap<string, TenantNode>
+  collections: ReadonlyMap<string, CollectionRow>
 }
 
-/** All tenants and collections. They are kept in memory, because every write needs them and their number is small. */
+/** Most tenants have no children, and an empty map needs more memory than the rest of a node. */
+const none: ReadonlyMap<string, never> = new Map<string, never>()
+
+/** All tenants and collections. They are kept in memory, because every write needs them. */
 export class Catalog {
   readonly #root = nodeOf({ id: 0, parent: 0, segment: '', revision: 0, trimmedRevision: 0 })
   readonly #byId = new Map<number, TenantNode>([[0, this.#root]])
@@ -80,6 +83,11 @@ export class Catalog {
     return id === 0 ? null : this.#byId.get(id) ?? null
   }
 
+  /** @param parent 0 for a top-level tenant */
+  child (parent: number, segment: string): TenantNode | null {
+    return this.#byId.get(parent)?.children.get(segment) ?? null
+  }
+
   collection (tenant: TenantNode, name: string): CollectionRow | null {
     return tenant.collections.get(name) ?? null
   }
@@ -93,6 +101,14 @@ export class Catalog {
     for (const child of sorted((from ?? this.#root).children)) yield * this.tenants(child)
   }
 
+  /** Like `tenants`, but several times faster, because siblings are in any order. */
+  unsortedTenants (from?: TenantNode): TenantNode[] {
+    const nodes = from === undefined ? [...this.#root.children.values()] : [from]
+    // The loop also visits the added nodes.
+    for (const { children } of nodes) for (const child of children.values()) nodes.push(child)
+    return nodes
+  }
+
   * collections (tenant: TenantNode): Generator<CollectionRow> {
     yield * sorted(tenant.collections)
   }
@@ -100,13 +116,19 @@ export class Catalog {
   /** Returns a copy that later mutations do not change. */
   copy (): Catalog {
     const copy = new Catalog()
-    // Parents come before their children, because an id is the revision that created the tenant.
-    const nodes = [...this.#byId.values()].filter(({ id }) => id !== 0).sort((a, b) => a.id - b.id)
-    for (const node of nodes) {
-      copy.mutate({ kind: 'tenant', id: node.id, row: rowOf(node) })
-      for (const row of node.collections.values()) copy.mutate({ kind: 'collection', tenant: node.id, name: row.name, row })
-    }
+    copy.#copyChildren(this.#root, copy.#root)
     return copy
+  }
+
+  #copyChildren (from: TenantNode, to: TenantNode): void {
+    for (const child of from.children.values()) {
+      const node = nodeOf(child, child.name, child.path)
+      for (const row of child.collections.values()) node.collections = withItem(node.collections, row.name, row)
+      to.children = withItem(to.children, node.segment, node)
+      this.#byId.set(node.id, node)
+      this.#byName.set(node.name, node)
+      this.#copyChildren(child, node)
+    }
   }
 
   get tenantCount (): number {
@@ -128,7 +150,7 @@ export class Catalog {
       return inverse
     }
     if (before !== undefined) {
-      this.#node(before.parent).children.delete(before.segment)
+      removeItem(this.#node(before.parent).children, before.segment)
       this.#removeNames(before)
     }
     if (row === null) {
@@ -142,17 +164,17 @@ export class Catalog {
       throw new Error(`the catalog has two tenants of the same name: ${existing.id} and ${id}`)
     }
     node.path = parent.path.concat(id)
-    parent.children.set(row.segment, node)
+    parent.children = withItem(parent.children, row.segment, node)
     this.#byId.set(id, node)
     this.#addNames(node, parent)
     return inverse
   }
 
   #setCollection (tenant: number, name: string, row: CollectionRow | null): Mutation {
-    const { collections } = this.#node(tenant)
-    const before = collections.get(name) ?? null
-    if (row === null) collections.delete(name)
-    else collections.set(name, row)
+    const node = this.#node(tenant)
+    const before = node.collections.get(name) ?? null
+    if (row === null) removeItem(node.collections, name)
+    else node.collections = withItem(node.collections, name, row)
     return { kind: 'collection', tenant, name, row: before }
   }
 
@@ -202,13 +224,21 @@ export function rowOf ({ id, parent, segment, revision, trimmedRevision }: Tenan
 }
 
 /** Copies the members one by one. With a spread, each node would get its own hidden class in V8. */
-function nodeOf ({ id, parent, segment, revision, trimmedRevision }: TenantRow): TenantNode {
-  return {
-    id, parent, segment, revision, trimmedRevision, name: '', path: [], children: new Map(), collections: new Map(),
-  }
+function nodeOf (
+  { id, parent, segment, revision, trimmedRevision }: TenantRow, name = '', path: number[] = []
+): TenantNode {
+  return { id, parent, segment, revision, trimmedRevision, name, path, children: none, collections: none }
 }
 
-function sorted<Value> (map: Map<string, Value>): Value[] {
+function withItem<Value> (map: ReadonlyMap<string, Value>, name: string, value: Value): ReadonlyMap<string, Value> {
+  return (map === none ? new Map<string, Value>() : map as Map<string, Value>).set(name, value)
+}
+
+function removeItem (map: ReadonlyMap<string, unknown>, name: string): void {
+  (map as Map<string, unknown>).delete(name)
+}
+
+function sorted<Value> (map: ReadonlyMap<string, Value>): Value[] {
   return [...map.entries()].sort(([a], [b]) => a < b ? -1 : 1).map(([, value]) => value)
 }
 
