@@ -60,9 +60,10 @@ async function tenants (instance: FastifyInstance): Promise<void> {
     if (parent !== undefined) access.assert('read', parent)
     if (request.query.consistency === 'linearizable') await app.raft.readBarrier()
     const from = parent === undefined ? undefined : find(parent)
-    const nodes = [...database.catalog.tenants(from)].filter((node) => node !== from && access.can('read', node.name))
-    const { items, next } = pageOf(nodes.map(toJson), ({ name }) => name, after, limit, config.pageChangesMax)
-    return { tenants: items, next }
+    const nodes = database.catalog.unsortedTenants(from)
+      .filter((node) => node !== from && access.can('read', node.name))
+    const { items, next } = pageOf(nodes, ({ name }) => name, after, limit, config.pageChangesMax)
+    return { tenants: items.map(toJson), next }
   })
 
   app.post('/tenants', {

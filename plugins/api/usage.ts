@@ -71,7 +71,7 @@ async function usageRoute (instance: FastifyInstance): Promise<void> {
     // Check the permission after the read barrier, because the tenant may be renamed during the barrier.
     if (tenant !== undefined) access.assert('read', tenant)
     const top = tenant === undefined ? undefined : find(tenant)
-    const nodes = [...database.catalog.tenants(top)].filter(({ name }) => access.can('read', name))
+    const nodes = database.catalog.unsortedTenants(top).filter(({ name }) => access.can('read', name))
     const { items, next } = pageOf(nodes, ({ name }) => name, after, limit, config.pageChangesMax)
     return {
       ...(top === undefined && !access.seesAll ? {} : { total: database.usage.total(top?.id) }),

@@ -98,7 +98,7 @@ function nearestTenant (
 
 function collectionsWithSchemas (catalog: Catalog): Set<string> {
   const names = new Set<string>()
-  for (const { collections } of catalog.tenants()) {
+  for (const { collections } of catalog.unsortedTenants()) {
     for (const { name, schemas } of collections.values()) if (schemas !== undefined) names.add(name)
   }
   return names
