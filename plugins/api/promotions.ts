@@ -7,7 +7,7 @@ import { validateMessage, validateReference } from '../../model/names.ts'
 import { Problem } from '../../model/problem.ts'
 import { Type } from '../../model/schema-type.ts'
 import type { PromotionSource } from '../../model/types.ts'
-import { readCatalog } from '../../storage/read/catalog.ts'
+import { readViewHistory } from '../../storage/read/branch.ts'
 import { isUpward, keptListedMax, planPromotion, type Promotion, type PromotionScope } from '../../storage/read/promotion.ts'
 import type { Catalog, TenantNode } from '../../storage/rows/catalog.ts'
 import { metaKeys } from '../../storage/rows/keys.ts'
@@ -158,8 +158,9 @@ async function promotions (instance: FastifyInstance): Promise<void> {
     const view = await database.store.view()
     try {
       const { revision } = decodePosition(await view.get('meta', metaKeys.applied))
-      const catalog = await readCatalog(view)
       const content = request.body as Body
+      const history = await readViewHistory(view, database, { references: [content.from, content.to] })
+      const catalog = await history.readCatalog()
       assertPermissions(request, content)
       const scope = scopeOf(catalog, content)
       // An id can have had another name in the view. Errors and the response contain this name.

@@ -1,8 +1,10 @@
 import type { FastifyInstance } from 'fastify'
 import { Slices } from '../../model/slices.ts'
 import type { ChangeType } from '../../model/types.ts'
+import { readViewHistory } from '../../storage/read/branch.ts'
+import type { ReadableDatabase } from '../../storage/read/readable-database.ts'
 import type { Mutation } from '../../storage/rows/catalog.ts'
-import { catalogRevisionRange, metaKeys, revisionOfKey } from '../../storage/rows/keys.ts'
+import { metaKeys } from '../../storage/rows/keys.ts'
 import { decodeLostRanges } from '../../storage/rows/meta.ts'
 import type { View } from '../../storage/rows/store.ts'
 import { keyPrefixIn } from './paths.ts'
@@ -31,7 +33,7 @@ const traceless: ChangeType[] = ['delete', 'collection-delete', 'collection-upda
 
 /** @param view the rows at the revision of the scope, or later */
 export async function indexesOf (
-  view: View, tail: Tail, scope: Scope, scan: Scan, known: KnownIndex | undefined
+  { database, feed: { tail } }: FastifyInstance, view: View, scope: Scope, scan: Scan, known: KnownIndex | undefined
 ): Promise<Indexes> {
   const { selection, trimmed } = scope
   // After a rename or a restore, the same name can have other keys.
@@ -41,13 +43,13 @@ export async function indexesOf (
   if (isOwnValue) return { index: stored, indexMax: stored }
 
   const since = Math.max(stored, known?.revision ?? 0)
-  const index = Math.max(stored, known?.index ?? 0, await lastSourceChange(view, scope, since))
+  const index = Math.max(stored, known?.index ?? 0, await lastSourceChange(database, view, scope, since))
   const indexMax = Math.max(index, trimmed)
   return { index: await isUntouched(tail, scope, since) ? index : indexMax, indexMax }
 }
 
 /** Returns the last revision after `since` that changed the sharing of a collection or deleted it, or 0. */
-async function lastSourceChange (view: View, scope: Scope, since: number): Promise<number> {
+async function lastSourceChange (database: ReadableDatabase, view: View, scope: Scope, since: number): Promise<number> {
   if (since >= scope.revision) return 0
   // Each row restores the catalog as it was before a change.
   const differs = (before: Mutation): boolean => {
@@ -55,9 +57,10 @@ async function lastSourceChange (view: View, scope: Scope, since: number): Promi
     const wasSource = before.tenant === scope.tenant || before.row.shared === true
     return keyPrefixIn(scope.selection, before.name) !== null && wasSource !== scope.collections.has(before.row.id)
   }
-  for await (const rows of view.scanChunks('history', catalogRevisionRange(since + 1, scope.revision + 1), { reverse: true })) {
-    const found = rows.find(({ value }) => (JSON.parse(value.toString()) as Mutation[]).some(differs))
-    if (found !== undefined) return revisionOfKey(found.key)
+  const history = await readViewHistory(view, database, { references: [String(scope.tenant)] }, since + 1)
+  for await (const steps of history.steps) {
+    const found = steps.find(({ revision, mutations }) => revision <= scope.revision && mutations.some(differs))
+    if (found !== undefined) return found.revision
   }
   return 0
 }

@@ -39,7 +39,7 @@ export class Reader {
   }
 
   async #read (tenant: string, selection: Selection): Promise<Listing> {
-    const { database, feed, config } = this.#app
+    const { database, config } = this.#app
     for (;;) {
       const scope = new Scope(database, tenant, selection)
       const known = this.#known.get(scope.id)
@@ -48,7 +48,7 @@ export class Reader {
         // The view must not be newer than a change of the scope.
         if (!scope.equals(new Scope(database, tenant, selection))) continue
         const scan = await scanScope(view, scope, config)
-        const indexes = await indexesOf(view, feed.tail, scope, scan, known)
+        const indexes = await indexesOf(this.#app, view, scope, scan, known)
         this.#remember(scope, indexes.index)
         return { ...indexes, items: scan.items }
       } finally {

@@ -54,9 +54,9 @@ async function storage (app: FastifyInstance): Promise<void> {
     dueRevision = database.revision
   }, pendingMs).unref()
   const closing = new AbortController()
-  let indexing = buildMissingIndex(app, database, closing.signal)
+  let indexing = prepareIndexes(app, database, closing.signal)
   // The new data can come from a node that has not built the indexes.
-  database.onRestore(() => { indexing = buildMissingIndex(app, database, closing.signal) })
+  database.onRestore(() => { indexing = prepareIndexes(app, database, closing.signal) })
   app.readiness.register('disk', () => diskSpace.isLow ? `disk almost full (${diskSpace.freeBytes} bytes free)` : null)
   app.addHook('onSend', (_request, reply, _payload, done) => {
     // Long reads set this header to the revision at which they started. A client that continues from this revision
@@ -72,6 +72,15 @@ async function storage (app: FastifyInstance): Promise<void> {
     diskSpace.close()
     databaseSize.close()
   })
+}
+
+async function prepareIndexes (app: FastifyInstance, database: Database, signal: AbortSignal): Promise<void> {
+  await buildMissingIndex(app, database, signal)
+  try {
+    while (!signal.aborted && !database.undoIndex.covers(0)) await database.undoIndex.loadOlder(database.store)
+  } catch {
+    // The first query that needs the rest tries again, and reports the error.
+  }
 }
 
 /** Builds the indexes of the history in the background if an earlier release wrote the data. */

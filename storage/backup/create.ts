@@ -2,14 +2,19 @@ import { firstClusterVersion } from '../../model/cluster-version.ts'
 import { Problem } from '../../model/problem.ts'
 import { readU64 } from '../../model/binary.ts'
 import { Slices } from '../../model/slices.ts'
-import { toTenant, type Catalog, type TenantNode } from '../rows/catalog.ts'
-import type { View } from '../rows/store.ts'
-import { readCatalog, readGaps } from '../read/catalog.ts'
+import { Catalog, toTenant, type TenantNode, type TenantRow } from '../rows/catalog.ts'
+import type { Range, View } from '../rows/store.ts'
+import { readViewHistory, type ViewHistory } from '../read/branch.ts'
+import { readGaps } from '../read/catalog.ts'
+import type { ReadableDatabase } from '../read/readable-database.ts'
 import { decodeChange, type Change } from '../rows/change.ts'
-import { allKeys, changeRange, metaKeys, requestKeyName, requestRows, tenantRange } from '../rows/keys.ts'
+import {
+  allKeys, changeRange, metaKeys, requestKeyName, requestRows, tenantChangeRange, tenantRange, tenantRowKey,
+} from '../rows/keys.ts'
 import type { HistoryGap } from '../rows/history-gap.ts'
 import { decodeLostRanges, decodePosition, readClusterVersion } from '../rows/meta.ts'
 import { decodePackedRequest } from '../rows/outcomes.ts'
+import { decodeTenantList, tenantListRange } from '../rows/tenant-lists.ts'
 import { accessLines } from './access-lines.ts'
 import { earlierStates } from './earlier-states.ts'
 import { leaseLines } from './lease-lines.ts'
@@ -26,6 +31,8 @@ export interface BackupOptions {
   isSecured?: boolean
   /** Back up only this tenant and its child tenants. A name or an id. */
   tenant?: string | undefined
+  /** The database of the view. Without it, a backup of one tenant reads all tenants. */
+  database?: ReadableDatabase | undefined
   /** Back up only the changes after the end of an existing backup. */
   continued?: Pick<BackupEnd, 'clusterId' | 'revision'> | null
 }
@@ -48,19 +55,21 @@ export interface Backup {
  * @throws Problem TENANT_NOT_FOUND, BACKUP_OTHER_CLUSTER, BACKUP_OUTDATED, REVISION_AHEAD
  */
 export async function createBackup (
-  view: View, { release, tenant, continued = null, isSecured = false }: BackupOptions
+  view: View, { release, tenant, database, continued = null, isSecured = false }: BackupOptions
 ): Promise<Backup> {
   try {
-    const catalog = await readCatalog(view)
+    const header = await readHeader(view, release, continued?.revision ?? null)
+    const branches = tenant === undefined ? null : { references: [tenant], descendants: true }
+    const history = await readViewHistory(view, database, branches, header.firstRevision)
+    const catalog = continued === null ? await history.readCatalog() : new Catalog()
     const top = tenant === undefined ? null : catalog.tenant(tenant)
     if (tenant !== undefined && top === null) throw new Problem('TENANT_NOT_FOUND', { tenant })
-    const header = await readHeader(view, release, continued?.revision ?? null)
     if (isSecured) header.secured = true
     if (top !== null) header.tenant = { id: String(top.id), name: top.name }
     const gaps = [...(await readGaps(view)).values()]
     if (continued !== null) assertContinues(header, gaps, continued)
     const lines = continued === null
-      ? allLines(view, header, gaps, catalog, top)
+      ? allLines(view, header, gaps, catalog, top, history.steps)
       : newLines(view, header, gaps, continued.revision)
     let isStarted = false
     const start = (): void => { isStarted = true }
@@ -151,14 +160,16 @@ async function * toMembers (
  * history.
  */
 async function * allLines (
-  view: View, header: BackupHeader, gaps: HistoryGap[], catalog: Catalog, top: TenantNode | null
+  view: View, header: BackupHeader, gaps: HistoryGap[], catalog: Catalog, top: TenantNode | null,
+  undoSteps: ViewHistory['steps']
 ): Lines {
   const parents = (top?.path ?? []).slice(0, -1).map((id) => catalog.tenantById(id)!)
   const isIncluded = ({ scope }: Change): boolean => top === null || scope.tenants.includes(top.id) ||
     (scope.type.startsWith('tenant-') && parents.some(({ id }) => id === scope.tenants.at(-1)))
   const tenants = [...parents, ...catalog.tenants(top ?? undefined)]
   for (const tenant of tenants) {
-    const pieces = [encodeLine('tenant', { ...toTenant(tenant), id: String(tenant.id), trimmedRevision: tenant.trimmedRevision })]
+    const trimmedRevision = top === null ? tenant.trimmedRevision : await readTrimmedRevision(view, tenant.id)
+    const pieces = [encodeLine('tenant', { ...toTenant(tenant), id: String(tenant.id), trimmedRevision })]
     for (const row of parents.includes(tenant) ? [] : catalog.collections(tenant)) {
       pieces.push(encodeLine('collection', { ...row, id: String(row.id), tenant: tenant.name }))
     }
@@ -166,23 +177,53 @@ async function * allLines (
   }
   yield gapLines(gaps.filter((gap) => top === null || gap.tenants.includes(top.id)))
   const current = new RevisionSet()
-  for (const range of top === null ? [allKeys] : tenants.map(({ id }) => tenantRange(id))) {
+  // The revision of a tenant is that of its creation or its last rename.
+  const rangeOf = (tenant: TenantNode): Range => (
+    parents.includes(tenant) ? tenantChangeRange(tenant.id, 0, tenant.revision + 1) : tenantRange(tenant.id))
+  for (const range of top === null ? [allKeys] : tenants.map(rangeOf)) {
     for await (const rows of view.scanChunks('tenant_changes', range)) {
       const changes = rows.map(({ key, value }) => decodeChange(readU64(key, 8), value)).filter(isIncluded)
       for (const { revision } of changes) current.add(revision)
       yield changeLines(changes, true)
     }
   }
-  for await (const changes of otherChanges(view, header, current)) yield changeLines(changes.filter(isIncluded), false)
+  const others = top === null || header.statesSince === undefined
+    ? otherChanges(view, header, current)
+    : otherChangesOf(view, header, top.id, current)
+  for await (const changes of others) yield changeLines(changes.filter(isIncluded), false)
   // All earlier states follow from a complete history.
   if (header.statesSince !== undefined && (header.firstRevision > 1 || gaps.length > 0)) {
     const idsOf = (nodes: Iterable<TenantNode>): Set<number> => new Set([...nodes].map(({ id }) => id))
     const selection = top === null ? null : { tenants: idsOf(catalog.tenants(top)), parents: idsOf(parents) }
-    for await (const pieces of earlierStates(view, header, selection, current)) yield { pieces, changes: 0 }
+    for await (const pieces of earlierStates(view, undoSteps, selection, current)) yield { pieces, changes: 0 }
   }
   // A backup of one tenant has no idempotency keys, because the outcome of a write can contain data of other tenants.
   if (top === null) yield * clusterLines(view, 0)
   else yield * leaseLines(view, new Set([...catalog.tenants(top)].map(({ id }) => id)))
+}
+
+/** The catalog of a branch can have a newer value than the view. */
+async function readTrimmedRevision (view: View, tenant: number): Promise<number> {
+  const row = JSON.parse(String(await view.get('catalog', tenantRowKey(tenant)))) as Partial<TenantRow>
+  return row.trimmedRevision ?? 0
+}
+
+/** A scan continues if the next listed change is at most this far away. */
+const listedDistanceMax = 64
+
+/** Like `otherChanges`, but skips most changes outside a tenant and its descendants. Needs the indexes. */
+async function * otherChangesOf (
+  view: View, header: BackupHeader, tenant: number, known: RevisionSet
+): AsyncGenerator<Change[]> {
+  for await (const rows of view.scanChunks('history', tenantListRange(tenant, header.firstRevision, header.revision + 1))) {
+    const revisions = rows.flatMap(decodeTenantList).map(({ revision }) => revision).filter((one) => !known.has(one))
+    let first = 0
+    for (const [at, revision] of revisions.entries()) {
+      if ((revisions[at + 1] ?? Infinity) - revision <= listedDistanceMax) continue
+      yield * otherChanges(view, { firstRevision: revisions[first]!, revision }, known)
+      first = at + 1
+    }
+  }
 }
 
 /** A new scan is cheaper than reading this many changes. */
@@ -190,7 +231,7 @@ const skippedMin = 4096
 
 /** Returns the changes of the history that are not in a set. */
 async function * otherChanges (
-  view: View, { firstRevision, revision }: BackupHeader, known: RevisionSet
+  view: View, { firstRevision, revision }: Pick<BackupHeader, 'firstRevision' | 'revision'>, known: RevisionSet
 ): AsyncGenerator<Change[]> {
   for (let next = known.firstMissing(firstRevision); next <= revision;) {
     const range = changeRange(next, revision + 1)

@@ -1,8 +1,9 @@
+import type { ViewHistory } from '../read/branch.ts'
 import type { Mutation } from '../rows/catalog.ts'
 import type { View } from '../rows/store.ts'
-import { catalogRevisionRange, revisionOfKey, versionRows } from '../rows/keys.ts'
+import { allVersions, revisionOfKey, versionRows } from '../rows/keys.ts'
 import { decodeTrimmedVersion } from '../rows/versions.ts'
-import { encodeLine, encodeTrimmedLine, type BackupHeader } from './lines.ts'
+import { encodeLine, encodeTrimmedLine } from './lines.ts'
 import type { RevisionSet } from './revision-set.ts'
 
 /** The tenants in a backup of one tenant, by id. */
@@ -21,19 +22,20 @@ export interface Selection {
  * @param current the revisions of the current values, which the backup already contains
  */
 export async function * earlierStates (
-  view: View, { firstRevision, revision }: BackupHeader, selection: Selection | null, current: RevisionSet
+  view: View, undoSteps: ViewHistory['steps'], selection: Selection | null, current: RevisionSet
 ): AsyncGenerator<Buffer[]> {
-  for await (const rows of view.scanChunks('history', catalogRevisionRange(firstRevision, revision + 1), { reverse: true })) {
-    yield rows
-      .map(({ key, value }) => ({ revision: revisionOfKey(key), mutations: JSON.parse(String(value)) as Mutation[] }))
+  for await (const steps of undoSteps) {
+    yield steps
       .filter(({ mutations }) => selection === null || mutations.every((mutation) => select(selection, mutation)))
       .map((undo) => encodeLine('undo', undo))
   }
-  for await (const rows of view.scanChunks('history', versionRows)) {
-    yield rows.filter(({ key }) => revisionOfKey(key) === 0).map(({ value }) => decodeTrimmedVersion(value))
-      .filter(({ revision }) => !current.has(revision))
-      .filter(({ scope }) => selection === null || selection.tenants.has(scope.tenants.at(-1)!))
-      .map(encodeTrimmedLine)
+  const ids = selection === null ? null : [...selection.tenants].sort((a, b) => a - b)
+  for (const range of ids?.map((id) => allVersions(id)) ?? [versionRows]) {
+    for await (const rows of view.scanChunks('history', range)) {
+      yield rows.filter(({ key }) => revisionOfKey(key) === 0).map(({ value }) => decodeTrimmedVersion(value))
+        .filter(({ revision }) => !current.has(revision))
+        .map(encodeTrimmedLine)
+    }
   }
 }
 

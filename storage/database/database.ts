@@ -22,6 +22,7 @@ import { Staging, type ExpiryNews } from '../apply/staging.ts'
 import { PendingValues } from '../engine/pending-values.ts'
 import { RowOperations, type RowOperation, type Store } from '../rows/store.ts'
 import type { Outcome, Settings, SingleCommand, WriteCommand, WriteProposal } from '../../model/types.ts'
+import { UndoIndex } from '../rows/undo-index.ts'
 import type { UsageCounters } from '../rows/usage-counters.ts'
 
 export type { AppliedConfiguration } from '../rows/meta.ts'
@@ -75,6 +76,8 @@ export class Database {
   catalog: Catalog
   /** Number and size of keys and changes. A restore replaces this object. */
   usage: UsageCounters
+  /** A restore replaces this object. */
+  undoIndex: UndoIndex
   /** Gaps in the history of each tenant, by tenant id. A restore replaces this object. */
   gaps: Map<number, HistoryGap>
   /** A restore replaces this object. */
@@ -120,6 +123,7 @@ export class Database {
     this.cache = new RowCache(gate, this.#pending, cacheBytes)
     this.catalog = content.catalogs[0]
     this.usage = content.usage
+    this.undoIndex = content.undoIndex
     this.gaps = content.gaps
     this.leases = content.leases
     this.#onUsageProgress = onUsageProgress
@@ -355,6 +359,7 @@ export class Database {
       // A restore replaces the catalog.
       if (this.catalog !== content) return
       this.#position = { ...this.#position, indexedSince: since }
+      this.undoIndex = UndoIndex.after(this.revision)
       const batch = this.store.batch()
       batch.put('meta', metaKeys.applied, encodePosition(this.#position))
       await batch.write()
@@ -404,6 +409,8 @@ export class Database {
     staging.finish()
     this.#isStaging = false
     this.#position = staging.position
+    if (staging.mutations.length > 0) this.undoIndex.add(staging.effects)
+    this.undoIndex.trim(this.firstRevision)
     this.#store(staging)
     for (const mutation of staging.mutations) this.catalog.mutate(mutation)
     const { epoch } = this.access
@@ -524,7 +531,7 @@ export class Database {
   }
 
   #setState (
-    { catalogs, position, outcomes, tenantLists, usage, gaps, leases, cluster, isIncomplete }: DatabaseState
+    { catalogs, position, outcomes, tenantLists, usage, undoIndex, gaps, leases, cluster, isIncomplete }: DatabaseState
   ): void {
     this.catalog = catalogs[0]
     this.#working = catalogs[1]
@@ -532,6 +539,7 @@ export class Database {
     this.#outcomes = outcomes
     this.#tenantLists = tenantLists
     this.usage = usage
+    this.undoIndex = undoIndex
     this.gaps = gaps
     this.leases = leases
     this.#cluster.replace(cluster)

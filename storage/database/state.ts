@@ -19,6 +19,7 @@ import {
 import { chunksUntil, OutcomeChunks } from '../rows/outcomes.ts'
 import { firstRow, type Store, type View } from '../rows/store.ts'
 import { firstListed, TenantLists } from '../rows/tenant-lists.ts'
+import { UndoIndex } from '../rows/undo-index.ts'
 import { UsageCounters } from '../rows/usage-counters.ts'
 
 /** The part of the database that is kept in memory. */
@@ -29,6 +30,7 @@ export interface DatabaseState {
   outcomes: OutcomeChunks
   tenantLists: TenantLists
   usage: UsageCounters
+  undoIndex: UndoIndex
   /** By tenant id. */
   gaps: Map<number, HistoryGap>
   leases: Leases
@@ -44,22 +46,24 @@ export interface DatabaseState {
  */
 export async function readState (store: Store, onProgress: (rows: number) => void): Promise<DatabaseState> {
   if (await store.get('meta', metaKeys.incomplete) !== null) return incompleteState()
-  const clusterId = await store.get('meta', metaKeys.clusterId)
+  const clusterId = (await store.get('meta', metaKeys.clusterId))?.toString() ?? null
   const configuration = await store.get('meta', metaKeys.configuration)
   const position = decodePosition(await store.get('meta', metaKeys.applied))
   const catalog = await readCatalog(store)
   await recoverValues(store, catalog)
-  const usage = position.hasUsage ? await readUsage(store) : await computeUsage(store, catalog, position, onProgress)
+  const usage = new UsageCounters(
+    await (position.hasUsage ? readUsage(store) : computeUsage(store, catalog, position, onProgress)))
   return {
     catalogs: [catalog, catalog.copy()],
     position: { ...position, hasUsage: true },
-    usage: new UsageCounters(usage),
+    usage,
+    undoIndex: UndoIndex.after(position.revision),
     gaps: await readGaps(store),
     leases: await readLeases(store),
     outcomes: new OutcomeChunks(await firstRow(store, 'requests', chunksUntil(position.index), { reverse: true })),
     tenantLists: new TenantLists(await readChanges(store, firstListed(position.revision), position.revision)),
     cluster: {
-      clusterId: clusterId?.toString() ?? null,
+      clusterId,
       version: await readClusterVersion(store),
       lostRanges: decodeLostRanges(await store.get('meta', metaKeys.lostRanges)),
       settings: decodeSettings(await store.get('meta', metaKeys.settings)),
@@ -84,6 +88,7 @@ export function incompleteState (access = new AccessRecords()): DatabaseState {
     outcomes: new OutcomeChunks(null),
     tenantLists: new TenantLists([]),
     usage: new UsageCounters([]),
+    undoIndex: UndoIndex.after(0),
     gaps: new Map(),
     leases: new Leases(),
     cluster: {

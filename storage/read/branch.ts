@@ -1,45 +1,154 @@
-import { rowOf, type Catalog, type Mutation } from '../rows/catalog.ts'
-import { catalogRevisionRange } from '../rows/keys.ts'
+/* Reads of a few tenants use only the branches of these tenants, because a catalog can be large. */
+import { isDecimal, segmentsMax } from '../../model/names.ts'
+import { Catalog, rowOf, type Mutation } from '../rows/catalog.ts'
+import { catalogRevisionKey, catalogRevisionRange, metaKeys, revisionOfKey } from '../rows/keys.ts'
+import { decodePosition } from '../rows/meta.ts'
 import type { View } from '../rows/store.ts'
-import { copyLineage } from './lineage.ts'
+import type { Replacement } from '../rows/undo-index.ts'
+import { readCatalog } from './catalog.ts'
+import type { ReadableDatabase } from './readable-database.ts'
 
-/** Selects a tenant and its ancestors. Reads of one tenant copy only this part, because a catalog can be large. */
-export interface Branch {
-  /** Tenant ids from the top level down. */
-  path: readonly number[]
-  /** Also selects the descendants of the tenant. */
-  descendants: boolean
+/** Selects each tenant that a reference refers to at some revision, and its ancestors. */
+export interface Branches {
+  /** Names or ids. */
+  references: readonly string[]
+  /** Also selects the descendants of these tenants. */
+  descendants?: boolean
 }
 
-/** Returns the tenants of a branch with their collections. The ancestors have only their shared collections. */
-export function copyBranch (catalog: Catalog, { path, descendants }: Branch): Catalog {
-  const copy = copyLineage(catalog, path)
-  if (!descendants) return copy
-  const nodes = [...catalog.tenantById(path.at(-1)!)!.children.values()]
-  for (const node of nodes) {
-    copy.mutate({ kind: 'tenant', id: node.id, row: rowOf(node) })
-    for (const row of node.collections.values()) copy.mutate({ kind: 'collection', tenant: node.id, name: row.name, row })
-    for (const child of node.children.values()) nodes.push(child)
-  }
-  return copy
+/** The mutations that undo one change to the catalog. */
+export interface UndoStep {
+  revision: number
+  mutations: Mutation[]
 }
 
-/** Undoes the changes in a range of revisions in a result of `copyBranch`, and returns this catalog. */
-export async function undoInBranch (
-  store: Pick<View, 'scanChunks'>, catalog: Catalog, { path, descendants }: Branch,
-  { from, until }: { from: number, until: number }
-): Promise<Catalog> {
-  const isInBranch = (mutation: Mutation): boolean => {
-    if (mutation.kind === 'collection') return catalog.tenantById(mutation.tenant) !== null
-    if (catalog.tenantById(mutation.id) !== null) return true
-    return descendants && catalog.tenantById(mutation.row?.parent ?? 0)?.path.includes(path.at(-1)!) === true
+export interface CatalogHistory {
+  /** Contains at least the selected tenants. The caller can change it. */
+  catalog: Catalog
+  /** The revision of `catalog`. */
+  revision: number
+  /** The changes to these tenants, newest first. */
+  steps: UndoStep[]
+}
+
+/** Number of undo rows that one request reads. */
+const rowsPerRead = 256
+
+/**
+ * Returns the current state of some branches, and their changes from a revision on, as far as the history has them.
+ *
+ * @param branches null selects all tenants
+ */
+export async function readCatalogHistory (
+  database: ReadableDatabase, branches: Branches | null, from: number
+): Promise<CatalogHistory> {
+  while (!database.undoIndex.covers(from)) await database.undoIndex.loadOlder(database.store)
+  const { catalog: now, revision, store } = database
+  const replacements = database.undoIndex.since(from)
+  const ids = branches === null ? null : selectTenants(now, replacements, branches)
+  const catalog = ids === null ? now.copy() : copyTenants(now, ids)
+  const readSteps = async (revisions: number[]): Promise<UndoStep[]> => {
+    const steps: UndoStep[] = []
+    for (let at = 0; at < revisions.length; at += rowsPerRead) {
+      const wanted = revisions.slice(at, at + rowsPerRead)
+      const rows = await store.getMany(wanted.map((one) => ({ family: 'history', key: catalogRevisionKey(one) })))
+      rows.forEach((row, place) => { if (row !== null) steps.push(stepOf(wanted[place]!, row)) })
+    }
+    return steps
   }
-  if (from > until) return catalog
-  for await (const rows of store.scanChunks('history', catalogRevisionRange(from, until + 1), { reverse: true })) {
-    for (const { value } of rows) {
-      const mutations = JSON.parse(value.toString()) as Mutation[]
-      for (const mutation of mutations) if (isInBranch(mutation)) catalog.mutate(mutation)
+  const selected = ids === null ? replacements : replacements.filter(({ tenant }) => ids.has(tenant))
+  const replaced = await readSteps(selected.map((one) => one.revision))
+  const creations = new Set([
+    ...catalog.unsortedTenants().flatMap((node) => [node, ...node.collections.values()]).map(({ id }) => id),
+    ...replaced.flatMap(({ mutations }) => mutations.map(({ row }) => row!.id)),
+  ])
+  const created = await readSteps([...creations].filter((id) => id >= from))
+  // The history can be trimmed during the reads.
+  const steps = replaced.concat(created).filter((step) => step.revision >= database.firstRevision)
+  return { catalog, revision, steps: steps.sort((a, b) => b.revision - a.revision) }
+}
+
+/** Applies steps to a catalog, and returns this catalog. */
+export function undo (catalog: Catalog, steps: readonly UndoStep[]): Catalog {
+  for (const { mutations } of steps) for (const mutation of mutations) catalog.mutate(mutation)
+  return catalog
+}
+
+/** Like `CatalogHistory`, but at the revision of a view. It can include other tenants. */
+export interface ViewHistory {
+  readCatalog: () => Promise<Catalog>
+  steps: Iterable<UndoStep[]> | AsyncIterable<UndoStep[]>
+}
+
+/**
+ * Like `readCatalogHistory`, but for a view. The `trimmedRevision` of a tenant can be newer than the view.
+ *
+ * @param database the database of the view. Without it, or if it has trimmed needed changes, all tenants are read.
+ */
+export async function readViewHistory (
+  view: View, database: ReadableDatabase | undefined, branches: Branches | null, from = Infinity
+): Promise<ViewHistory> {
+  const { revision: newest, firstRevision, indexedSince } = decodePosition(await view.get('meta', metaKeys.applied))
+  const first = Math.max(firstRevision, Math.min(from, newest + 1))
+  if (database !== undefined && branches !== null && (indexedSince ?? Infinity) <= newest) {
+    const { catalog, revision, steps } = await readCatalogHistory(database, branches, first)
+    if (revision >= newest && database.firstRevision <= first) {
+      undo(catalog, steps.filter((step) => step.revision > newest))
+      return { readCatalog: async () => catalog, steps: [steps.filter((step) => step.revision <= newest)] }
     }
   }
-  return catalog
+  return { readCatalog: () => readCatalog(view), steps: scanSteps(view, first, newest) }
+}
+
+async function * scanSteps (view: View, from: number, until: number): AsyncGenerator<UndoStep[]> {
+  if (from > until) return
+  for await (const rows of view.scanChunks('history', catalogRevisionRange(from, until + 1), { reverse: true })) {
+    yield rows.map(({ key, value }) => stepOf(revisionOfKey(key), value))
+  }
+}
+
+function stepOf (revision: number, row: Buffer): UndoStep {
+  return { revision, mutations: JSON.parse(row.toString()) as Mutation[] }
+}
+
+/** @param replacements newest first, so that a deleted tenant comes before its children */
+function selectTenants (
+  catalog: Catalog, replacements: Replacement[], { references, descendants }: Branches
+): Set<number> {
+  const moves = replacements.flatMap(({ tenant, before }) => before === undefined ? [] : [{ tenant, ...before }])
+  const selected = new Set<number>()
+  const tops = new Set<number>()
+  const parentOf = (id: number): number => (
+    catalog.tenantById(id)?.parent ?? moves.find(({ tenant }) => tenant === id)?.parent ?? 0)
+  const childrenNamed = (parents: Set<number>, segment: string): Set<number> => new Set([
+    ...[...parents].flatMap((id) => catalog.child(id, segment)?.id ?? []),
+    ...moves.filter((move) => move.segment === segment && parents.has(move.parent)).map(({ tenant }) => tenant),
+  ])
+  for (const reference of references) {
+    let level = new Set([isDecimal(reference) ? Number(reference) : 0])
+    for (let [id = 0] = level; id !== 0; id = parentOf(id)) selected.add(id)
+    for (const segment of isDecimal(reference) ? [] : reference.split('/', segmentsMax + 1)) {
+      level = childrenNamed(level, segment)
+      for (const id of level) selected.add(id)
+    }
+    for (const id of level) if (id !== 0) tops.add(id)
+  }
+  if (descendants !== true) return selected
+  // The loop also visits the added tenants.
+  for (const id of tops) for (const child of catalog.tenantById(id)?.children.values() ?? []) tops.add(child.id)
+  for (const { tenant, parent } of moves) if (tops.has(parent)) tops.add(tenant)
+  for (const id of tops) selected.add(id)
+  return selected
+}
+
+function copyTenants (catalog: Catalog, ids: Set<number>): Catalog {
+  const copy = new Catalog()
+  // Parents have smaller ids than their children.
+  for (const id of [...ids].sort((a, b) => a - b)) {
+    const node = catalog.tenantById(id)
+    if (node === null) continue
+    copy.mutate({ kind: 'tenant', id, row: rowOf(node) })
+    for (const row of node.collections.values()) copy.mutate({ kind: 'collection', tenant: id, name: row.name, row })
+  }
+  return copy
 }

@@ -1,5 +1,5 @@
 import { Catalog, rowOf, type Mutation } from '../rows/catalog.ts'
-import { catalogRevisionRange, revisionOfKey } from '../rows/keys.ts'
+import { readCatalogHistory } from './branch.ts'
 import type { ReadableDatabase } from './readable-database.ts'
 
 /** A change to the tenants or collections of a lineage. */
@@ -38,16 +38,8 @@ export function copyLineage (catalog: Catalog, path: readonly number[]): Catalog
 export async function readLineage (
   database: ReadableDatabase, path: readonly number[], revision: number
 ): Promise<Lineage> {
-  const catalog = copyLineage(database.catalog, path)
-  const steps: LineageStep[] = []
-  const range = catalogRevisionRange(revision + 1, database.revision + 1)
-  for await (const rows of database.store.scanChunks('history', range, { reverse: true })) {
-    for (const { key, value } of rows) {
-      const undo = (JSON.parse(value.toString()) as Mutation[])
-        .filter((mutation) => path.includes(mutation.kind === 'tenant' ? mutation.id : mutation.tenant))
-      const mutations = undo.map((mutation) => catalog.mutate(mutation)).reverse()
-      if (mutations.length > 0) steps.push({ revision: revisionOfKey(key), mutations })
-    }
-  }
-  return { catalog, steps: steps.reverse() }
+  const { catalog, steps } = await readCatalogHistory(database, { references: path.map(String) }, revision + 1)
+  const inverses = steps.map(({ revision, mutations }) => (
+    { revision, mutations: mutations.map((mutation) => catalog.mutate(mutation)).reverse() }))
+  return { catalog, steps: inverses.reverse() }
 }

@@ -1,4 +1,5 @@
-import type { Catalog, CollectionRow, Mutation, TenantNode } from '../rows/catalog.ts'
+import type { Catalog, CollectionRow, TenantNode } from '../rows/catalog.ts'
+import { readCatalogHistory, undo } from './branch.ts'
 import type { ReadableDatabase } from './readable-database.ts'
 import { isDecimal, segmentsMax } from '../../model/names.ts'
 import { Problem } from '../../model/problem.ts'
@@ -6,29 +7,25 @@ import { readU64 } from '../../model/binary.ts'
 import type { Filter } from './history.ts'
 import { firstRevisionOf } from './history-gaps.ts'
 import { timestampOf, decodeChange, type Change } from '../rows/change.ts'
-import { catalogRevisionRange, changeRange } from '../rows/keys.ts'
-import { firstRow, type View } from '../rows/store.ts'
+import { changeRange } from '../rows/keys.ts'
+import { firstRow } from '../rows/store.ts'
 
-/** Returns the tenants and collections at a revision. */
-export async function readPastCatalog (database: ReadableDatabase, revision: number): Promise<Catalog> {
-  const past = database.catalog.copy()
-  await undoChanges(database.store, past, { from: revision + 1, until: database.revision })
-  return past
+/**
+ * Returns the tenants and collections at a revision.
+ *
+ * @param reference limits the result to the tenants that `findPastTenant` needs for this name or id
+ */
+export async function readPastCatalog (
+  database: ReadableDatabase, revision: number, reference?: string
+): Promise<Catalog> {
+  const branches = reference === undefined ? null : { references: [reference] }
+  const { catalog, steps } = await readCatalogHistory(database, branches, revision + 1)
+  return undo(catalog, steps)
 }
 
 interface Found {
   tenant: TenantNode
   collection: CollectionRow | null
-}
-
-/** Undoes the changes to a catalog in a range of revisions, newest first, until `isDone` returns true. */
-export async function undoChanges (
-  store: Pick<View, 'scan'>, catalog: Catalog, { from, until }: { from: number, until: number }, isDone = () => false
-): Promise<void> {
-  for await (const { value } of store.scan('history', catalogRevisionRange(from, until + 1), { reverse: true })) {
-    for (const mutation of JSON.parse(value.toString()) as Mutation[]) catalog.mutate(mutation)
-    if (isDone()) return
-  }
 }
 
 /**
@@ -39,8 +36,9 @@ export async function undoChanges (
  * @returns null if the history contains no such deletion
  */
 export async function findDeleted (
-  { catalog, firstRevision: from, revision: until, store }: ReadableDatabase, tenant: string, collection?: string
+  database: ReadableDatabase, tenant: string, collection?: string
 ): Promise<Found | null> {
+  const { catalog, steps } = await readCatalogHistory(database, { references: [tenant] }, database.firstRevision)
   const past = catalog.copy()
   const find = (): Found | null => {
     const { tenant: node, collection: row } = findIn(past, tenant, collection ?? '')
@@ -49,8 +47,12 @@ export async function findDeleted (
     const exists = row === null ? current !== null : current?.collections.get(row.name)?.id === row.id
     return exists ? null : { tenant: node, collection: row }
   }
-  await undoChanges(store, past, { from, until }, () => find() !== null)
-  return find()
+  for (const step of steps) {
+    undo(past, [step])
+    const found = find()
+    if (found !== null) return found
+  }
+  return null
 }
 
 /**
@@ -84,7 +86,7 @@ export async function findPastCollection (
   if (current.collection !== null && current.collection.id <= revision) {
     return { tenant: current.tenant!, collection: current.collection }
   }
-  const past = await readPastCatalog(database, revision)
+  const past = await readPastCatalog(database, revision, reference)
   const tenant = findPastTenant(database.catalog, past, reference)
   if (tenant === null) throw new Problem('TENANT_NOT_FOUND', { tenant: reference, revision })
   const row = past.collection(tenant, collection)

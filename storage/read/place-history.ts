@@ -1,7 +1,8 @@
-import type { CollectionRow, Mutation, TenantNode } from '../rows/catalog.ts'
+import type { CollectionRow, TenantNode } from '../rows/catalog.ts'
 import { headOf, type Change } from '../rows/change.ts'
-import { catalogRevisionRange, revisionOfKey } from '../rows/keys.ts'
+import { revisionOfKey } from '../rows/keys.ts'
 import { decodeTenantList, tenantListRange, type ListedChange } from '../rows/tenant-lists.ts'
+import { readCatalogHistory, undo } from './branch.ts'
 import { readEach } from './history.ts'
 import { findPastTenant, firstChange } from './past-catalog.ts'
 import type { ReadableDatabase } from './readable-database.ts'
@@ -36,11 +37,9 @@ export async function * placesNamed (
     oldest = from
   }
   yield * ifOlder(database.catalog.tenant(reference), Infinity)
-  const past = database.catalog.copy()
-  const range = catalogRevisionRange(database.firstRevision, database.revision + 1)
-  for await (const { key, value } of database.store.scan('history', range, { reverse: true })) {
-    for (const mutation of JSON.parse(value.toString()) as Mutation[]) past.mutate(mutation)
-    yield * ifOlder(findPastTenant(database.catalog, past, reference), revisionOfKey(key))
+  const { catalog, steps } = await readCatalogHistory(database, { references: [reference] }, database.firstRevision)
+  for (const step of steps) {
+    yield * ifOlder(findPastTenant(database.catalog, undo(catalog, [step]), reference), step.revision)
   }
 }
 

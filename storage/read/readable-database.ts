@@ -1,11 +1,13 @@
 import type { Catalog } from '../rows/catalog.ts'
 import type { HistoryGap } from '../rows/history-gap.ts'
 import type { Store } from '../rows/store.ts'
+import type { UndoIndex } from '../rows/undo-index.ts'
 
 /** The members of `Database` that queries use. */
 export interface ReadableDatabase {
   readonly store: Store
   readonly catalog: Catalog
+  readonly undoIndex: UndoIndex
   readonly gaps: ReadonlyMap<number, HistoryGap>
   readonly revision: number
   readonly firstRevision: number

@@ -1,14 +1,15 @@
 import { type Catalog, type CollectionRow, type TenantNode } from '../rows/catalog.ts'
 import type { ReadableDatabase } from './readable-database.ts'
 import { encodeCollectionUpdate, type CollectionUpdate } from '../../model/collection-update.ts'
+import { isDecimal } from '../../model/names.ts'
 import { Problem } from '../../model/problem.ts'
 import { Slices } from '../../model/slices.ts'
 import type { CollectionIds, Compare, Operation, StoredValue } from '../../model/types.ts'
 import { revisionOfKey, versionKeyName } from '../rows/keys.ts'
 import { decodeTenantList, tenantListRange } from '../rows/tenant-lists.ts'
-import { copyBranch, undoInBranch } from './branch.ts'
+import { readCatalogHistory, undo } from './branch.ts'
 import { ChangedKeys } from './changed-keys.ts'
-import { findPastTenant, readPastCatalog } from './past-catalog.ts'
+import { findPastTenant } from './past-catalog.ts'
 import { readPastValue, versionsAt } from './past-values.ts'
 
 /** Limits of one revert. All its changes are one entry of the Raft log. */
@@ -55,14 +56,12 @@ export interface Revert {
  * @throws Problem TENANT_NOT_FOUND or COLLECTION_NOT_FOUND if the target did not exist; REVERT_TOO_LARGE
  */
 export async function planRevert (database: ReadableDatabase, target: RevertTarget, revision: number): Promise<Revert> {
-  const { catalog, revision: current } = database
-  const top = catalog.tenant(target.tenant)
-  // Only the whole catalog can tell which tenant had the name before.
-  const branch = top !== null && top.id <= revision ? { path: top.path, descendants: target.descendants } : null
-  const now = branch === null ? catalog.copy() : copyBranch(catalog, branch)
-  const past = branch === null
-    ? await readPastCatalog(database, revision)
-    : await undoInBranch(database.store, now.copy(), branch, { from: revision + 1, until: current })
+  const { tenant, descendants } = target
+  // The id of a deleted tenant does not select the tenants that now have its name.
+  const isDeletedId = isDecimal(tenant) && database.catalog.tenant(tenant) === null
+  const branches = isDeletedId ? null : { references: [tenant], descendants }
+  const { catalog: now, revision: current, steps } = await readCatalogHistory(database, branches, revision + 1)
+  const past = undo(now.copy(), steps)
   const planner = new Planner(database, { now, current, past, revision })
   await planner.add(target)
   return { changes: planner.changes, compare: planner.compare, tenant: planner.tenant }

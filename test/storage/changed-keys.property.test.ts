@@ -3,14 +3,11 @@ import fc from 'fast-check'
 import { test } from 'tap'
 import { readDump } from '../../app/cli/transfer/read-dump.ts'
 import type { Database } from '../../storage/database/database.ts'
-import { copyBranch, undoInBranch } from '../../storage/read/branch.ts'
 import { allChanges } from '../../storage/read/history.ts'
 import { firstRevisionOf } from '../../storage/read/history-gaps.ts'
 import { readPastCatalog } from '../../storage/read/past-catalog.ts'
 import { planRevert } from '../../storage/read/revert.ts'
-import type { Catalog, TenantNode } from '../../storage/rows/catalog.ts'
 import { tenantListKey } from '../../storage/rows/keys.ts'
-import { effectiveCollections } from '../../storage/rows/sources.ts'
 import type { Row } from '../../storage/rows/store.ts'
 import { createDump, type DumpOptions } from '../../storage/snapshots/dump.ts'
 import { databaseWith, randomHistory, tenantNames } from '../support/database/random-history.ts'
@@ -25,24 +22,6 @@ test('plans the same revert from the changed keys as from all keys', async () =>
     const quick = await plans()
     lengthenTenantLists(database)
     assert.deepEqual(quick, await plans())
-  }), { numRuns })
-})
-
-test('reads the same earlier tenants from a branch as from the whole catalog', async () => {
-  await fc.assert(fc.asyncProperty(randomHistory, fc.nat(), fc.boolean(), async (steps, choice, descendants) => {
-    const database = await databaseWith(steps)
-    const revision = readableRevision(database, 0, choice)
-    const whole = await readPastCatalog(database, revision)
-    for (const { id, path } of [...database.catalog.tenants()].filter(({ id }) => id <= revision)) {
-      const branch = { path, descendants }
-      const part = copyBranch(database.catalog, branch)
-      await undoInBranch(database.store, part, branch, { from: revision + 1, until: database.revision })
-      const describe = (catalog: Catalog, tenants: TenantNode[]): unknown => tenants.map((node) => (
-        [node.id, node.name, effectiveCollections(catalog, node).map(({ collection }) => collection)]))
-      const top = whole.tenantById(id)!
-      const expected = describe(whole, descendants ? [...whole.tenants(top)] : [top])
-      assert.deepEqual(describe(part, [...part.tenants(part.tenantById(id)!)]), expected)
-    }
   }), { numRuns })
 })
 

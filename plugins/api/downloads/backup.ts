@@ -45,7 +45,7 @@ export function backupRoute (instance: FastifyInstance, downloads: Downloads, { 
       throw new Problem('INVALID_FIELD', { field: 'since', reason: 'requires cluster, and cannot be combined with tenant' })
     }
     const continued = since === undefined ? null : { revision: since, clusterId: cluster! }
-    const options = { release: version, tenant, continued, isSecured: app.access.isOn }
+    const options = { release: version, tenant, continued, isSecured: app.access.isOn, database: app.database }
     const { revision, stream } = await downloads.open(request, consistency, (view) => createBackup(view, options))
     reply.header('content-type', 'application/gzip').header('changewell-revision', revision)
     return reply.send(stream as unknown as string)

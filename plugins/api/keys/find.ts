@@ -62,7 +62,7 @@ export function findPastSources (app: FastifyInstance, request: CheckedRequest, 
     const existed = current !== null && current.id <= revision
     const catalog = existed
       ? (await readLineage(database, current.path, revision)).catalog
-      : await readPastCatalog(database, revision)
+      : await readPastCatalog(database, revision, reference)
     const tenant = existed ? catalog.tenantById(current.id) : findPastTenant(database.catalog, catalog, reference)
     if (tenant === null) throw new Problem('TENANT_NOT_FOUND', { tenant: reference, revision })
     const sources = sourcesOf(catalog, tenant, collection)
