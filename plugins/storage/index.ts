@@ -23,6 +23,9 @@ const pendingValuesMax = 16_384
 /** A value is pending for at most twice this time. */
 const pendingMs = 10_000
 
+/** With fewer tenants, the cache saves less than 0.1 seconds of a start. */
+const cachedTenantsMin = 2000
+
 /**
  * Opens the database before the plugins that use it, and closes the database after them. Adds the database revision to
  * every response, and the cluster id to error responses.
@@ -32,7 +35,9 @@ async function storage (app: FastifyInstance): Promise<void> {
   const store = await openRocksStore(directory)
   // Registered first, so that a failed start also releases the lock on the data directory.
   app.addHook('onClose', () => store.close())
+  const catalogCache = join(directory, 'catalog-cache')
   const database = await Database.open(store, {
+    catalogCache,
     cacheBytes: app.config.cacheBytesMax,
     pendingValuesMax,
     onUsageProgress: (rows) => app.log.info({ rows }, 'computing the usage of existing data'),
@@ -71,6 +76,9 @@ async function storage (app: FastifyInstance): Promise<void> {
     await indexing
     diskSpace.close()
     databaseSize.close()
+    if (database.catalog.tenantCount < cachedTenantsMin) return
+    await database.writeCatalogCache(catalogCache)
+      .catch((error: unknown) => app.log.warn({ err: error }, 'failed to write the catalog cache, the next start takes longer'))
   })
 }
 

@@ -7,6 +7,7 @@ import { Cluster } from '../apply/cluster.ts'
 import {
   advanceClocks, type AppliedConfiguration, checkFormat, checksumText, encodePosition, type Position,
 } from '../rows/meta.ts'
+import { writeCatalogCache } from './catalog-cache.ts'
 import { readState, incompleteState, type DatabaseState } from './state.ts'
 import { GatedStore } from '../engine/gated-store.ts'
 import { buildHistoryIndex } from './history-indexing.ts'
@@ -49,6 +50,8 @@ const prefetchChanges = 10_000
 
 export interface DatabaseOptions {
   cacheBytes?: number
+  /** The file from `writeCatalogCache`. It need not exist, and is deleted. */
+  catalogCache?: string
   /** Maximum number of pending values. The default is 0: each batch stores its values. */
   pendingValuesMax?: number
   /**
@@ -115,7 +118,9 @@ export class Database {
   readonly #restoreListeners: Array<() => void> = []
 
   private constructor (
-    store: Store, { cacheBytes, pendingValuesMax, onUsageProgress }: Required<DatabaseOptions>, content: DatabaseState
+    store: Store,
+    { cacheBytes, pendingValuesMax, onUsageProgress }: Required<Omit<DatabaseOptions, 'catalogCache'>>,
+    content: DatabaseState
   ) {
     const gate = new GatedStore(store, notReadyReason, (read) => this.#withAllValues(read))
     this.store = gate
@@ -145,10 +150,10 @@ export class Database {
    */
   static async open (
     store: Store,
-    { cacheBytes = cacheBytesDefault, pendingValuesMax = 0, onUsageProgress = () => {} }: DatabaseOptions = {}
+    { cacheBytes = cacheBytesDefault, catalogCache, pendingValuesMax = 0, onUsageProgress = () => {} }: DatabaseOptions = {}
   ): Promise<Database> {
     await checkFormat(store)
-    const content = await readState(store, onUsageProgress)
+    const content = await readState(store, onUsageProgress, catalogCache)
     await releaseTrimmedHistory(store, content.position)
     return new Database(store, { cacheBytes, pendingValuesMax, onUsageProgress }, content)
   }
@@ -560,6 +565,12 @@ export class Database {
     const { applied } = this
     await this.store.flush()
     return applied
+  }
+
+  /** Writes a file that speeds up the next `open`. Call this after the last entry. */
+  async writeCatalogCache (path: string): Promise<void> {
+    if (this.#failure !== null || this.#isIncomplete || this.#isStaging || this.#exclusive !== null) return
+    await writeCatalogCache(path, { clusterId: this.clusterId, position: this.#position }, this)
   }
 
   async close (): Promise<void> {

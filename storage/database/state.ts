@@ -21,6 +21,7 @@ import { firstRow, type Store, type View } from '../rows/store.ts'
 import { firstListed, TenantLists } from '../rows/tenant-lists.ts'
 import { UndoIndex } from '../rows/undo-index.ts'
 import { UsageCounters } from '../rows/usage-counters.ts'
+import { takeCatalogCache } from './catalog-cache.ts'
 
 /** The part of the database that is kept in memory. */
 export interface DatabaseState {
@@ -43,21 +44,25 @@ export interface DatabaseState {
  * Reads the state. Computes the usage counters first if an earlier release wrote the rows.
  *
  * @param onProgress called every few seconds while the usage is computed, with the number of rows read so far
+ * @param cachePath the file from `writeCatalogCache`, which need not exist
  */
-export async function readState (store: Store, onProgress: (rows: number) => void): Promise<DatabaseState> {
+export async function readState (
+  store: Store, onProgress: (rows: number) => void, cachePath?: string
+): Promise<DatabaseState> {
   if (await store.get('meta', metaKeys.incomplete) !== null) return incompleteState()
   const clusterId = (await store.get('meta', metaKeys.clusterId))?.toString() ?? null
   const configuration = await store.get('meta', metaKeys.configuration)
   const position = decodePosition(await store.get('meta', metaKeys.applied))
-  const catalog = await readCatalog(store)
+  const cached = cachePath === undefined ? null : await takeCatalogCache(cachePath, { clusterId, position })
+  const catalog = cached?.catalog ?? await readCatalog(store)
   await recoverValues(store, catalog)
-  const usage = new UsageCounters(
+  const usage = cached?.usage ?? new UsageCounters(
     await (position.hasUsage ? readUsage(store) : computeUsage(store, catalog, position, onProgress)))
   return {
     catalogs: [catalog, catalog.copy()],
     position: { ...position, hasUsage: true },
     usage,
-    undoIndex: UndoIndex.after(position.revision),
+    undoIndex: cached?.undoIndex ?? UndoIndex.after(position.revision),
     gaps: await readGaps(store),
     leases: await readLeases(store),
     outcomes: new OutcomeChunks(await firstRow(store, 'requests', chunksUntil(position.index), { reverse: true })),

@@ -15,7 +15,7 @@ interface Addition {
  */
 export class UsageCounters {
   /** Counters by tenant and collection id. Counters that are zero are removed. */
-  readonly #collections = new Map<number, Map<number, Usage>>()
+  readonly #collections = new Map<number, { tenants: readonly number[], counters: Map<number, Usage> }>()
   /** Sums by tenant id, including all descendants. The id 0 stands for the whole database. */
   readonly #totals = new Map<number, Usage>()
   /** Additions since the last call of `commit`. */
@@ -38,7 +38,15 @@ export class UsageCounters {
   /** Returns the usage of a collection. For collection 0, returns the usage of changes without a collection. */
   collection (tenant: number, collection: number): Readonly<Usage> {
     this.mark()
-    return this.#collections.get(tenant)?.get(collection) ?? noUsage
+    return this.#collections.get(tenant)?.counters.get(collection) ?? noUsage
+  }
+
+  /** Returns all counters, in the form that the constructor accepts. */
+  * rows (): Generator<UsageRow> {
+    this.mark()
+    for (const { tenants, counters } of this.#collections.values()) {
+      for (const [collection, usage] of counters) yield { tenants, collection, usage }
+    }
   }
 
   /**
@@ -106,9 +114,9 @@ export class UsageCounters {
   #add ({ tenants, collection, by }: Addition, sign: 1 | -1): void {
     const tenant = lastOf(tenants)
     let collections = this.#collections.get(tenant)
-    if (collections === undefined) this.#collections.set(tenant, collections = new Map())
-    addTo(collections, collection, by, sign)
-    if (collections.size === 0) this.#collections.delete(tenant)
+    if (collections === undefined) this.#collections.set(tenant, collections = { tenants, counters: new Map() })
+    addTo(collections.counters, collection, by, sign)
+    if (collections.counters.size === 0) this.#collections.delete(tenant)
     addTo(this.#totals, 0, by, sign)
     for (const id of tenants) addTo(this.#totals, id, by, sign)
   }
@@ -121,7 +129,7 @@ function lastOf (tenants: readonly number[]): number {
 
 function addTo (counters: Map<number, Usage>, id: number, by: Readonly<Usage>, sign: 1 | -1): void {
   let sum = counters.get(id)
-  if (sum === undefined) counters.set(id, sum = { ...noUsage })
+  if (sum === undefined) counters.set(id, sum = { keys: 0, bytes: 0, historyChanges: 0, historyBytes: 0 })
   addUsage(sum, by, sign)
   if (isNothing(sum)) counters.delete(id)
 }
