@@ -49,7 +49,10 @@ interface Transfer {
 const retryMs = 500
 /** The transfer fails after this many attempts in a row without new bytes. */
 const attemptsMax = 10
-/** Received bytes are written in pieces of this size, because each write has a high fixed cost. */
+/**
+ * Received bytes are written and synced in pieces of this size. The sync of a whole file would delay the syncs of each
+ * Raft log on the same disk.
+ */
 const writeBytes = 1024 * 1024
 /** Interval of progress events. */
 const progressMs = 2000
@@ -249,10 +252,15 @@ export class SnapshotFetcher {
     let bytes = offset
     let writtenBytes = offset
     const unwritten: Buffer[] = []
+    // A piece is written while the next one is received.
+    let writing = Promise.resolve()
     const write = async (): Promise<void> => {
+      await writing
       writtenBytes = bytes
       const chunks = unwritten.splice(0)
-      if (chunks.length > 0) await runStorageJob(() => part.writev(chunks))
+      if (chunks.length === 0) return
+      writing = runStorageJob(() => part.writev(chunks).then(() => part.datasync()))
+      writing.catch(() => {})
     }
     try {
       for await (const chunk of response as AsyncIterable<Buffer>) {
@@ -264,7 +272,7 @@ export class SnapshotFetcher {
         onProgress({ from, index: snapshot.index, bytes: doneBytes + bytes, totalBytes, state: 'fetching' })
       }
     } finally {
-      await write().finally(() => part.close())
+      await write().then(() => writing).finally(() => part.close())
     }
     if (bytes < fileBytes) throw new Error(`snapshot transfer interrupted after ${bytes} of ${fileBytes} bytes`)
   }
