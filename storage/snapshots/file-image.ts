@@ -104,8 +104,10 @@ export async function verifyFiles (
     if (found.index !== index || found.term !== term) throw new Error(`they end at log index ${found.index}, not ${index}`)
   } catch (error) {
     signal.throwIfAborted()
-    throw new ImageError('IMAGE_DAMAGED', `cannot read the files of the snapshot (${(error as Error).message}). If this error ` +
-      'repeats, check the disks of this node and of the leader, and transfer the leadership to another node.')
+    const { message } = error as Error
+    const code = /corrupt|checksum mismatch/i.test(message) ? 'IMAGE_SOURCE_DAMAGED' : 'IMAGE_DAMAGED'
+    throw new ImageError(code, `cannot read the files of the snapshot (${message}). If this error repeats, check the ` +
+      'disks of this node and of the leader.')
   }
 }
 

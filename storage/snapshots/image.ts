@@ -43,7 +43,8 @@ export interface ImageHeader {
 
 /** Thrown if an image cannot be used. The message contains the reason. */
 export class ImageError extends Error {
-  readonly code: 'IMAGE_DAMAGED' | 'IMAGE_VERSION' | 'IMAGE_TRUNCATED'
+  /** IMAGE_SOURCE_DAMAGED: the files arrived unchanged, but their rows are damaged. */
+  readonly code: 'IMAGE_DAMAGED' | 'IMAGE_SOURCE_DAMAGED' | 'IMAGE_VERSION' | 'IMAGE_TRUNCATED'
   constructor (code: ImageError['code'], message: string) {
     super(message)
     this.name = 'ImageError'

@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { FastifyBaseLogger } from 'fastify'
+import { ImageError } from '../../../storage/snapshots/image.ts'
 import type { Message, NodeId } from '../core/index.ts'
 import type { Admission } from '../membership/admission.ts'
 import { decodeForwarded, encodeResult, methods } from '../proposals/forwarding.ts'
@@ -24,7 +25,16 @@ export interface PeerDispatcherOptions {
 const reportTimeoutMs = 5000
 const reportRetryMs = 500
 
+/** A damaged database stays damaged, so each further download only loads both nodes. */
+const damagedRetryMs = 60_000
+
 const empty = Buffer.alloc(0)
+
+/** The body of `snapshotFailed` if the database of the leader is damaged. */
+const sourceDamaged = Buffer.from('damaged')
+
+const damageFix = 'Make another voter the leader with `changewell member lead`, then replace the damaged node. ' +
+  'Without another voter, restore a backup or run `changewell recover --salvage`'
 
 /** Passes the messages and requests of peers to the parts of this node that handle them. */
 export class PeerDispatcher {
@@ -35,17 +45,29 @@ export class PeerDispatcher {
   }
 
   receive (message: Message): void {
-    const { fetched, log, transport } = this.#options
+    const { fetched } = this.#options
     const replica = this.#options.replica()
     if (replica === null) return
     if (message.type !== 'snapshot') return replica.step(message)
     // The core gets this message only after the snapshot has been downloaded.
     fetched.receive(message).then(
       (received) => { if (received !== null) replica.step(received) },
-      (error: Error) => {
-        log.warn({ err: error }, 'failed to fetch snapshot')
-        void transport.request(message.from, methods.snapshotFailed, empty, reportTimeoutMs).catch(() => {})
-      })
+      (error: Error) => this.#reportFailure(message.from, error))
+  }
+
+  /** The leader offers the snapshot again when it gets this report. */
+  #reportFailure (leader: NodeId, error: Error): void {
+    const { log, transport } = this.#options
+    const report = (body: Buffer): void => {
+      transport.request(leader, methods.snapshotFailed, body, reportTimeoutMs).catch(() => {})
+    }
+    if (error instanceof ImageError && error.code === 'IMAGE_SOURCE_DAMAGED') {
+      log.error({ leader, err: error }, `the database of the leader is damaged, retrying in a minute. ${damageFix}`)
+      setTimeout(report, damagedRetryMs, sourceDamaged).unref()
+    } else {
+      log.warn({ err: error }, 'failed to fetch snapshot')
+      report(empty)
+    }
   }
 
   /**
@@ -82,6 +104,7 @@ export class PeerDispatcher {
         return result
       }
       case methods.snapshotFailed:
+        if (body.equals(sourceDamaged)) log.error({ from }, `a follower found damage in the database of this node. ${damageFix}`)
         this.#options.replica()?.reportSnapshot(from, false)
         return empty
       case methods.snapshotInstalled:

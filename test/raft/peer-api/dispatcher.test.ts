@@ -1,9 +1,13 @@
 import { once } from 'node:events'
+import { mock } from 'node:test'
+import { setImmediate } from 'node:timers/promises'
 import pino from 'pino'
 import t from 'tap'
+import { emptyConfiguration } from '../../../plugins/raft/core/index.ts'
 import { methods } from '../../../plugins/raft/proposals/forwarding.ts'
 import { PeerDispatcher, type PeerDispatcherOptions } from '../../../plugins/raft/peer-api/dispatcher.ts'
 import { PeerError } from '../../../plugins/raft/transport/index.ts'
+import { ImageError } from '../../../storage/snapshots/image.ts'
 
 const [a, b] = ['a'.repeat(16), 'b'.repeat(16)]
 
@@ -79,4 +83,25 @@ t.test('passes snapshot reports and the id of their sender to the replica', asyn
   await dispatcher.answer(b, methods.snapshotFailed, Buffer.alloc(0))
   t.strictSame(reports, [[b, true], [b, false]])
   await t.rejects(dispatcher.answer(b, 99, Buffer.alloc(0)), /unknown request 99/)
+})
+
+t.test('logs a damaged leader on both nodes, and pauses before the next download', async (t) => {
+  mock.timers.enable({ apis: ['setTimeout'] })
+  t.teardown(() => mock.timers.reset())
+  const lines: string[] = []
+  const log = pino({ level: 'error' }, { write: (line) => { lines.push(line) } })
+  const leader = build({ log })
+  const follower = build({
+    log,
+    fetched: { receive: () => Promise.reject(new ImageError('IMAGE_SOURCE_DAMAGED', 'checksum mismatch')) },
+    transport: { request: (_to, method, body) => leader.dispatcher.answer(b, method, body) },
+  })
+  const snapshot = { index: 9, term: 1, configuration: emptyConfiguration }
+  follower.dispatcher.receive({ type: 'snapshot', from: a, to: b, term: 1, snapshot })
+  await setImmediate()
+  t.match(lines.join(), /"leader":"a{16}".*checksum mismatch.*the leader is damaged.*changewell member lead/)
+  t.strictSame(leader.reports, [])
+  mock.timers.tick(60_000)
+  t.strictSame(leader.reports, [[b, false]])
+  t.match(lines[1], /damage in the database of this node.*changewell member lead/)
 })

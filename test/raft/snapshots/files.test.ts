@@ -147,7 +147,7 @@ t.test('rejects tables that are damaged on the disk of the leader', async (t) =>
   const message = await leader.offer()
   for (const family of families) {
     toggleDamage(leader.directory, family, 0)
-    await t.rejects(fetcher.receive(message), { name: 'ImageError', message: /cannot read the files.*checksum mismatch/ }, family)
+    await t.rejects(fetcher.receive(message), { code: 'IMAGE_SOURCE_DAMAGED', message: /cannot read the files.*checksum mismatch/ }, family)
     toggleDamage(leader.directory, family, 0)
     t.strictSame(readdirSync(fetched).filter((name) => !name.endsWith('.part')), [])
   }
