@@ -338,10 +338,9 @@ export class RaftNode implements Consensus {
     return this.isCurrent && this.pending === 0
   }
 
-  /** Like `readBarrier`, for frequent reads that can take turns with pending writes. */
-  async pacedReadBarrier (): Promise<void> {
-    await this.readBarrier()
-    if (this.pending > 0) await this.#reads.wait()
+  /** Like `readBarrier`, but on the only voter, a backlog of reads takes turns with the pending writes. */
+  pacedReadBarrier (): Promise<void> {
+    return this.isCurrent && this.pending > 0 ? this.#reads.wait() : this.readBarrier()
   }
 
   /** Opens the peer port. Resolves to the listen address as host:port. */

@@ -3,7 +3,7 @@ import { test } from 'tap'
 import { stallDisk } from '../support/disks/stalled-disk.ts'
 import { buildNode } from '../support/node.ts'
 
-test('spreads a backlog of reads over several turns only while a write is pending', async (t) => {
+test('spreads a backlog of reads over several turns while the only voter writes', async (t) => {
   const app = await buildNode(t)
   await app.ready()
   const { raft } = app
@@ -30,6 +30,8 @@ test('spreads a backlog of reads over several turns only while a write is pendin
   const release = stallDisk(t)
   const written = createTenant('second')
   t.strictSame([raft.canReadNow, await readsPerTurn(64), await readsPerTurn(8)], [false, [16, 12, 9, 8, 8, 8, 3], [8]])
+  Object.defineProperty(raft, 'isCurrent', { value: false })
+  t.strictSame(await readsPerTurn(64), [64], 'not if reads need a quorum')
   release()
   await written
 })
