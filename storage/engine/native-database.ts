@@ -28,8 +28,12 @@ export interface OpenDatabase {
   infoLog: InfoLog | null
 }
 
-/** Opens RocksDB for writing. See `openRocksStore` for the errors. */
-export async function openNative (directory: string): Promise<OpenDatabase> {
+/**
+ * Opens RocksDB for writing. See `openRocksStore` for the errors.
+ *
+ * @param compactions maximum number of compactions at a time
+ */
+export async function openNative (directory: string, compactions = 1): Promise<OpenDatabase> {
   const Native = loadNative()
   await makeDirectory(directory)
   await access(directory, constants.R_OK | constants.W_OK | constants.X_OK)
@@ -44,7 +48,8 @@ export async function openNative (directory: string): Promise<OpenDatabase> {
       // Bloom filters speed up only reads of missing rows, and make each write more expensive.
       ...(['entries', 'requests', 'tenant_changes'].includes(name) ? {} : { filterPolicy: null }),
     })),
-    maxBackgroundJobs: 2,
+    // One job flushes.
+    maxBackgroundJobs: compactions + 1,
   })
   try {
     await root.ready()
