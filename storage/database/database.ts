@@ -150,7 +150,9 @@ export class Database {
    */
   static async open (
     store: Store,
-    { cacheBytes = cacheBytesDefault, catalogCache, pendingValuesMax = 0, onUsageProgress = () => {} }: DatabaseOptions = {}
+    {
+      cacheBytes = cacheBytesDefault, catalogCache, pendingValuesMax = 0, onUsageProgress = () => {},
+    }: DatabaseOptions = {}
   ): Promise<Database> {
     await checkFormat(store)
     const content = await readState(store, onUsageProgress, catalogCache)
