@@ -13,8 +13,12 @@ const blockBytesMax = 16 * 1024
 /** A plain block starts with the size of a record, which is too small to have this first byte. */
 const compressedMark = Buffer.of(0xff)
 
-/** Quality 1 is almost as small as deflate, and needs half of its time. The window covers the largest block. */
-const brotliOptions = { params: { [constants.BROTLI_PARAM_QUALITY]: 1, [constants.BROTLI_PARAM_LGWIN]: 14 } }
+const brotliOptions = {
+  // Quality 1 is almost as small as deflate, and needs half of its time. The window covers the largest block.
+  params: { [constants.BROTLI_PARAM_QUALITY]: 1, [constants.BROTLI_PARAM_LGWIN]: 14 },
+  // Node.js takes output buffers of this size from its pool, which saves a quarter of the time.
+  chunkSize: 2048,
+}
 
 /** The row of a single change starts with the length of its scope, in which the highest bit is never set. */
 export function isBlock (value: Buffer): boolean {
