@@ -1,3 +1,4 @@
+import { mkdtemp, readdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { runProgram } from '../children.ts'
 import { changewellLifecycle } from '../lifecycle/changewell.ts'
@@ -26,11 +27,13 @@ export function disk (options: SuiteOptions): Promise<void> {
   return withDataFolder(async (folder) => {
     const rows = [['load', 'bytes per key']]
     for (const { name, start, write, database } of await loadsOf(options.dist)) {
-      const dataDir = join(folder, String(rows.length))
-      const server = await start(dataDir)
+      const parent = await mkdtemp(join(folder, 'load-'))
+      const server = await start(join(parent, 'data'))
       await write(server, records)
       await server.stop()
-      const bytes = parseInt(await runProgram(['du', '-sk', join(dataDir, database)])) * 1024
+      // The directory of etcd also has the name of the member.
+      const [dataDir] = await readdir(parent)
+      const bytes = parseInt(await runProgram(['du', '-sk', join(parent, dataDir!, database)])) * 1024
       rows.push([name, shown(bytes / records.length)])
     }
     await publish('disk', renderMarkdown({
