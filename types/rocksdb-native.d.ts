@@ -70,7 +70,11 @@ declare module 'rocksdb-native' {
       bestEffortsRecovery?: boolean
     })
     readonly _columnFamily: { readonly _handle: unknown }
-    readonly _state: { compactRange (session: RocksDB, start: Buffer, end: Buffer, options: object): Promise<void> }
+    readonly _state: {
+      readonly closing: Promise<void> | null
+      compactRange (session: RocksDB, start: Buffer, end: Buffer, options: object): Promise<void>
+    }
+    readonly closed: boolean
     ready (): Promise<void>
     close (): Promise<void>
     columnFamily (name: string): RocksDB

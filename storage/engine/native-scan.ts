@@ -1,4 +1,5 @@
 import type RocksDB from 'rocksdb-native'
+import { Problem } from '../../model/problem.ts'
 import { runStorageJob } from '../../model/thread-pool.ts'
 import { ReadError, type Range, type Row, type ScanOptions } from '../rows/store.ts'
 
@@ -22,6 +23,11 @@ export class OpenScans {
   throwIfAborted (): void {
     if (this.#reason !== null) throw this.#reason
   }
+}
+
+/** A request can continue after its client has disconnected, and therefore after the shutdown of the server. */
+export function assertOpen (session: RocksDB): void {
+  if (session.closed || session._state.closing) throw new Problem('NOT_READY', { reason: 'the database is closed' })
 }
 
 export interface ScanSource {
@@ -67,6 +73,7 @@ async function * iterate (
   { session, scans }: ScanSource, range: Range, { reverse = false, limit }: ScanOptions
 ): AsyncGenerator<Row[]> {
   scans.throwIfAborted()
+  assertOpen(session)
   // The scan ends when RocksDB returns fewer rows than `capacity`. If the capacity is higher than the limit, the first
   // response therefore ends the scan.
   const capacity = limit === undefined ? scanRows : Math.min(limit + 1, scanRows)

@@ -9,7 +9,7 @@ import {
   errorReason, loadNative, openNative, openSessions, StorageOpenError, type OpenDatabase,
 } from './native-database.ts'
 import { NativeOperations } from './native-operations.ts'
-import { nativeScan, OpenScans, type ScanSource } from './native-scan.ts'
+import { assertOpen, nativeScan, OpenScans, type ScanSource } from './native-scan.ts'
 import { SpaceReclaimer } from './space-reclaimer.ts'
 import { WriteBatcher } from './write-batcher.ts'
 import { Problem } from '../../model/problem.ts'
@@ -123,6 +123,7 @@ class RocksStore implements Store {
     if (rows.length === 0) return []
     const writes = isUnchanged && !this.#hasFailed ? null : this.#writes.pendingForRead()
     if (writes !== null) await this.#waitForWrites(writes)
+    assertOpen(this.#root)
     return rows.some(({ family }) => hasBlocks(family)) ? readRows(rows, (all) => this.#read(all)) : this.#read(rows)
   }
 
@@ -174,6 +175,7 @@ class RocksStore implements Store {
   async view (): Promise<View> {
     const writes = this.#writes.pending()
     if (writes !== null) await this.#waitForWrites(writes)
+    assertOpen(this.#root)
     const root = this.#root.snapshot()
     const scans = this.#scans
     const sessions = new Map<Family, RocksDB>()

@@ -2,6 +2,8 @@ import { readdirSync, readFileSync, rmSync, statSync, truncateSync, writeFileSyn
 import { join } from 'node:path'
 import t from 'tap'
 import { openRocksStore } from '../../storage/engine/rocksdb.ts'
+import { allKeys } from '../../storage/rows/keys.ts'
+import { firstRow } from '../../storage/rows/store.ts'
 import { tempDir } from '../support/temp-dir.ts'
 import { write } from '../support/store/helpers.ts'
 import { storeContract } from '../support/store/store-contract.ts'
@@ -13,6 +15,14 @@ t.test('implements the store contract', async (t) => {
 t.test('creates missing parent directories', async (t) => {
   const store = await openRocksStore(join(tempDir(t), 'a', 'b', 'db'))
   await store.close()
+})
+
+t.test('rejects reads with NOT_READY after the store was closed', async (t) => {
+  const store = await openRocksStore(tempDir(t))
+  await store.close()
+  await t.rejects(store.get('entries', Buffer.of(1)), { code: 'NOT_READY' })
+  await t.rejects(firstRow(store, 'changes', allKeys), { code: 'NOT_READY' })
+  await t.rejects(store.view(), { code: 'NOT_READY' })
 })
 
 t.test('rejects a directory that is already open', async (t) => {
