@@ -338,8 +338,9 @@ export const errors: ErrorTable = {
   REVISION_LOST: {
     status: 410,
     title: 'Revision lost',
-    detail: ({ revision, restored }) => `Revision ${revision} no longer exists, because the data was restored from an earlier copy ` +
-      `that ends at revision ${restored}. Read GET /snapshot, then continue the feed from the revision of the snapshot.`,
+    detail: ({ revision, restored }) => `Revision ${revision} no longer exists, because the data was restored from ` +
+      `${restored === 0 ? 'a partial copy' : `an earlier copy that ends at revision ${restored}`}. ` +
+      'Read GET /snapshot, then continue the feed from the revision of the snapshot.',
     headers: (_params, requestUrl) => ({ link: `<${referenceTo('/snapshot', requestUrl)}>; rel="alternate"` }),
     example: { revision: 5120, restored: 5000 },
   },
