@@ -61,7 +61,8 @@ export function readers (options: SuiteOptions): Promise<void> {
       '# Readers and read-only replicas',
       'Measured with `npm run bench -- readers`. One voter has up to four read-only replicas, with TLS for clients and peers. The replicas serve ' +
         `all readers, or the leader if there are none. Each serving node has ${streams.toLocaleString('en')} streams. Reads come from 64 callers, ` +
-        'on one node at a time. All processes share the cores, so the table shows CPU time and no rates.',
+        'on one node at a time. All processes share the cores, so the table shows CPU time and no rates. The last row ' +
+        'includes the heartbeats of the leader while the replicas send the change, which takes longer with each replica.',
       renderTable([['read-only replicas', ...counts.map(String)], ...rows]),
       (await describeMachine(folder)).map((line) => `- ${line}`).join('\n'),
     ].join('\n\n')}\n`, options)
