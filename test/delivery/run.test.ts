@@ -44,6 +44,8 @@ test('restarts once for each write, and returns to values with which the program
   await site.node.app.close()
   const offline = site.start(['run', config, '--start-time', '20s', '--', 'sh', '-c', script])
   t.match(await offline.waitForOutput(/\n/), /^2 2 /, 'starts with the last good values during an outage')
+  offline.child.kill('SIGTERM')
+  t.strictSame(pidsIn((await offline.ended).stdout).map(isRunning), [false, false])
 })
 
 test('passes on signals, and sends a signal instead of a restart', async (t) => {
