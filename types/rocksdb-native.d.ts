@@ -74,6 +74,7 @@ declare module 'rocksdb-native' {
       readonly closing: Promise<void> | null
       compactRange (session: RocksDB, start: Buffer, end: Buffer, options: object): Promise<void>
     }
+
     readonly closed: boolean
     ready (): Promise<void>
     close (): Promise<void>
