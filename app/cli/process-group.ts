@@ -5,12 +5,19 @@ import { setTimeout as sleep } from 'node:timers/promises'
 
 export const stopSignals = ['SIGTERM', 'SIGINT', 'SIGHUP'] as const
 
+const watchdogScript = `
+read groups || groups=\${1:+$(grep -lsF -e "$1" /proc/[0-9]*/environ | cut -d / -f 3)}
+read line || for group in $groups; do kill -KILL -$group; done`
+
 /**
  * Starts a process that kills a process group if this process is killed. Write the id of the group as the first line,
  * and an empty line when the group may outlive this process.
+ *
+ * @param marker a unique text in the environment of the group's leader. On Linux, it identifies the group if this
+ * process is killed before it has written the id.
  */
-export function startWatchdog (): Writable {
-  const { stdin } = spawn('read group; read line || kill -KILL -$group', { shell: true, detached: true, stdio: ['pipe', 'ignore', 'ignore'] })
+export function startWatchdog (marker = ''): Writable {
+  const { stdin } = spawn('/bin/sh', ['-c', watchdogScript, 'watchdog', marker], { detached: true, stdio: ['pipe', 'ignore', 'ignore'] })
   return stdin.on('error', () => {})
 }
 

@@ -1,3 +1,5 @@
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { test } from 'tap'
 import { containing, matches } from '../support/matches.ts'
 import { waitFor } from '../support/wait-for.ts'
@@ -47,6 +49,26 @@ test('restarts once for each write, and returns to values with which the program
   offline.child.kill('SIGTERM')
   t.strictSame(pidsIn((await offline.ended).stdout).map(isRunning), [false, false])
 })
+
+for (const words of [['run', config], ['lock', config, 'job']]) {
+  test(`ends the program if ${words[0]} is killed directly after it has started the program`, async (t) => {
+    const site = await Site.start(t)
+    const hook = join(site.folder, 'hook.cjs')
+    writeFileSync(hook, `const processes = require('node:child_process')
+      const { spawn } = processes
+      processes.spawn = (file, ...rest) => {
+        const child = spawn(file, ...rest)
+        if (file !== 'sleep') return child
+        require('node:fs').writeSync(1, 'pid ' + child.pid + '\\n')
+        process.kill(process.pid, 'SIGKILL')
+      }`)
+    const command = site.start([...words, '--', 'sleep', '1000'], { NODE_OPTIONS: `--require=${hook}` })
+    const [pid] = pidsIn(await command.waitForOutput(/pid \d+\n/))
+    t.teardown(() => { if (isRunning(pid!)) process.kill(pid!, 'SIGKILL') })
+    await waitFor(() => !isRunning(pid!), 'the end of the program')
+    matches(t, await command.ended, { code: null, stderr: '' })
+  })
+}
 
 test('passes on signals, and sends a signal instead of a restart', async (t) => {
   const site = await Site.start(t)

@@ -1,4 +1,5 @@
 import { spawn, type ChildProcess } from 'node:child_process'
+import { randomUUID } from 'node:crypto'
 import { once } from 'node:events'
 import { ExplainedError } from '../../../model/explained-error.ts'
 import { endGroup, exitWith, signalGroup, startWatchdog } from '../process-group.ts'
@@ -35,10 +36,11 @@ export class Program {
 
   /** @throws ExplainedError with the exit code of a shell: 127 for a missing program, 126 for other failures */
   static async start ([file, ...words]: string[], environment: NodeJS.ProcessEnv): Promise<Program> {
-    const watchdog = startWatchdog()
+    const marker = randomUUID()
+    const watchdog = startWatchdog(marker)
     try {
-      // A shell in between would drop variables with names such as db.host.
-      const child = spawn(file!, words, { env: environment, detached: true, stdio: 'inherit' })
+      // A shell in between could report the group itself, but would drop variables with names such as db.host.
+      const child = spawn(file!, words, { env: { ...environment, _CHANGEWELL_RUN: marker }, detached: true, stdio: 'inherit' })
       if (child.pid === undefined) await once(child, 'spawn')
       watchdog.write(`${child.pid}\n`)
       return new Program(child, () => watchdog.end('\n'))
