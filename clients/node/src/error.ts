@@ -42,7 +42,7 @@ export class ChangewellError extends Error {
    * - `OUTCOME_UNKNOWN`: the time limit of a write ended, and the write may have been applied
    * - `INHERITANCE_UNSUPPORTED`: the option `inherit` needs a newer node
    * - `LEASE_UNCONFIRMED`: a lease or a lock was not renewed in time
-   * - `LOCK_LOST`: the key of a lock was deleted or overwritten
+   * - `LOCK_LOST`: the key of a lock was deleted or overwritten, or its tenant was renamed
    * - `CLOSED`: the replica was closed, or the holder has ended its lease or lock
    */
   readonly code: string

@@ -80,7 +80,7 @@ export class Lock {
 
   /**
    * Aborts when the lock is lost or released. The reason is a ChangewellError with a code of `Lease.signal`, or with
-   * `LOCK_LOST` if the key was deleted or overwritten.
+   * `LOCK_LOST` if the key was deleted or overwritten, or its tenant was renamed.
    */
   get signal (): AbortSignal {
     return this.#ending.signal
@@ -155,5 +155,5 @@ async function leave (lease: Lease): Promise<void> {
 }
 
 function lostKey (key: string): ChangewellError {
-  return new ChangewellError({ code: 'LOCK_LOST', message: `The key ${key} was deleted or overwritten, or its lease has ended.` })
+  return new ChangewellError({ code: 'LOCK_LOST', message: `The key ${key} was deleted or overwritten, its tenant was renamed, or its lease has ended.` })
 }

@@ -79,7 +79,7 @@ public final class ChangewellException extends RuntimeException {
      *     <li>{@code INHERITANCE_UNSUPPORTED}: inherited values need a newer node
      *     <li>{@code CLOSED}: the replica, lease or lock was closed
      *     <li>{@code LEASE_UNCONFIRMED}: no node has renewed a lease in time
-     *     <li>{@code LOCK_LOST}: the key of a lock was deleted or overwritten
+     *     <li>{@code LOCK_LOST}: the key of a lock was deleted or overwritten, or its tenant was renamed
      *     </ul>
      */
     public String code() {

@@ -114,6 +114,7 @@ final class Contender {
 
     private ChangewellException keyLost() {
         return new ChangewellException("LOCK_LOST",
-            "Lock key \"" + own.key() + "\" was deleted or overwritten. Stop the work that depends on it.", null);
+            "Lock key \"" + own.key() + "\" was deleted or overwritten, or its tenant was renamed. "
+                + "Stop the work that depends on it.", null);
     }
 }
