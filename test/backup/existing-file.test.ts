@@ -96,6 +96,10 @@ t.test('restores a backup of one tenant from a pipe, and names the tenant', asyn
   matches(t, await restoring, {
     code: 0, stderr: '', stdout: /^Restored only tenant acme, because the backup contains no other tenants, up to/,
   })
+  const restored = await startNode(t, { dataDir: join(directory, 'data') })
+  matches(t, await restored.get('/changes?since=1'), {
+    status: 410, body: { code: 'REVISION_LOST', detail: /because the data was restored from a partial copy\. / },
+  })
 })
 
 t.test('explains that standard output is on a full disk', { skip: process.platform !== 'linux' }, async (t) => {
