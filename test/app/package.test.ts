@@ -1,29 +1,23 @@
 import { execFile, execFileSync } from 'node:child_process'
-import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { cpSync, existsSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import t, { type Test } from 'tap'
 import { documentedProvider } from '../discovery/documented.ts'
 import { linksOf, readPages } from '../docs/pages.ts'
 import { matches } from '../support/matches.ts'
-import { npmEnvironment } from '../support/npm.ts'
+import { npmEnvironment, omitTestTools } from '../support/npm.ts'
 import { project } from '../support/project.ts'
 import { tempDir } from '../support/temp-dir.ts'
 import { waitFor } from '../support/wait-for.ts'
 import { start } from './command.ts'
-
-/**
- * Three in four packages belong to these tools, which the build does not use. One test installs them too, with
- * their scripts. The others leave them out.
- */
-const testTools = ['@eslint/markdown', 'axe-core', 'c8', 'eslint', 'neostandard', 'oidc-provider', 'playwright-core', 'tap', 'typedoc']
 
 // Each test downloads the dependencies and compiles the program, so the tests run at the same time.
 t.jobs = 3
 
 t.test('installs the command globally from a Git URL', async (t) => {
   const prefix = tempDir(t)
-  await npm(tempDir(t), 'install', '--global', '--prefix', prefix, `git+file://${freshClone(t, testTools)}`)
+  await npm(tempDir(t), 'install', '--global', '--prefix', prefix, `git+file://${freshClone(t)}`)
   await checkNode(t, join(prefix, 'bin/changewell'))
 })
 
@@ -31,7 +25,7 @@ t.test('installs the package in a project from a Git URL', async (t) => {
   const home = tempDir(t)
   const modules = join(home, 'node_modules')
   writeFileSync(join(home, 'package.json'), '{}')
-  await npm(home, 'install', `git+file://${freshClone(t)}`)
+  await npm(home, 'install', `git+file://${freshClone(t, { hasTestTools: true })}`)
   await checkNode(t, join(modules, '.bin/changewell'))
 
   const demo = start(t, ['--limit', '200', '--dist', join(modules, 'changewell/dist')], {}, {
@@ -64,7 +58,7 @@ t.test('installs the package in a project from a Git URL', async (t) => {
 })
 
 t.test('packs a fresh clone, and installs the file without scripts', async (t) => {
-  const [clone, prefix] = [freshClone(t, testTools), tempDir(t)]
+  const [clone, prefix] = [freshClone(t), tempDir(t)]
   const file = (await npm(clone, 'pack', '--silent')).trim()
   await npm(clone, 'install', '--global', '--prefix', prefix, '--ignore-scripts', file)
   rmSync(clone, { recursive: true })
@@ -82,22 +76,20 @@ t.test('packs a fresh clone, and installs the file without scripts', async (t) =
 })
 
 t.test('leaves a checkout unchanged after npm ci without development dependencies', async (t) => {
-  const clone = freshClone(t)
+  const clone = freshClone(t, { hasTestTools: true })
   // A dry run installs nothing, but runs the scripts of the project.
   await npm(clone, 'ci', '--omit=dev', '--dry-run')
   t.notOk(existsSync(join(clone, 'dist')))
 })
 
-/** Creates a Git repository with the current files of the project, without some development dependencies. */
-function freshClone (t: Test, omitted: readonly string[] = []): string {
+/** Creates a Git repository with the current files of the project. */
+function freshClone (t: Test, { hasTestTools = false } = {}): string {
   const clone = tempDir(t)
   const listed = execFileSync('git', ['ls-files', '-z', '--cached', '--others', '--exclude-standard'], { cwd: project, encoding: 'utf8' })
   for (const path of listed.split('\0')) {
     if (path !== '' && existsSync(join(project, path))) cpSync(join(project, path), join(clone, path))
   }
-  const manifest = JSON.parse(readFileSync(join(clone, 'package.json'), 'utf8'))
-  for (const name of omitted) delete manifest.devDependencies[name]
-  writeFileSync(join(clone, 'package.json'), JSON.stringify(manifest))
+  if (!hasTestTools) omitTestTools(clone)
   for (const command of ['init', 'add --all --force', '-c user.name=test -c user.email=test@example.org commit --message=test']) {
     execFileSync('git', command.split(' '), { cwd: clone, stdio: 'pipe' })
   }

@@ -5,7 +5,7 @@ import { buildSync } from 'esbuild'
 import { withoutJdk } from '../../clients/contract/java-classes.ts'
 import type { Language } from '../../clients/contract/languages.ts'
 import { bundleOptions } from './build.ts'
-import { npmEnvironment } from './npm.ts'
+import { npmEnvironment, omitTestTools } from './npm.ts'
 import { project } from './project.ts'
 import { skipOutsideCi } from './requirements.ts'
 
@@ -26,8 +26,10 @@ export function buildRelease (commit: string): string {
   const cwd = mkdtempSync(`${directory}-`)
   try {
     execFileSync('git', ['archive', '--output', join(cwd, 'source.tar'), commit], { cwd: project })
-    for (const [program, ...args] of [['tar', '-xf', 'source.tar'], ['npm', 'ci', '--prefer-offline'], ['npm', 'run', 'build']]) {
-      execFileSync(program!, args, { cwd, env: npmEnvironment, stdio: 'pipe' })
+    execFileSync('tar', ['-xf', 'source.tar'], { cwd })
+    omitTestTools(cwd)
+    for (const args of [['ci', '--prefer-offline'], ['run', 'build']]) {
+      execFileSync('npm', args, { cwd, env: npmEnvironment, stdio: 'pipe' })
     }
     // Another test run may have built the commit in the meantime.
     if (!existsSync(directory)) renameSync(cwd, directory)
