@@ -34,7 +34,7 @@ test('refers only to existing settings', async (t) => {
   const known = new Set(Object.keys({ ...settings, ...clientSettings }).map(variableName))
   // Kubernetes sets this variable. The documentation warns about it.
   known.add('CHANGEWELL_SERVICE_HOST')
-  t.strictSame(unknownIn(pages, /CHANGEWELL_[A-Z][A-Z0-9_]*[A-Z0-9]/g, known), [])
+  t.strictSame(unknownIn(pages, /\bCHANGEWELL_[A-Z][A-Z0-9_]*[A-Z0-9]/g, known), [])
 })
 
 test('names only existing error codes', async (t) => {
