@@ -39,8 +39,11 @@ const bundledPackages = /^(typebox|fastify|@fastify\/(?!swagger-ui)|ajv|env-sche
 const { NODE_EXTRA_CA_CERTS, ...environment } = process.env
 environment.TEST_EXTRA_CA_CERTS = NODE_EXTRA_CA_CERTS
 
-// Node.js 20 spends a tenth of the CPU time on optimizing functions that a test then hardly calls again.
-const v8Options = process.versions.node.startsWith('20.') ? ['--ticks-before-optimization=100'] : []
+// Node.js 20 spends a tenth of the CPU time on optimizing functions that a test then hardly calls again, and as much on
+// keeping the heap of a short process small.
+const v8Options = process.versions.node.startsWith('20.')
+  ? ['--ticks-before-optimization=100', '--initial-old-space-size=256', '--no-memory-reducer']
+  : []
 environment.TEST_V8_OPTIONS = v8Options.join(' ')
 // No Java program in a test runs long enough to gain from the optimizing compiler.
 environment.JAVA_TOOL_OPTIONS = `${process.env.JAVA_TOOL_OPTIONS ?? ''} -XX:TieredStopAtLevel=1 -XX:+UseSerialGC`
