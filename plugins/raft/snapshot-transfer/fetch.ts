@@ -25,7 +25,8 @@ export interface SnapshotFetcherOptions {
 }
 
 export interface SnapshotProgress {
-  from: NodeId
+  /** Absent during the installation, which can follow a restart. */
+  from?: NodeId
   index: number
   bytes: number
   totalBytes: number | null
@@ -136,7 +137,7 @@ export class SnapshotFetcher {
     const { index, term } = file
     const copy = await listedCopy(images.read(file))
     const bytes = copy === undefined ? file.bytes : bytesOf(copy)
-    onProgress({ from: '', index, bytes, totalBytes: bytes, state: 'installing' })
+    onProgress({ index, bytes, totalBytes: bytes, state: 'installing' })
     const { applied, isIncomplete } = database
     if (isIncomplete || applied.index !== index || applied.term !== term) {
       if (copy === undefined) await installImage(database, images.read(file))
@@ -147,7 +148,7 @@ export class SnapshotFetcher {
     await syncDirectory(dirname(markerPath))
     await images.discard(file)
     this.#complete = this.#complete.filter((id) => id.index > index)
-    onProgress({ from: '', index, bytes, totalBytes: bytes, state: 'installed' })
+    onProgress({ index, bytes, totalBytes: bytes, state: 'installed' })
   }
 
   async #fetch (transfer: Transfer): Promise<void> {

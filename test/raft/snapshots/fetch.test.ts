@@ -127,6 +127,8 @@ t.test('resumes an interrupted transfer after the last received byte, and instal
   t.strictSame(interrupted.map(({ bytes }) => bytes), [second, third], 'reports the received bytes')
 
   await fetcher.install(request.snapshot)
+  t.strictSame(events.slice(-3).map(({ state, from }) => [state, from]),
+    [['fetched', request.from], ['installing', undefined], ['installed', undefined]])
   t.equal(database.revision, source.revision)
   t.strictSame(database.checksum, source.checksum)
   t.equal(log.lastIndex, source.applied.index)
