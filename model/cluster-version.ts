@@ -10,7 +10,7 @@ import type { Operation, Proposal } from './types.ts'
 export const firstClusterVersion = 1
 
 /** The highest version that this release can apply. */
-export const supportedClusterVersion = 2
+export const supportedClusterVersion = 3
 
 /** Returns the lowest cluster version at which all members can apply a command. */
 function versionFor (proposal: Proposal): number {

@@ -170,7 +170,7 @@ const requests: Record<ProblemCode, (t: Test) => Promise<Refusal>> = {
   async INHERITANCE_CHANGED (t) {
     const node = await startNodeWithCollection(t)
     await node.post('/tenants', { name: 'acme/web' })
-    await waitFor(() => node.app.database.clusterVersion === 2, 'cluster version 2')
+    await waitFor(() => node.app.database.clusterVersion >= 2, 'cluster version 2')
     await node.put('/tenants/acme/collections/settings/sharing', undefined)
     return node.get('/changes?tenant=acme/web&inherit=true&since=3')
   },

@@ -6,7 +6,7 @@ import { startNode } from '../support/node.ts'
 import { waitFor } from '../support/wait-for.ts'
 
 const node = await startNode(t)
-await waitFor(() => node.app.database.clusterVersion === 2, 'cluster version 2')
+await waitFor(() => node.app.database.clusterVersion >= 2, 'cluster version 2')
 
 const configOf = (tenant: string): string => `/tenants/${encodeURIComponent(tenant)}/collections/config`
 let families = 0

@@ -38,7 +38,7 @@ t.test('restores the tokens, rules and audit log of the last part, and names wha
   t.match(stdout, /Took over 1 hook: check \(http:\/\/127\.0\.0\.1:\d+\)\./)
   t.equal(stderr, '')
   t.equal(copy.app.database.access.loginKey, 'key')
-  t.equal(copy.app.database.clusterVersion, 2)
+  t.equal(copy.app.database.clusterVersion, 3)
   t.strictSame(await statusesAt(copy), [200, 401, 401])
   // The last record is that of the new member.
   const [, newest, ...earlier] = (await copy.get('/audit', admin)).body.records
@@ -66,7 +66,7 @@ t.test('leaves access out of the backup of a tenant, and warns that its restore 
   t.notMatch(gunzipSync(readFileSync(path)).toString(), /^\{"(access|token|rule|audit)"/m)
   const { copy, stderr } = await restore(t, path)
   t.match(stderr, /Every caller has all permissions/)
-  t.equal(copy.app.database.clusterVersion, 2)
+  t.equal(copy.app.database.clusterVersion, 3)
 })
 
 t.test('salvages and recovers the data of a node, with or without its tokens and hooks', async (t) => {

@@ -14,7 +14,7 @@ const identities = {
 }
 const node = await startNode(t, files(t, { tokens: Object.keys(identities), policy: { identities } }).config)
 const { database, feed, raft } = node.app
-await waitFor(() => database.clusterVersion === 2, 'cluster version 2')
+await waitFor(() => database.clusterVersion >= 2, 'cluster version 2')
 
 const notes = { tags: ['tag'], message: 'message' }
 const put = (tenant: string, key: string, data: unknown, collection = 'config'): Operation => (

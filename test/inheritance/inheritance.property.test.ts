@@ -102,7 +102,7 @@ class Run implements World {
 
   async #start (): Promise<void> {
     this.#node = await startNode(this.#t, this.#config)
-    await waitFor(() => this.#node.app.database.clusterVersion === 2, 'cluster version 2')
+    await waitFor(() => this.#node.app.database.clusterVersion >= 2, 'cluster version 2')
   }
 
   async #restart (): Promise<void> {

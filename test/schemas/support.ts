@@ -18,7 +18,7 @@ export function configOf (tenant: string): string {
 
 export async function startSchemaNode (t: Test, overrides: Partial<Config> = {}): Promise<TestNode> {
   const node = await startNode(t, overrides)
-  await waitFor(() => node.app.database.clusterVersion === 2, 'cluster version 2')
+  await waitFor(() => node.app.database.clusterVersion >= 2, 'cluster version 2')
   return node
 }
 

@@ -52,7 +52,7 @@ export async function rollingUpgrade (t: Test, release: string): Promise<void> {
   await restartWith(b, current)
   await waitForLine(b, /snapshot installed/)
   await check('a new node gets a snapshot from an old leader')
-  const waiting = { clusterVersion: 1, to: 2, waitsFor: [[a.id, a.name, 1], [c.id, c.name, 1]] }
+  const waiting = { clusterVersion: 1, to: 3, waitsFor: [[a.id, a.name, 1], [c.id, c.name, 1]] }
   t.strictSame(await upgradeAt(b), waiting, 'a new node reports the upgrade')
   t.strictSame(await upgradeAt(a), waiting, 'the command also detects the upgrade through an old node')
   t.equal((await b.call('POST', '/auth/enable', {})).body.code, 'CLUSTER_VERSION_TOO_LOW', 'old nodes would stay open')
@@ -77,14 +77,14 @@ export async function rollingUpgrade (t: Test, release: string): Promise<void> {
   await makeLeader(a)
   await compactLog(a)
   await check('all running nodes are new, and an old node is stopped')
-  t.strictSame(await upgradeAt(a), { clusterVersion: 1, to: 2, waitsFor: [[c.id, c.name, null]] }, 'a stopped node counts as old')
+  t.strictSame(await upgradeAt(a), { clusterVersion: 1, to: 3, waitsFor: [[c.id, c.name, null]] }, 'a stopped node counts as old')
 
   await restartWith(c, current)
   await waitForLine(c, /snapshot installed/)
-  await waitForVersion(cluster, 2)
+  await waitForVersion(cluster, 3)
   await checkAvailable(t, [c, a, b])
   await check('the version rises when the last node has the new release')
-  t.strictSame(await upgradeAt(c), { clusterVersion: 2, to: undefined, waitsFor: undefined })
+  t.strictSame(await upgradeAt(c), { clusterVersion: 3, to: undefined, waitsFor: undefined })
 
   await clients.stop()
   const { revision } = (await a.set('last', true)).body as { revision: number }
@@ -94,7 +94,7 @@ export async function rollingUpgrade (t: Test, release: string): Promise<void> {
   }
 
   const stranger = await cluster.add({ CHANGEWELL_JOIN: a.proxy.address })
-  await waitForLine(stranger, new RegExp(`The cluster has version 2, but node ${stranger.id} supports only version 1`))
+  await waitForLine(stranger, new RegExp(`The cluster has version 3, but node ${stranger.id} supports only version 1`))
   t.strictSame((await a.view()).members.map(({ id }) => id).sort(), [a.id, b.id, c.id].sort(), 'an old node cannot join')
   await stranger.kill()
 
@@ -104,7 +104,7 @@ export async function rollingUpgrade (t: Test, release: string): Promise<void> {
   rmSync(c.dataDir, { recursive: true })
   cpSync(oldData, c.dataDir, { recursive: true })
   await c.start()
-  await waitForLine(c, new RegExp(`the cluster has version 2, but node ${c.id} supports only version 1`))
+  await waitForLine(c, new RegExp(`the cluster has version 3, but node ${c.id} supports only version 1`))
   t.equal((await c.get('/readyz')).status, 503, 'an old member with old data is rejected')
 }
 
