@@ -1,6 +1,7 @@
 import { Type } from '../../model/schema-type.ts'
 import type { Database } from '../../storage/database/database.ts'
 import { allChanges, type Filter } from '../../storage/read/history.ts'
+import { oldestStateOf } from '../../storage/read/history-gaps.ts'
 import { assertReadableAt, revisionAt } from '../../storage/read/past-catalog.ts'
 import { writeEndOf } from '../../storage/read/write-bounds.ts'
 import type { Source } from '../../storage/rows/sources.ts'
@@ -29,10 +30,11 @@ export const pastQuery = {
  * Returns the revision that a request selects, or null if it asks for the current data. A revision inside a write
  * selects the end of this write. The caller must also call `assertReadable`, before or after the read.
  *
+ * @param tenant name or id. REVISION_TRIMMED then offers a revision that the history limits of this tenant have kept.
  * @throws Problem INVALID_FIELD, REVISION_NOT_FOUND, REVISION_TRIMMED, TIME_TRIMMED, NOT_READY
  */
 export async function pastRevisionOf (
-  database: Database, { revision, at }: { revision?: number, at?: string }
+  database: Database, { revision, at }: { revision?: number, at?: string }, tenant?: string
 ): Promise<number | null> {
   if (revision === undefined && at === undefined) return null
   if (revision !== undefined && at !== undefined) throw new Problem('INVALID_FIELD', { field: 'at', reason: 'cannot be combined with revision' })
@@ -40,9 +42,13 @@ export async function pastRevisionOf (
     throw new Problem('INVALID_FIELD', { field: 'at', reason: 'must be a date and time with a time zone, such as 2026-11-23T14:00Z' })
   }
   const found = revision ?? await revisionAt(database, Date.parse(at!))
-  assertReadableAt(database, found, null)
+  const isInHistory = found >= database.firstRevision && found <= database.revision
   // The state between two changes of an atomic write has never existed.
-  return await writeEndOf(database.store, found)
+  const end = isInHistory ? await writeEndOf(database.store, found) : found
+  const node = tenant === undefined ? null : database.catalog.tenant(tenant)
+  if (node !== null && end < oldestStateOf(database, null)) assertReadable(database, end, node.id)
+  assertReadableAt(database, end, null)
+  return end
 }
 
 /**

@@ -2,7 +2,7 @@ import { readU64 } from '../../model/binary.ts'
 import { rowOf } from '../rows/catalog.ts'
 import { requestOf } from '../engine/row-cache.ts'
 import type { Range } from '../rows/store.ts'
-import { decodeChange, type Change, type Scope } from '../rows/change.ts'
+import { decodeChange, lastOfWrite, type Change, type Scope } from '../rows/change.ts'
 import { encodeGap, type HistoryGap } from '../rows/history-gap.ts'
 import {
   allVersions, catalogRevisionRange, changeKey, changeRange, expiredRange, expiryRequestKey, gapKey, isInRange,
@@ -49,6 +49,12 @@ export function trim (staging: Staging, wanted: number): void {
   staging.deleteRange('history', catalogRevisionRange(position.firstRevision, firstRevision))
   position.firstRevision = firstRevision
   const obsolete = [...staging.gaps].filter(([, { until }]) => until < firstRevision).map(([tenant]) => tenant)
+  if (position.indexedSince !== null) {
+    // The last change before the new start can be in `rows`, or in a gap.
+    const lastRemoved = rows.slice(-1).map(({ key, value }) => lastOfWrite(decodeChange(readU64(key, 0), value)))
+    const ends = [...lastRemoved, ...obsolete.map((tenant) => staging.gaps.get(tenant)!.writeEnd ?? 0)]
+    position.indexedSince = ends.reduce((a, b) => Math.max(a, b), Math.max(position.indexedSince, firstRevision - 1))
+  }
   // The checksum depends on the order of the deletions, and a restart changes the order of the map.
   for (const tenant of obsolete.sort((a, b) => a - b)) {
     staging.delete('catalog', gapKey(tenant))
@@ -62,18 +68,37 @@ export function trimTenants (staging: Staging, revisions: number[]): void {
   const rows = staging.rows('changes', keys)
     .flatMap((value, at) => value === null ? [] : [{ key: keys[at]!, value, valueBytes: value.length }])
     .filter(({ value }) => decodeChange(0, value).scope.tenants.length > 0)
+  const changes = rows.map(({ key, value }) => decodeChange(readU64(key, 0), value))
+  const storesWrites = staging.clusterVersion >= 3
+  const splits = storesWrites ? splitWrites(staging, changes) : new Map<number, number>()
   removeChanges(staging, rows)
-  const gaps = new Map<number, HistoryGap>()
-  for (const { key, value } of rows) {
-    staging.delete('changes', key)
-    const { revision, scope: { tenants } } = decodeChange(readU64(key, 0), value)
-    const tenant = tenants.at(-1)!
-    gaps.set(tenant, { tenants, until: Math.max(revision, staging.gaps.get(tenant)?.until ?? 0) })
-  }
-  for (const [tenant, gap] of gaps) {
+  for (const { key } of rows) staging.delete('changes', key)
+  const lastOfTenants = new Map(changes.map((change) => [change.scope.tenants.at(-1)!, change]))
+  for (const [tenant, change] of lastOfTenants) {
+    const old = staging.gaps.get(tenant)
+    const gap: HistoryGap = { tenants: change.scope.tenants, until: Math.max(change.revision, old?.until ?? 0) }
+    const writeEnd = lastOfWrite(change)
+    // The row must not depend on `old.writeEnd`, which can be the estimate of this node.
+    if (storesWrites && gap.until === change.revision) gap.writeEnd = writeEnd
+    if (storesWrites) gap.splitAt = Math.max(splits.get(tenant) ?? 0, old?.splitAt ?? old?.until ?? 0)
     staging.put('catalog', gapKey(tenant), encodeGap(gap))
-    staging.gaps.set(tenant, gap)
+    staging.gaps.set(tenant, { ...gap, writeEnd: gap.until === change.revision ? writeEnd : old!.writeEnd! })
   }
+}
+
+/** Returns, by tenant id, the newest of the changes whose write continues with a remaining change of another tenant. */
+function splitWrites (staging: Staging, changes: Change[]): Map<number, number> {
+  const removed = new Set(changes.map(({ revision }) => revision))
+  const continued = changes.filter((one) => !removed.has(one.revision + 1) && lastOfWrite(one) > one.revision)
+  const successors = staging.rows('changes', continued.map(({ revision }) => changeKey(revision + 1)))
+  const splits = new Map<number, number>()
+  for (const [at, { revision, scope }] of continued.entries()) {
+    const tenant = scope.tenants.at(-1)!
+    const successor = successors[at] ?? null
+    const staysInTenant = successor !== null && decodeChange(0, successor).scope.tenants.at(-1) === tenant
+    if (!staysInTenant) splits.set(tenant, Math.max(revision, splits.get(tenant) ?? 0))
+  }
+  return splits
 }
 
 /** Removes all data about the given changes except their rows in the history. The caller removes the rows. */

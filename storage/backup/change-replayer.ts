@@ -1,8 +1,8 @@
 import { Database } from '../database/database.ts'
 import type { Store } from '../rows/store.ts'
 import { dataOf } from '../rows/change.ts'
-import type { HistoryGap } from '../rows/history-gap.ts'
-import { expiryKey, requestKey } from '../rows/keys.ts'
+import { encodeGap, type HistoryGap } from '../rows/history-gap.ts'
+import { expiryKey, gapKey, requestKey } from '../rows/keys.ts'
 import { decodeRequest } from '../rows/outcomes.ts'
 import { decodeTenantList, tenantListRange } from '../rows/tenant-lists.ts'
 import type { Command, Operation, Outcome } from '../../model/types.ts'
@@ -58,8 +58,13 @@ export class ChangeReplayer {
     while (database.firstRevision < firstRevision) {
       await this.#apply([{ kind: 'trim', timestamp: database.timestamp, firstRevision }])
     }
-    for (const gap of this.#gaps.splice(0)) await this.#trimTenant(gap)
+    const gaps = this.#gaps.splice(0)
+    for (const gap of gaps) await this.#trimTenant(gap)
     await database.waitForWrites()
+    // The original gaps also describe the writes that they have cut.
+    const batch = this.#store.batch()
+    for (const gap of gaps) batch.put('catalog', gapKey(gap.tenants.at(-1)!), encodeGap(gap))
+    await batch.write()
   }
 
   async #trimTenant ({ tenants, until }: HistoryGap): Promise<void> {

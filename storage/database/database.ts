@@ -365,7 +365,8 @@ export class Database {
     await this.#runExclusively(async () => {
       // A restore replaces the catalog.
       if (this.catalog !== content) return
-      this.#position = { ...this.#position, indexedSince: since }
+      const wasTrimmedSince = this.firstRevision - 1 > since
+      this.#position = { ...this.#position, indexedSince: wasTrimmedSince ? this.revision : since }
       this.undoIndex = UndoIndex.after(this.revision)
       const batch = this.store.batch()
       batch.put('meta', metaKeys.applied, encodePosition(this.#position))

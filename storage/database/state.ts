@@ -8,6 +8,7 @@ import { readCatalog, readGaps } from '../read/catalog.ts'
 import { readLeases } from '../read/expiry.ts'
 import { readChanges } from '../read/history.ts'
 import { computeUsage, readUsage } from '../read/usage.ts'
+import { firstKnownWriteEnd } from '../read/write-bounds.ts'
 import { AccessRecords } from '../rows/access-records.ts'
 import { Catalog } from '../rows/catalog.ts'
 import type { HistoryGap } from '../rows/history-gap.ts'
@@ -60,10 +61,10 @@ export async function readState (
     await (position.hasUsage ? readUsage(store) : computeUsage(store, catalog, position, onProgress)))
   return {
     catalogs: [catalog, catalog.copy()],
-    position: { ...position, hasUsage: true },
+    position: { ...position, hasUsage: true, indexedSince: await readOldestState(store, position) },
     usage,
     undoIndex: cached?.undoIndex ?? UndoIndex.after(position.revision),
-    gaps: await readGaps(store),
+    gaps: await readGapsWithWriteEnds(store, position),
     leases: await readLeases(store),
     outcomes: new OutcomeChunks(await firstRow(store, 'requests', chunksUntil(position.index), { reverse: true })),
     tenantLists: new TenantLists(await readChanges(store, firstListed(position.revision), position.revision)),
@@ -108,6 +109,20 @@ export function incompleteState (access = new AccessRecords()): DatabaseState {
     },
     isIncomplete: true,
   }
+}
+
+/** Release 0.2.0 trims the history without advancing `indexedSince`, also inside a write (docs/decisions/0140). */
+async function readOldestState (store: Store, position: Position): Promise<number | null> {
+  const { indexedSince, firstRevision, revision } = position
+  const trimmed = firstRevision - 1
+  if (indexedSince === null || indexedSince >= trimmed) return indexedSince
+  return await firstKnownWriteEnd(store, trimmed, revision)
+}
+
+async function readGapsWithWriteEnds (store: Store, { revision }: Position): Promise<Map<number, HistoryGap>> {
+  const gaps = await readGaps(store)
+  for (const gap of gaps.values()) gap.writeEnd ??= await firstKnownWriteEnd(store, gap.until, revision)
+  return gaps
 }
 
 async function readNodes (store: Pick<View, 'scan'>): Promise<Map<string, NodeRecord>> {

@@ -14,6 +14,22 @@ export function firstRevisionOf ({ catalog, firstRevision, gaps }: Trimmed, filt
   return first
 }
 
+/**
+ * Returns the oldest revision with a state of the filtered tenants that the history can supply. The history can start
+ * inside an atomic write, so this can be later than the revision before `firstRevisionOf`.
+ *
+ * @param filter null ignores the history limits of single tenants
+ */
+export function oldestStateOf (database: Trimmed & Pick<ReadableDatabase, 'indexedSince'>, filter: Filter | null): number {
+  let oldest = Math.max(database.firstRevision - 1, database.indexedSince ?? 0)
+  if (filter === null) return oldest
+  for (const gap of database.gaps.values()) {
+    const end = gap.writeEnd ?? gap.until
+    if (end > oldest && concerns(filter, gap, database.catalog)) oldest = end
+  }
+  return oldest
+}
+
 function concerns ({ tenant, descendants, canReadTenant }: Filter, { tenants }: HistoryGap, catalog: Catalog): boolean {
   if (tenant !== 0) return descendants ? tenants.includes(tenant) : tenants.at(-1) === tenant
   if (canReadTenant === null) return true

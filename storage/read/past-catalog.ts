@@ -5,7 +5,7 @@ import { isDecimal, segmentsMax } from '../../model/names.ts'
 import { Problem } from '../../model/problem.ts'
 import { readU64 } from '../../model/binary.ts'
 import type { Filter } from './history.ts'
-import { firstRevisionOf } from './history-gaps.ts'
+import { oldestStateOf } from './history-gaps.ts'
 import { timestampOf, decodeChange, type Change } from '../rows/change.ts'
 import { changeRange } from '../rows/keys.ts'
 import { firstRow } from '../rows/store.ts'
@@ -113,8 +113,7 @@ export function assertReadableAt (database: ReadableDatabase, revision: number, 
   if (revision > lastRevision) throw new Problem('REVISION_NOT_FOUND', { revision, lastRevision })
   database.assertNotLost(revision)
   if (indexedSince === null) throw new Problem('NOT_READY', { reason: 'the indexes of the history are being built after an upgrade' })
-  const firstRevision = filter === null ? database.firstRevision : firstRevisionOf(database, filter)
-  const oldest = Math.max(firstRevision - 1, indexedSince)
+  const oldest = oldestStateOf(database, filter)
   if (revision < oldest) throw new Problem('REVISION_TRIMMED', { revision, oldest })
 }
 

@@ -1,14 +1,32 @@
-import { headOf } from '../rows/change.ts'
-import type { Store } from '../rows/store.ts'
+import { firstClusterVersion } from '../../model/cluster-version.ts'
+import { decodeChange, lastOfWrite, type Change } from '../rows/change.ts'
+import { changeRange, metaKeys, revisionOfKey } from '../rows/keys.ts'
+import { decodeLostRanges, formatOf } from '../rows/meta.ts'
+import { firstRow, type Store } from '../rows/store.ts'
+import { oldestStateOf } from './history-gaps.ts'
 import { readChange } from './history.ts'
+import { firstChange } from './past-catalog.ts'
+import type { ReadableDatabase } from './readable-database.ts'
 
-/** Returns the last revision of the atomic write that contains a revision. A trimmed change counts as a whole write. */
+/**
+ * Returns the last revision of the atomic write that contains a revision. If this change and all earlier ones of its
+ * write are trimmed, returns the revision itself.
+ */
 export async function writeEndOf (store: Store, revision: number): Promise<number> {
-  const change = await readChange(store, revision)
-  return (change === null ? undefined : headOf(change.text).writeEnd) ?? revision
+  // The history limits of a tenant can remove changes from the middle of a write.
+  const change = await readChange(store, revision) ?? await lastChangeUntil(store, revision)
+  return change === null ? revision : Math.max(revision, lastOfWrite(change))
 }
 
-/** Returns the first revision of the atomic write that contains a revision. */
+async function lastChangeUntil (store: Store, revision: number): Promise<Change | null> {
+  const row = await firstRow(store, 'changes', changeRange(0, revision + 1), { reverse: true })
+  return row === null ? null : decodeChange(revisionOfKey(row.key), row.value)
+}
+
+/**
+ * Returns the first revision of the atomic write that contains a revision, as far as the history has the write. See
+ * `isWholeWrite`.
+ */
 export async function writeStartOf (store: Store, revision: number): Promise<number> {
   const isInside = async (earlier: number): Promise<boolean> => (
     earlier > 0 && await writeEndOf(store, earlier) >= revision)
@@ -17,4 +35,46 @@ export async function writeStartOf (store: Store, revision: number): Promise<num
   for (; await isInside(start - distance); distance *= 2) start -= distance
   for (distance /= 2; distance >= 1; distance /= 2) if (await isInside(start - distance)) start -= distance
   return start
+}
+
+/**
+ * Returns true if the history is known to have every change of a write. Call this function after reading the changes,
+ * because the history can be trimmed during the read.
+ *
+ * @param start the result of `writeStartOf`
+ * @param end the result of `writeEndOf`
+ */
+export async function isWholeWrite (database: ReadableDatabase, start: number, end: number): Promise<boolean> {
+  const { store, gaps } = database
+  const before = start - 1
+  const followsGap = before > 0 && gaps.size > 0 && await readChange(store, before) === null
+  if (await countChanges(store, start, end) < end - before) return false
+  for (const { until, writeEnd = until, splitAt = until } of gaps.values()) {
+    if (until < start && writeEnd >= start) return false
+    if (followsGap && splitAt >= before) return false
+  }
+  return before >= oldestStateOf(database, null)
+}
+
+async function countChanges (store: Store, start: number, end: number): Promise<number> {
+  let count = 0
+  for await (const rows of store.scanChunks('changes', changeRange(start, end + 1))) count += rows.length
+  return count
+}
+
+/**
+ * For a trimmed revision whose write is unknown, returns the first revision that is known to end a write. The first
+ * remaining change can be the start of a write or a later part.
+ *
+ * @param newest the revision of the store
+ */
+export async function firstKnownWriteEnd (store: Store, trimmed: number, newest: number): Promise<number> {
+  // In cluster version 1, each change counts as a write. A restore sets the format first, and the version last.
+  const hasWriteEnds = Number(String(await store.get('meta', metaKeys.format))) > formatOf(firstClusterVersion)
+  if (!hasWriteEnds) return trimmed
+  // No write continues after a restore.
+  const restores = decodeLostRanges(await store.get('meta', metaKeys.lostRanges))
+  const last = restores.find(({ after }) => after >= trimmed)?.after ?? newest
+  const next = last > trimmed ? await firstChange({ store }, trimmed + 1, last) : null
+  return next === null ? last : lastOfWrite(next)
 }

@@ -265,6 +265,11 @@ export function headOf (text: Buffer): Head {
   return JSON.parse(end === -1 ? text.toString() : `${text.toString('utf8', 0, end)}}`) as Head
 }
 
+/** Returns the last revision of the atomic write that contains a change. */
+export function lastOfWrite ({ revision, text }: Change): number {
+  return headOf(text).writeEnd ?? revision
+}
+
 export function decodeChange (revision: number, row: Buffer): StoredChange {
   return new StoredChange(revision, row, 0, row.length)
 }

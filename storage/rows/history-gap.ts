@@ -6,6 +6,16 @@ export interface HistoryGap {
    * The changes of the last tenant in `tenants` are deleted up to this revision. Child tenants have their own gaps.
    */
   until: number
+  /**
+   * The end of the atomic write that contains `until`. Rows have it since cluster version 3, and `Database.gaps` always
+   * has it.
+   */
+  writeEnd?: number
+  /**
+   * The newest deleted revision whose write continues in another tenant, or 0. Absent before cluster version 3, where
+   * it can be any revision up to `until`.
+   */
+  splitAt?: number
 }
 
 export function encodeGap (gap: HistoryGap): Buffer {

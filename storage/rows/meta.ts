@@ -23,8 +23,9 @@ export interface Position {
   /** False if the stored usage counters are missing or outdated, for example after an upgrade. */
   hasUsage: boolean
   /**
-   * The oldest revision at which values can be read through the indexes of the history. Null if the indexes are
-   * missing, for example after an upgrade.
+   * The oldest revision at which values can be read through the indexes of the history. It is the end of an atomic
+   * write (docs/decisions/0140), and can differ between nodes. Null if the indexes are missing, for example after an
+   * upgrade.
    */
   indexedSince: number | null
   /** The clock for the deadlines of keys and leases, in milliseconds (docs/decisions/0115). Never decreases. */

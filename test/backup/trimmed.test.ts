@@ -50,7 +50,7 @@ t.test('a cluster that is restored from a trimmed history answers like the origi
   t.ok(kinds.has('trimmed') && kinds.has('undo'), 'the lines have one field, which a reader can ignore')
 
   const without = lines.filter((line) => !/^\{"(trimmed|undo)"/.test(line))
-    .map((line) => Buffer.from(line.replace('"statesSince":0,', '')))
+    .map((line) => Buffer.from(line.replace(/"statesSince":\d+,/, '')))
   const copy = await restore(writeMembers(streamed(without)))
   t.equal((await copy.get(`${gonePath}/k?revision=6`)).body.code, 'REVISION_TRIMMED', 'a backup without these lines has no earlier states')
   t.strictSame(await usageOf(copy), await usageOf(original))

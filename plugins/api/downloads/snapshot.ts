@@ -62,8 +62,8 @@ export function snapshotRoute (instance: FastifyInstance, downloads: Downloads):
     const { revision, stream } = await downloads.open(request, consistency, async (view) => {
       const { database } = app
       const [past, comparedTo] = await Promise.all([
-        pastRevisionOf(database, request.query),
-        other === undefined ? null : pastRevisionOf(database, { revision: other }),
+        pastRevisionOf(database, request.query, tenant),
+        other === undefined ? null : pastRevisionOf(database, { revision: other }, tenant),
       ]).catch(async (error: unknown) => {
         await view.release()
         throw error

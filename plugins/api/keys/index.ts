@@ -72,7 +72,7 @@ async function keys (instance: FastifyInstance): Promise<void> {
     const { prefix, after = null, limit, values, consistency: level } = request.query
     checkLimit(limit, config.pageChangesMax)
     if (level === 'linearizable') await app.raft.pacedReadBarrier()
-    const revision = await pastRevisionOf(database, request.query)
+    const revision = await pastRevisionOf(database, request.query, request.params.tenant)
     reply.header('changewell-revision', revision ?? database.revision)
     const inherits = confirmInherit(request.query, reply)
     const page = await readList(app, lists, request, {

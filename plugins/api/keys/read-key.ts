@@ -23,10 +23,10 @@ interface Reply {
 export async function readKey (app: FastifyInstance, request: FastifyRequest, reply: Reply): Promise<ShownValue> {
   const { database, raft } = app
   const query = request.query as Static<typeof readQuery>
-  const { key } = request.params as { key: string }
+  const { tenant: reference, key } = request.params as { tenant: string, key: string }
   rejectConditions(request, ['if-match'])
   if (query.consistency === 'linearizable') await raft.pacedReadBarrier()
-  const revision = await pastRevisionOf(database, query)
+  const revision = await pastRevisionOf(database, query, reference)
   if (confirmInherit(query, reply)) return await readEffectiveKey(app, request, reply, revision)
   const { tenant, collection } = revision === null ? find(app, request) : await findPast(app, request, revision)
   // The tenant can get a hidden name during the read.
