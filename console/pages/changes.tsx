@@ -1,4 +1,5 @@
 import { useState } from 'preact/hooks'
+import { instantsOf } from '../../model/local-time.ts'
 import { listedMax, useChangeList, type ChangeList, type Selection } from '../change-list.ts'
 import { placeOf, type Change } from '../change.ts'
 import { countText, numberText, timeText } from '../format.ts'
@@ -20,7 +21,9 @@ export function ChangesPage ({ query }: { query: URLSearchParams }) {
     event.preventDefault()
     const fields = Object.fromEntries(new FormData(event.currentTarget as HTMLFormElement)) as Record<string, string>
     // The link selects the same changes in every time zone.
-    for (const name of Object.keys(times)) fields[name] &&= new Date(fields[name]).toISOString()
+    fields.from &&= new Date(fields.from).toISOString()
+    // If a change of the clocks repeats the time, the period includes both.
+    fields.until &&= (instantsOf(Date.parse(`${fields.until}Z`)).at(-1) ?? new Date(fields.until)).toISOString()
     location.hash = link(['changes'], fields as Record<string, string>)
   }
   return (

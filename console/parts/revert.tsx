@@ -1,4 +1,5 @@
 import { useEffect, useState } from 'preact/hooks'
+import { instantsOf } from '../../model/local-time.ts'
 import { ApiError, call, url } from '../api.ts'
 import type { Written } from '../written.ts'
 import { ChangePlan, OutdatedPlanError, parsePlan, type Plan } from './change-plan.tsx'
@@ -47,7 +48,9 @@ export function Revert ({ tenant, collection, name, revision, onDone, onCancel }
   const onSubmit = (event: SubmitEvent): void => {
     event.preventDefault()
     const time = String(new FormData(event.currentTarget as HTMLFormElement).get('time'))
-    preview({ at: new Date(time).toISOString() })
+    const instants = instantsOf(Date.parse(`${time}Z`))
+    if (instants.length === 1) preview({ at: instants[0]!.toISOString() })
+    else setError(new Error('A change of the clocks has skipped or repeated this time. Choose another time, or a change in the history.'))
   }
   return (
     <form class='panel plan' onSubmit={onSubmit}>
