@@ -99,14 +99,17 @@ export async function replaceFile<Result> (
   return result
 }
 
+export type Access = Pick<Stats, 'uid' | 'gid' | 'mode'>
+
 /**
  * Gives a file or directory the mode, owner and group of another one. Only root can set every owner and group. If the
- * group stays different, it gets no permissions.
+ * group stays different, the group and others get only the permissions that both had.
  */
-export async function copyAccess ({ uid, gid, mode }: Stats, path: string): Promise<void> {
+export async function copyAccess ({ uid, gid, mode }: Access, path: string): Promise<void> {
   const hasGroup = await chown(path, -1, gid).then(() => true, () => false)
+  const common = mode >> 3 & mode & 0o7
   // Some file systems have no modes.
-  await chmod(path, mode & (hasGroup ? 0o3777 : 0o1707)).catch(() => {})
+  await chmod(path, hasGroup ? mode & 0o3777 : mode & 0o1700 | common << 3 | common).catch(() => {})
   await chown(path, uid, -1).catch(() => {})
 }
 
@@ -128,6 +131,7 @@ export async function followLinks (path: string): Promise<string> {
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error
     const target = await readlink(path).catch(() => null)
-    return target === null ? resolve(path) : followLinks(resolve(dirname(path), target))
+    // A relative target starts in the real folder of the link.
+    return target === null ? resolve(path) : followLinks(resolve(await realpath(dirname(path)), target))
   }
 }

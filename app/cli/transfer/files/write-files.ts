@@ -57,6 +57,9 @@ async function writeFolder (folder: string, files: AsyncIterable<{ path: string,
   const draft = await newDraft(folder)
   await mkdir(draft, { mode: 0o700 })
   try {
+    const existing = await stat(folder).catch(() => null)
+    // The files inherit the group of a folder with the setgid bit.
+    if (existing?.isDirectory() === true) await copyAccess({ ...existing, mode: existing.mode & 0o2000 | 0o700 }, draft)
     for await (const { path, content } of files) {
       const file = join(draft, path)
       await mkdir(dirname(file), { recursive: true }).then(() => writeFile(file, content, { flag: 'wx' })).catch((error: NodeJS.ErrnoException) => {
@@ -64,7 +67,6 @@ async function writeFolder (folder: string, files: AsyncIterable<{ path: string,
         throw new ExplainedError(`${JSON.stringify(path)} cannot be a file name on this disk (${error.code}). Export to a single file.`)
       })
     }
-    const existing = await stat(folder).catch(() => null)
     if (existing?.isDirectory() === true) await copyAccess(existing, draft)
     await rename(draft, folder)
   } catch (error) {
