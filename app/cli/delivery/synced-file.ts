@@ -1,40 +1,59 @@
-import { link, mkdir, readFile, rename, rm, stat } from 'node:fs/promises'
+import type { Stats } from 'node:fs'
+import { link, readFile, rename, rm, stat } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
 import { ExplainedError } from '../../../model/explained-error.ts'
 import { syncDirectory } from '../../../storage/engine/directory.ts'
 import { followLinks } from '../../../storage/engine/draft.ts'
-import { unlessAbsent, writeNewFile, type Destination, type KeyValue } from './destination.ts'
+import {
+  ensureFolder, statIfEqual, touchAfter, unlessAbsent, writeNewFile, type Destination, type Files,
+} from './destination.ts'
 
 /** One file with all values. During a trial, the previous file has a second, hidden name. */
 export class SyncedFile implements Destination {
   readonly #path: string
-  readonly #render: (values: KeyValue[]) => AsyncIterable<string>
+  /** The file that the path leads to. Another program can replace a link at any time. */
+  #target: string
+  /** A deleted file or folder returns with its former access. */
+  #former: { file: Stats, folder: Stats } | null = null
   /** True during a trial that has created the file. */
   #isNew = false
 
-  private constructor (path: string, render: (values: KeyValue[]) => AsyncIterable<string>) {
+  private constructor (path: string, target: string) {
     this.#path = path
-    this.#render = render
+    this.#target = target
   }
 
-  static async open (path: string, render: (values: KeyValue[]) => AsyncIterable<string>): Promise<SyncedFile> {
-    return new SyncedFile(await followLinks(path), render)
+  static async open (path: string): Promise<SyncedFile> {
+    return new SyncedFile(path, await followLinks(path))
   }
 
-  async write (values: KeyValue[]): Promise<boolean> {
-    let content = ''
-    for await (const part of this.#render(values)) content += part
+  async read (): Promise<Files | null> {
     const existing = await unlessAbsent(stat(this.#path))
-    if (existing?.isFile() === false) throw new ExplainedError(`${this.#path} is not a regular file. Remove it, or choose another path.`)
-    if (existing !== null && await readFile(this.#path, 'utf8') === content) return false
+    return existing?.isFile() === true ? new Map([['', await readFile(this.#path)]]) : null
+  }
+
+  async findDifference (files: Files): Promise<string | null> {
+    const file = await statIfEqual(this.#path, files.get('')!)
+    if (file === null) return this.#path
+    this.#former = { file, folder: await stat(dirname(await followLinks(this.#path))) }
+    return null
+  }
+
+  pathsOf (): string[] {
+    return [this.#path]
+  }
+
+  async write (files: Files): Promise<void> {
+    this.#target = await followLinks(this.#path)
+    const existing = await unlessAbsent(stat(this.#target))
+    if (existing?.isFile() === false) throw new ExplainedError(`${this.#target} is not a regular file. Remove it, or choose another path.`)
     const draft = this.#hidden('new')
-    await mkdir(dirname(draft), { recursive: true })
-    await writeNewFile(draft, content, existing)
+    await ensureFolder(dirname(draft), this.#former?.folder ?? null)
+    await writeNewFile(draft, files.get('')!, existing ?? this.#former?.file ?? null, this.#target)
     this.#isNew = existing === null
-    if (existing !== null) await link(this.#path, this.#hidden('previous'))
-    await rename(draft, this.#path)
-    await syncDirectory(dirname(this.#path))
-    return true
+    if (existing !== null) await link(this.#target, this.#hidden('previous'))
+    await rename(draft, this.#target)
+    await syncDirectory(dirname(this.#target))
   }
 
   async keep (): Promise<void> {
@@ -43,12 +62,16 @@ export class SyncedFile implements Destination {
   }
 
   async undo (): Promise<void> {
-    if (this.#isNew) await rm(this.#path, { force: true })
-    else await unlessAbsent(rename(this.#hidden('previous'), this.#path))
+    if (this.#isNew) {
+      await rm(this.#target, { force: true })
+    } else {
+      await touchAfter(this.#hidden('previous'), await unlessAbsent(stat(this.#target)))
+      await unlessAbsent(rename(this.#hidden('previous'), this.#target))
+    }
     await this.keep()
   }
 
   #hidden (role: string): string {
-    return join(dirname(this.#path), `.${basename(this.#path)}.${role}`)
+    return join(dirname(this.#target), `.${basename(this.#target)}.${role}`)
   }
 }

@@ -1,14 +1,16 @@
 import { randomBytes } from 'node:crypto'
+import type { Stats } from 'node:fs'
 import {
-  link, lstat, mkdir, readdir, readFile, readlink, rename, rm, rmdir, stat, symlink, writeFile,
+  chmod, link, lstat, mkdir, readdir, readFile, readlink, rename, rm, rmdir, stat, symlink, writeFile,
 } from 'node:fs/promises'
 import { dirname, join, relative } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { ExplainedError } from '../../../model/explained-error.ts'
 import { syncDirectory } from '../../../storage/engine/directory.ts'
-import { unlessAbsent, writeNewFile, type Destination, type KeyValue } from './destination.ts'
-
-type Render = (values: KeyValue[]) => AsyncIterable<{ path: string, content: string }>
+import type { Access } from '../../../storage/engine/draft.ts'
+import {
+  copyReaders, ensureFolder, statIfEqual, touchAfter, unlessAbsent, writeNewFile, type Destination, type Files,
+} from './destination.ts'
 
 /** No key has such a file name. Programs that read Kubernetes volumes skip names that start with two dots. */
 const current = '..changewell'
@@ -29,42 +31,78 @@ const readerMs = 100
  *     site.conf -> ..changewell/site.conf
  *     ..changewell -> ..changewell.5f1c0e9a
  *     ..changewell-previous -> the last good version, during a trial
+ *
+ * A version is a second path to each file, so its subfolders have the access of the visible ones.
  */
 export class SyncedFolder implements Destination {
   readonly #folder: string
   readonly #collection: string
-  readonly #render: Render
+  /** A deleted file or folder returns with its former access. */
+  #former = new Map<string, Stats>()
 
-  private constructor (folder: string, collection: string, render: Render) {
+  private constructor (folder: string, collection: string) {
     this.#collection = collection
     this.#folder = folder
-    this.#render = render
   }
 
   /** @throws ExplainedError if the folder has the files of another collection, which this one would delete */
-  static async open (folder: string, collection: string, render: Render): Promise<SyncedFolder> {
-    const other = await unlessAbsent(readFile(join(folder, owner), 'utf8'))
-    if (other === null || other === collection) return new SyncedFolder(folder, collection, render)
-    throw new ExplainedError(`${folder} has the files of the collection ${other}. Choose another folder. ` +
-      `To replace these files, delete ${join(folder, owner)}.`)
+  static async open (folder: string, collection: string): Promise<SyncedFolder> {
+    const opened = new SyncedFolder(folder, collection)
+    await opened.#assertOwner()
+    return opened
   }
 
-  async write (values: KeyValue[]): Promise<boolean> {
-    const files = new Map<string, string>()
-    for await (const { path, content } of this.#render(values)) {
-      if (files.has(path)) throw new ExplainedError(`two keys need the file name ${JSON.stringify(path)}. Rename one of them.`)
-      files.set(path, content)
+  async read (): Promise<Files | null> {
+    const version = await this.#versionOf(current)
+    if (version === null) return null
+    const files: Files = new Map()
+    for (const path of await this.#filesIn(version)) {
+      if (await this.#isOwn(path)) files.set(path, await readFile(this.#at(version, path)))
     }
-    await mkdir(this.#folder, { recursive: true })
-    if (await this.#equals(files)) return false
-    await writeFile(this.#at(`${owner}.new`), this.#collection)
+    return files
+  }
+
+  /** If the files are equal, also passes a changed access of a visible folder on to the version. */
+  async findDifference (files: Files): Promise<string | null> {
+    const found = new Map<string, Stats>()
+    for (const [path, content] of files) {
+      const file = await this.#isOwn(path) ? await statIfEqual(this.#at(path), content) : null
+      if (file === null) return this.#at(path)
+      found.set(path, file)
+    }
+    const version = await this.#versionOf(current)
+    if (version === null) return await unlessAbsent(stat(this.#folder)) === null ? this.#folder : null
+    // A file without a link is not visible, such as the swap file of an editor.
+    for (const path of await this.#filesIn(version)) {
+      if (!files.has(path) && await this.#isOwn(path)) return this.#at(path)
+    }
+    for (const folder of foldersOf(files.keys())) {
+      found.set(folder, await lstat(this.#at(folder)))
+      await this.#mirror(version, folder, found.get(folder)!)
+    }
+    await this.#publish(version)
+    this.#former = found.set('.', await stat(this.#folder))
+    return null
+  }
+
+  pathsOf (files: Files): string[] {
+    return ['.', ...foldersOf(files.keys()), ...files.keys()].map((path) => this.#at(path))
+  }
+
+  async write (files: Files): Promise<void> {
+    await ensureFolder(this.#folder, this.#former.get('.') ?? null)
+    await this.#assertOwner()
+    await rm(this.#at(`${owner}.new`), { force: true })
+    await writeFile(this.#at(`${owner}.new`), this.#collection, { flag: 'wx' })
     await rename(this.#at(`${owner}.new`), this.#at(owner))
     const version = await this.#newVersion()
+    const folders = foldersOf(files.keys())
+    for (const folder of folders) await this.#addFolder(version, folder)
     for (const [path, content] of files) await this.#addFile(version, path, content)
-    for (const folder of new Set([...files.keys()].map(dirname))) await syncDirectory(this.#at(version, folder))
+    await this.#publish(version)
+    for (const folder of ['.', ...folders]) await syncDirectory(this.#at(version, folder))
     await symlink(await this.#versionOf(current) ?? await this.#newVersion(), this.#at(previous))
     await this.#switchTo(version)
-    return true
   }
 
   async keep (): Promise<void> {
@@ -82,66 +120,111 @@ export class SyncedFolder implements Destination {
     const [good, tried] = [await this.#versionOf(previous), await this.#versionOf(current)]
     if (good !== null) {
       const originals = tried === null || tried === good ? [] : await this.#filesIn(join(tried, replaced))
-      for (const path of originals) await rename(this.#at(tried!, replaced, path), this.#at(path))
+      for (const path of originals) {
+        if (!await this.#isInside(path)) continue
+        await touchAfter(this.#at(tried!, replaced, path), await unlessAbsent(stat(this.#at(path))))
+        await rename(this.#at(tried!, replaced, path), this.#at(path))
+      }
+      for (const path of await this.#filesIn(good)) {
+        await touchAfter(this.#at(good, path), await unlessAbsent(stat(this.#at(current, path))))
+      }
       await this.#switchTo(good, new Set(originals))
     }
     await this.keep()
   }
 
-  async #equals (files: Map<string, string>): Promise<boolean> {
-    const existing = await this.#filesIn(current)
-    if (existing.length !== files.size) return false
-    for (const path of existing) {
-      if (!await this.#isOwn(path) || await readFile(this.#at(path), 'utf8') !== files.get(path)) return false
-    }
-    return true
+  async #assertOwner (): Promise<void> {
+    const other = await unlessAbsent(readFile(this.#at(owner), 'utf8'))
+    if (other === null || other === this.#collection) return
+    throw new ExplainedError(`${this.#folder} has the files of the collection ${other}. Choose another folder. ` +
+      `To replace these files, delete ${this.#at(owner)}.`)
   }
 
-  async #addFile (version: string, path: string, content: string): Promise<void> {
+  async #addFolder (version: string, folder: string): Promise<void> {
+    // An own link disappears with its key.
+    const visible = await this.#isOwn(folder) ? null : await unlessAbsent(lstat(this.#at(folder)))
+    if (visible?.isDirectory() === false) throw this.#obstacle(folder, 'file')
+    await mkdir(this.#at(version, folder))
+    const original = visible ?? this.#former.get(folder)
+    if (original?.isDirectory() === true) await this.#mirror(version, folder, original)
+  }
+
+  async #addFile (version: string, path: string, content: Buffer): Promise<void> {
     const other = await this.#isOwn(path) ? null : await unlessAbsent(lstat(this.#at(path)))
+    const hidden = await unlessAbsent(stat(this.#at(current, path)))
     // A folder can disappear with the keys that it has now.
-    const isOwnFolder = other?.isDirectory() === true &&
-      (await unlessAbsent(stat(this.#at(current, path))))?.isDirectory() === true
+    const isOwnFolder = other?.isDirectory() === true && hidden?.isDirectory() === true
     if (other?.isFile() === true) {
-      await mkdir(dirname(this.#at(version, replaced, path)), { recursive: true })
+      await mkdir(dirname(this.#at(version, replaced, path)), { recursive: true, mode: 0o700 })
       await link(this.#at(path), this.#at(version, replaced, path))
     } else if (other !== null && !isOwnFolder) {
-      throw new ExplainedError(`${this.#at(path)} is a folder or link of another program. Remove it, or rename the key.`)
+      throw this.#obstacle(path, 'folder')
     }
-    const existing = await unlessAbsent(stat(this.#at(path)))
-    await mkdir(dirname(this.#at(version, path)), { recursive: true })
-    await writeNewFile(this.#at(version, path), content, existing?.isFile() === true ? existing : null)
+    const original = [other, hidden, this.#former.get(path)].find((found) => found?.isFile() === true)
+    await writeNewFile(this.#at(version, path), content, original ?? null, this.#at(path))
+  }
+
+  #obstacle (path: string, kind: string): ExplainedError {
+    return new ExplainedError(`${this.#at(path)} is a ${kind} or link of another program. Remove it, or rename the key.`)
+  }
+
+  /** Gives a subfolder of a version the access of the visible one. Its owner must be able to delete the version. */
+  async #mirror (version: string, folder: string, { uid, gid, mode }: Stats): Promise<void> {
+    const access = { uid, gid, mode: mode | 0o700 }
+    const hidden = await lstat(this.#at(version, folder))
+    if (!hidden.isDirectory() || isSameAccess(hidden, access)) return
+    await copyReaders(access, this.#at(version, folder), this.#at(folder))
+  }
+
+  /** Opens a version to everyone who can enter the folder, regardless of the umask. */
+  async #publish (version: string): Promise<void> {
+    const [folder, hidden] = [await stat(this.#folder), await lstat(this.#at(version))]
+    const hidesNames = (folder.mode & 0o011 & ~(folder.mode >> 2)) !== 0
+    const mode = hidden.mode & 0o2000 | (hidesNames ? 0o711 : 0o755)
+    // Some file systems have no modes.
+    if (hidden.isDirectory() && (hidden.mode & 0o7777) !== mode) await chmod(this.#at(version), mode).catch(() => {})
   }
 
   /** No link dangles at any time: obsolete links disappear before the switch, and new links appear after it. */
   async #switchTo (version: string, untouched = new Set<string>()): Promise<void> {
     const files = new Set(await this.#filesIn(version))
-    for (const path of await this.#filesIn(current)) if (!files.has(path)) await this.#remove(path)
+    const obsolete = (await this.#filesIn(current)).filter((path) => !files.has(path))
+    for (const path of obsolete) if (await this.#isOwn(path)) await rm(this.#at(path))
+    await this.#removeFolders(foldersOf(obsolete), files)
     await this.#setLink(current, version)
+    for (const folder of foldersOf(files)) {
+      const isMissing = await this.#isInside(folder) && await unlessAbsent(lstat(this.#at(folder))) === null
+      if (isMissing) await ensureFolder(this.#at(folder), await lstat(this.#at(version, folder)))
+    }
     for (const path of files) {
-      if (untouched.has(path) || await this.#isOwn(path)) continue
-      await mkdir(dirname(this.#at(path)), { recursive: true })
+      if (untouched.has(path) || await this.#isOwn(path) || !await this.#isInside(path)) continue
       await this.#setLink(path, this.#targetOf(path))
     }
     await syncDirectory(this.#folder)
   }
 
-  async #remove (path: string): Promise<void> {
-    if (!await this.#isOwn(path)) return
-    await rm(this.#at(path))
-    // Only an empty folder can be removed.
-    for (let folder = dirname(path); folder !== '.'; folder = dirname(folder)) await rmdir(this.#at(folder)).catch(() => {})
+  /** Removes empty folders. One with a special access stays for later keys, unless a file needs its place. */
+  async #removeFolders (folders: string[], files: Set<string>): Promise<void> {
+    if (folders.length === 0) return
+    await rm(this.#at(draft), { recursive: true, force: true })
+    await mkdir(this.#at(draft))
+    const usual = await stat(this.#at(draft))
+    for (const folder of folders.toReversed()) {
+      const found = await this.#isInside(folder) ? await unlessAbsent(lstat(this.#at(folder))) : null
+      const isInTheWay = [...foldersOf([folder]), folder].some((path) => files.has(path))
+      if (found !== null && (isInTheWay || isSameAccess(found, usual))) await rmdir(this.#at(folder)).catch(() => {})
+    }
   }
 
   async #setLink (path: string, target: string): Promise<void> {
-    await rm(this.#at(draft), { force: true })
+    await rm(this.#at(draft), { recursive: true, force: true })
     await symlink(target, this.#at(draft))
     await rename(this.#at(draft), this.#at(path))
   }
 
   async #newVersion (): Promise<string> {
     const version = `${current}.${randomBytes(4).toString('hex')}`
-    await mkdir(this.#at(version))
+    await mkdir(this.#at(version), { mode: 0o700 })
     return version
   }
 
@@ -157,18 +240,40 @@ export class SyncedFolder implements Destination {
   }
 
   async #isOwn (path: string): Promise<boolean> {
-    return await readlink(this.#at(path)).catch(() => null) === this.#targetOf(path)
+    return await readlink(this.#at(path)).catch(() => null) === this.#targetOf(path) && await this.#isInside(path)
+  }
+
+  /** Returns true if all parents of a path are real folders. A link could lead out of the folder. */
+  async #isInside (path: string): Promise<boolean> {
+    for (const folder of foldersOf([path])) {
+      if ((await unlessAbsent(lstat(this.#at(folder))))?.isDirectory() !== true) return false
+    }
+    return true
   }
 
   #targetOf (path: string): string {
     return relative(dirname(this.#at(path)), this.#at(current, path))
   }
 
-  #versionOf (name: string): Promise<string | null> {
-    return unlessAbsent(readlink(this.#at(name)))
+  /** Returns null unless the link points to a version. */
+  async #versionOf (name: string): Promise<string | null> {
+    const target = await readlink(this.#at(name)).catch(() => '')
+    const isVersion = versionName.test(target) && (await unlessAbsent(lstat(this.#at(target))))?.isDirectory() === true
+    return isVersion ? target : null
   }
 
   #at (...names: string[]): string {
     return join(this.#folder, ...names)
   }
+}
+
+/** Returns all parents of the paths. Each folder comes before its subfolders. */
+function foldersOf (paths: Iterable<string>): string[] {
+  const folders = new Set<string>()
+  for (const path of paths) for (const { index } of path.matchAll(/\//g)) folders.add(path.slice(0, index))
+  return [...folders]
+}
+
+function isSameAccess (one: Access, other: Access): boolean {
+  return one.uid === other.uid && one.gid === other.gid && one.mode === other.mode
 }
