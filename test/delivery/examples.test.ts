@@ -23,20 +23,28 @@ test('the programs in Python and Go apply and confirm changes', { skip: without(
     writeFileSync(join(site.folder, file), code.replace('http://localhost:9000', site.node.url))
   }
   await buildGo(site.folder, 'main.go')
-  const outputs = [['python3', 'main.py'], ['./main']].map(([file, ...args]) => {
+  const outputs = [['python3', 'main.py'], ['./main']].flatMap((command) => [command, command]).map(([file, ...args]) => {
     const child = spawn(file!, args, { cwd: site.folder })
     t.teardown(() => child.kill('SIGKILL'))
     const output = { text: '' }
     child.stdout.on('data', (chunk) => { output.text += chunk })
     return output
   })
-  await waitFor(async () => (await site.consumers()).length === 2, 'both consumers')
+  await waitFor(async () => (await site.consumers()).length === 4, 'two consumers of each program')
+  for (const { instance, collections } of await site.consumers()) {
+    t.match(instance, /:[0-9a-f]{8}$/, 'does not rely on the process id')
+    t.strictSame(collections, ['config'])
+  }
   const result = await site.run(['put', 'acme/production/config', 'own', '1', '--wait', '60s'])
-  matches(t, result, { code: 0, stderr: containing('2 of 2 consumers') })
-  t.strictSame(outputs.map(({ text }) => text), [
+  matches(t, result, { code: 0, stderr: containing('4 of 4 consumers') })
+  t.strictSame([...new Set(outputs.map(({ text }) => text))], [
     "{'shared': 'default'}\n{'own': 1, 'shared': 'default'}\n",
     '[{shared "default"}]\n[{own 1} {shared "default"}]\n',
   ])
+  const since = await site.node.revision()
+  await site.node.post(`${production}/collections`, { name: 'other' })
+  await site.node.put(`${production}/collections/other/keys/k`, { data: 1 })
+  t.strictSame(await site.consumers(`&since=${since}`), [], 'confirms no write to another collection')
 })
 
 test('the commands for systemd and Kubernetes write the files and reload nginx', async (t) => {
