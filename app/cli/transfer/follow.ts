@@ -7,6 +7,7 @@ import { keepAlive } from '../../../clients/node/src/wait.ts'
 import { splitMembers } from '../../../model/json/envelope.ts'
 import { callOf, changingToken, openStreamCall, RejectedError } from '../call.ts'
 import { ExplainedError } from '../../../model/explained-error.ts'
+import { countChildren, isEmptyGap, queryOf, type Scope } from './history-gap.ts'
 import { inheriting, seemsToInherit } from './inheritance.ts'
 import { SignedOutError } from '../session.ts'
 import { findPlace } from './place.ts'
@@ -17,12 +18,21 @@ export interface Step extends Position {
   change: Buffer | null
 }
 
+/** Deleted history that may have had no change for the feed. */
+interface UnexaminedGap {
+  error: RejectedError
+  until: number
+}
+
 /** Maximum time until a node starts to respond. Then the heartbeats show that the connection works. */
 const responseTimeoutMs = 20_000
 
+/** Minimum time between two counts of the child tenants. */
+const countMs = 10_000
+
 /**
  * Follows the feed of a tenant or collection. After the first step, reconnects after errors, and prints a warning if it
- * cannot continue at its position.
+ * cannot continue at its position. Deleted history is no obstacle if it had no change for the feed.
  *
  * @param position where the feed resumes, or null to start with new changes
  * @param inherits true to include inherited values, but no child tenants. The default is true for a collection.
@@ -32,7 +42,7 @@ export async function * follow (
   urls: string, name: string, position: Position | null, inherits?: boolean
 ): AsyncGenerator<Step> {
   const backoff = new Backoff(new Set(), 1000)
-  let query = await queryOf(urls, name, inherits)
+  let scope = await scopeOf(urls, name, inherits)
   let clusterId = position?.clusterId
   /** The cluster that has answered last. */
   let foundId = clusterId
@@ -41,17 +51,32 @@ export async function * follow (
   let isForeign = false
   let isStarted = false
   let reported = ''
+  let children = position?.children
+  let countedAt = -Infinity
+  let gap = null as UnexaminedGap | null
+  let examinedUntil = 0
   for (;;) {
     try {
       if (foundId !== clusterId) {
         // A restore keeps the ids of tenants. In an unrelated cluster, the same id can belong to another tenant.
-        const found = await queryOf(urls, name, inherits)
-        if (found !== query) since = 'now'
+        const found = await scopeOf(urls, name, inherits)
+        if (queryOf(found) !== queryOf(scope)) since = 'now'
         warn(`this is now cluster ${foundId} instead of ${clusterId}, for example after a restore. Changes may have been missed.`)
-        ;[query, clusterId, isForeign] = [found, foundId, true]
+        ;[scope, clusterId, isForeign, children] = [found, foundId, true, undefined]
       }
-      const send = inheriting(await openStreamCall(urls, responseTimeoutMs), inherits === false || query.includes('descendants='))
-      const { headers, body } = await send('GET', `/changes?${query}&since=${since}`, { accept: 'application/x-ndjson' })
+      const send = await openStreamCall(urls, responseTimeoutMs)
+      if (gap !== null && since !== 'now') {
+        const { error, until }: UnexaminedGap = gap
+        const isEmpty = await isEmptyGap(send, scope, { since, until, children })
+        ;[gap, examinedUntil] = [null, until]
+        if (!isEmpty) throw error
+        if (scope.descendants) {
+          warn(`the history up to revision ${until} was deleted. It had no change for ${name}, unless a child tenant was created and deleted again.`)
+        }
+        since = until
+      }
+      const path = `/changes?${queryOf(scope)}&since=${since}`
+      const { headers, body } = await inheriting(send, !scope.inherits)('GET', path, { accept: 'application/x-ndjson' })
       foundId = String(headers['changewell-cluster-id'])
       clusterId ??= foundId
       if (foundId !== clusterId) {
@@ -64,15 +89,34 @@ export async function * follow (
         for (let start = 0, end; start < lines.length; start = end + 1) {
           end = lines.indexOf('\n', start)
           const line = lines.subarray(start, end)
-          const { revision, progress } = parseLine(line).head
+          const { revision, type, progress } = parseLine(line).head
           since = progress?.lastRevision ?? revision
           ;[isStarted, isForeign, reported] = [true, false, '']
           backoff.succeeded()
-          yield { clusterId, revision: since, change: progress === undefined ? withoutOwnSource(line) : null }
+          if (type === 'tenant-create' || type === 'tenant-delete') children = undefined
+          const needsCount = scope.descendants && children === undefined && progress?.atEnd === true
+          if (needsCount && performance.now() - countedAt >= countMs) {
+            children = await countChildren(send, scope, since).catch(() => undefined)
+            countedAt = performance.now()
+          }
+          yield { clusterId, revision: since, children, change: progress === undefined ? withoutOwnSource(line) : null }
         }
       }
     } catch (thrown) {
       const error = explained(thrown, urls)
+      if (gap !== null && error instanceof RejectedError && error.code === 'REVISION_TRIMMED') {
+        // The next request shows whether the gap has grown.
+        examinedUntil = gap.until
+        gap = null
+        continue
+      }
+      gap = null
+      if (error instanceof RejectedError && error.code === 'HISTORY_GONE' && !isForeign) {
+        const until = error.problem.firstRevision! - 1
+        const isOwn = (error.headers['changewell-cluster-id'] ?? clusterId) === clusterId
+        if (isOwn && until > examinedUntil) gap = { error, until }
+        if (gap !== null) continue
+      }
       if (error instanceof RejectedError && error.code === 'INHERITANCE_CHANGED' && clusterId !== undefined) {
         // Scripts must run, because many inherited values can have changed.
         since = error.problem.revision!
@@ -89,7 +133,8 @@ export async function * follow (
         foundId = error.headers['changewell-cluster-id']?.toString() ?? foundId
         const isOwn = foundId === clusterId
         if (isOwn && (isRejection(error.cause) || error.problem.status === 421)) throw error
-        if (isOwn) since = skipGap(error, since, isForeign)
+        const next: number | 'now' = isOwn ? skipGap(error, since, isForeign) : since
+        if (next !== since) [since, children] = [next, undefined]
       }
       // The other sentences of the message contain advice for commands that do not reconnect.
       const reason = error.message.replace(/\. .*$/s, '.')
@@ -100,16 +145,16 @@ export async function * follow (
   }
 }
 
-/** Returns the parameters of `GET /changes`. */
-async function queryOf (urls: string, name: string, inherits: boolean | undefined): Promise<string> {
+async function scopeOf (urls: string, name: string, inherits: boolean | undefined): Promise<Scope> {
   const send = await openStreamCall(urls)
   const collections = callOf(inheriting(send, inherits === false))
   const { tenant, tenantId, collection } = await findPlace(callOf(send), name, { collections })
   if (collection === undefined && inherits === undefined && await seemsToInherit(send, tenant)) {
     warn(`${tenant} inherits values. To see their changes, add --inherit, or watch one collection.`)
   }
-  const filter = collection !== undefined ? { collection } : inherits === true ? {} : { descendants: 'true' }
-  return String(new URLSearchParams({ tenant: tenantId, ...filter }))
+  return collection === undefined
+    ? { tenant: tenantId, descendants: inherits !== true, inherits: inherits === true }
+    : { tenant: tenantId, collection, descendants: false, inherits: inherits !== false }
 }
 
 /** The node does not list the values that change when sharing starts or ends. The time is that of this machine. */

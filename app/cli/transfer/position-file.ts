@@ -9,6 +9,8 @@ export interface Position {
   clusterId: string
   /** All changes up to this revision have been processed. */
   revision: number
+  /** Number of descendants at this revision. A tenant whose deletion has left the history shows only here. */
+  children?: number | undefined
 }
 
 /**
@@ -24,12 +26,12 @@ export async function readPosition (path: string, place: string): Promise<Positi
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') return null
     throw explainPathFailure(error, path)
   }
-  const { place: savedPlace, clusterId, revision } = parse(text)
+  const { place: savedPlace, clusterId, revision, children } = parse(text)
   if (typeof clusterId !== 'string' || !Number.isSafeInteger(revision)) {
     throw new ExplainedError(`${path} contains no position. Choose another file.`, 2)
   }
   if (savedPlace !== place) throw new ExplainedError(`${path} contains a position in ${savedPlace}, not in ${place}. Choose another file.`, 2)
-  return { clusterId, revision: revision! }
+  return { clusterId, revision: revision!, children }
 }
 
 function parse (text: string): Partial<Position & { place: string }> {
@@ -41,8 +43,9 @@ function parse (text: string): Partial<Position & { place: string }> {
 }
 
 /** Saves the position. After a crash, the file contains the previous position or the new one. */
-export async function savePosition (path: string, place: string, { clusterId, revision }: Position): Promise<void> {
-  const line = Buffer.from(`${JSON.stringify({ place, clusterId, revision })}\n`)
+export async function savePosition (path: string, place: string, position: Position): Promise<void> {
+  const { clusterId, revision, children } = position
+  const line = Buffer.from(`${JSON.stringify({ place, clusterId, revision, children })}\n`)
   try {
     await replaceFile(path, Readable.from([line]), async (written) => buffer(written))
   } catch (error) {
