@@ -14,7 +14,7 @@ test('does not guess which of two equal local times a field means', { skip: with
   await page.getByRole('button', { name: 'Filter' }).click()
   await page.waitForURL(/until=/)
   t.match(decodeURIComponent(page.url()), 'from=2026-10-25T00:30:00.000Z&until=2026-10-25T01:30:00.000Z')
-  await page.goto(`${url}/#/tenants/acme`)
+  await page.goto(`${url}/#/data/acme`)
   await page.getByRole('button', { name: 'Revert' }).click()
   await page.getByLabel('Time to revert to').fill('2026-10-25T02:30')
   await page.getByRole('button', { name: 'Preview' }).click()
