@@ -25,7 +25,8 @@ export interface Gap {
 }
 
 interface FeedPage {
-  changes: unknown[]
+  changes: Array<{ revision: number }>
+  lastRevision: number
   atEnd: boolean
 }
 
@@ -52,7 +53,13 @@ export async function countChildren (send: StreamCall, scope: Scope, revision: n
 export async function isEmptyGap (send: StreamCall, scope: Scope, gap: Gap): Promise<boolean> {
   if (scope.descendants && gap.children === undefined) return false
   try {
-    const tenants = await unchangedTenants(send, scope, gap)
+    const tenants = await unchangedTenants(send, scope, gap).catch(async (error: unknown) => {
+      if (!(error instanceof RejectedError) || error.code !== 'REVISION_TRIMMED') throw error
+      // The gap ends inside a write. The state after this write serves as well, unless its rest concerns the scope.
+      const { oldest } = error.cause.details as { oldest: number }
+      const next = await nextChange(send, scope, gap.until).catch(() => { throw error })
+      return next > oldest ? await unchangedTenants(send, scope, { ...gap, until: oldest }) : null
+    })
     if (tenants === null || (scope.descendants && tenants.length - 1 !== gap.children)) return false
     // The feed of a tenant fails if it has lost a deletion, an event, or a change of schemas or sharing.
     for (const tenant of [...tenants, ...scope.inherits ? await ancestorsOf(send, scope.tenant) : []]) {
@@ -88,6 +95,13 @@ async function unchangedTenants (send: StreamCall, scope: Scope, { since, until 
   } finally {
     body.destroy()
   }
+}
+
+/** Returns the first revision after `since` that can be a change of the scope. */
+async function nextChange (send: StreamCall, scope: Scope, since: number): Promise<number> {
+  const path = `/changes?${queryOf(scope)}&since=${since}&limit=1`
+  const { changes, lastRevision } = await readJson<FeedPage>(inheriting(send, !scope.inherits), path)
+  return changes[0]?.revision ?? lastRevision + 1
 }
 
 async function ancestorsOf (send: StreamCall, tenant: string): Promise<string[]> {

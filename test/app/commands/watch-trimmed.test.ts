@@ -96,3 +96,24 @@ test('finds each kind of change in a gap', async (t) => {
     t.equal(concerned.join(' '), expected, top)
   }
 })
+
+test('examines a gap that ends inside a write', async (t) => {
+  const node = await startNode(t)
+  const ids: string[] = []
+  for (const name of ['quiet', 'busy']) {
+    ids.push((await node.post('/tenants', { name })).body.id)
+    await node.post(`/tenants/${name}/collections`, { name: 'c' })
+  }
+  const since = await node.revision()
+  const change = { tenant: 'busy', collection: 'c', key: 'k' }
+  await send(node, 'POST', '/changes', { changes: [{ ...change, data: 1 }, { ...change, type: 'delete' }] })
+  await node.put('/cluster/settings', { historyChanges: 1 })
+  await waitFor(() => node.app.database.firstRevision === since + 2, 'the history to be trimmed')
+  const call = await openStreamCall(node.url)
+  const gap = { since, until: since + 1, children: 0 }
+  for (const inherits of [false, true]) {
+    const results: boolean[] = []
+    for (const tenant of ids) results.push(await isEmptyGap(call, { tenant, descendants: !inherits, inherits }, gap))
+    t.strictSame(results, [true, false])
+  }
+})
