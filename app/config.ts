@@ -156,7 +156,7 @@ const schemas = {
   blockSecondsMax: seconds(300, 1, 86_400, 'Maximum duration of a long poll'),
   blockedReadersMax: count('readers', 10_000, 0, 1_000_000, 'Maximum number of waiting long polls'),
   streamsMax: count('streams', 10_000, 0, 1_000_000, 'Maximum number of open streams'),
-  consumersMax: count('consumers', 20_000, 0, 1_000_000, 'Maximum number of consumers whose reports the node keeps'),
+  consumersMax: count('consumers', 20_000, 0, 1_000_000, 'Maximum number of consumers whose reports the node keeps. A report counts once for each 2 KiB.'),
   snapshotsMax: count('snapshots', 4, 0, 1000, 'Maximum number of concurrent snapshot downloads'),
   streamHeartbeatSeconds: seconds(15, 1, 3600, 'Heartbeat interval on idle streams'),
   streamStallSeconds: seconds(60, 1, 86_400, 'Timeout for a client that stops reading a stream, page or snapshot'),

@@ -1,7 +1,7 @@
 /** A consumer is a program that reads a tenant, and reports which revision it has applied. */
 
 /** In the order of a list: problems come first. */
-export const consumerStates = ['rejected', 'late', 'silent', 'current'] as const
+export const consumerStates = ['failed', 'rejected', 'late', 'silent', 'current'] as const
 
 export type ConsumerState = typeof consumerStates[number]
 
@@ -20,6 +20,8 @@ export interface ConsumerReport {
 
 export interface Consumer extends ConsumerReport {
   tenant: string
+  /** Nodes of 0.2.0 omit this field and `ageSeconds`. */
+  tenantId?: string
   /** Absent for anonymous callers. */
   identity?: string
   state: ConsumerState
@@ -29,13 +31,47 @@ export interface Consumer extends ConsumerReport {
   lagSeconds: number
   /** ISO 8601. */
   reportedAt: string
+  ageSeconds?: number
+  /** The consumer is silent because its credentials can no longer read the tenant. */
+  revoked?: true
+  /** Only in the list for one write: this write has caused the rejection or the failure. */
+  causedByWrite?: true
+  /** Only in the list for one write: the consumer has moved on, and a value of this write has been replaced. */
+  replaced?: true
 }
 
 export interface ConsumerList {
   consumers: Consumer[]
+  /** Nodes of 0.2.0 omit `failed`. */
   counts: Record<ConsumerState, number>
   /** Names of the nodes that did not respond. Consumers that report to them are missing. */
   unreachable: string[]
-  /** Above 0 if all responding nodes have just restarted: the time until all consumers have reported again. */
+  /** Names of the nodes that have just restarted. Nodes of 0.2.0 omit this field and the next. */
+  restarted?: string[]
+  /** Names of the nodes that had no room for a report from these tenants. */
+  full?: string[]
+  /** Above 0 if nodes have restarted or are full: the time until their consumers have reported again. */
   incompleteSeconds: number
+}
+
+/** Returns a sentence for each reason why consumers can be missing from a list. */
+export function gapsOf ({ unreachable, restarted, full = [], incompleteSeconds }: ConsumerList): string[] {
+  const gaps: string[] = []
+  if (unreachable.length > 0) gaps.push(`There is no response from ${unreachable.join(', ')}.`)
+  if (restarted === undefined && incompleteSeconds > 0) gaps.push('The cluster has just restarted.')
+  for (const name of restarted ?? []) gaps.push(`The node ${name} has just restarted.`)
+  for (const name of full) gaps.push(`The node ${name} has no room for more reports (CHANGEWELL_CONSUMERS_MAX).`)
+  return gaps
+}
+
+/** Returns the name of a consumer for a message. The text comes from a reader, so escape it. */
+export function consumerName ({ name, instance, tenant }: Consumer): string {
+  return `${name}${instance === '' ? '' : ` (${instance})`} in ${tenant}`
+}
+
+/** Says why a consumer is not current. The text comes from a reader, so escape it. */
+export function consumerProblem ({ state, revision, rejected, revoked }: Consumer): string {
+  if (state === 'silent') return `${revoked ? 'lost its access' : 'stopped reporting'} at revision ${revision}`
+  if (rejected === undefined) return `still at revision ${revision}`
+  return `${state === 'failed' ? 'failed with' : 'rejects'} revision ${rejected.revision}: ${rejected.reason}`
 }

@@ -54,7 +54,7 @@ testClients('is listed as a consumer by default, until it closes', async (t, ada
   const revision = await tenant.put('second', 2)
   const consumer = await reported(tenant, (each) => each.revision >= revision)
   matches(t, consumer, { name: /^adapter$/i, state: 'current', inherit: false })
-  t.match(consumer.instance, new RegExp(`^${hostname()}:${adapter.process.pid}(:\\d+)?$`))
+  t.match(consumer.instance, new RegExp(`^${hostname()}:${adapter.process.pid}:\\d{8}$`))
   await replicas[1]!.close()
   await waitFor(async () => (await consumersOf(tenant)).length === 0, 'the last report')
 })
@@ -100,6 +100,29 @@ testClients('reports a rejection until the next step', async (t, adapter) => {
   const corrected = await tenant.put('port', 80)
   const consumer = await reported(tenant, (each) => each.revision >= corrected)
   t.strictSame([consumer.state, consumer.rejected], ['current', undefined])
+})
+
+testClients('stays listed as failed after it has closed', async (t, adapter) => {
+  const tenant = await Tenant.create(node)
+  const revision = await tenant.put('port', 'eighty')
+  const replica = await adapter.open(t, { urls: [node.url], tenant: tenant.name })
+  await replica.call('fail', { revision, reason: 'cannot listen' })
+  matches(t, await reported(tenant, ({ state }) => state === 'failed'), { rejected: { revision, reason: 'cannot listen' } })
+  t.equal((await replica.status()).state, 'closed')
+})
+
+testClients('reports a failure as a rejection to a node that does not know failures', async (t, adapter) => {
+  const tenant = await Tenant.create(node)
+  const accepted: any[] = []
+  const proxy = await interceptReports(t, async (exchange) => {
+    const report: any = await json(exchange.request)
+    if ('failed' in report) return problem(400, 'INVALID_FIELD', node.app.database.clusterId!)(exchange)
+    accepted.push(report)
+    respond(200, '{"reportSeconds":3600}')(exchange)
+  })
+  const replica = await adapter.open(t, { urls: [proxy.url], tenant: tenant.name })
+  await replica.call('fail', { revision: 1, reason: 'cannot listen' })
+  matches(t, accepted.at(-1), { stopped: true, rejected: { revision: 1, reason: 'cannot listen' } })
 })
 
 testClients('reports only confirmed steps in manual mode', async (t, adapter) => {

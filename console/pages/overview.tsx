@@ -1,6 +1,8 @@
 import { useRef } from 'preact/hooks'
 import { findFaults, type ClusterStatus, type Node } from '../../model/cluster-faults.ts'
 import { describeUpgrade, findUpgrade } from '../../model/cluster-upgrade.ts'
+import type { ConsumerList } from '../../model/consumer.ts'
+import { findConsumerFaults } from '../../model/consumer-faults.ts'
 import { call, get } from '../api.ts'
 import { useCaller } from '../caller.ts'
 import { ageText, bytesText, countText, numberText } from '../format.ts'
@@ -11,6 +13,8 @@ import { Failure, Notice } from '../parts/notice.tsx'
 import { Table } from '../parts/table.tsx'
 
 const updateSeconds = 2
+/** A list of consumers asks all nodes. */
+const consumerSeconds = 10
 /** Certificates that expire earlier cause a warning. */
 const expiryDaysMin = 14
 
@@ -30,7 +34,7 @@ interface Point {
   readers: number
 }
 
-/** The state of the cluster: problems, nodes, load and certificates. */
+/** The state of the cluster: problems of nodes and consumers, load and certificates. */
 export function OverviewPage () {
   const caller = useCaller()
   const points = useRef<Point[]>([])
@@ -50,14 +54,16 @@ export function OverviewPage () {
     points.current = [...points.current, point].slice(-chartValuesMax - 1)
     return { cluster, reportOf: new Map(nodes.nodes.map((node) => [node.id, node])), metrics }
   }, [], updateSeconds)
+  // The caller may be unable to read any tenant.
+  const { value: consumers } = useLoaded((signal) => get<ConsumerList>('consumers', signal).catch(() => null), [], consumerSeconds)
   if (value === undefined) return <Failure error={error} />
 
   const { cluster, reportOf, metrics } = value
   const nodes = cluster.members.map((member) => (
     { ...member, url: `${location.protocol}//${member.apiAddress}`, health: null, ...reportOf.get(member.id) }))
-  const faults = findFaults(cluster.leader, nodes)
+  const faults = [...findFaults(cluster.leader, nodes), ...consumers == null ? [] : findConsumerFaults(consumers)]
   const { clusterVersion, upgrade } = findUpgrade(cluster, nodes)
-  const isHealthKnown = nodes.every(({ health }) => health !== null)
+  const isChecked = nodes.every(({ health }) => health !== null) && consumers !== undefined && error === undefined
   const expiring = samplesOf(metrics, 'changewell_tls_expiry_days').filter((sample) => sample.value < expiryDaysMin)
   return (
     <>
@@ -79,7 +85,9 @@ export function OverviewPage () {
           {' '}Replace its file. The node reloads the file without a restart.
         </Notice>
       ))}
-      {isHealthKnown && faults.length === 0 && expiring.length === 0 && error === undefined && <Notice kind='good'>No problems found.</Notice>}
+      {isChecked && faults.length === 0 && expiring.length === 0 && (
+        <Notice kind='good'>No problems found.{consumers === null && ' The consumers were not checked.'}</Notice>
+      )}
       <div class='tiles'>
         <Chart label='Changes' unit='per second' values={ratesOf(points.current, 'revision')} />
         {caller.metrics && (

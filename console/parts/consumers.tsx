@@ -1,32 +1,11 @@
+import { gapsOf, type Consumer, type ConsumerList } from '../../model/consumer.ts'
 import { get, url } from '../api.ts'
-import { countText, listText, numberText } from '../format.ts'
+import { countText, numberText } from '../format.ts'
 import { useLoaded } from '../load.ts'
 import { link } from '../route.ts'
 import { Moment } from './moment.tsx'
 import { Failure, Notice } from './notice.tsx'
 import { Table } from './table.tsx'
-
-type State = 'current' | 'late' | 'rejected' | 'silent'
-
-export interface Consumer {
-  tenant: string
-  name: string
-  instance?: string
-  revision: number
-  /** Number of changes that it has not applied */
-  lag: number
-  reportedAt: string
-  state: State
-  rejected?: { revision: number, reason: string }
-}
-
-export interface ConsumerList {
-  /** Those with problems come first. The list can be shorter than the counts. */
-  consumers: Consumer[]
-  counts: Record<State, number>
-  /** Nodes that did not respond */
-  unreachable: string[]
-}
 
 /** The node stops counting the lag here. */
 const lagMax = 1000
@@ -42,7 +21,7 @@ export function Consumers ({ tenant }: { tenant: string }) {
         {Object.entries(value?.counts ?? {}).map(([state, count]) => count > 0 && <span key={state} class={`state ${state}`}>{numberText(count)} {state}</span>)}
       </div>
       <Failure error={error} />
-      {value !== undefined && <Unreachable nodes={value.unreachable} />}
+      {value !== undefined && <Gaps list={value} />}
       {value !== undefined && total === 0 && <p class='muted'>No program reports that it reads this tenant. Replicas, changewell sync and changewell run report by default.</p>}
       {value !== undefined && total > 0 && (
         <Table
@@ -70,10 +49,12 @@ export function Name ({ consumer: { name, instance } }: { consumer: Consumer }) 
   return <span>{name} <span class='muted'>{instance}</span></span>
 }
 
-export function Status ({ consumer: { state, rejected } }: { consumer: Consumer }) {
+export function Status ({ consumer: { state, rejected, revoked, replaced } }: { consumer: Consumer }) {
   return (
     <span>
       <span class={`state ${state}`}>{state}</span>
+      {revoked && <span class='reason'>Its credentials can no longer read the tenant.</span>}
+      {replaced && <span class='reason'>A later write has replaced the value.</span>}
       {rejected !== undefined && state !== 'current' && (
         <span class='reason'><a href={link(['changes', String(rejected.revision)])}>Revision {rejected.revision}</a>: {rejected.reason}</span>
       )}
@@ -81,7 +62,7 @@ export function Status ({ consumer: { state, rejected } }: { consumer: Consumer 
   )
 }
 
-export function Unreachable ({ nodes }: { nodes: string[] }) {
-  if (nodes.length === 0) return null
-  return <Notice kind='warning'>No response from {listText(nodes)}. Consumers that report there can be missing.</Notice>
+export function Gaps ({ list }: { list: ConsumerList }) {
+  const gaps = gapsOf(list)
+  return gaps.length === 0 ? null : <Notice kind='warning'>Consumers can be missing. {gaps.join(' ')}</Notice>
 }

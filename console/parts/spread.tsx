@@ -1,9 +1,10 @@
 import { useEffect, useState } from 'preact/hooks'
+import { gapsOf, type ConsumerList } from '../../model/consumer.ts'
 import { get, url } from '../api.ts'
 import { countText, numberText } from '../format.ts'
 import { useLoaded } from '../load.ts'
 import type { Written } from '../written.ts'
-import { Name, Status, totalOf, Unreachable, type ConsumerList } from './consumers.tsx'
+import { Gaps, Name, Status, totalOf } from './consumers.tsx'
 import { Failure } from './notice.tsx'
 import { Revert } from './revert.tsx'
 
@@ -20,18 +21,20 @@ export function Spread ({ onUndone, ...written }: Written & { onUndone: () => vo
   const { value, error } = useLoaded((signal) => (
     get<ConsumerList>(url`tenants/${tenant}/consumers?descendants=true&since=${previous}&until=${revision}&limit=8`, signal)), [seconds], seconds)
   const total = value === undefined ? 0 : totalOf(value)
-  const { current = 0, late = 0, rejected = 0 } = value?.counts ?? {}
+  const { current = 0, rejected = 0, failed = 0 } = value?.counts ?? {}
+  const isConfirmed = value !== undefined && current === total && gapsOf(value).length === 0
   return (
     <>
-      <div class={`spread ${rejected > 0 ? 'rejected' : late > 0 ? 'late' : 'current'}`}>
+      <div class={`spread ${rejected + failed > 0 ? 'rejected' : isConfirmed ? 'current' : 'late'}`}>
         <p role='status'>
           <b>{text}.</b>{' '}
           {total > 0 && `${numberText(current)} of ${countText(total, 'consumer')} ${current === 1 ? 'has' : 'have'} applied it. `}
           {rejected > 0 && `${numberText(rejected)} rejected it. `}
+          {failed > 0 && `${numberText(failed)} failed. `}
           {!isUndoing && <button class='quiet' onClick={() => setUndoing(true)}>Undo</button>}
         </p>
         <Failure error={error} />
-        {value !== undefined && <Unreachable nodes={value.unreachable} />}
+        {value !== undefined && <Gaps list={value} />}
         {total > 0 && (
           <>
             <progress aria-label='Consumers that have applied the write' max={total} value={current} />

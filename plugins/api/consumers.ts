@@ -1,11 +1,12 @@
-import type { FastifyInstance } from 'fastify'
+import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
 import fp from 'fastify-plugin'
 import type { TypeBoxTypeProvider } from '@fastify/type-provider-typebox'
-import { consumerStates } from '../../model/consumer.ts'
+import { consumerStates, type ConsumerList } from '../../model/consumer.ts'
 import { collectionBytesMax } from '../../model/names.ts'
 import { Problem } from '../../model/problem.ts'
 import { Type } from '../../model/schema-type.ts'
 import type { TenantNode } from '../../storage/rows/catalog.ts'
+import { anonymous, type Principal } from '../auth/principal.ts'
 import { lagMax } from '../consumers/backlog.ts'
 import { problems, tenantParams } from '../http/schemas.ts'
 
@@ -29,7 +30,7 @@ const reported = {
   }, { additionalProperties: false, description: 'Set until the consumer has applied a later revision.' })),
 }
 
-const example = { name: 'checkout', instance: 'web-1', revision: 1042 }
+const example = { name: 'checkout', instance: 'web-1', revision: 1 }
 
 const report = Type.Object({
   ...reported,
@@ -37,44 +38,66 @@ const report = Type.Object({
     minimum: 1, maximum: 86_400, description: 'Time until the next report, for a program that does not follow `reportSeconds`.', examples: [60],
   })),
   stopped: Type.Optional(Type.Boolean({ description: 'True removes the consumer from the list.' })),
+  failed: Type.Optional(Type.Boolean({ description: 'True if the program has ended because of an error. It stays in the list. Requires `rejected`, with the revision that the program used.' })),
 }, { additionalProperties: false, examples: [example] })
 
 const accepted = Type.Object({
   reportSeconds: Type.Integer({ description: 'Report again after this time, and after each applied write. A consumer that misses three reports is silent.' }),
 }, { examples: [{ reportSeconds: 5 }] })
 
+const limit = Type.Optional(Type.Integer({ minimum: 0, maximum: 100_000, description: 'Maximum number of listed consumers. The default is 1000.', examples: [100] }))
+
 const listQuery = Type.Object({
   descendants: Type.Optional(Type.Boolean({ description: 'Also lists the consumers of child tenants.', examples: [true] })),
   since: Type.Optional(revision('Lists only consumers that the changes after this revision concern. Their state is then about these changes.')),
   until: Type.Optional(revision('Ignores later changes. With `since`, selects one write.')),
-  limit: Type.Optional(Type.Integer({ minimum: 0, maximum: 100_000, description: 'Maximum number of listed consumers. The default is 1000.', examples: [100] })),
+  limit,
 }, { additionalProperties: false })
 
 const list = Type.Object({
   consumers: Type.Array(Type.Object({
     tenant: Type.String({ description: 'Name of the tenant.' }),
+    tenantId: Type.Optional(Type.String({ description: 'Id of the tenant.' })),
     ...reported,
     identity: Type.Optional(Type.String({ description: 'Identity of the consumer. Absent for anonymous callers.' })),
-    state: Type.Enum([...consumerStates], { description: '`late` if the lag is above 0, and `silent` if the consumer has stopped reporting.' }),
+    state: Type.Enum([...consumerStates], { description: '`late` if the lag is above 0, `silent` if the consumer has stopped reporting, and `failed` if it has ended because of an error. With `since`, `rejected` means that the selected changes caused the rejection.' }),
     lag: Type.Integer({ description: `Number of changes that concern the consumer, and that it has not applied. At most ${lagMax}.` }),
     lagSeconds: Type.Integer({ description: 'Age of the oldest of these changes.' }),
     reportedAt: Type.String({ format: 'date-time', description: 'Time of the last report.' }),
+    ageSeconds: Type.Optional(Type.Number({ description: 'Age of the last report.' })),
+    revoked: Type.Optional(Type.Boolean({ description: 'True if the consumer is silent because its credentials can no longer read the tenant.' })),
+    causedByWrite: Type.Optional(Type.Boolean({ description: 'Only with `since`: true if the selected changes caused the rejection or the failure.' })),
+    replaced: Type.Optional(Type.Boolean({ description: 'Only with `since`: true if the consumer has applied later changes, and a value of the selected changes has been replaced. It may never have used this value.' })),
   }), { description: 'Sorted by state, with problems first, and then by name.' }),
   counts: Type.Object({
-    rejected: Type.Integer(), late: Type.Integer(), silent: Type.Integer(), current: Type.Integer(),
+    rejected: Type.Integer(),
+    late: Type.Integer(),
+    silent: Type.Integer(),
+    current: Type.Integer(),
+    failed: Type.Integer(),
   }, {
     description: 'Number of consumers in each state, including those beyond `limit`.',
   }),
   unreachable: Type.Array(Type.String(), { description: 'Nodes that did not respond. Consumers that report to them are missing.' }),
-  incompleteSeconds: Type.Integer({ description: 'Above 0 if all responding nodes have just restarted: the time until all consumers have reported again.' }),
+  restarted: Type.Optional(Type.Array(Type.String(), { description: 'Nodes that have just restarted, and do not know all their consumers yet.' })),
+  full: Type.Optional(Type.Array(Type.String(), { description: 'Nodes that had no room for a report.' })),
+  incompleteSeconds: Type.Integer({ description: 'Above 0 if nodes have restarted or are full: the time until their consumers have reported again.' }),
 }, {
   examples: [{
     consumers: [{ tenant: 'acme', ...example, inherit: false, state: 'current', lag: 0, lagSeconds: 0, reportedAt: '2026-11-23T21:45:10.057Z' }],
-    counts: { rejected: 0, late: 0, silent: 0, current: 1 },
+    counts: { rejected: 0, late: 0, silent: 0, current: 1, failed: 0 },
     unreachable: [],
+    restarted: [],
+    full: [],
     incompleteSeconds: 0,
   }],
 })
+
+/** A report can name a revision that the consumer has read from another node. */
+const catchUpSeconds = 1
+
+/** A report stays valid for this time after its token has expired. */
+const renewalMs = 60_000
 
 async function consumerRoutes (instance: FastifyInstance): Promise<void> {
   const app = instance.withTypeProvider<TypeBoxTypeProvider>()
@@ -86,25 +109,30 @@ async function consumerRoutes (instance: FastifyInstance): Promise<void> {
     schema: {
       operationId: 'reportConsumer',
       summary: 'Report an applied revision',
-      description: 'Records which revision a program has applied or rejected. The node keeps the report in memory, so the request needs no leader and creates no revision.',
+      description: 'Records which revision a program has applied or rejected. The node keeps the report in memory, so the request needs no leader and creates no revision. A revision that does not exist is refused.',
       tags: ['changes'],
       params: tenantParams(),
       body: report,
       response: { 200: accepted, ...problems },
     },
-  }, async (request) => {
-    const { instance: process = '', inherit = false, stopped, intervalSeconds, ...fields } = request.body
+  }, async (request, reply) => {
+    const { instance: process = '', inherit = false, stopped, failed, intervalSeconds, ...fields } = request.body
+    if (failed === true && fields.rejected === undefined) throw new Problem('INVALID_FIELD', { field: '/rejected', reason: 'is required with `failed`' })
+    // The report would confirm or reject writes in advance.
+    await reach(Math.max(fields.revision, fields.rejected?.revision ?? 0), catchUpSeconds, reply)
     const { identity } = app.access.of(request)
+    const tenant = find(request.params.tenant)
     const reportSeconds = intervalSeconds ?? consumers.reports.intervalSeconds
     consumers.reports.add({
       ...fields,
-      tenants: find(request.params.tenant).path,
+      tenants: tenant.path,
       instance: process,
       inherit,
       intervalSeconds: reportSeconds,
       ...(identity !== null && { identity }),
-      ...(stopped === true && { stopped }),
-    })
+      ...((stopped === true || failed === true) && { stopped: true }),
+      ...(failed === true && { failed }),
+    }, readCheck(request.caller?.principal ?? anonymous, tenant.id))
     return { reportSeconds }
   })
 
@@ -122,16 +150,58 @@ async function consumerRoutes (instance: FastifyInstance): Promise<void> {
   }, async (request, reply) => {
     const { descendants = false, since, until, limit = 1000 } = request.query
     // A node that lacks the write would find no consumer that it concerns.
-    const wanted = until ?? since ?? 0
-    if (!await feed.reach(wanted, config.leaderWaitSeconds, reply.raw)) {
-      throw new Problem('REVISION_AHEAD', { since: wanted, revision: database.revision })
-    }
-    app.access.recheck(request)
-    const found = await consumers.list({ tenant: find(request.params.tenant).id, descendants, since, until })
-    const access = app.access.of(request)
-    // A tenant may have been renamed during the wait for the other nodes.
-    return { ...found, consumers: found.consumers.slice(0, limit).filter(({ tenant }) => access.can('read', tenant)) }
+    await reach(until ?? since ?? 0, config.leaderWaitSeconds, reply)
+    const { id } = find(request.params.tenant)
+    const includes = (tenant: number): boolean => descendants || tenant === id
+    return visiblePart(request, await consumers.list({ tenant: id, includes, since, until }), limit)
   })
+
+  app.get('/consumers', {
+    config: { role: 'read', tenant: 'visible' },
+    schema: {
+      operationId: 'listAllConsumers',
+      summary: 'List the consumers of all tenants',
+      description: 'Lists the consumers of all tenants that the caller can read.',
+      tags: ['changes'],
+      querystring: Type.Object({ limit }, { additionalProperties: false }),
+      response: { 200: list, ...problems },
+    },
+  }, async (request) => {
+    const includes = (id: number): boolean => {
+      const tenant = database.catalog.tenantById(id)
+      return tenant !== null && app.access.of(request).can('read', tenant.name)
+    }
+    return visiblePart(request, await consumers.list({ tenant: 0, includes }), request.query.limit ?? 1000)
+  })
+
+  /** A tenant may have been renamed during the wait for the other nodes. */
+  function visiblePart (request: FastifyRequest, found: ConsumerList, limit: number): ConsumerList {
+    const access = app.access.of(request)
+    return { ...found, consumers: found.consumers.slice(0, limit).filter(({ tenant }) => access.can('read', tenant)) }
+  }
+
+  /** @throws Problem REVISION_AHEAD */
+  async function reach (wanted: number, seconds: number, reply: FastifyReply): Promise<void> {
+    if (wanted <= feed.tail.lastRevision) return
+    if (!await feed.reach(wanted, seconds, reply.raw)) throw new Problem('REVISION_AHEAD', { since: wanted, revision: database.revision })
+    app.access.recheck(reply.request)
+  }
+
+  /**
+   * Returns a function that checks whether the caller can still read a tenant. A closure in the handler would keep the
+   * whole request in memory.
+   */
+  function readCheck (principal: Principal, tenant: number): () => boolean {
+    const { access } = app
+    return () => {
+      if (!access.isOn) return true
+      const name = database.catalog.tenantById(tenant)?.name
+      const standing = access.permissions.standingOf(principal)
+      // A program replaces a token that expires, and reports with the new one a few seconds later.
+      const hasExpired = standing !== null && standing.expiresAt + renewalMs < Date.now()
+      return name !== undefined && standing?.rights.covers('read', name) === true && !hasExpired
+    }
+  }
 
   function find (reference: string): TenantNode {
     const tenant = database.catalog.tenant(reference)

@@ -1,12 +1,9 @@
 import type { FastifyInstance } from 'fastify'
 import fp from 'fastify-plugin'
 import type { ConsumerList } from '../../model/consumer.ts'
-import { allChanges } from '../../storage/read/history.ts'
-import { EffectiveSource } from '../feed/effective-source.ts'
-import { historySource } from '../feed/source.ts'
 import { consumerMetrics } from './metrics.ts'
 import { Reports, type AgedReport } from './reports.ts'
-import { surveyConsumers, type Survey } from './survey.ts'
+import { surveyConsumers, type SurveyRange } from './survey.ts'
 
 declare module 'fastify' {
   interface FastifyInstance {
@@ -19,13 +16,11 @@ declare module 'fastify' {
   }
 }
 
-interface ConsumerQuery {
-  /** Id of a tenant, or 0 for all tenants. */
+interface ConsumerQuery extends SurveyRange {
+  /** Id of a tenant, which includes its descendants. 0 selects all tenants. */
   tenant: number
-  descendants: boolean
-  /** Selects the consumers that the changes after `since`, up to `until`, concern. */
-  since?: number | undefined
-  until?: number | undefined
+  /** Selects some of these tenants by their id. */
+  includes?: (tenant: number) => boolean
 }
 
 /** Time after which a node counts as not responding. */
@@ -36,47 +31,53 @@ const restartMs = 35_000
 
 interface NodeAnswer {
   reports: AgedReport[]
+  /** The rest of `restartMs`. */
   incompleteMs: number
+  /** The time for which a report that found no room can be missing. Nodes of 0.2.0 omit it. */
+  fullMs?: number
 }
-
-const wholeFeed = { collection: null, key: null, tags: [], author: null, startedAt: 0 }
 
 /** Knows which programs have applied which revision. */
 async function consumers (app: FastifyInstance): Promise<void> {
   const { config, database, feed: { tail }, raft } = app
   const reports = new Reports(config.consumersMax)
   const completeAt = database.revision === 0 ? 0 : performance.now() + restartMs
-  const answer = (tenant: number): NodeAnswer => (
-    { reports: reports.list(tenant), incompleteMs: Math.max(0, completeAt - performance.now()) })
+  const answer = (tenant: number): NodeAnswer => ({
+    reports: reports.list(tenant),
+    incompleteMs: Math.max(0, completeAt - performance.now()),
+    fullMs: reports.incompleteMs(tenant),
+  })
   raft.leaderQueries.handleOnNode('consumers', (tenant) => answer(tenant as number))
 
-  const sourceOf: Survey['sourceOf'] = ({ id, name, path }, inherit) => inherit
-    ? new EffectiveSource(database, tail, { ...wholeFeed, path, reference: name }, config)
-    : historySource(database, tail, { ...allChanges, tenant: id }, () => null, config)
-
-  async function list ({ tenant, descendants, since, until = Infinity }: ConsumerQuery): Promise<ConsumerList> {
-    const unreachable: string[] = []
-    const peers = raft.members.filter(({ id }) => id !== raft.status.nodeId)
-    const ofPeers = await Promise.all(peers.map(({ id, name }) => (
-      raft.leaderQueries.askNode(id, 'consumers', timeoutMs, tenant) as Promise<NodeAnswer>
-    ).catch(() => {
-      unreachable.push(name || id)
-      return []
+  /** Returns the answer of each node with its name. The answer is null if the node does not respond. */
+  function askAll (tenant: number): Promise<Array<{ name: string, answer: NodeAnswer | null }>> {
+    const names = new Map(raft.members.map(({ id, name }) => [id, name]))
+    return Promise.all([...new Set([raft.status.nodeId, ...names.keys()])].map(async (id) => ({
+      name: names.get(id) || id,
+      answer: await raft.leaderQueries.askNode(id, 'consumers', timeoutMs, tenant).catch(() => null) as NodeAnswer | null,
     })))
-    const answers = [answer(tenant), ...ofPeers.flat()]
-    const found = answers.flatMap((each) => each.reports)
-      .filter(({ tenants }) => descendants || tenants.at(-1) === tenant)
-    const end = { revision: Math.min(until, tail.lastRevision), timestamp: database.timestamp }
-    const survey = await surveyConsumers(found, { catalog: database.catalog, sourceOf, since, end })
-    // While one node has kept running, consumers have moved to it.
-    const incompleteSeconds = Math.ceil(Math.min(...answers.map(({ incompleteMs }) => incompleteMs)) / 1000)
-    return { ...survey, unreachable: unreachable.sort(), incompleteSeconds }
+  }
+
+  async function list ({ tenant, includes = () => true, ...range }: ConsumerQuery): Promise<ConsumerList> {
+    const nodes = await askAll(tenant)
+    const namesOf = (test: (answer: NodeAnswer | null) => boolean): string[] => (
+      nodes.filter((node) => test(node.answer)).map(({ name }) => name).sort())
+    const answers = nodes.flatMap((node) => node.answer ?? [])
+    const found = answers.flatMap((each) => each.reports).filter(({ tenants }) => includes(tenants.at(-1)!))
+    const incompleteMs = Math.max(0, ...answers.flatMap((each) => [each.incompleteMs, each.fullMs ?? 0]))
+    return {
+      ...await surveyConsumers(found, { database, tail, limits: config }, range),
+      unreachable: namesOf((each) => each === null),
+      restarted: namesOf((each) => (each?.incompleteMs ?? 0) > 0),
+      full: namesOf((each) => (each?.fullMs ?? 0) > 0),
+      incompleteSeconds: Math.ceil(incompleteMs / 1000),
+    }
   }
 
   app.decorate('consumers', { reports, list })
   // The other metrics must remain available if the storage fails.
   consumerMetrics(app.metrics.registry, async () => (
-    raft.status.leader === raft.status.nodeId ? list({ tenant: 0, descendants: true }).catch(() => null) : null))
+    raft.status.leader === raft.status.nodeId ? list({ tenant: 0 }).catch(() => null) : null))
 }
 
 export default fp(consumers, { name: 'consumers', fastify: '5.x', dependencies: ['storage', 'raft', 'feed', 'metrics'] })

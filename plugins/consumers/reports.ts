@@ -7,13 +7,33 @@ export interface Report extends ConsumerReport {
   identity?: string
   /** The consumer has ended. The report stays, because it replaces earlier reports on other nodes. */
   stopped?: true
+  /** The consumer has ended because of an error. `rejected` has the reason. */
+  failed?: true
   /** The time until the next report. */
   intervalSeconds: number
+  /** The first revision that the consumer has rejected since it applied `revision`. */
+  firstRejected?: number
 }
 
 /** A report as nodes exchange it. An age needs no synchronized clocks. */
 export interface AgedReport extends Report {
   ageMs: number
+  /** The credentials of the report can no longer read the tenant. */
+  revoked?: true
+}
+
+interface Entry {
+  report: Report
+  receivedAt: number
+  places: number
+  /** Returns true while the credentials of the report can read the tenant. */
+  isAuthorized: () => boolean
+}
+
+/** The reports of one identity, or the anonymous reports of one tenant. The oldest report comes first. */
+interface Share {
+  entries: Map<string, Entry>
+  places: number
 }
 
 /** The interval grows with the number of consumers, so that a node gets about this many periodic reports. */
@@ -26,9 +46,18 @@ const missedReportsMax = 3
 /** A silent consumer is listed for this time. */
 const silentMs = 15 * 60_000
 
+/** A consumer that has failed or lost its access is listed for this time. */
+const brokenMs = 60 * 60_000
+
+/** A report needs one place for each started block of this size. */
+const placeBytes = 2048
+
+/** The client libraries repeat a refused report within half of this time. */
+const refusedMs = 65_000
+
 /** Returns true if the consumer has stopped reporting. */
-export function isSilent ({ ageMs, intervalSeconds }: AgedReport): boolean {
-  return ageMs > missedReportsMax * intervalSeconds * 1000
+export function isSilent ({ ageMs, intervalSeconds, revoked }: AgedReport): boolean {
+  return revoked === true || ageMs > missedReportsMax * intervalSeconds * 1000
 }
 
 /** The identity is part of the key, so that a caller cannot replace the reports of another one. */
@@ -36,49 +65,130 @@ export function keyOf ({ tenants, identity, name, instance }: Report): string {
   return JSON.stringify([tenants.at(-1), identity, name, instance])
 }
 
-/** The newest report that this node has received from each consumer. */
+/**
+ * The newest report that this node has received from each consumer. If the table is full, a new report displaces
+ * reports of the largest share, so no caller can keep another one out.
+ */
 export class Reports {
-  readonly #reports = new Map<string, { report: Report, receivedAt: number }>()
-  readonly #sizeMax: number
+  readonly #shares = new Map<string | number, Share>()
+  /** By the id of each tenant that lacks a report, and of each of its ancestors: the time until which this matters. */
+  readonly #incompleteUntil = new Map<number, number>()
+  readonly #placesMax: number
   readonly #now: () => number
+  #places = 0
   #prunedAt = -Infinity
 
   /** @param now a monotonic clock, in milliseconds */
-  constructor (sizeMax: number, now = () => performance.now()) {
-    this.#sizeMax = sizeMax
+  constructor (placesMax: number, now = () => performance.now()) {
+    this.#placesMax = placesMax
     this.#now = now
   }
 
   /** The interval at which consumers should report. */
   get intervalSeconds (): number {
-    return Math.max(intervalSecondsMin, Math.ceil(this.#reports.size / reportsPerSecond))
+    return Math.max(intervalSecondsMin, Math.ceil(this.#places / reportsPerSecond))
   }
 
-  /** @throws Problem TOO_MANY_READERS */
-  add (report: Report): void {
+  /**
+   * @param isAuthorized returns true while the credentials of the report can read the tenant
+   * @throws Problem TOO_MANY_READERS
+   */
+  add (report: Report, isAuthorized: () => boolean): void {
     const key = keyOf(report)
-    const isFull = (): boolean => this.#reports.size >= this.#sizeMax && !this.#reports.has(key)
+    const owner = report.identity ?? report.tenants.at(-1)!
+    const places = Math.ceil(Buffer.byteLength(JSON.stringify(report)) / placeBytes)
+    const growth = (): number => places - (this.#shares.get(owner)?.entries.get(key)?.places ?? 0)
+    const isFull = (): boolean => this.#places + growth() > this.#placesMax
     this.#prune(isFull())
-    if (isFull()) throw new Problem('TOO_MANY_READERS', { setting: 'CHANGEWELL_CONSUMERS_MAX', limit: this.#sizeMax })
-    this.#reports.set(key, { report, receivedAt: this.#now() })
+    while (isFull()) {
+      if (this.#displace((this.#shares.get(owner)?.places ?? 0) + growth())) continue
+      this.#markIncomplete(report, refusedMs)
+      throw new Problem('TOO_MANY_READERS', { setting: 'CHANGEWELL_CONSUMERS_MAX', limit: this.#placesMax })
+    }
+    const share = this.#shares.get(owner) ?? { entries: new Map(), places: 0 }
+    const previous = share.entries.get(key)
+    const entry = { report: withFirstRejected(report, previous?.report), receivedAt: this.#now(), places, isAuthorized }
+    this.#remove(share, key)
+    share.entries.set(key, entry)
+    share.places += places
+    this.#places += places
+    this.#shares.set(owner, share)
   }
 
   /** @param tenant id of a tenant, which includes its descendants. 0 selects all tenants. */
   list (tenant: number): AgedReport[] {
     this.#prune(false)
     const now = this.#now()
-    const found = [...this.#reports.values()].filter(({ report }) => tenant === 0 || report.tenants.includes(tenant))
-    return found.map(({ report, receivedAt }) => ({ ...report, ageMs: Math.round(now - receivedAt) }))
+    return [...this.#shares.values()]
+      .flatMap(({ entries }) => [...entries.values()])
+      .filter(({ report }) => tenant === 0 || report.tenants.includes(tenant))
+      .map(({ report, receivedAt, isAuthorized }) => (
+        { ...report, ageMs: Math.round(now - receivedAt), ...(!isAuthorized() && { revoked: true as const }) }))
   }
 
-  /** Forgets silent consumers after some time, or at once if room is needed. Runs at most once a second. */
+  /**
+   * Returns the time for which `list` can lack a report that found no room, in milliseconds.
+   *
+   * @param tenant id of a tenant, which includes its descendants. 0 selects all tenants.
+   */
+  incompleteMs (tenant: number): number {
+    return Math.max(0, (this.#incompleteUntil.get(tenant) ?? 0) - this.#now())
+  }
+
+  /** Removes the oldest report of the largest share, if that share has more than the given number of places. */
+  #displace (places: number): boolean {
+    let largest: Share | undefined
+    for (const share of this.#shares.values()) {
+      if (share.places > (largest?.places ?? places)) largest = share
+    }
+    if (largest === undefined) return false
+    const [key, { report }] = largest.entries.entries().next().value!
+    this.#markIncomplete(report, Math.max(refusedMs, 2 * this.intervalSeconds * 1000))
+    this.#remove(largest, key)
+    return true
+  }
+
+  #markIncomplete ({ tenants }: Report, durationMs: number): void {
+    const until = this.#now() + durationMs
+    for (const id of [0, ...tenants]) this.#incompleteUntil.set(id, Math.max(until, this.#incompleteUntil.get(id) ?? 0))
+  }
+
+  #remove (share: Share, key: string): void {
+    const places = share.entries.get(key)?.places ?? 0
+    share.entries.delete(key)
+    share.places -= places
+    this.#places -= places
+  }
+
+  /** Forgets consumers that no longer report after some time, or at once if room is needed. Runs once a second. */
   #prune (needsRoom: boolean): void {
     const now = this.#now()
     if (now - this.#prunedAt < 1000) return
     this.#prunedAt = now
-    for (const [key, { report, receivedAt }] of this.#reports) {
-      const overdueMs = now - receivedAt - missedReportsMax * report.intervalSeconds * 1000
-      if (needsRoom ? overdueMs > 0 || report.stopped === true : overdueMs > silentMs) this.#reports.delete(key)
+    for (const [owner, share] of this.#shares) {
+      for (const [key, entry] of share.entries) {
+        if (isObsolete(entry, now, needsRoom)) this.#remove(share, key)
+      }
+      if (share.entries.size === 0) this.#shares.delete(owner)
+    }
+    for (const [id, until] of this.#incompleteUntil) {
+      if (until <= now) this.#incompleteUntil.delete(id)
     }
   }
+}
+
+function isObsolete ({ report, receivedAt, isAuthorized }: Entry, now: number, needsRoom: boolean): boolean {
+  const ageMs = now - receivedAt
+  const overdueMs = ageMs - missedReportsMax * report.intervalSeconds * 1000
+  if (report.failed) return ageMs > brokenMs || (needsRoom && overdueMs > 0)
+  if (report.stopped) return needsRoom || overdueMs > silentMs
+  if (!isAuthorized()) return needsRoom || ageMs > brokenMs
+  return overdueMs > (needsRoom ? 0 : silentMs)
+}
+
+/** A consumer rejects each state that contains a bad value. Only the first rejection points to the cause. */
+function withFirstRejected (report: Report, previous: Report | undefined): Report {
+  if (report.rejected === undefined) return report
+  const continues = previous?.revision === report.revision
+  return { ...report, firstRejected: (continues ? previous.firstRejected : undefined) ?? report.rejected.revision }
 }

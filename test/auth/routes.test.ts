@@ -119,6 +119,7 @@ const table: Record<string, Case[]> = {
   ],
   'DELETE /tenants/:tenant': [{ allowed: writesAcme, url: `${acme}%2Fnothing` }, { allowed: ['all'], url: acme }],
   'GET /tenants/:tenant/changes': [{ allowed: readsAcme, url: `${acme}/changes` }],
+  'GET /consumers': [{ allowed: readsSomething }],
   'GET /tenants/:tenant/consumers': [{ allowed: readsAcme, url: `${acme}/consumers` }],
   'POST /tenants/:tenant/consumers': [{ allowed: readsAcme, url: `${acme}/consumers`, body: { name: 'web', revision: 1 } }],
   'GET /tenants/:tenant/collections': [{ allowed: readsAcme, url: `${acme}/collections` }],

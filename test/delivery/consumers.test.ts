@@ -1,10 +1,9 @@
 import { test } from 'tap'
 import type { Consumer } from '../../model/consumer.ts'
-import { Reports, isSilent, type Report } from '../../plugins/consumers/reports.ts'
 import { run } from '../app/command.ts'
 import { bearer, files } from '../auth/files.ts'
 import { Cluster } from '../support/cluster/cluster.ts'
-import { matches } from '../support/matches.ts'
+import { containing, matches } from '../support/matches.ts'
 import { waitFor } from '../support/wait-for.ts'
 import { production, Site } from './setup.ts'
 
@@ -63,26 +62,106 @@ test('keeps the reports of different identities apart', async (t) => {
   matches(t, await site.consumers(), [{ name: 'web', identity: 'ann', revision: 1 }])
 })
 
-test('lists a consumer as silent, then forgets it, and stays within its limit', async (t) => {
-  let now = 0
-  const reports = new Reports(2, () => now)
-  const report = (name: string): Report => ({ tenants: [1], name, instance: '', revision: 1, inherit: false, intervalSeconds: 5 })
-  const states = () => reports.list(1).map((each) => `${each.name} ${isSilent(each) ? 'silent' : 'live'}`)
-  reports.add(report('a'))
-  reports.add(report('b'))
-  t.throws(() => reports.add(report('c')), { code: 'TOO_MANY_READERS' })
-  now = 15_001
-  reports.add(report('b'))
-  t.strictSame(states(), ['a silent', 'b live'])
-  now += 1000
-  reports.add(report('c'))
-  t.strictSame(states(), ['b live', 'c live'])
-  now += 15 * 60_000 + 15_000
-  t.strictSame(states(), ['c silent'])
+test('refuses a report that confirms or rejects a revision in advance', async (t) => {
+  const site = await Site.start(t)
+  const revision = await site.node.revision()
+  const responses = await Promise.all([
+    { revision: revision + 1 },
+    { revision, rejected: { revision: revision + 1, reason: 'no' } },
+    { revision, failed: true },
+  ].map((fields) => site.node.post(`${production}/consumers`, { name: 'web', ...fields })))
+  t.strictSame(responses.map(({ body }) => body.code), ['REVISION_AHEAD', 'REVISION_AHEAD', 'INVALID_FIELD'])
+  t.strictSame(await site.consumers(), [])
+})
 
-  const many = new Reports(10_000)
-  for (let at = 0; at < 10_000; at++) many.add(report(`${at}`))
-  t.equal(many.intervalSeconds, 50)
+test('blames a write only if the rejected state has no other new write', async (t) => {
+  const site = await Site.start(t)
+  const start = await site.write({ a: 0, b: 0 })
+  const [good, bad, other] = [await site.write({ a: 1 }), await site.write({ b: 800 }), await site.write({ c: 1 })]
+  const worse = await site.write({ b: 900 })
+  const report = (name: string, revision: number, rejected: number) => (
+    site.node.post(`${production}/consumers`, { name, revision, rejected: { revision: rejected, reason: 'no' } }))
+  const states = async (write: number) => Object.fromEntries(
+    (await site.consumers(`&since=${write - 1}&until=${write}`)).map(({ name, state }) => [name, state]))
+  await report('stepwise', good, bad)
+  await report('stepwise', good, other)
+  await report('combined', start, bad)
+  await report('skipping', other, worse)
+  t.strictSame(await states(good), { combined: 'late', skipping: 'current', stepwise: 'current' })
+  t.strictSame(await states(bad), { stepwise: 'rejected', combined: 'late', skipping: 'current' })
+  t.strictSame(await states(other), { combined: 'late', stepwise: 'late', skipping: 'current' })
+  t.strictSame(await states(worse), { skipping: 'rejected', combined: 'late', stepwise: 'late' })
+
+  const [first, second] = [await site.write({ d: 800 }), await site.write({ d: 900 })]
+  await report('replacing', first - 1, second)
+  t.equal((await states(second)).replacing, 'rejected', 'the first write is not part of the rejected state')
+})
+
+test('marks a consumer that may have skipped the value of a write', async (t) => {
+  const site = await Site.start(t)
+  const write = await site.write({ a: 1 }, 'acme')
+  const seen = async (revision: number) => {
+    await site.node.post(`${production}/consumers`, { name: 'web', revision, inherit: true })
+    const [consumer] = await site.consumers(`&since=${write - 1}&until=${write}`)
+    return consumer!.replaced ? 'replaced' : consumer!.state
+  }
+  const unrelated = await site.write({ b: 1 })
+  t.equal(await seen(unrelated), 'current')
+  const override = await site.write({ a: 2 })
+  t.equal(await seen(write), 'current', 'the consumer still has the value')
+  t.equal(await seen(override), 'replaced')
+  await site.write({ a: undefined })
+  const rewritten = await site.write({ a: 1 }, 'acme')
+  t.equal(await seen(override), 'late', 'the value has returned')
+  t.equal(await seen(rewritten), 'current')
+  t.equal(await seen(await site.write({ a: undefined }, 'acme')), 'replaced')
+})
+
+test('shows failed, rejecting and revoked consumers in status and in the metrics', async (t) => {
+  const site = await Site.start(t)
+  const revision = await site.write({ a: 1 })
+  const CHANGEWELL_TOKEN = (await site.run(['auth', 'enable'])).stdout.trim()
+  const admin = (...args: string[]) => site.run(args, { CHANGEWELL_TOKEN })
+  const reader = (await admin('tokens', 'create', 'laptop', '--read', 'acme/production')).stdout.trim()
+  const report = (token: string, name: string, fields: object) => site.node.post(`${production}/consumers`, {
+    name, revision: revision - 1, intervalSeconds: 86_400, rejected: { revision, reason: 'no' }, ...fields,
+  }, { authorization: `Bearer ${token}` })
+  await report(reader, 'script', {})
+  await report(CHANGEWELL_TOKEN, 'proxy', { collections: ['other'] })
+  await report(CHANGEWELL_TOKEN, 'worker', { failed: true })
+  await admin('tokens', 'revoke', 'laptop')
+
+  const status = await admin('status')
+  t.equal(status.code, 0)
+  t.strictSame(status.stderr.split('\n').filter((line) => line.startsWith('1 ')), [
+    '1 consumer has failed: worker in acme/production.',
+    '1 consumer has rejected a revision: proxy in acme/production.',
+    '1 consumer has stopped reporting: script in acme/production.',
+  ])
+  t.strictSame(JSON.parse((await admin('status', '--json')).stdout).consumers.counts, { rejected: 1, late: 0, silent: 1, current: 0, failed: 1 })
+  t.match((await admin('consumers')).stdout, /script\t\tsilent\t.*can no longer read the tenant$/m)
+  const { text } = await site.node.get('/metrics', { authorization: `Bearer ${CHANGEWELL_TOKEN}` })
+  for (const state of ['failed', 'rejected', 'silent']) t.match(text, `changewell_consumers{state="${state}"} 1`)
+  matches(t, await admin('put', 'acme/production/config', 'a', '2', '--wait', '60s'), {
+    code: 0,
+    stderr: containing(`ignored 2 silent or failed consumers:
+  worker in acme/production: failed with revision ${revision}: no
+  script in acme/production: lost its access at revision ${revision - 1}`),
+  })
+})
+
+test('marks only the lists of a tenant whose reports found no room as incomplete', async (t) => {
+  const site = await Site.start(t, { consumersMax: 4 })
+  const { node } = site
+  await node.post('/tenants', { name: 'greedy' })
+  const report = async (path: string, instance: string) => (await node.post(`${path}/consumers`, { name: 'job', instance, revision: 1 })).status
+  for (const instance of 'abcd') await report('/tenants/greedy', instance)
+  t.strictSame([await report('/tenants/greedy', 'e'), await report(production, 'a')], [429, 200])
+  matches(t, (await node.get('/tenants/acme/consumers?descendants=true')).body, { counts: { current: 1 }, full: [], incompleteSeconds: 0 })
+  await node.post('/tenants/greedy/collections', { name: 'config' })
+  matches(t, await site.run(['put', 'greedy/config', 'k', '1', '--wait', '1s']), {
+    code: 1, stderr: containing('has no room for more reports (CHANGEWELL_CONSUMERS_MAX)'),
+  })
 })
 
 test('combines the reports of all nodes, and names a node that does not respond', async (t) => {
@@ -94,15 +173,21 @@ test('combines the reports of all nodes, and names a node that does not respond'
     waitFor(async () => (await node.call('POST', '/tenants/acme/consumers', { intervalSeconds: 600, ...fields })).status === 200, 'a report'))
   await report(first!, { name: 'moved', revision: 1 })
   await report(first!, { name: 'ended', revision: 1 })
+  await leader.call('POST', '/tenants', { name: 'other' })
   await report(second!, { name: 'bad', instance: 'b-1', revision: 1, rejected: { revision: 2, reason: 'line 1\n\x1b[2Jline 2' } })
-  await report(leader, { name: 'moved', revision: 7 })
+  await report(leader, { name: 'moved', revision: 2 })
   await report(leader, { name: 'ended', revision: 1, stopped: true })
   const list = () => run(t, ['consumers', 'acme', '--url', first!.url])
   t.equal((await list()).stdout.replaceAll(/\d{4}-\S+Z/g, 'TIME'),
-    'acme\tbad\tb-1\trejected\t1\t0\tTIME\t2: line 1\\n\\u001b[2Jline 2\nacme\tmoved\t\tcurrent\t7\t0\tTIME\t\n')
+    'acme\tbad\tb-1\trejected\t1\t0\tTIME\t2: line 1\\n\\u001b[2Jline 2\nacme\tmoved\t\tcurrent\t2\t0\tTIME\t\n')
   await second!.kill()
   const { code, stdout, stderr } = await list()
   t.equal(code, 0)
   t.match(stdout, /^acme\tmoved[^\n]*\n$/)
   t.match(stderr, new RegExp(`no response from ${second!.name}\\.`))
+
+  await leader.call('POST', '/tenants/other/collections', { name: 'config' })
+  matches(t, await run(t, ['put', 'other/config', 'k', '1', '--wait', '1s', '--url', leader.url]), {
+    code: 1, stderr: containing(`because the list of consumers is incomplete. There is no response from ${second!.name}.`),
+  }, 'an incomplete list confirms nothing')
 })

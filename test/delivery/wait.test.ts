@@ -56,6 +56,7 @@ test('fails with the names of late consumers, also of one that falls silent duri
   await report(site, 'crashed', 1, { intervalSeconds: 1 })
   const { code, stderr } = await command.ended
   t.equal(code, 1)
+  t.match(stderr, 'Warning: ignored 1 silent or failed consumer:\n  gone (one) in acme/production: stopped reporting at revision 0\n')
   t.equal(stderr.split('changewell: ')[1], `2 consumers did not apply revision 6 within 8 s:
   slow (one) in acme/production: still at revision 0
   crashed (one) in acme/production: stopped reporting at revision 1
@@ -65,12 +66,13 @@ The write remains. To undo such a write, add --revert-on-failure.\n`)
 test('undoes a rejected write, but no write of another client', async (t) => {
   const site = await Site.start(t)
   const values = async () => (await site.node.get(`${production}/collections/config/keys`)).body.keys.map(({ key, data }: any) => `${key}=${data}`)
-  const reject = (revision: number) => report(site, 'web', 0, { rejected: { revision, reason: 'unknown directive' } })
+  const reject = (applied: number, revision: number) => (
+    report(site, 'web', applied, { rejected: { revision, reason: 'unknown directive' } }))
   await report(site, 'web', await site.write({ a: 1 }))
 
   const put = await startWaiting(site, ['put', config, 'a', '2', '--revert-on-failure'])
   await site.write({ b: 1 })
-  await reject(put.revision)
+  await reject(put.revision - 1, put.revision)
   const failure = 'rejected revision 7:\n  web (one) in acme/production: unknown directive\nThe write was undone at revision 9.\n'
   matches(t, await put.ended, { code: 1, stderr: containing(failure) })
   t.strictSame(await values(), ['a=1', 'b=1'])
@@ -79,13 +81,13 @@ test('undoes a rejected write, but no write of another client', async (t) => {
   writeFileSync(file, '{"a":3,"c":3}')
   const imported = await startWaiting(site, ['import', file, config, '--revert-on-failure'])
   const later = await site.write({ b: 2 })
-  await reject(imported.revision)
+  await reject(imported.revision - 2, imported.revision)
   matches(t, await imported.ended, { code: 1, stderr: containing(`would also undo the later revision ${later}`) })
   t.strictSame(await values(), ['a=3', 'b=2', 'c=3'])
   matches(t, await site.run(['import', file, config, '--wait', '60s']), { code: 1, stderr: containing('unknown directive') }, 'a second run fails too')
 
   const created = await startWaiting(site, ['import', file, 'acme/production/new', '--revert-on-failure'])
-  await reject(created.revision)
+  await reject(created.revision - 3, created.revision)
   matches(t, await created.ended, { code: 1, stderr: containing('The write was undone') })
   t.equal((await site.node.get(`${production}/collections/new`)).status, 404)
 })
@@ -95,8 +97,8 @@ test('waits for consumers that a restarted node does not know yet', async (t) =>
   await (await Site.start(t, { dataDir })).node.app.close()
   const site = await Site.start(t, { dataDir })
   const { ended, output, revision } = await startWaiting(site, ['put', config, 'k', '1'])
-  t.match(output.stderr, /^The cluster has just restarted/)
-  await report(site, 'web', 0, { rejected: { revision, reason: 'no' } })
+  t.match(output.stderr, /^The list of consumers is incomplete. The node .* has just restarted/)
+  await report(site, 'web', revision - 1, { rejected: { revision, reason: 'no' } })
   matches(t, await ended, { code: 1, stderr: containing('1 consumer rejected') })
 })
 
@@ -107,5 +109,7 @@ test('writes nothing if it cannot wait', async (t) => {
   matches(t, await put('--wait', '5s'), { code: 1, stderr: containing('nothing was written, because --wait cannot list') })
   matches(t, await put('--wait', '5'), { code: 2, stderr: containing('with its unit') })
   matches(t, await put('--revert-on-failure'), { code: 2, stderr: containing('needs --wait') })
+  matches(t, await put('--bake', '2m'), { code: 2, stderr: containing('--bake needs --wait') })
+  matches(t, await put('--wait', '5s', '--min-consumers', 'all'), { code: 2, stderr: containing('Write a whole number') })
   t.equal(site.node.app.database.revision, 5)
 })

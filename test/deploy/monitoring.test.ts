@@ -81,6 +81,10 @@ const cases: Record<string, { firing: Series, quiet: Series, minutes?: number }>
     quiet: { 'changewell_feed_streams_ended_total{reason="stalled"}': '0x30 1x9', 'changewell_feed_streams_ended_total{reason="client"}': '0+1x40' },
   },
   ConsumerStale: { firing: { changewell_consumers_lag_seconds: '0+60x40' }, quiet: { changewell_consumers_lag_seconds: '20x40' } },
+  ConsumerBroken: {
+    firing: { 'changewell_consumers{state="silent"}': '1x40' },
+    quiet: { 'changewell_consumers{state="current"}': '9x40', 'changewell_consumers{state="rejected"}': '0x8 1x2 0x30' },
+  },
   AuthFileRefused: {
     firing: { 'changewell_auth_reloads_total{result="refused"}': '0x30 1x9' },
     quiet: { 'changewell_auth_reloads_total{result="refused"}': '0x40', 'changewell_auth_reloads_total{result="loaded"}': '0+1x40' },

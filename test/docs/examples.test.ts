@@ -43,8 +43,19 @@ function patternOf (output: string): RegExp {
 
 const separator = '\x1e'
 
+const rejectedWrite = [
+  'changewell tenants create acme',
+  'changewell tenants create acme/production',
+  'changewell collections create acme/production/web',
+  'changewell put acme/production/web workers 4',
+  'changewell put acme/production/web workers 800',
+  `curl -H content-type:application/json $CHANGEWELL_URL/tenants/2/consumers -d '${JSON.stringify({
+    name: 'web', instance: 'web-1', revision: 4, intervalSeconds: 600, rejected: { revision: 5, reason: 'too many workers' },
+  })}'`,
+]
+
 /** The tutorial needs two users. The other pages use a node without authentication. */
-const pages: Array<{ path: string, tokens: string[], section?: string }> = [
+const pages: Array<{ path: string, tokens: string[], section?: string, setup?: string[] }> = [
   { path: 'docs/concepts/data-model.md', tokens: [], section: 'Text values' },
   { path: 'docs/concepts/expiry.md', tokens: [], section: 'Keys with a time' },
   { path: 'docs/concepts/expiry.md', tokens: [], section: 'Leases' },
@@ -53,6 +64,7 @@ const pages: Array<{ path: string, tokens: string[], section?: string }> = [
   { path: 'docs/concepts/writes.md', tokens: [], section: 'Patches' },
   { path: 'docs/operating/access.md', tokens: [] },
   { path: 'docs/operating/command-line.md', tokens: [] },
+  { path: 'docs/operating/old-value.md', tokens: [], setup: rejectedWrite },
   { path: 'docs/start/environments.md', tokens: [] },
   { path: 'docs/operating/secrets.md', tokens: [], section: 'Remove a secret that was stored by mistake' },
   { path: 'docs/start/roll-out.md', tokens: [] },
@@ -73,7 +85,7 @@ $ keys=$CHANGEWELL_URL/tenants/acme/collections/settings/keys
   return `\`\`\`\n${setup}\`\`\`\n${page.split(/^## /m).find((part) => part.startsWith(`${heading}\n`))}`
 }
 
-for (const { path, tokens, section } of pages) {
+for (const { path, tokens, section, setup } of pages) {
   test(`the examples in ${path} have the documented output on a terminal`, async (t) => {
     const { authTokens, authPolicy } = files(t, { tokens, policy }).config
     const { url } = await startNodeProcess(t, {
@@ -82,6 +94,7 @@ for (const { path, tokens, section } of pages) {
     })
     const page = readFileSync(join(project, path), 'utf8').replaceAll('localhost:9000', new URL(url).host)
     const examples = examplesOf(section === undefined ? page : sectionOf(page, section))
+    if (setup !== undefined) examples.unshift(...setup.map((command) => ({ command, output: '...' })))
     t.ok(examples.length > 5, `${examples.length} examples`)
     const directory = tempDir(t)
     mkdirSync(join(directory, 'bin'))

@@ -2,6 +2,7 @@ import { hash } from 'node:crypto'
 import { join } from 'node:path'
 import { stderr } from 'node:process'
 import { InvalidArgumentError, Option, type Command } from 'commander'
+import { newInstance } from '../../../clients/node/src/consumer.ts'
 import { ChangewellError, isRejection } from '../../../clients/node/src/error.ts'
 import { Replica, type ReplicaOptions } from '../../../clients/node/src/replica.ts'
 import type { Status } from '../../../clients/node/src/status.ts'
@@ -46,14 +47,17 @@ export function addSubscriptionOptions (command: Command, defaultName: string): 
 export class Subscription {
   /** The folder of the copy on disk. */
   readonly folder: string | undefined
+  /** The instance in the list of consumers. */
+  readonly instance: string
   readonly #replica: Replica
   readonly #target: Target
   readonly #steps: AsyncIterator<unknown>
   #next: Promise<void>
   #readRevision = 0
 
-  private constructor (replica: Replica, target: Target, folder: string | undefined) {
+  private constructor (replica: Replica, target: Target, folder: string | undefined, instance: string) {
     this.folder = folder
+    this.instance = instance
     this.#replica = replica
     this.#target = target
     this.#steps = replica.changes({ collection: target.collection })
@@ -65,6 +69,7 @@ export class Subscription {
     target: Target, options: SubscriptionOptions, consumer: { name: string, instance?: string }
   ): Promise<Subscription> {
     const folder = folderOf(options)
+    const { instance = newInstance() } = consumer
     const replica = await openReplica({
       ...await clientOptionsOf(options.url),
       tenant: target.tenant,
@@ -74,9 +79,9 @@ export class Subscription {
       // A command that ignores later changes must not delay writers that wait for consumers.
       consumer: options.once
         ? false
-        : { ...consumer, name: options.name ?? consumer.name, collections: [target.collection], manual: true },
+        : { instance, name: options.name ?? consumer.name, collections: [target.collection], manual: true },
     })
-    const subscription = new Subscription(replica, target, folder)
+    const subscription = new Subscription(replica, target, folder, instance)
     if (subscription.read().values === null) {
       await replica.close()
       throw new ExplainedError(`the tenant ${target.tenant} has no collection ${target.collection}. Check the name, or create it.`)
@@ -114,6 +119,11 @@ export class Subscription {
   reject (revision: number, reason: string): void {
     stderr.write(`changewell: rejected revision ${revision}: ${reason}\n`)
     this.#replica.reject(revision, reason)
+  }
+
+  /** Closes the subscription, and reports that the program has failed with the values of a revision. */
+  fail (revision: number, reason: string): Promise<void> {
+    return this.#replica.fail(revision, reason)
   }
 
   close (): Promise<void> {

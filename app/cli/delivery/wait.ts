@@ -1,35 +1,63 @@
 import { stderr } from 'node:process'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { Option, type Command } from 'commander'
-import type { Consumer, ConsumerList } from '../../../model/consumer.ts'
+import { InvalidArgumentError, Option, type Command } from 'commander'
+import type { ConsumerList } from '../../../model/consumer.ts'
 import { ExplainedError } from '../../../model/explained-error.ts'
-import { count } from '../../error-words.ts'
-import { escapeLine } from '../../escape-controls.ts'
 import { openCall, RejectedError, type Call } from '../call.ts'
 import { durationOption } from '../duration.ts'
-import { listConsumers, warnAboutUnreachable } from './consumers.ts'
+import { tenantPath } from '../paths.ts'
+import { Confirmation } from './confirmation.ts'
+import { listConsumers } from './consumers.ts'
 import { undoWrite, type Write } from './undo-write.ts'
 
 export interface WaitOptions {
   url: string
   /** Seconds. */
   wait?: number
+  minConsumers?: number
+  /** Seconds. */
+  bake?: number
   revertOnFailure?: true
 }
 
-const pollMsMax = 500
-const listedMax = 20
+interface Written extends Write {
+  /** Replaces `tenant` for a write to several tenants. */
+  tenants?: string[]
+}
 
-/** Adds `--wait` and `--revert-on-failure` to a command that writes. */
+interface Failure {
+  reason: string
+  /** An undo would affect a later write. */
+  isReplaced?: true
+}
+
+/** Shorter than the gap between two reports of a consumer, so that the command sees each of them. */
+const pollMsMax = 200
+const bakePollMs = 1000
+
+/** After `--bake`, consumers have at least this time for their next report. */
+const lastReportMs = 60_000
+
+/** Adds `--wait` and its options to a command that writes. */
 export function addWaitOptions (command: Command): Command {
   return command
     .addOption(durationOption('--wait <duration>', 'Wait until all consumers have applied the write, such as 30s. Fails if one is late or rejects it.')
       .conflicts('dryRun'))
-    .addOption(new Option('--revert-on-failure', 'Undo the write if --wait fails'))
+    .addOption(new Option('--min-consumers <number>', 'With --wait, fail unless this many consumers have applied the write').argParser(parseCount))
+    .addOption(durationOption('--bake <duration>', 'After --wait, watch the consumers for this time, such as 2m. Fails if one fails, rejects the write or falls silent.'))
+    .addOption(new Option('--revert-on-failure', 'Undo the write if --wait or --bake fails'))
     .hook('preAction', () => {
-      const { wait, revertOnFailure } = command.opts<WaitOptions>()
-      if (revertOnFailure && wait === undefined) command.error('--revert-on-failure needs --wait, such as --wait 30s')
+      const { wait, minConsumers, bake, revertOnFailure } = command.opts<WaitOptions>()
+      const dependent = { '--min-consumers': minConsumers, '--bake': bake, '--revert-on-failure': revertOnFailure }
+      for (const [flag, value] of Object.entries(dependent)) {
+        if (value !== undefined && wait === undefined) command.error(`${flag} needs --wait, such as --wait 30s`)
+      }
     })
+}
+
+function parseCount (text: string): number {
+  if (/^\d{1,6}$/.test(text)) return Number(text)
+  throw new InvalidArgumentError('Write a whole number, such as 3.')
 }
 
 /** Call this before the write. Fails if the node or the permissions of the caller do not allow a wait. */
@@ -37,7 +65,7 @@ export async function assertCanWait ({ url, wait }: WaitOptions, tenant: string)
   if (wait === undefined) return
   await listConsumers(await openCall(url), tenant, 'limit=0').catch((error: Error) => {
     // The write can create the tenant.
-    if (error instanceof RejectedError && error.code === 'TENANT_NOT_FOUND') return
+    if (isMissingTenant(error)) return
     throw new ExplainedError(`nothing was written, because --wait cannot list the consumers: ${error.message}`)
   })
 }
@@ -46,20 +74,23 @@ export async function assertCanWait ({ url, wait }: WaitOptions, tenant: string)
  * With `--wait`, waits until all live consumers that a write concerns have applied it. Without the revisions of a
  * write, they must have applied all changes so far.
  *
- * @throws ExplainedError if a consumer rejects the write or is late
+ * @throws ExplainedError if the consumers have not confirmed the write
  */
 export async function waitForConsumers (
-  { url, wait, revertOnFailure }: WaitOptions, written: Pick<Write, 'tenant'> & Partial<Write>
+  options: WaitOptions, written: Pick<Write, 'tenant'> & Partial<Written>
 ): Promise<void> {
-  if (wait === undefined) return
-  const call = await openCall(url)
+  if (options.wait === undefined) return
+  const call = await openCall(options.url)
   const revision = written.revision ?? await newestRevision(call, written.tenant)
   const write = { previous: revision, ...written, revision }
-  const failure = await findFailure(call, write, wait)
+  const confirmation = new Confirmation({ ...write, consumersMin: options.minConsumers ?? 0 })
+  const failure = await findFailure(listerOf(call, write), confirmation, { ...options, wait: options.wait, revision })
+  for (const warning of confirmation.warnings) stderr.write(`Warning: ${warning}\n`)
   if (failure === null) return
-  if (write.revision === write.previous) throw new ExplainedError(failure)
-  const outcome = revertOnFailure ? await undoWrite(call, write) : 'The write remains. To undo such a write, add --revert-on-failure.'
-  throw new ExplainedError(`${failure}\n${outcome}`)
+  if (write.revision === write.previous) throw new ExplainedError(failure.reason)
+  if (failure.isReplaced) throw new ExplainedError(`${failure.reason}\nNothing was undone.`)
+  const outcome = options.revertOnFailure ? await undoWrite(call, write) : 'The write remains. To undo such a write, add --revert-on-failure.'
+  throw new ExplainedError(`${failure.reason}\n${outcome}`)
 }
 
 async function newestRevision (call: Call, tenant: string): Promise<number> {
@@ -67,98 +98,106 @@ async function newestRevision (call: Call, tenant: string): Promise<number> {
   return ((await call('GET', `/changes?${query}`)).body as { lastRevision: number }).lastRevision
 }
 
-/** Returns null if all consumers have applied the write. */
-async function findFailure (call: Call, write: Write, seconds: number): Promise<string | null> {
-  let deadline = performance.now() + seconds * 1000
+/** Returns null if all consumers have applied the write, and still run with it after `--bake`. */
+async function findFailure (
+  list: () => Promise<ConsumerList[]>, confirmation: Confirmation,
+  { wait, bake, revision }: WaitOptions & { wait: number, revision: number }
+): Promise<Failure | null> {
+  let deadline = performance.now() + wait * 1000
+  let bakeEnd: number | undefined
   let hasRestarted = false
-  const progress = new Progress(write)
-  let error: Error | null = null
-  for (let pollMs = 25; ; pollMs = Math.min(pollMs * 1.5, pollMsMax)) {
-    let isLast = performance.now() >= deadline
-    try {
-      const list = await listConsumers(call, write.tenant, progress.query)
-      progress.update(list)
-      error = null
-      if (list.incompleteSeconds > 0 && !hasRestarted) {
-        stderr.write(`The cluster has just restarted. Waiting ${list.incompleteSeconds} s for its consumers to report again.\n`)
-        deadline = Math.max(deadline, performance.now() + (list.incompleteSeconds + 1) * 1000)
-        hasRestarted = true
-        isLast = false
+  const [showGaps, showProgress] = [changePrinter(), changePrinter()]
+  for (let pollMs = 25; ; pollMs = Math.min(pollMs * 1.5, bakeEnd === undefined ? pollMsMax : bakePollMs)) {
+    const askedAt = performance.now()
+    const lists = await list().catch((error: Error) => {
+      if (error instanceof ExplainedError) return error
+      throw error
+    })
+    if (lists instanceof ExplainedError) {
+      if (askedAt >= deadline) return { reason: `cannot confirm revision ${revision}: ${lists.message}` }
+    } else {
+      confirmation.update(lists, askedAt)
+      const { gaps, progress, rejection, replacement, isConfirmed } = confirmation
+      if (gaps.length > 0) showGaps(`The list of consumers is incomplete. ${gaps.join(' ')}`)
+      else if (progress !== null) showProgress(progress)
+      if (rejection !== null) return { reason: rejection }
+      if (replacement !== null) return { reason: replacement, isReplaced: true }
+      if (isConfirmed && progress === null) stderr.write('No live consumer reads this data, so nothing has confirmed it.\n')
+      if (isConfirmed && (bake === undefined || progress === null)) return null
+      if (isConfirmed && bakeEnd === undefined) {
+        stderr.write(`Watching the consumers for ${bake} s.\n`)
+        bakeEnd = performance.now() + bake! * 1000
+        deadline = bakeEnd + Math.max(wait * 1000, lastReportMs)
+        confirmation.bakeUntil(bakeEnd)
+      } else if (isConfirmed) {
+        stderr.write(`The consumers still run with revision ${revision}.\n`)
+        return null
       }
-      if (progress.isRejected || (isLast && !progress.isComplete)) return progress.describeFailure(seconds)
-      if (progress.isComplete && list.incompleteSeconds === 0) return progress.finish()
-    } catch (failure) {
-      if (!(failure instanceof ExplainedError)) throw failure
-      // A revert can delete the tenant.
-      if (failure instanceof RejectedError && failure.code === 'TENANT_NOT_FOUND') return null
-      error = failure
+      const restartSeconds = secondsAfterRestart(lists)
+      if (restartSeconds > 0 && !hasRestarted) {
+        stderr.write(`Waiting ${restartSeconds} s for the consumers to report again.\n`)
+        deadline = Math.max(deadline, performance.now() + (restartSeconds + 1) * 1000)
+        hasRestarted = true
+      }
+      if (askedAt >= deadline) return { reason: confirmation.describeTimeout(wait) }
     }
-    if (isLast) return `cannot confirm revision ${write.revision}: ${error?.message ?? 'the cluster has restarted again.'}`
-    await sleep(Math.min(pollMs, Math.max(0, deadline - performance.now())))
+    // A long list keeps the node busy, so it gets as much time for other requests.
+    const pauseMs = Math.max(pollMs, performance.now() - askedAt)
+    await sleep(Math.min(pauseMs, Math.max(0, deadline - performance.now())))
   }
 }
 
-/** The state of the consumers that a write concerns. */
-class Progress {
-  readonly #write: Write
-  /** Consumers that were live during the wait. If one falls silent, the write may have crashed it. */
-  readonly #live = new Set<string>()
-  #list: ConsumerList | null = null
-  #pending: Consumer[] = []
-  #applied = 0
-  #shown = ''
+function secondsAfterRestart (lists: ConsumerList[]): number {
+  return Math.max(0, ...lists.filter(({ restarted }) => restarted?.length !== 0).map((list) => list.incompleteSeconds))
+}
 
-  constructor (write: Write) {
-    this.#write = write
+/** Returns a function that prints a line unless it is the same as the last one. */
+function changePrinter (): (line: string) => void {
+  let last = ''
+  return (line) => {
+    if (line !== last) stderr.write(`${line}\n`)
+    last = line
   }
+}
 
-  get query (): string {
-    const { previous, revision } = this.#write
-    return `limit=100000&until=${revision}${revision > previous ? `&since=${previous}` : ''}`
+/** Returns a function that lists the consumers that a write concerns. */
+function listerOf (call: Call, write: Written): () => Promise<ConsumerList[]> {
+  const { previous, revision, tenant, tenants = [tenant] } = write
+  const query = `limit=100000&until=${revision}${revision > previous ? `&since=${previous}` : ''}`
+  const topmost = tenants.filter((name) => !tenants.some((other) => name.startsWith(`${other}/`)))
+  /** The name of a tenant can pass to another one during the wait. Null for a tenant that the write has deleted. */
+  const ids = new Map<string, string | null>()
+  return async () => {
+    const lists: ConsumerList[] = []
+    for (const name of new Set(topmost)) {
+      if (!ids.has(name)) ids.set(name, await idOf(call, name, write))
+      const id = ids.get(name)!
+      if (id !== null) lists.push(await listConsumers(call, id, query))
+    }
+    return lists
   }
+}
 
-  get isComplete (): boolean {
-    return this.#pending.length === 0
+async function idOf (call: Call, tenant: string, write: Write): Promise<string | null> {
+  try {
+    return ((await call('GET', `${tenantPath(tenant)}?consistency=linearizable`)).body as { id: string }).id
+  } catch (error) {
+    if (isMissingTenant(error) && await deletesTenant(call, tenant, write)) return null
+    throw error
   }
+}
 
-  get isRejected (): boolean {
-    return this.#pending.some(({ state }) => state === 'rejected')
+async function deletesTenant (call: Call, name: string, { previous, revision }: Write): Promise<boolean> {
+  interface Page { changes: Array<{ revision: number, type: string, tenant: string }>, lastRevision: number }
+  for (let since = previous; since < revision;) {
+    const { changes, lastRevision } = (await call('GET', `/changes?since=${since}`)).body as Page
+    const deletions = changes.filter((change) => change.type === 'tenant-delete' && change.revision <= revision)
+    if (deletions.some(({ tenant }) => `${name}/`.startsWith(`${tenant}/`))) return true
+    since = lastRevision
   }
+  return false
+}
 
-  update (list: ConsumerList): void {
-    const { collection, revision } = this.#write
-    const concerned = list.consumers.filter((consumer) => {
-      const key = JSON.stringify([consumer.tenant, consumer.identity, consumer.name, consumer.instance])
-      const isConcerned = collection === undefined || (consumer.collections?.includes(collection) ?? true)
-      if (isConcerned && consumer.state !== 'silent') this.#live.add(key)
-      return this.#live.has(key)
-    })
-    this.#list = list
-    this.#pending = concerned.filter(({ state, lag }) => state === 'rejected' || lag > 0)
-    this.#applied = concerned.length - this.#pending.length
-    const text = `${this.#applied} of ${count(concerned.length, 'consumer')} ${this.#applied === 1 ? 'has' : 'have'} applied revision ${revision}.\n`
-    if (text !== this.#shown && concerned.length > 0) stderr.write(this.#shown = text)
-  }
-
-  finish (): null {
-    if (this.#live.size === 0) stderr.write('No live consumer reads this data, so there is nothing to wait for.\n')
-    const ended = this.#live.size - this.#applied
-    if (ended > 0) stderr.write(`Warning: ${count(ended, 'consumer')} ended during the wait.\n`)
-    const silent = this.#list!.consumers.filter(({ state, lag }) => state === 'silent' && lag > 0).length
-    if (silent > 0) stderr.write(`Ignored ${count(silent, 'silent consumer')}. To list them, run: changewell consumers\n`)
-    warnAboutUnreachable(this.#list!)
-    return null
-  }
-
-  describeFailure (seconds: number): string {
-    const failed = this.#pending.filter(({ state }) => state === 'rejected' || !this.isRejected)
-    const lines = failed.slice(0, listedMax).map(({ tenant, name, instance, state, revision, rejected }) => {
-      const problem = state === 'rejected' ? rejected!.reason : `${state === 'silent' ? 'stopped reporting' : 'still'} at revision ${revision}`
-      return `\n  ${escapeLine(`${name}${instance === '' ? '' : ` (${instance})`} in ${tenant}: ${problem}`)}`
-    })
-    if (failed.length > listedMax) lines.push(`\n  and ${failed.length - listedMax} more`)
-    const { revision } = this.#write
-    const verb = this.isRejected ? `rejected revision ${revision}` : `did not apply revision ${revision} within ${seconds} s`
-    return `${count(failed.length, 'consumer')} ${verb}:${lines.join('')}`
-  }
+function isMissingTenant (error: unknown): boolean {
+  return error instanceof RejectedError && error.code === 'TENANT_NOT_FOUND'
 }

@@ -142,6 +142,11 @@ const calls: Record<string, (call: Call) => unknown> = {
     return null
   },
 
+  async fail ({ replica, revision, reason }) {
+    await find(replica).replica.fail(revision, reason)
+    return null
+  },
+
   reject ({ replica, revision, reason }) {
     find(replica).replica.reject(revision, reason)
     return null

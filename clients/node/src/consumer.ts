@@ -1,3 +1,4 @@
+import { randomInt } from 'node:crypto'
 import { hostname } from 'node:os'
 import { parse } from 'node:path'
 import { assertName } from './checks.ts'
@@ -7,7 +8,10 @@ import type { Step } from './step.ts'
 export interface ConsumerOptions {
   /** Name of the service, with at most 128 characters. Default: the file name of the program. */
   name?: string | undefined
-  /** Distinguishes the processes of a service, with at most 128 characters. Default: host name and process id. */
+  /**
+   * Distinguishes the processes of a service, with at most 128 characters. Default: host name, process id and a random
+   * number.
+   */
   instance?: string | undefined
   /** Up to 32 collections that the program uses. Writers to other collections do not wait for it. Default: all. */
   collections?: readonly string[] | undefined
@@ -29,7 +33,10 @@ const nameLengthMax = 128
 const collectionsMax = 32
 const reasonLengthMax = 1000
 
-let consumers = 0
+/** Two containers can have the same host name and the same process id. */
+export function newInstance (): string {
+  return `${shorten(hostname(), nameLengthMax - 30)}:${process.pid}:${randomInt(1e7, 1e8)}`
+}
 
 /** Tracks which revision the program has applied, and which it has rejected. */
 export class Consumer {
@@ -42,10 +49,9 @@ export class Consumer {
 
   /** @throws TypeError if an option is invalid */
   constructor (options: ConsumerOptions, inherit: boolean) {
-    const suffix = ++consumers === 1 ? '' : `:${consumers}`
     const {
       name = labelOf(parse(process.argv[1] ?? '').name) || 'node',
-      instance = `${shorten(hostname(), nameLengthMax - 30)}:${process.pid}${suffix}`,
+      instance = newInstance(),
       collections,
     } = options
     for (const [option, text] of Object.entries({ name, instance })) {

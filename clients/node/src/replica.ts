@@ -258,6 +258,18 @@ export class Replica extends EventEmitter<Events> {
     this.#reporter.request()
   }
 
+  /**
+   * Reports that the program ends because of an error, and closes the replica. The consumer stays listed as `failed`.
+   *
+   * @param revision the revision of the data with which the program has failed
+   * @param reason everyone who can read the tenant sees its first 1,000 characters
+   * @throws TypeError if the revision is not a number
+   */
+  async fail (revision: number, reason: string): Promise<void> {
+    this.reject(revision, reason)
+    await Promise.all([this.#reporter.close({ failed: true }), this.close()])
+  }
+
   /** See `Client.put`. */
   put (collection: string, key: string, value: unknown, options?: PutOptions): Promise<Written> {
     return this.#requests.put(collection, key, value, options)

@@ -6,9 +6,12 @@ const gapMs = 250
 const intervalMsDefault = 30_000
 const intervalMsMax = 3_600_000
 const firstRetryMs = 1000
+const retryMsMax = 30_000
 /** A node without the route may be upgraded later. */
 const unsupportedMs = 600_000
 const closeMsMax = 500
+/** A writer may be waiting for the report of a failure. */
+const failMsMax = 3000
 
 /** Sends the reports of a consumer, one at a time. Ignores all errors, and does not keep the process running. */
 export class Reporter {
@@ -39,16 +42,21 @@ export class Reporter {
   }
 
   /** Reports that the consumer has stopped. Gives up if the node is slow. */
-  async close (): Promise<void> {
+  async close ({ failed }: { failed?: true } = {}): Promise<void> {
     if (this.#isClosing) return
     this.#isClosing = true
     clearTimeout(this.#timer)
     const last = this.#next()
     await new Promise<void>((resolve) => {
-      this.#timer = setTimeout(resolve, closeMsMax)
+      this.#timer = setTimeout(resolve, failed ? failMsMax : closeMsMax)
       // An earlier report that arrives later would revive the consumer.
       void Promise.resolve(this.#request).then(async () => {
-        if (last !== null && this.#isSupported) await this.#send(last.tenantId, { ...last.report, stopped: true })
+        if (last !== null && this.#isSupported) {
+          const report = { ...last.report, stopped: true } as const
+          // A node of 0.2.0 refuses the field `failed`. It lists the consumer as rejecting instead.
+          const isSent = failed === true && await this.#send(last.tenantId, { ...report, failed })
+          if (!isSent) await this.#send(last.tenantId, report)
+        }
         resolve()
       })
     })
@@ -74,7 +82,8 @@ export class Reporter {
     })
   }
 
-  async #send (tenantId: string, report: Report & { stopped?: true }): Promise<void> {
+  /** Returns true if the node has accepted the report. */
+  async #send (tenantId: string, report: Report & { stopped?: true, failed?: true }): Promise<boolean> {
     try {
       const response = await this.#http.send(this.#http.nodes.current, `/tenants/${tenantId}/consumers`, {
         method: 'POST', headers: { 'content-type': 'application/json' }, body: JSON.stringify(report), signal: this.#closed.signal,
@@ -83,12 +92,15 @@ export class Reporter {
       if (reportSeconds > 0) this.#intervalMs = Math.min(intervalMsMax, reportSeconds * 1000)
       this.#isSupported = true
       this.#failures = 0
+      return true
     } catch (error) {
       const { code, status, retryAfterMs } = ChangewellError.from(error)
       this.#isSupported = code !== 'ROUTE_NOT_FOUND' && status !== 405
-      const retryMs = Math.max(retryAfterMs, Math.min(this.#intervalMs, firstRetryMs * 2 ** this.#failures++))
+      const backoffMs = Math.min(this.#intervalMs, retryMsMax, firstRetryMs * 2 ** this.#failures++)
+      const retryMs = Math.max(retryAfterMs, backoffMs)
       this.#notBefore = performance.now() + (this.#isSupported ? retryMs : unsupportedMs)
       this.#isDue = true
+      return false
     }
   }
 }

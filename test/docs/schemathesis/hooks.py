@@ -52,7 +52,7 @@ inexpressible = re.compile("|".join([
     "must name a tenant, unless", "only as a whole segment", "without control characters",
     # JSON Schema cannot check keys and certificates, and these fields depend on each other.
     "must be a public key", "must be a certificate", "must be a URL such as", "cannot be combined with keysUrl", "^requires clientId",
-    "must have callbackUrl", "is already used by the issuer",
+    "must have callbackUrl", "^is required with `failed`", "is already used by the issuer",
     # The minimum depends on another setting.
     "must be at least twice heartbeatMs",
     # Schemathesis removes the quotes from the header If-Match.

@@ -188,6 +188,15 @@ groups:
           summary: A consumer has not applied a change for more than 5 minutes
           description: Run "changewell consumers" to see which program is late, or why it has rejected the change.
 
+      - alert: ChangewellConsumerBroken
+        expr: changewell_consumers{job=~".*changewell.*", state=~"failed|rejected|silent"} > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $value }} consumers are in the state {{ $labels.state }}'
+          description: These programs may be down, or run with old values. Run "changewell consumers" to see their names and reasons.
+
   - name: changewell-security
     rules:
       - alert: ChangewellAuthFileRefused

@@ -2,8 +2,8 @@ package io.changewell.client;
 
 import java.net.InetAddress;
 import java.net.UnknownHostException;
+import java.security.SecureRandom;
 import java.util.List;
-import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.Collectors;
 
 /** Tracks which revision the program has applied, and which it has rejected. */
@@ -11,7 +11,17 @@ final class ConsumerState {
     static final int NAME_LENGTH_MAX = 128;
     static final int COLLECTIONS_MAX = 32;
     private static final int REASON_LENGTH_MAX = 1000;
-    private static final AtomicInteger COUNT = new AtomicInteger();
+
+    /** Tells the node whether the consumer has ended. */
+    enum Ending {
+        NONE(""), STOPPED(",\"stopped\":true"), FAILED(",\"stopped\":true,\"failed\":true");
+
+        private final String members;
+
+        Ending(String members) {
+            this.members = members;
+        }
+    }
 
     /** The lookup can block, so it happens with the first report and not when a replica opens. */
     static final class Host {
@@ -27,7 +37,8 @@ final class ConsumerState {
         }
     }
 
-    private final int number = COUNT.incrementAndGet();
+    /** Two containers can have the same host name and the same process id. */
+    private final int number = 10_000_000 + new SecureRandom().nextInt(90_000_000);
     private final String name;
     /** Null for the default. */
     private final String instance;
@@ -100,13 +111,13 @@ final class ConsumerState {
      *
      * @param copyRevision the revision of the copy, which also advances without a step
      */
-    String report(long copyRevision, boolean hasStopped) {
+    String report(long copyRevision, Ending ending) {
         String process = instance != null ? instance
-            : Host.NAME + ":" + ProcessHandle.current().pid() + (number == 1 ? "" : ":" + number);
+            : Host.NAME + ":" + ProcessHandle.current().pid() + ":" + number;
         String names = collections == null ? ""
             : collections.stream().map(Json::quote).collect(Collectors.joining(",", ",\"collections\":[", "]"));
         return "{\"name\":" + Json.quote(name) + ",\"instance\":" + Json.quote(process) + names
-            + (inherit ? ",\"inherit\":true" : "") + (hasStopped ? ",\"stopped\":true" : "")
+            + (inherit ? ",\"inherit\":true" : "") + ending.members
             + revisionMembers(copyRevision) + "}";
     }
 

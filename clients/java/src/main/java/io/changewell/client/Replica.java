@@ -163,6 +163,17 @@ public final class Replica implements AutoCloseable {
         reporter.request();
     }
 
+    /**
+     * Reports that the program ends because of an error, and closes the replica. The consumer stays listed as failed.
+     *
+     * @param revision the revision of the data with which the program has failed
+     * @param reason everyone who can read the tenant sees its first 1,000 characters
+     */
+    public void fail(long revision, String reason) {
+        if (live.consumer != null) live.consumer.reject(revision, reason);
+        close(ConsumerState.Ending.FAILED);
+    }
+
     /** Ends the calls of a listener when it is closed. */
     public interface Registration extends AutoCloseable {
         /** Removes the listener. A call that has already started continues. */
@@ -359,7 +370,11 @@ public final class Replica implements AutoCloseable {
      */
     @Override
     public void close() {
-        CompletableFuture<Void> reported = reporter.close();
+        close(ConsumerState.Ending.STOPPED);
+    }
+
+    private void close(ConsumerState.Ending ending) {
+        CompletableFuture<Void> reported = reporter.close(ending);
         live.close();
         thread.interrupt();
         reported.join();

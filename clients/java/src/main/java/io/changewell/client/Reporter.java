@@ -1,5 +1,6 @@
 package io.changewell.client;
 
+import io.changewell.client.ConsumerState.Ending;
 import java.net.http.HttpRequest.BodyPublishers;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Future;
@@ -11,9 +12,12 @@ final class Reporter {
     private static final long GAP_MS = 250;
     private static final long INTERVAL_MS_MAX = 3_600_000;
     private static final long FIRST_RETRY_MS = 1000;
+    private static final long RETRY_MS_MAX = 30_000;
     /** A node without the route may be upgraded later. */
     private static final long UNSUPPORTED_MS = 600_000;
     private static final long CLOSE_MS_MAX = 500;
+    /** A writer may be waiting for the report of a failure. */
+    private static final long FAIL_MS_MAX = 3000;
     private static final ScheduledThreadPoolExecutor TIMERS =
         new ScheduledThreadPoolExecutor(1, task -> Mailbox.daemon(task, "changewell-timer"));
 
@@ -54,15 +58,18 @@ final class Reporter {
      *
      * @return a future that completes after the report, or soon if the node is slow
      */
-    synchronized CompletableFuture<Void> close() {
+    synchronized CompletableFuture<Void> close(Ending ending) {
         Copy copy = isClosing ? null : confirmedCopy();
         isClosing = true;
         timer.cancel(false);
         if (copy == null) return CompletableFuture.completedFuture(null);
+        boolean hasFailed = ending == Ending.FAILED;
         // An earlier report that arrives later would revive the consumer.
         return request.thenRunAsync(() -> {
-            if (isSupported) send(copy, true);
-        }, Mailbox.THREADS).completeOnTimeout(null, CLOSE_MS_MAX, TimeUnit.MILLISECONDS).exceptionally(error -> null);
+            // A node of 0.2.0 refuses the member "failed". It lists the consumer as rejecting instead.
+            if (isSupported && !send(copy, ending) && hasFailed) send(copy, Ending.STOPPED);
+        }, Mailbox.THREADS).completeOnTimeout(null, hasFailed ? FAIL_MS_MAX : CLOSE_MS_MAX, TimeUnit.MILLISECONDS)
+            .exceptionally(error -> null);
     }
 
     /** Returns null if there is nothing to report. */
@@ -87,20 +94,23 @@ final class Reporter {
         if (copy == null) return;
         isSending = true;
         notBeforeMs = nowMs() + GAP_MS;
-        request = CompletableFuture.runAsync(() -> send(copy, false), Mailbox.THREADS);
+        request = CompletableFuture.runAsync(() -> send(copy, Ending.NONE), Mailbox.THREADS);
     }
 
-    private void send(Copy copy, boolean hasStopped) {
+    /** Returns true if the node has accepted the report. */
+    private boolean send(Copy copy, Ending ending) {
         Node node = http.nodes.current();
         String path = "/tenants/" + Http.escape(copy.identity.tenantId()) + "/consumers";
-        byte[] body = Json.encode(live.consumer.report(copy.revision, hasStopped));
+        byte[] body = Json.encode(live.consumer.report(copy.revision, ending));
         try (Response response = http.sendShort(node, http.request(node, path)
                 .header("Content-Type", "application/json").POST(BodyPublishers.ofByteArray(body)))) {
             if (response.status >= 300) throw response.problem();
             succeeded(Json.readObject(response.text()).get("reportSeconds") instanceof Number seconds
                 ? seconds.doubleValue() : 0);
+            return true;
         } catch (RuntimeException | InterruptedException error) {
             failed(ChangewellException.of(error));
+            return false;
         }
     }
 
@@ -114,7 +124,7 @@ final class Reporter {
 
     private synchronized void failed(ChangewellException problem) {
         isSupported = !problem.code().equals("ROUTE_NOT_FOUND") && problem.status() != 405;
-        long retryMs = Math.min(intervalMs, FIRST_RETRY_MS << Math.min(failures++, 20));
+        long retryMs = Math.min(Math.min(intervalMs, RETRY_MS_MAX), FIRST_RETRY_MS << Math.min(failures++, 20));
         notBeforeMs = nowMs() + (isSupported ? Math.max(problem.retryAfterMs(), retryMs) : UNSUPPORTED_MS);
         isDue = true;
         isSending = false;

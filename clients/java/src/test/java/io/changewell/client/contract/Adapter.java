@@ -208,6 +208,10 @@ public final class Adapter {
                 call.replica().confirm(call.number("revision"));
                 yield null;
             }
+            case "fail" -> {
+                call.replica().fail(call.number("revision"), call.text("reason"));
+                yield null;
+            }
             case "reject" -> {
                 call.replica().reject(call.number("revision"), call.text("reason"));
                 yield null;

@@ -1,0 +1,30 @@
+import type { Fault } from './cluster-faults.ts'
+import { consumerName, type Consumer, type ConsumerList } from './consumer.ts'
+
+/** A consumer that is late for longer is stuck. The alert rules have the same limit. */
+const lateSecondsMax = 300
+const namesMax = 3
+
+/** Lists the problems of consumers. The texts contain names that readers have chosen, so escape them. */
+export function findConsumerFaults ({ consumers, counts, full = [] }: ConsumerList): Fault[] {
+  const inState = (wanted: Consumer['state']): Consumer[] => consumers.filter(({ state }) => state === wanted)
+  const stuck = inState('late').filter(({ lagSeconds }) => lagSeconds > lateSecondsMax)
+  const groups = [
+    { total: counts.failed, listed: inState('failed'), what: 'failed', fix: 'Correct the values or the program, and start it again.' },
+    { total: counts.rejected, listed: inState('rejected'), what: 'rejected a revision', fix: 'Correct the values, or undo the write.' },
+    { total: stuck.length, listed: stuck, what: 'been late for more than 5 minutes', fix: 'Check the program and its reload.' },
+    { total: counts.silent, listed: inState('silent'), what: 'stopped reporting', fix: 'The program may run with old values. Check its token and its network.' },
+  ]
+  const faults = groups.filter(({ total }) => total > 0).map(({ total, listed, what, fix }) => {
+    const names = listed.slice(0, namesMax).map(consumerName)
+    const examples = names.length === 0 ? '' : `: ${names.join(', ')}${total > names.length ? ' and others' : ''}`
+    return {
+      problem: `${total} ${total === 1 ? 'consumer has' : 'consumers have'} ${what}${examples}.`,
+      solution: `${fix} For details, run: changewell consumers`,
+    }
+  })
+  return faults.concat(full.map((name) => ({
+    problem: `Node ${name} has no room for more reports of consumers.`,
+    solution: 'Raise CHANGEWELL_CONSUMERS_MAX. To find a program with too many instances, run: changewell consumers',
+  })))
+}

@@ -1,0 +1,79 @@
+import type { ConsumerReport } from '../../model/consumer.ts'
+import { Problem } from '../../model/problem.ts'
+import type { StoredValue } from '../../model/types.ts'
+import type { Database } from '../../storage/database/database.ts'
+import { allChanges, type Page } from '../../storage/read/history.ts'
+import { readEffectiveValue, sourcesOf } from '../../storage/read/inheritance.ts'
+import type { TenantNode } from '../../storage/rows/catalog.ts'
+import { headOf, type Change } from '../../storage/rows/change.ts'
+import { EffectiveSource } from '../feed/effective-source.ts'
+import { historySource, type ReadLimits, type Source } from '../feed/source.ts'
+import type { Tail } from '../feed/tail.ts'
+
+export interface ReadingContext {
+  database: Database
+  tail: Tail
+  limits: ReadLimits
+}
+
+type Selection = Pick<ConsumerReport, 'inherit' | 'collections'>
+
+const wholeFeed = { key: null, tags: [], author: null, startedAt: 0 }
+
+/** The data that a consumer reads: some collections of a tenant, with or without inherited values. */
+export class Reading {
+  readonly #database: Database
+  readonly #tenant: TenantNode
+  readonly #selection: Selection
+  readonly #source: Source
+
+  constructor ({ database, tail, limits }: ReadingContext, tenant: TenantNode, selection: Selection) {
+    const { inherit, collections } = selection
+    // The sharing of another collection would interrupt the feed of the whole tenant.
+    const collection = collections?.length === 1 ? collections[0]! : null
+    const query = { ...wholeFeed, collection, path: tenant.path, reference: tenant.name }
+    this.#database = database
+    this.#tenant = tenant
+    this.#selection = selection
+    this.#source = inherit
+      ? new EffectiveSource(database, tail, query, limits)
+      : historySource(database, tail, { ...allChanges, tenant: tenant.id }, () => null, limits)
+  }
+
+  /**
+   * Returns the changes after `since`, up to `until`, that concern the consumer. Returns null if they are unknown,
+   * because the history was trimmed or the inheritance has changed.
+   */
+  async page (since: number, until: number, limit: number): Promise<Page | null> {
+    try {
+      const { changes, lastRevision } = await this.#source.read(since, Math.min(limit, until - since))
+      return { changes: changes.filter((change) => change.revision <= until && this.#concerns(change)), lastRevision }
+    } catch (error) {
+      if (error instanceof Problem && error.code !== 'STORAGE_FAILED') return null
+      throw error
+    }
+  }
+
+  /** Like `page`, for a whole range. Yields null as the last item if further changes are unknown. */
+  async * changes (since: number, until: number, pageLimit: number): AsyncGenerator<Change | null> {
+    for (let position = since; position < until;) {
+      const page = await this.page(position, until, pageLimit)
+      if (page === null) return yield null
+      yield * page.changes
+      position = page.lastRevision
+    }
+  }
+
+  /** Returns the value that the consumer reads when it is current. */
+  value (collection: string, key: string): Promise<StoredValue | null> {
+    const sources = sourcesOf(this.#database.catalog, this.#tenant, collection)
+      .filter(({ tenant }) => this.#selection.inherit || tenant.id === this.#tenant.id)
+    return readEffectiveValue(this.#database, sources, key)
+  }
+
+  /** Events and changes of schemas do not change the values of a consumer. */
+  #concerns ({ scope: { type, key }, text }: Change): boolean {
+    if (key === null && type !== 'collection-delete') return false
+    return this.#selection.collections?.includes(headOf(text).collection!) ?? true
+  }
+}

@@ -1,0 +1,111 @@
+import { dataOf, headOf, type Change } from '../../storage/rows/change.ts'
+import type { Reading } from './reading.ts'
+import type { Report } from './reports.ts'
+
+/** The changes after `since`, up to `until`. */
+export interface Range {
+  since: number
+  until: number
+}
+
+/** A larger write counts as unknown. */
+const changesMax = 20_000
+const pageChanges = 1000
+
+/**
+ * Relates one write to the writes around it, for all consumers that read the same data. A consumer applies or rejects
+ * states, and a state can contain several new writes. Each method reads the history only if its answer needs it.
+ */
+export class WriteEffect {
+  readonly #reading: Reading
+  readonly #write: Range
+  readonly #lastRevision: number
+  /** By the applied revision of a consumer. */
+  readonly #isOnlyNews = new Map<number, Promise<boolean>>()
+  #keys: Promise<Set<string> | null> | undefined
+  #nextChange: Promise<number> | undefined
+  #intactSince: Promise<number | null> | undefined
+
+  constructor (reading: Reading, write: Range, lastRevision: number) {
+    this.#reading = reading
+    this.#write = write
+    this.#lastRevision = lastRevision
+  }
+
+  /** Returns true if a rejected state differs from the last applied state only by this write. */
+  async isCauseFor ({ revision, rejected, firstRejected }: Report): Promise<boolean> {
+    const { since, until } = this.#write
+    const candidates = [firstRejected, rejected?.revision].filter((each) => each !== undefined && each > since)
+    const first = candidates[0]
+    if (first === undefined || (first > until && first >= await this.#findNextChange())) return false
+    if (!this.#isOnlyNews.has(revision)) this.#isOnlyNews.set(revision, this.#replacesAllAfter(revision))
+    return await this.#isOnlyNews.get(revision)!
+  }
+
+  /**
+   * For a consumer that has passed the write: `kept` if it has the values of the write, `replaced` if the cluster has
+   * other values by now, and `restored` if the values were replaced and have returned after its revision.
+   */
+  async fateAt (revision: number): Promise<'kept' | 'replaced' | 'restored'> {
+    if (revision <= this.#write.until || revision < await this.#findNextChange()) return 'kept'
+    const intactSince = await (this.#intactSince ??= this.#findIntactSince())
+    if (intactSince === null) return 'replaced'
+    return revision >= intactSince ? 'kept' : 'restored'
+  }
+
+  /** Returns the first revision after the write that can concern the consumers. */
+  #findNextChange (): Promise<number> {
+    const { until } = this.#write
+    return (this.#nextChange ??= this.#reading.changes(until, this.#lastRevision, 32).next().then(({ done, value }) => (
+      done === true ? this.#lastRevision + 1 : value?.revision ?? until + 1)))
+  }
+
+  /** Returns true if the write replaces all changes between a revision and itself. */
+  async #replacesAllAfter (revision: number): Promise<boolean> {
+    let count = 0
+    for await (const change of this.#reading.changes(revision, this.#write.since, pageChanges)) {
+      const keys = await (this.#keys ??= this.#readKeys())
+      if (change === null || keys === null || !keys.has(placeOf(change)) || ++count > changesMax) return false
+    }
+    return true
+  }
+
+  async #readKeys (): Promise<Set<string> | null> {
+    const keys = new Set<string>()
+    for await (const change of this.#ownChanges()) {
+      if (change === null) return null
+      keys.add(placeOf(change))
+    }
+    return keys
+  }
+
+  /** Returns the revision since which all keys of the write have its values. Null if one differs, or is unknown. */
+  async #findIntactSince (): Promise<number | null> {
+    const { since, until } = this.#write
+    let newest = until
+    for await (const change of this.#ownChanges()) {
+      if (change === null) return null
+      const { collection, key, type } = headOf(change.text)
+      if (key === undefined) continue
+      const value = await this.#reading.value(collection!, key)
+      if (value !== null && value.revision > since && value.revision <= until) continue
+      const isSame = type === 'delete' ? value === null : value?.data.equals(dataOf(change.text)!) === true
+      if (!isSame) return null
+      newest = Math.max(newest, value?.revision ?? 0)
+    }
+    return newest
+  }
+
+  async * #ownChanges (): AsyncGenerator<Change | null> {
+    let count = 0
+    for await (const change of this.#reading.changes(this.#write.since, this.#write.until, pageChanges)) {
+      if (++count > changesMax) return yield null
+      yield change
+    }
+  }
+}
+
+function placeOf ({ text }: Change): string {
+  const { collection, key } = headOf(text)
+  return JSON.stringify([collection, key])
+}
