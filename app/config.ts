@@ -278,6 +278,13 @@ export function environmentWith (variables: Iterable<readonly [string, string]>)
   return { ...process.env, ...Object.fromEntries(variables) }
 }
 
+/** Removes the credentials of commands from the environment of this process, so that no child process inherits them. */
+export function removeCredentials (): void {
+  for (const name of ['TOKEN', 'TOKEN_FILE', 'USER', 'CALL_CERT', 'CALL_KEY']) delete process.env[`CHANGEWELL_${name}`]
+  const urls = process.env.CHANGEWELL_URL
+  if (urls !== undefined) process.env.CHANGEWELL_URL = urls.replaceAll(/\/\/[^/]*@/g, '//')
+}
+
 /** Removes all CHANGEWELL_ variables from an environment. */
 export function withoutSettings (environment: Environment = process.env): Environment {
   return Object.fromEntries(Object.entries(environment).filter(([name]) => !name.startsWith('CHANGEWELL_')))

@@ -1,25 +1,24 @@
 import { constants } from 'node:os'
 import { basename } from 'node:path'
-import { stderr } from 'node:process'
-import { setTimeout as sleep } from 'node:timers/promises'
-import { isDeepStrictEqual } from 'node:util'
 import { InvalidArgumentError, Option, type Command } from 'commander'
-import { ExplainedError } from '../../../model/explained-error.ts'
 import { environmentWith } from '../../config.ts'
 import { collectionArgument } from '../arguments.ts'
 import { addNodeOptions } from '../call.ts'
 import { durationOption } from '../duration.ts'
+import { exitWith, stopSignals } from '../process-group.ts'
 import type { Target } from '../transfer/files/read-files.ts'
-import { Fallback, type Variables } from './fallback.ts'
-import { exitLike, forwardedSignals, Program, type Exit } from './program.ts'
-import { addSubscriptionOptions, Subscription, type State, type SubscriptionOptions } from './subscription.ts'
+import { addWithholdOption } from '../withhold-credentials.ts'
+import { FailedInstances } from './failed-instances.ts'
+import { Fallback } from './fallback.ts'
+import { forwardSignals } from './forward-signals.ts'
+import { exitLike, Program, type Exit } from './program.ts'
+import { addSubscriptionOptions, Subscription, type SubscriptionOptions } from './subscription.ts'
+import { Supervisor, type SupervisorOptions } from './supervisor.ts'
 import { variablesOf } from './variables.ts'
 
-interface Options extends SubscriptionOptions {
-  signal?: NodeJS.Signals
-  allow?: string[]
-  stopTimeout: number
-  startTime: number
+interface Options extends SubscriptionOptions, SupervisorOptions {
+  /** In seconds. */
+  trialTime: number
 }
 
 export default function runCommand (command: Command): void {
@@ -29,20 +28,22 @@ export default function runCommand (command: Command): void {
     .usage('[options] <collection> -- <program> [arguments...]')
     .addArgument(collectionArgument())
     .argument('<program...>', 'The program and its arguments')
-    .addOption(new Option('--signal <name>', 'After a change, send this signal, such as HUP, instead of a restart. The variables stay the same.')
+    .addOption(new Option('--signal <name>', 'After a change, send this signal, such as HUP, instead of a restart. The variables stay the same, so the change is not confirmed.')
       .argParser(parseSignal).conflicts('once'))
     .option('--once', 'Ignore later changes')
     .addOption(new Option('--allow <name>', 'Accept a key that could take over the program, such as PATH. Repeat the option for several keys.')
       .argParser((name, names: string[] = []) => [...names, name]))
-    .addOption(durationOption('--start-time <duration>', 'If the program fails this soon after a restart, it returns to the previous values').default(1, '1s'))
+    .addOption(durationOption('--start-time <duration>', 'Values are confirmed when the program has run this long. If it fails sooner, it returns to the previous values.').default(1, '1s'))
+    .addOption(durationOption('--trial-time <duration>', 'If the program fails this soon with new values, its next start gets the previous values').default(600, '10m'))
     .addOption(durationOption('--stop-timeout <duration>', 'Time between SIGTERM and SIGKILL in a restart').default(10, '10s'))
+  addWithholdOption(command)
   addSubscriptionOptions(command, 'the name of the program')
     .action(run)
     .addHelpText('after', `
 A string becomes its text, and another value its JSON. Keys replace variables with the same name.
 
 Examples:
-  changewell run acme/production/env -- python app.py
+  changewell run acme/production/env --withhold-credentials -- python app.py
   changewell run acme/production/env --once -- ./migrate.sh`)
 }
 
@@ -54,100 +55,51 @@ function parseSignal (text: string): NodeJS.Signals {
 
 async function run (target: Target, words: string[], options: Options): Promise<void> {
   const name = basename(words[0]!).replace(/\p{Cc}/gu, '?').slice(0, 128) || 'run'
-  const subscription = await Subscription.open(target, options, { name })
-  const fallback = new Fallback(subscription.folder, [target, words])
-  exitLike(await new Supervisor(subscription, fallback, words, options).run().finally(() => subscription.close()))
+  exitLike(await (options.once ? runOnce : supervise)(target, words, { ...options, name: options.name ?? name }))
 }
 
-/** Runs the program with the newest usable values. */
-class Supervisor {
-  readonly #subscription: Subscription
-  readonly #fallback: Fallback
-  readonly #words: string[]
-  readonly #options: Options
-  #program: Program | undefined
-  #variables: Variables = new Map()
-  /** The signal that has asked the program to end. No restart follows. */
-  #stopSignal: NodeJS.Signals | null = null
+/** Never uses earlier values: a job must not run twice, and no list of consumers would show it. */
+async function runOnce (target: Target, words: string[], options: Options & { name: string }): Promise<Exit> {
+  const subscription = await exitOnSignal(Subscription.open(target, options, { name: options.name }))
+  const { values } = subscription.read()
+  await subscription.close()
+  const environment = environmentWith(variablesOf(values!, options.allow ?? []))
+  let program: Program | undefined
+  forwardSignals(() => program)
+  return await (program = await Program.start(words, environment, { sharesTerminal: true })).ended
+}
 
-  constructor (subscription: Subscription, fallback: Fallback, words: string[], options: Options) {
-    this.#fallback = fallback
-    this.#subscription = subscription
-    this.#words = words
-    this.#options = options
+async function supervise (target: Target, words: string[], options: Options & { name: string }): Promise<Exit> {
+  const failedInstances = new FailedInstances(options, target)
+  const instance = await failedInstances.take()
+  let subscription: Subscription
+  try {
+    const consumer = { name: options.name, ...instance && { instance } }
+    subscription = await exitOnSignal(Subscription.open(target, options, consumer))
+  } catch (error) {
+    if (instance !== undefined) await failedInstances.add(instance)
+    throw error
   }
-
-  /** Resolves when the program ends, unless this class has ended it. */
-  async run (): Promise<Exit> {
-    const subscription = this.#subscription
-    const lastGood = await this.#fallback.load()
-    for (const signal of forwardedSignals) process.on(signal, () => this.#forward(signal))
-    const first = subscription.read()
-    if (lastGood === null) {
-      await this.#start(this.#variablesOf(first))
-      subscription.confirm(first.revision)
-    } else {
-      this.#variables = lastGood
-      await this.#update(first)
+  try {
+    const fallback = await Fallback.open(subscription.folder, [target, words], options.trialTime)
+    const { exit, failure } = await new Supervisor(subscription, fallback, words, options).run()
+    if (failure !== undefined) {
+      await subscription.fail(failure.revision, failure.reason)
+      await failedInstances.add(subscription.instance)
     }
-    if (this.#options.once) await subscription.close()
-    for (;;) {
-      const exit = await Promise.race([this.#program!.ended, subscription.changed])
-      if (exit !== undefined) return exit
-      await this.#update(await subscription.next())
-    }
+    if (exit instanceof Error) throw exit
+    return exit
+  } finally {
+    await subscription.close()
   }
+}
 
-  async #update (state: State): Promise<void> {
-    try {
-      await this.#apply(this.#variablesOf(state))
-      await this.#fallback.save(null)
-      this.#subscription.confirm(state.revision)
-    } catch (error) {
-      if (!(error instanceof ExplainedError)) throw error
-      if (this.#program === undefined) await this.#start(this.#variables)
-      await this.#fallback.save(this.#variables)
-      this.#subscription.reject(state.revision, error.message)
-    }
-  }
-
-  #variablesOf ({ values }: State): Variables {
-    if (values === null) throw new ExplainedError('the collection does not exist, so the last values stay')
-    return variablesOf(values, this.#options.allow ?? [])
-  }
-
-  /** @throws ExplainedError if the program does not run with these variables. It then runs with the previous ones. */
-  async #apply (variables: Variables): Promise<void> {
-    const { signal, stopTimeout, startTime } = this.#options
-    const previous = this.#variables
-    if (this.#program !== undefined) {
-      if (isDeepStrictEqual(variables, previous) || this.#stopSignal !== null) return
-      if (signal !== undefined) {
-        this.#variables = variables
-        return this.#program.signal(signal)
-      }
-      stderr.write(`changewell: the values have changed, restarting ${this.#words[0]}\n`)
-      await this.#program.stop(stopTimeout)
-    }
-    try {
-      await this.#start(variables)
-      const exit = await Promise.race([this.#program!.ended, sleep(startTime * 1000, null)])
-      if (exit === null || exit.code === 0 || this.#stopSignal !== null) return
-      throw new ExplainedError(`${this.#words[0]} failed with the new values (${exit.signal ?? `exit code ${exit.code}`})`)
-    } catch (error) {
-      await this.#start(previous)
-      throw error
-    }
-  }
-
-  async #start (variables: Variables): Promise<void> {
-    if (this.#stopSignal !== null && this.#program !== undefined) return
-    this.#program = await Program.start(this.#words, environmentWith(variables))
-    this.#variables = variables
-  }
-
-  #forward (signal: NodeJS.Signals): void {
-    if (['SIGTERM', 'SIGINT', 'SIGQUIT'].includes(signal)) this.#stopSignal = signal
-    this.#program?.signal(signal)
+/** The first process of a container would ignore the signals while it waits. */
+async function exitOnSignal<Result> (waiting: Promise<Result>): Promise<Result> {
+  for (const signal of stopSignals) process.on(signal, exitWith)
+  try {
+    return await waiting
+  } finally {
+    for (const signal of stopSignals) process.off(signal, exitWith)
   }
 }

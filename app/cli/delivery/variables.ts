@@ -1,5 +1,9 @@
+import { hash } from 'node:crypto'
 import { ExplainedError } from '../../../model/explained-error.ts'
 import type { KeyValue } from './destination.ts'
+import { markerVariable } from './program.ts'
+
+export type Variables = Map<string, string>
 
 /** Variables with which a writer could run other code on the machine, or make the program trust other servers. */
 const dangerous = new RegExp(`^(${[
@@ -22,15 +26,21 @@ const variableBytesMax = 128 * 1024 - 2
  * @param allowed names that may be set although they are dangerous
  * @throws ExplainedError with all keys that cannot be variables
  */
-export function variablesOf (values: KeyValue[], allowed: readonly string[]): Map<string, string> {
+export function variablesOf (values: KeyValue[], allowed: readonly string[]): Variables {
   const variables = new Map(values.map(({ key, data }) => [key, data.startsWith('"') ? JSON.parse(data) as string : data]))
   const faults = [...variables].flatMap(([name, value]) => {
     const key = `the key ${JSON.stringify(name)}`
     if (name.includes('=')) return `${key} contains "=", so it cannot be a variable. Rename it.`
+    if (name === markerVariable) return `${key} is reserved for this command. Rename it.`
     if (dangerous.test(name) && !allowed.includes(name)) return `${key} could take over the program. Delete it, or add --allow ${name}.`
     if (/[\0\p{Surrogate}]/u.test(value)) return `${key} contains a null character or invalid Unicode. Encode the value, for example with Base64.`
     return Buffer.byteLength(name + value) > variableBytesMax ? `${key} exceeds 128 KiB. Deliver it as a file with changewell sync.` : []
   })
   if (faults.length > 0) throw new ExplainedError(faults.join('\n'))
   return variables
+}
+
+/** Returns a text that is equal for equal variables, in any order. */
+export function fingerprintOf (variables: Variables): string {
+  return hash('sha256', JSON.stringify([...variables].sort(([a], [b]) => a < b ? -1 : 1)))
 }

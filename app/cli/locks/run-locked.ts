@@ -3,11 +3,13 @@ import { Argument, InvalidArgumentError, type Command } from 'commander'
 import type { Lock } from '../../../clients/node/src/lock.ts'
 import { ExplainedError } from '../../../model/explained-error.ts'
 import { environmentWith } from '../../config.ts'
-import { exitLike, forwardedSignals, Program, type Exit } from '../delivery/program.ts'
+import { forwardSignals } from '../delivery/forward-signals.ts'
+import { exitLike, Program, type Exit } from '../delivery/program.ts'
 import { durationOption } from '../duration.ts'
 import { keyPath } from '../paths.ts'
 import { exitWith, stopSignals } from '../process-group.ts'
 import type { Target } from '../transfer/files/read-files.ts'
+import { addWithholdOption } from '../withhold-credentials.ts'
 import { DeadlineWatchdog } from './deadline-watchdog.ts'
 import { exitCodes } from './exit-codes.ts'
 import { explained, openClient } from './open-client.ts'
@@ -43,7 +45,7 @@ export function programWords (): string[] {
 
 /** Adds the options and the help that `lock` and `elect` have in common. */
 export function addLockOptions (command: Command): Command {
-  return command
+  return addWithholdOption(command)
     .addOption(durationOption('--ttl <duration>', 'If this command stops responding, the next waiter continues after this time').default(15, '15s'))
     .addOption(durationOption('--timeout <duration>', 'Maximum time to wait. 0 does not wait. (default: no limit)', [0, 24]))
     .addHelpText('after', `
@@ -127,7 +129,7 @@ async function supervise (lock: Lock, target: Target, words: string[], ttlMs: nu
 
   // After a revocation, the next holder has already started. The program still gets its time to end cleanly.
   const onAbort = (): void => lose(lock.signal.reason.code === 'LEASE_UNCONFIRMED' ? 0 : graceMs)
-  for (const signal of forwardedSignals) process.on(signal, () => program?.signal(signal))
+  forwardSignals(() => program)
   let exit: Exit
   try {
     program = await Program.start(words, environmentWith([

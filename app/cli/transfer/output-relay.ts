@@ -1,0 +1,55 @@
+import { execFile, spawn } from 'node:child_process'
+import { closeSync, constants, openSync } from 'node:fs'
+import { mkdtemp, rm } from 'node:fs/promises'
+import type { Socket } from 'node:net'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import type { Writable } from 'node:stream'
+import { promisify } from 'node:util'
+
+export interface OutputRelay {
+  /** Standard output and standard error for a child process. */
+  input: number | Writable
+  /** Call this when the child process has started. Resolves when no process has the input open. */
+  closeInput: () => Promise<void>
+}
+
+/** The first `cat` ends when this process has ended. */
+const relayScript = 'cat; exec cat > /dev/null'
+
+/**
+ * Starts a process that passes the output of a script to a function. A service that the script starts inherits this
+ * output. The relay does not keep this process running, and then discards the output, so the service gets no SIGPIPE.
+ */
+export async function startOutputRelay (onOutput: (text: string) => void): Promise<OutputRelay> {
+  const pipe = await openPipe().catch(() => undefined)
+  const relay = spawn('/bin/sh', ['-c', relayScript], { cwd: '/', detached: true, stdio: [pipe?.reader ?? 'pipe', 'pipe', 'ignore'] })
+  const output = relay.stdout as Socket
+  const closed = new Promise<void>((resolve) => output.on('close', () => resolve()))
+  output.setEncoding('utf8').on('data', onOutput).unref()
+  relay.unref()
+  return {
+    input: pipe?.writer ?? relay.stdin!,
+    closeInput () {
+      relay.stdin?.destroy()
+      for (const descriptor of Object.values(pipe ?? {})) closeSync(descriptor as number)
+      return closed
+    },
+  }
+}
+
+/**
+ * The pipes of Node.js are sockets, with which a script cannot open /dev/stdout or /dev/stderr on Linux.
+ *
+ * @throws if there is no writable folder for temporary files
+ */
+async function openPipe (): Promise<{ reader: number, writer: number }> {
+  const folder = await mkdtemp(join(tmpdir(), 'changewell-'))
+  try {
+    const path = join(folder, 'output')
+    await promisify(execFile)('mkfifo', [path])
+    return { reader: openSync(path, constants.O_RDONLY | constants.O_NONBLOCK), writer: openSync(path, 'w') }
+  } finally {
+    await rm(folder, { recursive: true, force: true })
+  }
+}
