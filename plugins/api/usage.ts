@@ -5,6 +5,7 @@ import { Type } from '../../model/schema-type.ts'
 import type { Static } from 'typebox'
 import { Problem } from '../../model/problem.ts'
 import type { TenantNode } from '../../storage/rows/catalog.ts'
+import type { Access } from '../auth/access.ts'
 import { pageLimits, referenceLimits } from '../http/limits.ts'
 import { pageOf } from '../http/pages.ts'
 import { consistency, problems } from '../http/schemas.ts'
@@ -65,9 +66,12 @@ async function usageRoute (instance: FastifyInstance): Promise<void> {
       response: { 200: usage, ...problems },
     },
   }, async (request): Promise<Static<typeof usage>> => {
-    const { tenant, after, limit = config.pageChangesMax } = request.query
-    const access = app.access.of(request)
     if (request.query.consistency === 'linearizable') await app.raft.readBarrier()
+    return await database.betweenBatches(() => readUsage(app.access.of(request), request.query))
+  })
+
+  function readUsage (access: Access, options: Static<typeof query>): Static<typeof usage> {
+    const { tenant, after, limit = config.pageChangesMax } = options
     // Check the permission after the read barrier, because the tenant may be renamed during the barrier.
     if (tenant !== undefined) access.assert('read', tenant)
     const top = tenant === undefined ? undefined : find(tenant)
@@ -83,7 +87,7 @@ async function usageRoute (instance: FastifyInstance): Promise<void> {
       })),
       next,
     }
-  })
+  }
 
   function find (reference: string): TenantNode {
     const node = database.catalog.tenant(reference)

@@ -1,6 +1,6 @@
 import type { FastifyInstance } from 'fastify'
 import { indexesOf, type Indexes, type KnownIndex } from './indexes.ts'
-import type { Selection } from './paths.ts'
+import { keyPrefixIn, type Selection } from './paths.ts'
 import { scanScope, type Item } from './scan.ts'
 import { Scope } from './scope.ts'
 
@@ -43,10 +43,11 @@ export class Reader {
     for (;;) {
       const scope = new Scope(database, tenant, selection)
       const known = this.#known.get(scope.id)
-      const view = await database.store.view()
+      const watched = { path: scope.lineage, selects: (name: string) => keyPrefixIn(selection, name) !== null }
+      const { result: view, isOutdated } = await database.catalogWatch.during(watched, () => database.store.view())
       try {
         // The view must not be newer than a change of the scope.
-        if (!scope.equals(new Scope(database, tenant, selection))) continue
+        if (isOutdated || scope.trimmed !== new Scope(database, tenant, selection).trimmed) continue
         const scan = await scanScope(view, scope, config)
         const indexes = await indexesOf(this.#app, view, scope, scan, known)
         this.#remember(scope, indexes.index)

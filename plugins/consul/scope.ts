@@ -54,12 +54,6 @@ export class Scope {
     if (type === 'put' || !this.lineage.includes(tenants.at(-1)!)) return false
     return collection === 0 || keyPrefixIn(this.selection, collectionOf(change)) !== null
   }
-
-  /** Ignores the revision. */
-  equals (other: Scope): boolean {
-    const describe = ({ named, trimmed, collections }: Scope): string => String([named, trimmed, ...collections.keys()])
-    return describe(this) === describe(other)
-  }
 }
 
 /** All waiting requests examine the same change. */

@@ -18,6 +18,7 @@ import type { Leases } from '../rows/leases.ts'
 import type { OutcomeChunks } from '../rows/outcomes.ts'
 import type { TenantLists } from '../rows/tenant-lists.ts'
 import { Problem } from '../../model/problem.ts'
+import { CatalogWatch } from '../read/catalog-watch.ts'
 import { RowCache } from '../engine/row-cache.ts'
 import { Staging, type ExpiryNews } from '../apply/staging.ts'
 import { PendingValues } from '../engine/pending-values.ts'
@@ -77,7 +78,8 @@ const notReadyReason = 'a snapshot is being installed'
 export class Database {
   /** Tenants and collections as of `revision`. A restore replaces this object. */
   catalog: Catalog
-  /** Number and size of keys and changes. A restore replaces this object. */
+  readonly catalogWatch = new CatalogWatch()
+  /** Number and size of keys and changes. Can be ahead of `catalog`: see `betweenBatches`. A restore replaces it. */
   usage: UsageCounters
   /** A restore replaces this object. */
   undoIndex: UndoIndex
@@ -316,6 +318,15 @@ export class Database {
     })
   }
 
+  /** Runs a read of memory at a moment when `usage` and `leases` have the revision of `catalog`. Delays no entry. */
+  async betweenBatches<Result> (read: () => Result): Promise<Result> {
+    while (this.#isStaging && this.#failure === null) {
+      // Unlike `catch`, this statement continues before the caller of `apply` can start another batch.
+      try { await this.#applying } catch {}
+    }
+    return read()
+  }
+
   /** Resolves when the store has all applied entries, except for pending values. Rejects if a write failed. */
   waitForWrites (): Promise<void> {
     return this.#writing
@@ -420,7 +431,7 @@ export class Database {
     if (staging.mutations.length > 0) this.undoIndex.add(staging.effects)
     this.undoIndex.trim(this.firstRevision)
     this.#store(staging)
-    for (const mutation of staging.mutations) this.catalog.mutate(mutation)
+    for (const mutation of staging.mutations) this.catalogWatch.mutate(this.catalog, mutation)
     const { epoch } = this.access
     const hasNodesChanged = this.#cluster.publish()
     if (this.access.epoch !== epoch) for (const listener of this.#accessListeners) listener()

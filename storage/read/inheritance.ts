@@ -1,6 +1,7 @@
 import { Problem } from '../../model/problem.ts'
 import type { CollectionIds, StoredValue } from '../../model/types.ts'
 import type { RowCache } from '../engine/row-cache.ts'
+import type { CollectionRow } from '../rows/catalog.ts'
 import type { Source } from '../rows/sources.ts'
 import type { View } from '../rows/store.ts'
 import { decodeValue, isLive, valueRevision } from '../rows/value.ts'
@@ -45,24 +46,43 @@ export function peekEffectiveValue (
  * @param revision the caller must check afterwards that the history reaches back to an earlier revision
  */
 export async function readEffectiveValue (
-  database: CachedDatabase, sources: readonly Source[], key: string, revision = database.revision
+  database: CachedDatabase, sources: readonly Source[], key: string, revision: number
 ): Promise<EffectiveValue | null> {
   const cached = revision === database.revision ? peekEffectiveValue(database.cache, sources, key) : undefined
   if (cached !== undefined) return cached
   const names = namesOf(sources)
-  const values = await Promise.all(sources.map((source) => readValueAt(database, source, key, revision)))
+  const values = await Promise.all(sources.map(({ collection }) => readValueAt(database, collection, key, revision)))
   const [first, second] = values.flatMap((value, at) => value === null ? [] : [effective(value, names[at]!)])
   if (first !== undefined) first.overrides = second?.from
   return first ?? null
 }
 
+/** Like `readEffectiveValue`, at the current revision. */
+export async function readNewestEffectiveValue (
+  database: CachedDatabase, sources: readonly Source[], key: string
+): Promise<EffectiveValue | null> {
+  for (;;) {
+    const { revision } = database
+    const found = await readEffectiveValue(database, sources, key, revision)
+    if (canReadAt(database, sources.map(({ collection }) => collection), revision)) return found
+  }
+}
+
+/** Returns false if a trim can have removed values that `readValueAt` needed for this revision. */
+export function canReadAt (
+  database: ReadableDatabase, collections: readonly CollectionRow[], revision: number
+): boolean {
+  if (database.firstRevision - 1 > revision) return false
+  return collections.every(({ tenant }) => (database.gaps.get(tenant)?.until ?? 0) <= revision)
+}
+
 /** Reads the history only if the key has changed since the revision. */
-async function readValueAt (
-  database: CachedDatabase, source: Source, key: string, revision: number
+export async function readValueAt (
+  database: CachedDatabase, { tenant, id, name }: CollectionRow, key: string, revision: number
 ): Promise<StoredValue | null> {
-  const ids = idsOf(source)
-  const row = await database.cache.load({ tenant: ids.tenant, collection: ids.collection, key })
-  const exists = database.catalog.tenantById(ids.tenant)?.collections.get(source.collection.name)?.id === ids.collection
+  const ids = { tenant, collection: id }
+  const row = await database.cache.load({ tenant, collection: id, key })
+  const exists = database.catalog.tenantById(tenant)?.collections.get(name)?.id === id
   if (exists && row === null) return null
   if (exists && row !== null && valueRevision(row) <= revision) return isLive(row) ? decodeValue(key, row) : null
   if (database.indexedSince === null) throw new Problem('NOT_READY', { reason: 'the indexes of the history are being built after an upgrade' })

@@ -1,7 +1,7 @@
+import { Problem } from '../../model/problem.ts'
 import { Slices } from '../../model/slices.ts'
 import type { CollectionRow, TenantNode } from '../rows/catalog.ts'
-import { isLive } from '../rows/value.ts'
-import type { CachedDatabase } from './inheritance.ts'
+import { canReadAt, readValueAt, type CachedDatabase } from './inheritance.ts'
 
 /** A list has at most this many tenants. The counts include all tenants. */
 export const reachListedMax = 100
@@ -30,11 +30,14 @@ interface Descendant {
 
 /**
  * Returns the tenants that a change of each key in a shared collection would affect. The keys need not exist. Tenants
- * that inherit the key from a nearer ancestor are in neither list.
+ * that inherit the key from a nearer ancestor are in neither list. All keys are read at one revision.
+ *
+ * @throws Problem NOT_READY if the history no longer has this revision at the end of the read
  */
 export async function readReach (
   database: CachedDatabase, top: TenantNode, collection: string, keys: string[]
 ): Promise<KeyReach[]> {
+  const { revision } = database
   const isShared = top.collections.get(collection)?.shared === true
   // The catalog can change after the first pause.
   const descendants = !isShared
@@ -46,20 +49,21 @@ export async function readReach (
   const result: KeyReach[] = []
   for (const key of keys.slice(0, Math.max(1, Math.floor(reachReadsMax / rows.length)))) {
     if (slices.isOver) await slices.next()
-    result.push(reachOf(key, descendants, await collectionsWith(database, rows, key, slices)))
+    result.push(reachOf(key, descendants, await collectionsWith(database, rows, { key, revision }, slices)))
   }
-  return result
+  if (rows.length === 0 || canReadAt(database, rows, revision)) return result
+  throw new Problem('NOT_READY', { reason: 'the history was trimmed during the read' })
 }
 
 async function collectionsWith (
-  { cache }: CachedDatabase, rows: CollectionRow[], key: string, slices: Slices
+  database: CachedDatabase, rows: CollectionRow[], { key, revision }: { key: string, revision: number }, slices: Slices
 ): Promise<Set<CollectionRow>> {
   const found = new Set<CollectionRow>()
   for (let start = 0; start < rows.length; start += chunkSize) {
     if (slices.isOver) await slices.next()
     const chunk = rows.slice(start, start + chunkSize)
-    const values = await Promise.all(chunk.map(({ tenant, id }) => cache.load({ tenant, collection: id, key })))
-    for (const [at, value] of values.entries()) if (value !== null && isLive(value)) found.add(chunk[at]!)
+    const values = await Promise.all(chunk.map((row) => readValueAt(database, row, key, revision)))
+    for (const [at, value] of values.entries()) if (value !== null) found.add(chunk[at]!)
   }
   return found
 }

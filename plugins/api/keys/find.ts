@@ -13,7 +13,7 @@ interface PathNames {
   key?: string
 }
 
-interface Sources {
+export interface Sources {
   tenant: TenantNode
   /** Never empty. */
   sources: Source[]
@@ -44,12 +44,23 @@ export function findSources (
   return { tenant, sources }
 }
 
-/** Returns the tenant's own collection. */
-export function find (app: FastifyInstance, request: CheckedRequest): Source {
-  return findSources(app, request, false).sources[0]!
+/**
+ * Reads current rows of the result of `findSources`. Starts again if the request refers to other collections by the end
+ * of the read.
+ */
+export async function readSources<Result> (
+  app: FastifyInstance, request: CheckedRequest, inherits: boolean, read: (found: Sources) => Promise<Result>
+): Promise<Result> {
+  const { collection } = request.params as PathNames
+  for (;;) {
+    const found = findSources(app, request, inherits)
+    const watched = { path: found.tenant.path, selects: (name: string) => name === collection }
+    const { result, isOutdated } = await app.database.catalogWatch.during(watched, () => read(found))
+    if (!isOutdated) return result
+  }
 }
 
-/** Like `find`, but at an earlier revision. */
+/** Returns the tenant's own collection at an earlier revision. */
 export function findPast (app: FastifyInstance, request: CheckedRequest, revision: number): Promise<Source> {
   return findVisible(app, request, (params) => findPastCollection(app.database, revision, params))
 }

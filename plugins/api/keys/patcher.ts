@@ -4,10 +4,10 @@ import { Counter } from 'prom-client'
 import type { Patch } from '../../../model/json/patch/index.ts'
 import { Problem } from '../../../model/problem.ts'
 import type { Compare, Operation, Outcome, WriteProposal } from '../../../model/types.ts'
-import { readEffectiveValue } from '../../../storage/read/inheritance.ts'
+import { readNewestEffectiveValue } from '../../../storage/read/inheritance.ts'
 import type { Origin } from '../../raft/proposals/consensus.ts'
 import { Attempts, isConflict } from './attempts.ts'
-import { findSources } from './find.ts'
+import { readSources } from './find.ts'
 import { expiryOf } from './key-route.ts'
 import { Turns } from './turns.ts'
 
@@ -95,10 +95,10 @@ export class Patcher {
   /** Returns the new value, the revision that it is based on, and the fields that keep the expiry of the key. */
   async #patched (task: PatchRequest): Promise<{ data: Buffer, revision: number, kept: Partial<Operation> }> {
     const { request, names: { collection, key }, revision, patch, inherits } = task
-    const { tenant, sources } = findSources(this.#app, request, inherits)
-    // The tenant can get a hidden name during the read.
-    const names = { tenant: tenant.name, collection, key }
-    const current = await readEffectiveValue(this.#app.database, sources, key)
+    const { names, current } = await readSources(this.#app, request, inherits, async ({ tenant, sources }) => ({
+      names: { tenant: tenant.name, collection, key },
+      current: await readNewestEffectiveValue(this.#app.database, sources, key),
+    }))
     const holds = revision === undefined || (revision === 'exists' ? current !== null : revision === (current?.revision ?? 0))
     if (!holds) throw new Problem('PRECONDITION_FAILED', { ...names, revision: current?.revision ?? 0 })
     if (current === null) throw new Problem('KEY_NOT_FOUND', names)
