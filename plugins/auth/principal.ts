@@ -6,6 +6,8 @@ export interface Credential {
   identity: string
   /** The name of the issuer record. */
   issuer: string
+  /** The person who has started a CI job, as the issuer names them. It gives no rights. */
+  actor?: string
   /** The caller has the rights of the rules for these subjects. */
   subjects: readonly string[]
   /** Milliseconds since 1970. */

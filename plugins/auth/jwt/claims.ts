@@ -13,7 +13,12 @@ export interface Bearer {
   identity: string
   /** The subjects of all rules that apply to the caller. */
   subjects: string[]
+  /** The person who has started a CI job. */
+  actor?: string
 }
+
+/** GitHub Actions and GitLab name the person who has started a job in these claims. */
+const actorClaims = ['actor', 'user_login']
 
 /** These claims differ in each token, or are the same in all tokens of an issuer. Rules cannot use them. */
 const technicalClaims = new Set(['iss', 'aud', 'exp', 'iat', 'nbf', 'jti', 'nonce', 'at_hash', 'c_hash', 'auth_time'])
@@ -48,7 +53,12 @@ export function bearerOf (
   if (fault !== null) throw new InvalidToken(`its claim "${nameClaim}" is not usable: ${fault}`)
   const groups = (claims.get(groupsClaim) ?? []).map((group) => `group:${issuer}:${group}`)
   const others = [...claims].flatMap(([claim, values]) => values.map((value) => `claim:${issuer}:${claim}=${value}`))
-  return { identity, subjects: [`user:${identity}`, ...groups, ...others] }
+  const actor = actorClaims.map((claim) => payload[claim]).find(isUsableName)
+  return { identity, subjects: [`user:${identity}`, ...groups, ...others], ...actor !== undefined && { actor } }
+}
+
+function isUsableName (value: unknown): value is string {
+  return typeof value === 'string' && identityFault(value) === null
 }
 
 /** Adds the values of a claim as texts. A nested claim gets a name such as `kubernetes.io/namespace`. */

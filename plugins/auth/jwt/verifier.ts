@@ -113,12 +113,12 @@ export class JwtVerifier {
     const issuer = this.#issuerOf(payload)
     const expiresAt = expiryOf(payload, this.now)
     const key = await issuer.signerOf(token, header)
-    const { identity, subjects } = bearerOf(issuer.name, issuer.settings, payload)
+    const bearer = bearerOf(issuer.name, issuer.settings, payload)
+    const { identity } = bearer
     if (this.#options.isInFiles(identity)) throw new InvalidToken(`its identity ${shown(identity)} is also in the files of the node`)
     return {
-      identity,
+      ...bearer,
       issuer: issuer.name,
-      subjects,
       expiresAt,
       get grantsUntil () { return Math.min(expiresAt + issuer.settings.tokenDaysMax * dayMs, timeMsMax) },
       isValid: () => this.#issuers.get(issuer.name) === issuer && issuer.keyCache.keys.has(key),

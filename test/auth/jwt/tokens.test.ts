@@ -31,6 +31,16 @@ test('accepts tokens with RSA, ECDSA and EdDSA signatures, and records their aut
   matches(t, (await node.get(`${keysPath}/a/history`, admin)).text, /"author":"corp:ann"/)
 })
 
+test('names the actor of a CI job, and ignores one that is not a usable name', async (t) => {
+  const { jwt } = node.app
+  const actorOf = async (claims: Record<string, unknown>) => (await jwt.verify(await issuer.sign(claims))).actor
+  t.equal(await actorOf({ actor: 'dependabot[bot]' }), 'dependabot[bot]')
+  t.equal(await actorOf({ user_login: 'bob' }), 'bob')
+  for (const actor of [undefined, '', 'bob\n', 'b'.repeat(1000), ['bob'], { sub: 'bob' }]) {
+    t.equal(await actorOf({ actor }), undefined)
+  }
+})
+
 test('gives no rights without a rule, although the node has no policy file', async (t) => {
   for (const sub of ['bob', 'root']) {
     matches(t, await node.get(`${keysPath}/a`, withToken(await issuer.sign({ sub }))), { status: 403, body: { identity: `corp:${sub}` } })
