@@ -1,8 +1,10 @@
 import { leasedKeysMax, leaseKeysMax } from '../../model/expiry.ts'
 import { Problem } from '../../model/problem.ts'
 import type { Expiry, KeyIds, Operation } from '../../model/types.ts'
+import { collectionNames } from '../rows/catalog.ts'
 import { expiryIndexKey } from '../rows/expiry.ts'
 import type { KeyState } from '../rows/value.ts'
+import { setLease } from './set-lease.ts'
 import type { Staging } from './staging.ts'
 
 const emptyValue = Buffer.alloc(0)
@@ -44,9 +46,32 @@ export function addToIndex (staging: Staging, ids: KeyIds, expiry: Expiry): void
     const key = Buffer.from(ids.key).toString()
     leases.attach({ lease: expiry.lease, tenant: ids.tenant, collection: ids.collection, key })
     staging.onRollback(() => leases.detach(ids))
+    if (staging.clusterVersion >= 3) recordLock(staging, ids, expiry.lease)
   } else {
     expiryNews.deadline = Math.min(expiryNews.deadline, expiry.deadline)
   }
+}
+
+/**
+ * Stores the first lock that a lease asks for. The lease then keeps its place in the queue, whatever happens to the
+ * key or to the name of the tenant (docs/decisions/0138). Call this before the put gets its revision.
+ */
+function recordLock (staging: Staging, ids: KeyIds, id: string): void {
+  const suffix = `/${id}`
+  const lease = staging.leases.byId.get(id)
+  // A restore replays the keys before it writes the leases.
+  if (lease === undefined) return
+  if (lease.lock !== undefined || !ids.key.endsWith(suffix)) return
+  const { tenant, collection } = collectionNames(staging.catalog)(ids)!
+  const lock = {
+    tenant,
+    tenantId: ids.tenant,
+    collection,
+    name: ids.key.slice(0, -suffix.length),
+    token: staging.position.revision + 1,
+  }
+  // The names can be slices that keep a whole request in memory.
+  setLease(staging, id, { ...lease, lock: structuredClone(lock) })
 }
 
 export function removeFromIndex (staging: Staging, ids: KeyIds, expiry: Expiry): void {

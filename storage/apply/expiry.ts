@@ -7,7 +7,8 @@ import type {
 import { collectionNames } from '../rows/catalog.ts'
 import { expiryIndexKey } from '../rows/expiry.ts'
 import { metaKeys } from '../rows/keys.ts'
-import { encodeLease, leaseRowKey, type Lease, type Leases } from '../rows/leases.ts'
+import type { Leases } from '../rows/leases.ts'
+import { setLease } from './set-lease.ts'
 import type { Staging } from './staging.ts'
 import { Writer } from './write.ts'
 
@@ -79,18 +80,6 @@ function endLeases (staging: Staging, ended: string[], notes: Pick<Operation, 'e
     setLease(staging, lease, undefined)
     return writer.written
   })
-}
-
-/** @param lease undefined deletes the lease */
-function setLease (staging: Staging, id: string, lease: Lease | undefined): void {
-  const { byId } = staging.leases
-  const set = (to: Lease | undefined): unknown => to === undefined ? byId.delete(id) : byId.set(id, to)
-  const before = byId.get(id)
-  set(lease)
-  staging.onRollback(() => set(before))
-  staging.expiryNews.leases.push(id)
-  if (lease === undefined) staging.delete('catalog', leaseRowKey(id))
-  else staging.put('catalog', leaseRowKey(id), encodeLease(lease))
 }
 
 /** A lease that is no longer renewed keeps its start through all later elections, so it ends (docs/decisions/0116). */

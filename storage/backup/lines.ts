@@ -6,7 +6,8 @@ import type { HistoryGap } from '../rows/history-gap.ts'
 import type { LostRange, Position } from '../rows/meta.ts'
 import type { StoredRequest } from '../rows/outcomes.ts'
 import type { PackedOutcome } from '../rows/packed-outcome.ts'
-import type { Expiry, LeaseGrant, Settings } from '../../model/types.ts'
+import type { Expiry, Settings } from '../../model/types.ts'
+import type { Lease } from '../rows/leases.ts'
 
 /**
  * Version of the backup format. A release reads its own version and all earlier ones. Readers ignore unknown lines and
@@ -110,7 +111,7 @@ interface Lines {
   gap: HistoryGap
   undo: BackupUndo
   request: BackupRequest
-  lease: LeaseGrant
+  lease: Omit<Lease, 'term'>
   end: BackupEnd
 }
 

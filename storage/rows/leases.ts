@@ -4,6 +4,18 @@ import { prefixRange } from './keys.ts'
 export interface Lease extends LeaseGrant {
   /** The last Raft term in which the lease was granted or renewed. 0 after a restore. */
   term: number
+  lock?: LockPlace
+}
+
+/** The place of a lease in the queue of a lock. */
+export interface LockPlace {
+  /** The name that the tenant had when the lease joined the queue. */
+  tenant: string
+  tenantId: number
+  collection: string
+  name: string
+  /** The revision at which the lease joined the queue. */
+  token: number
 }
 
 /** The expiry clock at the first expiry command of a term. No leader of an earlier term has renewed a lease since. */
@@ -24,8 +36,8 @@ export function leaseRowKey (id: string): Buffer {
   return Buffer.concat([Buffer.of(leaseKind), Buffer.from(id, 'hex')])
 }
 
-export function encodeLease ({ id, ttlSeconds, holder, description, term }: Lease): Buffer {
-  return Buffer.from(JSON.stringify({ id, ttlSeconds, holder, description, term }))
+export function encodeLease ({ id, ttlSeconds, holder, description, term, lock }: Lease): Buffer {
+  return Buffer.from(JSON.stringify({ id, ttlSeconds, holder, description, term, lock }))
 }
 
 /** All leases and their keys, in memory. During a batch, they can be a few commands ahead of the values. */
@@ -41,6 +53,16 @@ export class Leases {
   /** Returns the first known start of a later term. */
   startAfter (term: number): TermStart | undefined {
     return this.termStarts.find((start) => start.term > term)
+  }
+
+  /** Returns the oldest lease that has an earlier place in the same queue. */
+  aheadOf (place: LockPlace): Lease | undefined {
+    let first: Lease | undefined
+    for (const lease of this.byId.values()) {
+      if (lease.lock === undefined || !isSameLock(lease.lock, place)) continue
+      if (lease.lock.token < (first?.lock ?? place).token) first = lease
+    }
+    return first
   }
 
   keyCountOf (lease: string): number {
@@ -77,6 +99,12 @@ export class Leases {
     this.keyCount--
     return leased
   }
+}
+
+/** A tenant can get another name, and a name another tenant. Programs can use either to ask for the lock. */
+function isSameLock (a: LockPlace, b: LockPlace): boolean {
+  const isSameTenant = a.tenantId === b.tenantId || a.tenant === b.tenant
+  return isSameTenant && a.collection === b.collection && a.name === b.name
 }
 
 function sorted (keys: Iterable<LeasedKey> = []): LeasedKey[] {

@@ -26,10 +26,12 @@ function randomOperation (random: Random): Operation {
   const tenant = random.pick(['a', 'a/x'])
   const place = { tenant, collection: random.pick(['c', 'd']) }
   const key = random.pick(['k', 'l', 'ключ'])
+  const lease = random.pick(ids)
   const put: Operation = { type: 'put', ...place, key, data: Buffer.from(String(random.below(1000))) }
   return random.weighted<Operation>([
     [6, { ...put, ttlSeconds: 1 + random.below(3) }],
-    [8, { ...put, lease: random.pick(ids) }],
+    [8, { ...put, lease }],
+    [4, { ...put, key: `lock/${lease}`, lease }],
     [3, { ...put, keepsExpiry: true }],
     [2, put],
     [2, { type: 'delete', ...place, key }],
@@ -79,7 +81,7 @@ async function run (seed: number): Promise<void> {
   const database = await Database.open(store)
   let other = await Database.open(otherStore, { pendingValuesMax: 1000 })
   const first: Command[] = [
-    { kind: 'cluster-version', timestamp: 1, version: 2 },
+    { kind: 'cluster-version', timestamp: 1, version: 2 + seed % 2 },
     { kind: 'write', timestamp: 1, compare: [], then: [{ type: 'tenant-create', tenant: 'a' }] },
   ]
   let [index, term, part, revision] = [0, 1, Buffer.alloc(0) as Buffer, 0]

@@ -52,6 +52,20 @@ const lease = Type.Object({
 
 type ShownLease = Static<typeof lease>
 
+const leaseWithLock = Type.Object({
+  ...lease.properties,
+  lock: Type.Optional(Type.Object({
+    tenant: Type.String({ description: 'Name that the tenant had when the key was written.' }),
+    collection: Type.String({ description: 'Name of the collection.' }),
+    name: Type.String({ description: 'Name of the lock.' }),
+    token: Type.Integer({ minimum: 1, description: 'Revision at which the key was written.' }),
+    waitsFor: Type.Optional({ ...leaseId, description: 'The oldest lease that has asked for this lock earlier. Absent if there is none.' }),
+  }, {
+    description: 'The lock that the lease has asked for, with its first key of the form `{name}/{id}`. ' +
+      'Remains until the lease ends, also if the key is deleted or its tenant is renamed. Requires cluster version 3.',
+  })),
+}, { examples: [{ ...example, lock: { tenant: 'acme', collection: 'jobs', name: 'nightly', token: 1042 } }] })
+
 const renewed = Type.Object({ id, ttlSeconds }, { examples: [{ id: example.id, ttlSeconds: 15 }] })
 
 const params = Type.Object({ id })
@@ -133,9 +147,16 @@ async function leases (instance: FastifyInstance): Promise<void> {
       tags,
       params,
       querystring: noQuery,
-      response: { 200: lease, ...problems },
+      response: { 200: leaseWithLock, ...problems },
     },
-  }, async (request) => (await render(request, [await find(request, request.params.id)], leaseKeysMax))[0]!)
+  }, async (request) => {
+    const found = await find(request, request.params.id)
+    const shown = (await render(request, [found], leaseKeysMax))[0]!
+    if (found.lock === undefined) return shown
+    const { tenantId, ...lock } = found.lock
+    const ahead = database.leases.aheadOf(found.lock)
+    return { ...shown, lock: { ...lock, ...(ahead !== undefined && { waitsFor: ahead.id }) } }
+  })
 
   app.post('/leases/:id/renew', {
     config: { role: 'write', tenant: 'body' },
@@ -208,7 +229,7 @@ async function leases (instance: FastifyInstance): Promise<void> {
     const access = checkedAccess(request)
     const rendered: ShownLease[] = []
     const slices = new Slices()
-    for (const [at, { term, ...grant }] of found.entries()) {
+    for (const [at, { term, lock, ...grant }] of found.entries()) {
       if (slices.isOver) await slices.next()
       const namesOf = collectionNames(database.catalog)
       const all = database.leases.keysOf(grant.id)
