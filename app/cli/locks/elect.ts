@@ -17,7 +17,7 @@ interface Options extends LockOptions {
 export default function elect (command: Command): void {
   addLockOptions(addNodeOptions(command))
     .description('Prints the leader of an election. With a program, waits until it is the leader, and then runs the program like ' +
-      '"changewell lock". The collection must exist.')
+      '"changewell lock". The tenant must have or inherit the collection.')
     .usage('[options] <collection> <name> [[value] -- <program> [arguments...]]')
     .addArgument(collectionArgument())
     .addArgument(nameArgument('Name of the election'))

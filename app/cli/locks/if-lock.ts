@@ -1,6 +1,8 @@
 import { unescape } from 'node:querystring'
 import { json as jsonOf } from 'node:stream/consumers'
 import { Option } from 'commander'
+import type { LeaseInfo } from '../../../clients/node/src/lease.ts'
+import { findLoss, type LossPage } from '../../../clients/node/src/lock-loss.ts'
 import { ExplainedError } from '../../../model/explained-error.ts'
 import { loadLockSettings } from '../../config.ts'
 import { callOf, type StreamCall } from '../call.ts'
@@ -41,11 +43,17 @@ export async function writeIfLocked (
   const { body } = await send('POST', '/transactions', { 'content-type': 'application/json' }, content)
   const result = await jsonOf(body) as Result
   if (result.succeeded) return result.changes
-  // The response does not name the comparison that has failed. A lost lock never returns.
-  if (others.length > 0 && ((await callOf(send)('POST', '/transactions', { compare: [lock] })).body as Result).succeeded) {
+  const call = callOf(send)
+  // The response does not name the comparison that has failed.
+  if (others.length > 0 && ((await call('POST', '/transactions', { compare: [lock] })).body as Result).succeeded) {
     throw new ExplainedError(`the key ${others[0]!.key} is not at revision ${others[0]!.revision}. Nothing was written.`)
   }
-  throw new ExplainedError('the lock is no longer held. Nothing was written.', exitCodes.lost)
+  const leaseId = lock.key.slice(lock.key.lastIndexOf('/') + 1)
+  const cause = await findLoss(lock, {
+    lease: async () => (await call('GET', `/leases/${encodeURIComponent(leaseId)}`)).body as LeaseInfo,
+    page: async (path) => (await call('GET', path)).body as LossPage,
+  })
+  throw new ExplainedError(`the lock is no longer held. Nothing was written. ${cause}`, exitCodes.lost)
 }
 
 /** @throws ExplainedError if the variables are missing or invalid */

@@ -12,6 +12,7 @@ export interface LeaseCall {
   description?: string
   text?: string
   wait?: false
+  token?: string
 }
 
 const held = new Map<string, Pick<Lock, 'isHeld' | 'signal'> & AsyncDisposable>()
@@ -19,8 +20,8 @@ const held = new Map<string, Pick<Lock, 'isHeld' | 'signal'> & AsyncDisposable>(
 const cancels = new Map<string, AbortController>()
 const observed = new Map<string, unknown[]>()
 
-function clientOf ({ urls, tenant }: LeaseCall): Client {
-  return new Client({ url: urls, tenant })
+function clientOf ({ urls, tenant, token }: LeaseCall): Client {
+  return new Client({ url: urls, tenant, token })
 }
 
 function signalOf ({ handle }: LeaseCall): AbortSignal {
@@ -82,6 +83,8 @@ export const leaseCalls: Record<string, (call: LeaseCall) => unknown> = {
     if (!signal.aborted) await once(signal, 'abort')
     return signal.reason.code
   },
+
+  lossMessage: ({ handle }) => held.get(handle)!.signal.reason.message,
 
   async release ({ handle }) {
     cancels.get(handle)?.abort()

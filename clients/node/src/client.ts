@@ -158,7 +158,7 @@ export class TenantRequests {
    * Waits for a lock. Waiters get it in the order of their arrival. A waiter that loses its lease in an outage joins
    * the queue again. The lock is not reentrant: a second call waits for the release of the first.
    *
-   * @param collection an existing collection, which gets a key for the holder and for each waiter
+   * @param collection an existing or inherited collection, which gets a key for the holder and for each waiter
    * @throws ChangewellError if the server rejects a request, or if no node responds at the start
    * @throws the reason of the signal when it aborts
    */

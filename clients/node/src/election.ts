@@ -2,7 +2,7 @@ import { Backoff } from './backoff.ts'
 import { assertOptions } from './checks.ts'
 import { ChangewellError, isTemporary } from './error.ts'
 import { Lock, type LockOptions } from './lock.ts'
-import type { LockQueue } from './lock-queue.ts'
+import type { LockQueue, QueueState } from './lock-queue.ts'
 import { keepAlive } from './wait.ts'
 
 /** The leader of an election. */
@@ -16,6 +16,8 @@ export interface Leader<Value = unknown> {
   /** The id of its lease. */
   readonly lease: string
 }
+
+const vacancyCheckMs = 5000
 
 /** A lock whose value names the leader. An election and a lock with the same name exclude each other. */
 export class Election<Value = unknown> {
@@ -67,7 +69,9 @@ export class Election<Value = unknown> {
       const token = state.leader?.token
       if (last === undefined || last.token !== token) yield state.leader
       last = { token }
-      await keepAlive(queue.changed(state.key, state.revision, backoff, signal))
+      // After the rename of an ancestor, only the departure of a leader would end the wait.
+      const timeoutMs = state.leader === undefined ? vacancyCheckMs : undefined
+      await keepAlive(queue.changed(state, { key: state.key, backoff, signal, timeoutMs }))
     }
   }
 }
@@ -75,13 +79,14 @@ export class Election<Value = unknown> {
 /** Returns the leader and its key at a revision. */
 async function read<Value> (
   queue: LockQueue, signal: AbortSignal | undefined
-): Promise<{ leader?: Leader<Value>, key?: string, revision: number }> {
+): Promise<QueueState & { leader?: Leader<Value>, key?: string }> {
   for (;;) {
-    const { contenders: [first], revision } = await queue.read(signal)
-    if (first === undefined) return { revision }
+    const state = await queue.readOrInherited(signal)
+    const [first] = state.contenders
+    if (first === undefined) return state
     const text = await queue.textOf(first, signal)
     if (text === undefined) continue
     const leader = { value: JSON.parse(text), text, token: first.revision, lease: first.lease }
-    return { leader, key: first.key, revision }
+    return { ...state, leader, key: first.key }
   }
 }

@@ -26,10 +26,22 @@ export interface LeaseInfo {
   readonly keys: ReadonlyArray<{ readonly tenant: string, readonly collection: string, readonly key: string }>
 }
 
+/** The response for a single lease. */
+export interface LeaseState extends LeaseInfo {
+  /** Absent before cluster version 3. */
+  readonly lock?: { readonly tenant: string, readonly waitsFor?: string }
+}
+
+interface Grant {
+  id: string
+  ttlSeconds: number
+  clusterId: unknown
+}
+
 const ttlSecondsDefault = 15
 
 /** Parts of the time to live. The rest after `trusted` covers clocks with different rates. */
-const shares = { renewal: 1 / 3, trusted: 0.8, retry: 0.1 }
+const shares = { renewal: 1 / 3, overdue: 0.6, trusted: 0.8, retry: 0.1 }
 const retryMsMax = 1000
 
 /** A time on both clocks. The monotonic clock stops while the machine is suspended, and the wall clock can go back. */
@@ -54,14 +66,21 @@ export class Lease {
   readonly #ending = new AbortController()
   /** When the last successful request was sent. The server counts from a later time. */
   #confirmed: Moment
+  /** The cluster that has last confirmed the lease. A restored cluster has a new id. */
+  #clusterId: unknown
   /** The node of the last attempt, until a renewal succeeds. */
   #tried: Node | null = null
   #problem: ChangewellError | null = null
   #timer: NodeJS.Timeout | undefined
+  /** The last 401 since a renewal has succeeded. After several of them, the node only reports too many attempts. */
+  #rejection: ChangewellError | null = null
+  /** True if the current renewal has started too late. */
+  #wasPaused = false
   #isRevoked = false
 
-  private constructor (http: Http, id: string, ttlSeconds: number, confirmed: Moment) {
+  private constructor (http: Http, { id, ttlSeconds, clusterId }: Grant, confirmed: Moment) {
     this.id = id
+    this.#clusterId = clusterId
     this.ttlSeconds = ttlSeconds
     this.#http = http
     this.#confirmed = confirmed
@@ -77,11 +96,34 @@ export class Lease {
       body: JSON.stringify({ ttlSeconds, description }),
       attemptMs: quickAttemptMs,
       signal,
-    }, ({ text, sentAt }) => {
-      const lease = new Lease(http, parseResponse(text, 'id').id, ttlSeconds, momentOf(sentAt))
+    }, ({ text, headers, sentAt }) => {
+      const grant = { id: parseResponse(text, 'id').id, ttlSeconds, clusterId: headers['changewell-cluster-id'] }
+      const lease = new Lease(http, grant, momentOf(sentAt))
       if (lease.isHeld) return lease
       throw new ChangewellError({ code: 'UNREACHABLE', message: 'The node has granted the lease too late. Increase ttlSeconds.' })
     })
+  }
+
+  /** For `Lock`: stops the renewals. The server keeps the lease until its time ends, or until `revoke`. */
+  static abandon (lease: Lease, reason: ChangewellError): void {
+    lease.#end(reason)
+  }
+
+  /** For `Lock`: remembers an error that can explain why the renewals fail. */
+  static note (lease: Lease, problem: ChangewellError): void {
+    if (problem.code === 'UNAUTHENTICATED') lease.#rejection = problem
+  }
+
+  /** For `Lock`: reads a lease from the server. Ends the lease if another cluster responds that it has none. */
+  static async read (lease: Lease, signal: AbortSignal): Promise<LeaseState> {
+    try {
+      const options = { attemptMs: quickAttemptMs, signal }
+      return await request(lease.#http, `/leases/${lease.id}`, options, ({ text }) => parseResponse(text, 'keys'))
+    } catch (error) {
+      const problem = ChangewellError.from(error)
+      if (problem.code === 'LEASE_NOT_FOUND' && lease.#isOtherCluster(problem)) lease.#endAsMissing(problem)
+      throw error
+    }
   }
 
   /**
@@ -104,11 +146,14 @@ export class Lease {
   get remainingMs (): number {
     const remainingMs = this.#msUntil(shares.trusted)
     if (remainingMs <= 0 && !this.signal.aborted) {
-      const reason = this.#problem?.message ?? 'No node has responded, or this process was paused.'
-      const message = `The lease ${this.id} was not renewed in time. ${reason}`
-      this.#end(new ChangewellError({ code: 'LEASE_UNCONFIRMED', message, cause: this.#problem }))
+      this.#end(new ChangewellError({ code: 'LEASE_UNCONFIRMED', message: this.renewalFailure, cause: this.#problem }))
     }
     return this.signal.aborted ? 0 : remainingMs
+  }
+
+  /** Explains why `remainingMs` is running out, for a program that stops its work before the lease is lost. */
+  get renewalFailure (): string {
+    return `The lease ${this.id} was not renewed in time. ${this.#obstacle()}`
   }
 
   /**
@@ -138,6 +183,20 @@ export class Lease {
     return this.id
   }
 
+  #obstacle (): string {
+    const problem = this.#problem
+    if (this.#wasPaused || this.#isOverdue()) return 'This process was paused, or its clock has jumped.'
+    if (this.#rejection !== null) return `The credentials were revoked or have expired. ${this.#rejection.message}`
+    if (problem === null) return 'No node has responded.'
+    if (problem.code === 'UNREACHABLE') return `No node has responded. ${problem.message}`
+    return problem.message
+  }
+
+  /** Returns true if the first attempt of a renewal should have started long ago. */
+  #isOverdue (): boolean {
+    return this.#tried === null && this.#msUntil(shares.overdue) <= 0
+  }
+
   #msUntil (share: number): number {
     const { monotonic, wall } = this.#confirmed
     return share * this.ttlSeconds * 1000 - Math.max(performance.now() - monotonic, Date.now() - wall)
@@ -156,17 +215,35 @@ export class Lease {
   /** Earlier attempts continue, because their node may only be slow. */
   async #renew (): Promise<void> {
     const { nodes } = this.#http
-    if (this.#tried !== null) nodes.skip(this.#tried)
+    if (this.#tried === null) this.#wasPaused = this.#isOverdue()
+    else nodes.skip(this.#tried)
     const node = this.#tried = nodes.current
     const sent = momentOf()
     try {
-      parseResponse(await bodyOf(await this.#http.send(node, `/leases/${this.id}/renew`, { method: 'POST' })), 'id')
+      const response = await this.#http.send(node, `/leases/${this.id}/renew`, { method: 'POST' })
+      parseResponse(await bodyOf(response), 'id')
+      this.#clusterId = response.headers['changewell-cluster-id']
       if (this.isHeld && sent.monotonic > this.#confirmed.monotonic) this.#confirmed = sent
-      this.#tried = this.#problem = null
+      this.#tried = this.#problem = this.#rejection = null
+      this.#wasPaused = false
     } catch (error) {
       const problem = this.#problem = ChangewellError.from(error)
-      if (problem.code === 'LEASE_NOT_FOUND') this.#end(problem)
+      Lease.note(this, problem)
+      if (problem.code === 'LEASE_NOT_FOUND') this.#endAsMissing(problem)
     }
+  }
+
+  #isOtherCluster ({ details }: ChangewellError): boolean {
+    return details.clusterId !== this.#clusterId
+  }
+
+  /** The server lets a lease expire only after this object has given it up, so an expiry is not the cause. */
+  #endAsMissing (problem: ChangewellError): void {
+    const { code, status, details } = problem
+    const message = this.#isOtherCluster(problem)
+      ? `The cluster was restored or replaced, and does not have the lease ${this.id}.`
+      : `The lease ${this.id} was revoked, or this client has changed its identity.`
+    if (this.isHeld) this.#end(new ChangewellError({ code, status, details, message, cause: problem }))
   }
 
   #end (reason: ChangewellError): void {

@@ -1,10 +1,12 @@
 import { hostname } from 'node:os'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { Backoff } from './backoff.ts'
 import { ChangewellError, isTemporary } from './error.ts'
 import { jsonTextOf } from './json-text.ts'
 import { Lease } from './lease.ts'
-import type { Contender, LockQueue } from './lock-queue.ts'
-import { quickAttemptMs } from './request.ts'
+import { findLoss, lossBy } from './lock-loss.ts'
+import { LockQueue, type Contender } from './lock-queue.ts'
+import { quickAttemptMs, request } from './request.ts'
 import { keepAlive, withLimit } from './wait.ts'
 import type { Comparison } from './writes.ts'
 
@@ -23,6 +25,22 @@ export interface LockOptions {
 /** Errors after which a key no longer exists. */
 const goneCodes = ['TENANT_NOT_FOUND', 'COLLECTION_NOT_FOUND']
 
+/** A holder checks its key at this interval, or with each renewal if that is sooner. */
+const checkMsMax = 5000
+/** The time for a holder to stop its work after its key is gone. A long lease must not block the next holder. */
+const stopMsMax = 15_000
+/** No feed reports the end of a lease without keys, so a waiter asks at this interval. */
+const pollMs = 500
+/** A waiter reads the queue again after this many times of its lease, in case it follows a renamed tenant. */
+const rereadTtls = 4
+
+/** The state in which a contender has become the holder. */
+interface Turn {
+  /** The name of the tenant, also if the program uses the id. */
+  tenant: string
+  revision: number
+}
+
 /** A lock that this process has acquired. It does not keep the process running. */
 export class Lock {
   /** The fencing token. Each holder of the lock has a larger token than all holders before it. */
@@ -32,15 +50,17 @@ export class Lock {
   /** A comparison for a transaction. It matches only while the server regards this process as the holder. */
   readonly condition: Required<Comparison>
   readonly #lease: Lease
-  readonly #ending = new AbortController()
+  readonly #queue: LockQueue
 
-  private constructor (queue: LockQueue, lease: Lease, { key, revision }: Contender, since: number) {
+  private constructor ({ http, collection, name }: LockQueue, lease: Lease, { key, revision }: Contender, turn: Turn) {
+    const { tenant } = turn
     this.token = revision
     this.key = key
-    this.condition = Object.freeze({ tenant: queue.tenant, collection: queue.collection, key, revision })
+    this.condition = Object.freeze({ tenant, collection, key, revision })
     this.#lease = lease
-    lease.signal.addEventListener('abort', () => this.#ending.abort(lease.signal.reason))
-    void this.#watch(queue, since)
+    this.#queue = new LockQueue(http, tenant, collection, name)
+    void this.#follow(turn.revision)
+    void this.#checkRegularly()
   }
 
   /** See `Client.lock`. */
@@ -59,10 +79,10 @@ export class Lock {
             granted.signal.addEventListener('abort', abort)
             const own = await queue.join(granted.id, data, limit)
             hasJoined = true
-            const since = await waitForTurn(queue, own, wait, limit)
-            if (since === undefined) return undefined
+            const turn = await waitForTurn(queue, own, { lease: granted, wait, signal: limit })
+            if (turn === undefined) return undefined
             if (!granted.isHeld || limit.aborted) throw limit.reason
-            return new Lock(queue, granted, own, since)
+            return new Lock(queue, granted, own, turn)
           })
           if (lock === undefined) await leave(lease)
           return lock
@@ -80,10 +100,10 @@ export class Lock {
 
   /**
    * Aborts when the lock is lost or released. The reason is a ChangewellError with a code of `Lease.signal`, or with
-   * `LOCK_LOST` if the key was deleted or overwritten, or its tenant was renamed.
+   * `LOCK_LOST` if the key was deleted or overwritten, or its tenant was renamed. The message names the cause.
    */
   get signal (): AbortSignal {
-    return this.#ending.signal
+    return this.#lease.signal
   }
 
   /** False after the lock is lost or released. Reads the clocks, so it is also correct after a pause of the process. */
@@ -93,11 +113,17 @@ export class Lock {
 
   /** Milliseconds until the lock counts as lost if no renewal succeeds. 0 after it is lost or released. */
   get remainingMs (): number {
-    return this.signal.aborted ? 0 : this.#lease.remainingMs
+    return this.#lease.remainingMs
+  }
+
+  /** Explains why `remainingMs` is running out, for a program that stops its work before the lock is lost. */
+  get renewalFailure (): string {
+    return this.#lease.renewalFailure
   }
 
   /**
-   * Passes the lock to the next waiter. Also call it after a loss, when your work has stopped.
+   * Passes the lock to the next waiter. Also call it after a loss, when your work has stopped, so that the
+   * next waiter continues at once.
    *
    * @param options.timeoutMs time limit in milliseconds, including all retries; default: 30,000
    * @throws ChangewellError if no node confirms the request. The lock then ends after its time.
@@ -110,43 +136,87 @@ export class Lock {
     return this.release()
   }
 
-  /** Notices when another program deletes the key. Outages need no handling here, because they end the lease. */
-  async #watch (queue: LockQueue, since: number): Promise<void> {
-    const { key, token, signal } = this
-    const backoff = new Backoff(queue.http.pauses)
+  /** Notices when another program changes the key. Outages need no handling here, because they end the lease. */
+  async #follow (revision: number): Promise<void> {
+    const { key, signal } = this
+    const backoff = new Backoff(this.#queue.http.pauses)
     while (!signal.aborted) {
-      await queue.changed(key, since, backoff, signal)
-      try {
-        const { contenders, revision } = await queue.read(signal, key)
-        if (contenders[0]?.revision !== token) break
-        since = revision
-      } catch (error) {
-        if (goneCodes.includes((error as ChangewellError).code)) break
-        await backoff.pause(0, { signal })
-      }
+      const change = await this.#queue.changed({ revision }, { key, backoff, signal })
+      const loss = change === undefined ? undefined : lossBy(change, this.condition)
+      if (loss !== undefined) return this.#lose(loss)
+      const checked = await this.#check()
+      if (checked === undefined) await backoff.pause(0, { signal })
+      else revision = change?.revision ?? checked
     }
-    this.#ending.abort(lostKey(key))
+  }
+
+  /** The feed does not report the rename of an ancestor. */
+  async #checkRegularly (): Promise<void> {
+    const { signal } = this
+    const intervalMs = Math.min(checkMsMax, this.#lease.ttlSeconds * 1000 / 3)
+    while (!signal.aborted) {
+      await sleep(intervalMs, undefined, { signal, ref: false }).catch(() => {})
+      await this.#check()
+    }
+  }
+
+  /** Ends the lock if its key is not in its place. Returns a revision at which it was, or undefined. */
+  async #check (): Promise<number | undefined> {
+    const { key, token, signal } = this
+    try {
+      const { contenders, revision } = await this.#queue.read(signal, { prefix: key, isBackground: true })
+      if (contenders[0]?.revision === token) return revision
+    } catch (error) {
+      const problem = ChangewellError.from(error)
+      Lease.note(this.#lease, problem)
+      if (!goneCodes.includes(problem.code)) return undefined
+    }
+    this.#lose(await withLimit(signal, quickAttemptMs, (limit) => findLoss(this.condition, {
+      lease: () => Lease.read(this.#lease, limit),
+      page: (path) => request(this.#queue.http, path, { signal: limit }, ({ text }) => JSON.parse(text)),
+    })))
+    return undefined
+  }
+
+  #lose (message: string): void {
+    // After a pause, this getter ends the lease with the earlier cause.
+    if (!this.isHeld) return
+    Lease.abandon(this.#lease, new ChangewellError({ code: 'LOCK_LOST', message }))
+    setTimeout(() => void leave(this.#lease), stopMsMax).unref()
   }
 }
 
 /**
- * Waits until a key is the first of the queue, and returns a revision at which it was. Each waiter follows only the key
- * before its own, so a release wakes one waiter.
+ * Waits until a key is the first of the queue, and until all earlier contenders have ended their leases. Each waiter
+ * follows only the key before its own, so a release wakes one waiter.
  *
- * @param wait with false, the result is undefined if another key is the first
+ * @param options.wait with false, the result is undefined if another contender is the first
  */
 async function waitForTurn (
-  queue: LockQueue, own: Contender, wait: boolean, signal: AbortSignal
-): Promise<number | undefined> {
+  queue: LockQueue, own: Contender, { lease, wait, signal }: { lease: Lease, wait: boolean, signal: AbortSignal }
+): Promise<Turn | undefined> {
   const backoff = new Backoff(queue.http.pauses)
+  const timeoutMs = rereadTtls * lease.ttlSeconds * 1000
   for (;;) {
     const { contenders, revision } = await queue.read(signal)
     const place = contenders.findIndex((each) => each.key === own.key && each.revision === own.revision)
-    if (place === -1) throw lostKey(own.key)
-    if (place === 0) return revision
+    if (place === -1) throw lostPlace(own)
+    if (place === 0) {
+      // An earlier holder whose key was deleted or renamed away may still be working.
+      const { keys, lock } = await Lease.read(lease, signal)
+      const tenant = keys[0]?.tenant
+      const asked = isTenantId(queue.tenant) ? lock?.tenant ?? tenant : queue.tenant
+      if (tenant === undefined || tenant !== asked) throw lostPlace(own)
+      if (lock?.waitsFor === undefined) return { tenant, revision }
+    }
     if (!wait) return undefined
-    await queue.changed(contenders[place - 1]!.key, revision, backoff, signal)
+    if (place === 0) await sleep(pollMs, undefined, { signal })
+    else await queue.changed({ revision }, { key: contenders[place - 1]!.key, backoff, signal, timeoutMs })
   }
+}
+
+function isTenantId (reference: string): boolean {
+  return /^\d+$/.test(reference)
 }
 
 /** Leaves the queue. If no node responds, the lease ends by itself. */
@@ -154,6 +224,7 @@ async function leave (lease: Lease): Promise<void> {
   await lease.revoke({ timeoutMs: 2 * quickAttemptMs }).catch(() => {})
 }
 
-function lostKey (key: string): ChangewellError {
-  return new ChangewellError({ code: 'LOCK_LOST', message: `The key ${key} was deleted or overwritten, its tenant was renamed, or its lease has ended.` })
+function lostPlace ({ key }: Contender): ChangewellError {
+  const message = `The key ${key} has left the queue before it got the lock. Try again.`
+  return new ChangewellError({ code: 'LOCK_LOST', message })
 }

@@ -16,6 +16,8 @@ export interface RetryOptions extends RequestOptions {
   timeoutMs?: number | undefined
   /** Time limit of the first attempt. It doubles whenever it ends, so that a slow node gets enough time. */
   attemptMs?: number
+  /** If true, the request does not keep the process running. */
+  isBackground?: boolean
 }
 
 export interface Received {
@@ -39,7 +41,7 @@ export async function request<Result> (
   assertTimeout(timeoutMs)
   const attempts = new Attempts(options.body !== undefined)
   const backoff = new Backoff(http.pauses)
-  return keepAlive(withLimit(options.signal, timeoutMs, async (limit) => {
+  const response = withLimit(options.signal, timeoutMs, async (limit) => {
     while (!limit.aborted) {
       const node = http.nodes.current
       const sentAt = performance.now()
@@ -62,7 +64,8 @@ export async function request<Result> (
     }
     options.signal?.throwIfAborted()
     throw attempts.timeout()
-  }))
+  })
+  return options.isBackground === true ? response : keepAlive(response)
 }
 
 /**

@@ -16,7 +16,7 @@ import { FaultProxy, hangUp, loseResponse, silence } from '../../contract/fault-
 import { Client, openReplica } from '../src/index.ts'
 
 const node = await startNodeWithCollection(t)
-await waitFor(async () => (await node.post('/leases', { ttlSeconds: 1 })).status === 201, 'leases')
+await waitFor(() => node.app.database.clusterVersion >= 3, 'cluster version 3')
 const client = new Client({ url: node.url, tenant: 'acme' })
 const [lockExample, presenceExample] = await blocksOf('docs/start/locks.md', 'js')
 
@@ -47,6 +47,7 @@ t.test('reports a loss after a pause, before any timer has run', async (t) => {
     const after = lock.isHeld
     restore()
     t.strictSame([before, after, lock.signal.reason.code, lock.isHeld], [true, false, 'LEASE_UNCONFIRMED', false])
+    t.match(lock.signal.reason.message, /was not renewed in time\. This process was paused/)
     t.strictSame(await keysOf('pause'), [lock.key], 'keeps the key until the release')
     await lock.release()
   }
@@ -102,6 +103,34 @@ t.test('continues to wait on another node if its node freezes', async (t) => {
   const second = await waiting
   t.equal(second.key, key, 'keeps its lease')
   await second.release()
+})
+
+t.test('ends the lock of a replica whose tenant is renamed, and refuses its fenced writes', async (t) => {
+  for (const name of ['live', 'next']) {
+    await node.post('/tenants', { name })
+    await node.post(`/tenants/${name}/collections`, { name: 'jobs' })
+  }
+  const replica = await openReplica({ url: node.url, tenant: 'live' })
+  t.teardown(() => replica.close())
+  const lock = await replica.lock('jobs', 'nightly', { ttlSeconds: 600 })
+  await Promise.all([once(lock.signal, 'abort'), node.put('/tenants/live', { name: 'previous' })])
+  await node.put('/tenants/next', { name: 'live' })
+  t.equal(lock.signal.reason.message, 'The tenant live was renamed to previous.')
+  t.equal((await replica.transaction({ compare: [lock.condition], then: [] })).succeeded, false)
+  const successor = new Client({ url: node.url, tenant: 'live' })
+  await replica.delete('jobs', lock.key)
+  for (const contender of [successor, replica]) t.equal(await contender.lock('jobs', 'nightly', { wait: false }), undefined)
+  await lock.release()
+  await (await successor.lock('jobs', 'nightly')).release()
+})
+
+t.test('passes a lost lock on when its lease expires, if the holder does not release it', async (t) => {
+  const lock = await client.lock('settings', 'forgotten', { ttlSeconds: 4 })
+  await client.delete('settings', lock.key)
+  const next = await client.lock('settings', 'forgotten')
+  t.equal(lock.isHeld, false)
+  t.equal((await node.get(`/leases/${lock.key.slice(-16)}`)).status, 404)
+  await next.release()
 })
 
 t.test('keeps the process running while it waits, but not while it holds a lock', async (t) => {

@@ -12,7 +12,7 @@ import { waitFor } from '../../support/wait-for.ts'
 import { run, runWithInput, start, type RunningCommand } from '../command.ts'
 
 const node = await startNodeWithCollection(t)
-await waitFor(async () => (await node.post('/leases', { ttlSeconds: 1 })).status === 201, 'leases')
+await waitFor(() => node.app.database.clusterVersion >= 3, 'cluster version 3')
 const client = new Client({ url: node.url, tenant: 'acme' })
 const settings = { CHANGEWELL_URL: node.url }
 
@@ -144,7 +144,32 @@ t.test('stops the program if its lease is revoked', async (t) => {
   const holder = lock(t, 'revoked --ttl 10m', 'trap "echo TERM; exit" TERM; echo started; sleep 600 & wait')
   await holder.waitForOutput(/started/)
   await node.delete(`/leases/${(await keysOf('revoked'))[0]!.lease}`)
-  matches(t, await holder.ended, { code: 76, stdout: 'started\nTERM\n', stderr: containing('lost the lock') })
+  matches(t, await holder.ended, { code: 76, stdout: 'started\nTERM\n', stderr: /lost the lock, .* The lease \w+ was revoked\./ })
+})
+
+t.test('ends all processes before the next holder starts, after the key is deleted', async (t) => {
+  const holder = lock(t, 'deleted', stubborn)
+  const pids = await pidsOf(holder)
+  await client.delete('settings', (await keysOf('deleted'))[0]!.key)
+  t.strictSame(await survivors('deleted', pids), [])
+  matches(t, await holder.ended, { code: 76, stderr: /lost the lock, .* The key deleted\/\w+ was deleted\./ })
+})
+
+t.test('ends the program of a stopped holder before another tenant with its name has one', async (t) => {
+  for (const name of ['live', 'next']) {
+    await node.post('/tenants', { name })
+    await node.post(`/tenants/${name}/collections`, { name: 'jobs' })
+  }
+  const holder = start(t, ['lock', 'live/jobs', 'swap', '--ttl', '6s', '--', 'sh', '-c', stubborn], settings)
+  const pids = await pidsOf(holder)
+  holder.child.kill('SIGSTOP')
+  await node.put('/tenants/live', { name: 'previous' })
+  await node.put('/tenants/next', { name: 'live' })
+  const next = await new Client({ url: node.url, tenant: 'live' }).lock('jobs', 'swap')
+  t.strictSame(pids.filter(isRunning), [])
+  holder.child.kill('SIGCONT')
+  matches(t, await holder.ended, { code: 76, stderr: containing('This process was paused') })
+  await next.release()
 })
 
 t.test('writes and deletes with --if-lock only while the lock is held', async (t) => {
@@ -170,6 +195,21 @@ t.test('writes and deletes with --if-lock only while the lock is held', async (t
     matches(t, await run(t, ['rm', 'acme/settings', 'kept', '--if-lock'], environment), { code: 2, stderr: containing('changewell lock') })
   }
   t.equal((await client.get('settings', 'kept'))!.text, '12345678901234567890')
+})
+
+t.test('names the cause if --if-lock refuses a write', async (t) => {
+  await node.post('/tenants', { name: 'before' })
+  await node.post('/tenants/before/collections', { name: 'jobs' })
+  const held = await new Client({ url: node.url, tenant: 'before' }).lock('jobs', 'fence', { ttlSeconds: 600 })
+  await node.put('/tenants/before', { name: 'after' })
+  const variables = {
+    ...settings,
+    CHANGEWELL_LOCK: `/tenants/before/collections/jobs/keys/${encodeURIComponent(held.key)}`,
+    CHANGEWELL_FENCING_TOKEN: String(held.token),
+  }
+  matches(t, await run(t, ['put', 'after/jobs', 'report', '1', '--if-lock'], variables),
+    { code: 76, stderr: containing('Nothing was written. The tenant before was renamed to after.') })
+  await held.release()
 })
 
 t.test('elects one candidate after the other, and follows the leader', async (t) => {

@@ -3,9 +3,15 @@ package io.changewell.client;
 import io.changewell.client.LockQueue.Contenders;
 import io.changewell.client.LockQueue.Place;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
 
-/** Waits for a lock, and then watches the key of the holder until the lock ends. */
+/** Waits for a lock. */
 final class Contender {
+    /** No feed reports the end of a lease without keys, so a waiter asks at this interval. */
+    private static final long POLL_MS = 500;
+    /** A waiter reads the queue again after this many times of its lease, in case it follows a renamed tenant. */
+    private static final long REREAD_TTLS = 4;
+
     private final LockQueue queue;
     private final LockOptions options;
     private final boolean waits;
@@ -19,6 +25,8 @@ final class Contender {
     private Place own;
     /** The revision of the last list. */
     private long revision;
+    /** The name of the tenant, also if the program uses the id. */
+    private String tenantName;
 
     private Contender(LockQueue queue, LockOptions options, boolean waits) {
         this.queue = queue;
@@ -73,35 +81,37 @@ final class Contender {
         while (true) {
             Contenders all = await(queue.list());
             int position = all.places().indexOf(own);
-            if (position < 0) {
-                lease.end(keyLost());
-                throw keyLost();
-            }
+            if (position < 0) throw lostPlace();
             revision = all.revision();
-            if (position == 0 || !waits) return position == 0;
-            await(queue.changeOf(all.places().get(position - 1), revision));
+            if (position == 0 && haveOthersEnded()) return true;
+            if (!waits) return false;
+            if (position == 0) await(new CompletableFuture<>().completeOnTimeout(null, POLL_MS, TimeUnit.MILLISECONDS));
+            else {
+                Place previous = all.places().get(position - 1);
+                long limitMs = REREAD_TTLS * lease.ttlMs;
+                await(queue.changeOf(previous, revision).completeOnTimeout(null, limitMs, TimeUnit.MILLISECONDS));
+            }
         }
     }
 
+    /** An earlier holder whose key was deleted or renamed away may still be working. */
+    private boolean haveOthersEnded() {
+        Lease.State state = await(Retries.call(queue.client().http.nodes, lease::read));
+        tenantName = state.tenant();
+        boolean usesId = queue.tenant().matches("\\d+");
+        String asked = usesId ? state.joinedTenant() : queue.tenant();
+        if (tenantName == null || asked != null && !asked.equals(tenantName)) throw lostPlace();
+        return !state.hasToWait();
+    }
+
     private void hold() {
-        FencedLock lock = new FencedLock(queue, lease, own.revision());
+        LockQueue named = new LockQueue(queue.client(), tenantName, queue.collection(), queue.name());
+        FencedLock lock = new FencedLock(named, lease, own.revision());
         // On another thread, because the application can add its whole task to the future.
         Mailbox.THREADS.execute(() -> {
             if (!result.complete(lock)) lease.revoke();
         });
-        stopped = lease.lost();
-        while (lease.isHeld()) {
-            try {
-                if (await(queue.changeOf(own, revision))) break;
-                Contenders all = await(queue.list());
-                if (!all.places().contains(own)) break;
-                revision = all.revision();
-            } catch (RuntimeException error) {
-                // After other errors, the lock lasts as long as the renewals succeed.
-                if (ChangewellException.of(error).code().matches("(TENANT|COLLECTION)_NOT_FOUND")) break;
-            }
-        }
-        lease.end(keyLost());
+        new LockWatcher(named, lease, own).run(revision);
     }
 
     /** Throws if the step fails, if the lease is lost, or if the caller leaves the queue. */
@@ -112,9 +122,11 @@ final class Contender {
         return step.join();
     }
 
-    private ChangewellException keyLost() {
-        return new ChangewellException("LOCK_LOST",
-            "Lock key \"" + own.key() + "\" was deleted or overwritten, or its tenant was renamed. "
-                + "Stop the work that depends on it.", null);
+    /** Ends the lease, so that the contender joins the queue again. */
+    private ChangewellException lostPlace() {
+        ChangewellException error = new ChangewellException("LOCK_LOST",
+            "The key " + own.key() + " has left the queue before it got the lock.", null);
+        lease.end(error);
+        return error;
     }
 }

@@ -6,10 +6,13 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 
 /** A lock whose value names the leader. Programs that do not campaign can read and follow the leader. */
 public final class Election {
+    private static final long VACANCY_CHECK_MS = 5000;
+
     private final LockQueue queue;
 
     Election(LockQueue queue) {
@@ -74,19 +77,19 @@ public final class Election {
         };
     }
 
-    /** The place and the leader are null if there is no contender at this revision. */
-    private record State(Place place, Versioned<String> leader, long revision) {}
+    /** The place and the leader are null if there is no contender in the list. */
+    private record State(Place place, Versioned<String> leader, Contenders all) {}
 
     private CompletableFuture<State> read() {
-        return queue.list().thenCompose(this::stateOf);
+        return queue.listOrInherited().thenCompose(this::stateOf);
     }
 
     private CompletableFuture<State> stateOf(Contenders all) {
-        if (all.places().isEmpty()) return CompletableFuture.completedFuture(new State(null, null, all.revision()));
+        if (all.places().isEmpty()) return CompletableFuture.completedFuture(new State(null, null, all));
         Place first = all.places().get(0);
         return queue.client().get(queue.tenant(), queue.collection(), first.key()).thenCompose(leader ->
             leader == null || leader.revision() != first.revision()
-                ? read() : CompletableFuture.completedFuture(new State(first, leader, all.revision())));
+                ? read() : CompletableFuture.completedFuture(new State(first, leader, all)));
     }
 
     private void follow(Mailbox<Optional<Versioned<String>>> mailbox) throws InterruptedException {
@@ -100,7 +103,7 @@ public final class Election {
                 }
                 last = state;
                 lastCode = null;
-                await(queue.changeOf(state.place, state.revision));
+                await(nextChange(state));
             } catch (ExecutionException error) {
                 ChangewellException problem = ChangewellException.of(error.getCause());
                 if (!problem.code().equals(lastCode)) {
@@ -111,6 +114,12 @@ public final class Election {
                 Thread.sleep(LockQueue.PAUSE_MS);
             }
         }
+    }
+
+    private CompletableFuture<?> nextChange(State state) {
+        if (state.place != null) return queue.changeOf(state.place, state.all.revision());
+        // After the rename of an ancestor, only the departure of a leader would end the wait.
+        return queue.firstChangeOf(state.all).completeOnTimeout(null, VACANCY_CHECK_MS, TimeUnit.MILLISECONDS);
     }
 
     private static <T> T await(CompletableFuture<T> step) throws InterruptedException, ExecutionException {

@@ -58,15 +58,16 @@ public final class FencedLock implements AutoCloseable {
     /**
      * Reports the end of the lock.
      *
-     * @return a future that completes with the reason: {@code LOCK_LOST} if the key was deleted or overwritten, or a
-     *     reason of {@link Lease#lost()}
+     * @return a future that completes with the reason: {@code LOCK_LOST} if the key was deleted or overwritten, or its
+     *     tenant was renamed, or a reason of {@link Lease#lost()}. The message names the cause.
      */
     public CompletableFuture<ChangewellException> lost() {
         return lease.lost();
     }
 
     /**
-     * Releases the lock.
+     * Releases the lock. Also call this after a loss, when the work has stopped, so that the next contender continues
+     * at once.
      *
      * @return a future that completes when the next contender can get the lock
      */

@@ -1,7 +1,11 @@
 package io.changewell.client;
 
+import java.net.http.HttpRequest;
 import java.net.http.HttpRequest.BodyPublishers;
 import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 
@@ -27,9 +31,18 @@ public final class Lease implements AutoCloseable {
         }
     }
 
+    /**
+     * What the server knows about the lease of a contender. Before cluster version 3, only the key is known.
+     *
+     * @param tenant the current name of the tenant of the key; null if there is no key that the caller can read
+     * @param joinedTenant the name of the tenant when the key was written, or null
+     * @param hasToWait true if the lease of an earlier contender still exists
+     */
+    record State(boolean hasKey, String tenant, String joinedTenant, boolean hasToWait) {}
+
+    final long ttlMs;
     private final Http http;
     private final String id;
-    private final long ttlMs;
     private final CompletableFuture<ChangewellException> lost = new CompletableFuture<>();
     /** The moment at which the last successful grant or renewal was sent. */
     private Moment confirmed;
@@ -37,6 +50,12 @@ public final class Lease implements AutoCloseable {
     private Node asked;
     /** The error of the last renewal, or null. */
     private ChangewellException problem;
+    /** The cluster that has last confirmed the lease. A restored cluster has a new id. */
+    private volatile String clusterId;
+    /** The last 401 since a renewal has succeeded. After several of them, the node only reports too many attempts. */
+    private ChangewellException rejection;
+    /** True if the current renewal has started too late. */
+    private boolean wasPaused;
     private boolean hasEnded;
 
     private Lease(Http http, String id, long ttlSeconds, Moment sent) {
@@ -55,9 +74,13 @@ public final class Lease implements AutoCloseable {
         // If a response is lost, its lease has no keys and ends by itself.
         Retries.call(http.nodes, node -> {
             Moment sent = Moment.now();
-            String response = http.text(node, http.request(node, "/leases")
-                .header("Content-Type", "application/json").POST(BodyPublishers.ofString(body)));
-            Lease lease = new Lease(http, idOf(response), seconds, sent);
+            Lease lease;
+            try (Response response = http.sendShort(node, http.request(node, "/leases")
+                    .header("Content-Type", "application/json").POST(BodyPublishers.ofString(body)))) {
+                if (response.status >= 300) throw response.problem();
+                lease = new Lease(http, idOf(response.text()), seconds, sent);
+                lease.clusterId = response.clusterId();
+            }
             if (sent.ageMs() < lease.ttlMs / 2) return lease;
             throw new ChangewellException("UNREACHABLE",
                 "The node needed more than half of the time of the lease to grant it. Use a longer time.", null);
@@ -95,7 +118,7 @@ public final class Lease implements AutoCloseable {
     public synchronized boolean isHeld() {
         if (!hasEnded && leftMs() <= 0) {
             end(new ChangewellException("LEASE_UNCONFIRMED",
-                "No node has renewed lease " + id + " in time. Stop the work that depends on it.", problem));
+                "The lease " + id + " was not renewed in time. " + obstacle(), problem));
         }
         return !hasEnded;
     }
@@ -141,6 +164,51 @@ public final class Lease implements AutoCloseable {
         lost.completeAsync(() -> reason, Mailbox.THREADS);
     }
 
+    /** Reads the lease from a node. Ends the lease if another cluster responds that it has none. */
+    State read(Node node) throws InterruptedException {
+        Map<String, Object> lease = Json.readObject(send(node, http.request(node, "/leases/" + id)));
+        List<?> keys = (List<?>) lease.get("keys");
+        String tenant = keys.isEmpty() ? null : (String) Json.members(keys.get(0)).get("tenant");
+        Map<String, Object> lock = lease.get("lock") == null ? Map.of() : Json.members(lease.get("lock"));
+        boolean hasKey = (Long) lease.get("keyCount") > 0;
+        return new State(hasKey, tenant, (String) lock.get("tenant"), lock.containsKey("waitsFor"));
+    }
+
+    private String send(Node node, HttpRequest.Builder request) throws InterruptedException {
+        try (Response response = http.sendShort(node, request)) {
+            if (response.status < 300) {
+                clusterId = response.clusterId();
+                return response.text();
+            }
+            ChangewellException error = response.problem();
+            if (error.code().equals("LEASE_NOT_FOUND") && !Objects.equals(response.clusterId(), clusterId)) {
+                endAsMissing("The cluster was restored or replaced, and does not have the lease " + id + ".", error);
+            }
+            throw error;
+        }
+    }
+
+    private void endAsMissing(String message, ChangewellException error) {
+        if (isHeld()) end(new ChangewellException(error.code(), error.status(), message, error.details(), 0, error));
+    }
+
+    private String obstacle() {
+        if (wasPaused || isOverdue()) return "This process was paused, or its clock has jumped.";
+        if (rejection != null) return "The credentials were revoked or have expired. " + rejection.getMessage();
+        if (problem == null) return "No node has responded.";
+        return (problem.code().equals("UNREACHABLE") ? "No node has responded. " : "") + problem.getMessage();
+    }
+
+    /** Remembers an error that can explain why the renewals fail. */
+    synchronized void note(ChangewellException error) {
+        if (error.code().equals("UNAUTHENTICATED")) rejection = error;
+    }
+
+    /** Returns true if the first attempt of a renewal should have started long ago. */
+    private boolean isOverdue() {
+        return asked == null && confirmed.ageMs() >= ttlMs * 6 / 10;
+    }
+
     private long leftMs() {
         return ttlMs * 8 / 10 - confirmed.ageMs();
     }
@@ -152,7 +220,8 @@ public final class Lease implements AutoCloseable {
     private synchronized void check() {
         if (!isHeld()) return;
         if (confirmed.ageMs() >= ttlMs / 3) {
-            if (asked != null) http.nodes.skip(asked);
+            if (asked == null) wasPaused = isOverdue();
+            else http.nodes.skip(asked);
             Node node = http.nodes.current();
             asked = node;
             Mailbox.THREADS.execute(() -> renew(node));
@@ -164,7 +233,7 @@ public final class Lease implements AutoCloseable {
     private void renew(Node node) {
         Moment sent = Moment.now();
         try {
-            idOf(http.text(node, http.request(node, "/leases/" + id + "/renew").POST(BodyPublishers.noBody())));
+            idOf(send(node, http.request(node, "/leases/" + id + "/renew").POST(BodyPublishers.noBody())));
             renewed(sent);
         } catch (RuntimeException | InterruptedException error) {
             failed(ChangewellException.of(error));
@@ -176,10 +245,15 @@ public final class Lease implements AutoCloseable {
         confirmed = sent;
         asked = null;
         problem = null;
+        rejection = null;
+        wasPaused = false;
     }
 
     private synchronized void failed(ChangewellException error) {
         problem = error;
-        if (error.code().equals("LEASE_NOT_FOUND")) end(error);
+        note(error);
+        if (!error.code().equals("LEASE_NOT_FOUND")) return;
+        // The server lets a lease expire only after this object has given it up, so an expiry is not the cause.
+        endAsMissing("The lease " + id + " was revoked, or this client has changed its identity.", error);
     }
 }

@@ -56,6 +56,7 @@ final class LeaseCalls {
             case "observed" -> new ArrayList<>(OBSERVED.get(handle));
             case "isHeld" -> HELD.get(handle).isHeld.getAsBoolean();
             case "lost" -> HELD.get(handle).lost.join().code();
+            case "lossMessage" -> HELD.get(handle).lost.join().getMessage();
             case "release" -> {
                 if (CANCELS.containsKey(handle)) CANCELS.get(handle).run();
                 if (HELD.containsKey(handle)) HELD.get(handle).close.run();
@@ -66,7 +67,8 @@ final class LeaseCalls {
     }
 
     private static Client client(Call call) {
-        return Client.at(call.texts("urls")).build();
+        Client.Builder builder = Client.at(call.texts("urls"));
+        return (call.has("token") ? builder.token(() -> call.text("token")) : builder).build();
     }
 
     private static Election election(Call call) {
