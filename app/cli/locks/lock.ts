@@ -7,7 +7,7 @@ import { addLockOptions, nameArgument, programWords, runLocked, type LockOptions
 export default function lock (command: Command): void {
   addLockOptions(addNodeOptions(command))
     .description('Waits for a lock, runs a program, and releases the lock when the program ends. Waiters get the lock in the order ' +
-      'of their arrival. Passes on standard input, signals and the exit code. The collection must exist.')
+      'of their arrival. Passes on standard input, signals and the exit code. The tenant must have or inherit the collection.')
     .usage('[options] <collection> <name> -- <program> [arguments...]')
     .addArgument(collectionArgument())
     .addArgument(nameArgument('Name of the lock'))

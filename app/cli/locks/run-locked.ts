@@ -96,8 +96,8 @@ async function acquire (target: Target, name: string, value: unknown, options: L
     if (!waiting.signal.aborted) throw explained(error, 'PUT', url)
     if (typeof error === 'string') exitWith(error as NodeJS.Signals)
   } finally {
+    // The signal handlers stay. Node.js drops a signal that has just arrived if its last handler is removed.
     timers.forEach(clearTimeout)
-    for (const signal of stopSignals) process.off(signal, stop)
   }
   const reason = timeout === 0 ? `another program holds ${name}` : `did not get ${name} within ${timeout}s`
   throw new ExplainedError(`${reason}. The program did not start. To list the holders, run: changewell leases`, exitCodes.timeout)
@@ -116,7 +116,7 @@ async function supervise (lock: Lock, target: Target, words: string[], ttlMs: nu
     isLost = true
     clearTimeout(timer)
     void program?.stop(stopMs / 1000)
-    const reason = lock.signal.reason?.message ?? 'No node has renewed it in time.'
+    const reason = lock.signal.reason?.message ?? lock.renewalFailure
     stderr.write(`changewell: lost the lock, stopping ${words[0]}. ${reason}\n`)
   }
 
