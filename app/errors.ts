@@ -307,6 +307,12 @@ export const errors: ErrorTable = {
     detail: ({ limit }) => `This revert exceeds the limit of ${limit}. Revert single collections or child tenants instead.`,
     example: { limit: '20000 changes' },
   },
+  UNDO_TOO_LARGE: {
+    status: 422,
+    title: 'Undo too large',
+    detail: ({ limit }) => `This undo exceeds the limit of ${limit}. Nothing was written. Revert single collections or child tenants instead.`,
+    example: { limit: '20000 changes' },
+  },
   PROMOTION_TOO_LARGE: {
     status: 422,
     title: 'Promotion too large',
@@ -408,6 +414,17 @@ export const errors: ErrorTable = {
     detail: ({ tenant, collection }) => `Collection ${quoted(collection)} of tenant ${quoted(tenant)} contains keys. Delete them first, ` +
       'or delete everything with recursive=true.',
     example: { tenant: 'acme', collection: 'settings' },
+  },
+  UNDO_CONFLICT: {
+    status: 409,
+    title: 'Data changed since the write',
+    detail: ({ tenant, collection, key, revision, undone }) => {
+      const parts = [['key', key], ['collection', collection], ['tenant', tenant]] as const
+      const place = parts.flatMap(([noun, name]) => name === undefined ? [] : `${noun} ${quoted(name)}`).join(' of ')
+      return `The later write at revision ${revision} has changed the ${place}. Nothing was written. ` +
+        `To discard both the write at revision ${undone} and the later changes, use a revert.`
+    },
+    example: { tenant: 'acme', collection: 'settings', key: 'checkout', revision: 1047, undone: 1042 },
   },
   PLAN_OUTDATED: {
     status: 412,

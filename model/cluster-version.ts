@@ -19,6 +19,7 @@ function versionFor (proposal: Proposal): number {
   if (proposal.kind === 'access' || proposal.kind === 'tokens-used') return 2
   if (proposal.kind === 'expiry' || proposal.kind === 'lease-grant' || proposal.kind === 'lease-revoke') return 2
   if (proposal.kind !== 'write') return 'author' in proposal ? 2 : firstClusterVersion
+  if (proposal.expectedCollections !== undefined) return 3
   const { skipsSchemas, then, else: otherwise = [] } = proposal
   return skipsSchemas === true || then.some(needsVersion2) || otherwise.some(needsVersion2) ? 2 : firstClusterVersion
 }

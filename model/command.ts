@@ -5,7 +5,7 @@ import { receiptIdBytes } from './receipt.ts'
 import {
   changeTypes, type Command, type Compare, type Idempotency, type Operation, type Receipt, type RejectCommand,
   type Settings, type SingleCommand, type TenantLimits, type Webhook, type WriteCommand, type WritePart,
-  type Proposal, type WriteProposal, type LeaseGrant,
+  type Proposal, type WriteProposal, type LeaseGrant, type ExpectedCollection,
 } from './types.ts'
 
 /**
@@ -271,16 +271,18 @@ function readAnyWrite (from: BinaryReader, timestamp: number): WriteCommand {
 }
 
 function writeWrite (out: BinaryWriter, command: WriteCommand): void {
-  const { idempotency, expectedTenantNames, author, expiryClock } = command
+  const { idempotency, expectedTenantNames, expectedCollections, author, expiryClock } = command
   out.u8((idempotency === undefined ? 0 : 1) | (command.else === undefined ? 0 : 2) |
     (expectedTenantNames === undefined ? 0 : 4) | (author === undefined ? 0 : 8) |
-    (command.skipsSchemas === undefined ? 0 : 16) | (expiryClock === undefined ? 0 : 32))
+    (command.skipsSchemas === undefined ? 0 : 16) | (expiryClock === undefined ? 0 : 32) |
+    (expectedCollections === undefined ? 0 : 64))
   if (expiryClock !== undefined) out.u64(expiryClock)
   if (idempotency !== undefined) writeIdempotency(out, idempotency)
   if (expectedTenantNames !== undefined) {
     out.u32(expectedTenantNames.length)
     for (const { id, name } of expectedTenantNames) out.text(id).text(name ?? '')
   }
+  if (expectedCollections !== undefined) writeExpectedCollections(out, expectedCollections)
   if (author !== undefined) out.text(author)
   out.u16(command.compare.length)
   for (const { tenant, collection, key, revision } of command.compare) {
@@ -288,6 +290,23 @@ function writeWrite (out: BinaryWriter, command: WriteCommand): void {
   }
   writeOperations(out, command.then)
   if (command.else !== undefined) writeOperations(out, command.else)
+}
+
+function writeExpectedCollections (out: BinaryWriter, collections: ExpectedCollection[]): void {
+  out.u32(collections.length)
+  for (const { tenant, collection, shared, revisions } of collections) {
+    out.text(tenant).text(collection).u8(shared ? 1 : 0).u16(revisions.length)
+    for (const revision of revisions) out.u64(revision)
+  }
+}
+
+function readExpectedCollections (from: BinaryReader): ExpectedCollection[] {
+  return Array.from({ length: from.u32() }, () => ({
+    tenant: from.text(),
+    collection: from.text(),
+    shared: readFlags(from, 1) === 1,
+    revisions: Array.from({ length: from.u16() }, () => from.u64()),
+  }))
 }
 
 function writeIdempotency (out: BinaryWriter, { key, fingerprint, expiresAt }: Idempotency): void {
@@ -328,7 +347,7 @@ function readReceipt (from: BinaryReader): Receipt {
 
 /** Reads the rest of the command into `command`. */
 function readWrite (from: BinaryReader, command: WriteCommand): WriteCommand {
-  const flags = readFlags(from, 1 | 2 | 4 | 8 | 16 | 32)
+  const flags = readFlags(from, 1 | 2 | 4 | 8 | 16 | 32 | 64)
   if ((flags & 32) !== 0) command.expiryClock = from.u64()
   if ((flags & 16) !== 0) command.skipsSchemas = true
   if ((flags & 1) !== 0) command.idempotency = readIdempotency(from)
@@ -339,6 +358,7 @@ function readWrite (from: BinaryReader, command: WriteCommand): WriteCommand {
       command.expectedTenantNames.push({ id: from.text(), name: from.text() || null })
     }
   }
+  if ((flags & 64) !== 0) command.expectedCollections = readExpectedCollections(from)
   if ((flags & 8) !== 0) command.author = from.text()
   for (let left = from.u16(); left > 0; left--) command.compare.push(readCompare(from))
   command.then = readOperations(from)
@@ -454,6 +474,7 @@ export function addTimestamp (proposal: Proposal, timestamp: number, expiresAt: 
   if (proposal.skipsSchemas !== undefined) command.skipsSchemas = true
   if (otherwise !== undefined) command.else = otherwise
   if (expectedTenantNames !== undefined) command.expectedTenantNames = expectedTenantNames
+  if (proposal.expectedCollections !== undefined) command.expectedCollections = proposal.expectedCollections
   if (idempotency !== undefined) {
     const { key, fingerprint } = idempotency
     command.idempotency = { key, fingerprint, expiresAt }
@@ -475,6 +496,7 @@ export function addReceipt (proposal: WriteProposal, receipt: Receipt): WritePro
   if (proposal.skipsSchemas !== undefined) write.skipsSchemas = true
   if (otherwise !== undefined) write.else = otherwise
   if (expectedTenantNames !== undefined) write.expectedTenantNames = expectedTenantNames
+  if (proposal.expectedCollections !== undefined) write.expectedCollections = proposal.expectedCollections
   if (idempotency !== undefined) write.idempotency = idempotency
   if (parts !== undefined) write.parts = parts
   return write

@@ -60,6 +60,7 @@ export interface Problems {
   /** `oldest` is null if the history is empty. */
   TIME_TRIMMED: { time: string, oldest: string | null }
   REVERT_TOO_LARGE: { limit: string }
+  UNDO_TOO_LARGE: { limit: string }
   PROMOTION_TOO_LARGE: { limit: string }
   REVISION_AHEAD: { since: number, revision: number }
   HISTORY_GONE: { firstRevision: number }
@@ -87,6 +88,8 @@ export interface Problems {
   COLLECTION_EXISTS: { tenant: string, collection: string }
   COLLECTION_NOT_EMPTY: { tenant: string, collection: string }
   PLAN_OUTDATED: { revision: number }
+  /** `undone` is the last revision of the write to undo, and `revision` belongs to the later write. */
+  UNDO_CONFLICT: { tenant: string, collection?: string, key?: string, revision: number, undone: number }
   PRECONDITION_FAILED: { tenant: string, collection: string, key: string, revision: number }
   /** `op` is set only for a JSON Patch. */
   PATCH_FAILED: { op?: string, reason: string }

@@ -112,6 +112,15 @@ export interface ExpectedTenantName {
   name: string | null
 }
 
+/** The state that a collection had when the write was planned, apart from its keys. */
+export interface ExpectedCollection {
+  tenant: string
+  collection: string
+  shared: boolean
+  /** The id of the collection, then the revision of each schema. */
+  revisions: number[]
+}
+
 export interface WriteCommand {
   kind: 'write'
   /** Milliseconds since 1970, by the leader's clock. */
@@ -120,7 +129,7 @@ export interface WriteCommand {
   idempotency?: Idempotency
   /** The identity of the caller. Absent for anonymous callers. */
   author?: string
-  /** The leader does not check this write against schemas. For reverts and forced schemas. */
+  /** The leader does not check this write against schemas. For reverts, undos and forced schemas. */
   skipsSchemas?: true
   /** The expiry clock of the leader, if an operation has `ttlSeconds`. */
   expiryClock?: number
@@ -132,6 +141,8 @@ export interface WriteCommand {
   else?: Operation[]
   /** The write is rejected with TENANT_RENAMED if one of these tenants now has a different name. */
   expectedTenantNames?: ExpectedTenantName[]
+  /** The write is rejected with PLAN_OUTDATED if one of these collections has changed. Needs cluster version 3. */
+  expectedCollections?: ExpectedCollection[]
   /**
    * Splits `compare` and `then` into independent writes, which are applied in this order. Without parts, the whole
    * write is atomic.

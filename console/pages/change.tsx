@@ -9,6 +9,7 @@ import { DiffView } from '../parts/diff-view.tsx'
 import { ExpiryNote } from '../parts/expiry.tsx'
 import { Failure } from '../parts/notice.tsx'
 import { Revert } from '../parts/revert.tsx'
+import { Undo } from '../parts/undo.tsx'
 import { ValueView } from '../parts/value-view.tsx'
 import { link } from '../route.ts'
 
@@ -43,10 +44,19 @@ export function ChangePage ({ revision }: { revision: string }) {
         {message != null && <><dt>Message</dt><dd>{message}</dd></>}
         {tags.length > 0 && <><dt>Tags</dt><dd>{tags.join(', ')}</dd></>}
       </dl>
+      {tenant !== undefined && (type !== 'put' || key !== undefined) && <UndoAction tenant={tenant} revision={change.revision} />}
       {key !== undefined && <Effect change={change} />}
       {data !== undefined && (update === undefined || data !== 'null') && <><h2>{update === undefined ? 'Value' : 'Schema'}</h2><ValueView json={data} /></>}
     </>
   )
+}
+
+/** Takes back the write that contains a change, then shows the last change of the undo. */
+function UndoAction ({ tenant, revision }: { tenant: string, revision: number }) {
+  const [isUndoing, setUndoing] = useState(false)
+  if (!canWrite(useCaller(), tenant)) return null
+  if (!isUndoing) return <div class='actions'><button onClick={() => setUndoing(true)}>Undo this write</button></div>
+  return <Undo revision={revision} onCancel={() => setUndoing(false)} onDone={(last) => { location.hash = link(['changes', String(last)]) }} />
 }
 
 /** The differences to the previous value of the key, and a way back. */
@@ -59,7 +69,7 @@ function Effect ({ change }: { change: Change }) {
     <>
       <h2>Differences</h2>
       <DiffView before={earlier.data} after={change.data} />
-      {mayWrite && <Undo change={change} revision={earlier.revision} />}
+      {mayWrite && <RevertBefore change={change} revision={earlier.revision} />}
     </>
   )
 }
@@ -85,7 +95,7 @@ async function readEarlier ({ tenant, collection, revision }: Change, signal: Ab
 }
 
 /** Reverts the key of a change, or its collection. */
-function Undo ({ change, revision }: { change: Change, revision: number }) {
+function RevertBefore ({ change, revision }: { change: Change, revision: number }) {
   const { tenant, collection, key } = change as Required<Change>
   const [scope, setScope] = useState<'key' | 'collection' | null>(null)
   if (scope === null) {

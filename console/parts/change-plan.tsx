@@ -1,4 +1,6 @@
 import { useState } from 'preact/hooks'
+import { describeNotes, type PlanNotes } from '../../model/plan-note.ts'
+import { describeViolation, type Violations } from '../../model/schema-violation.ts'
 import { placeOf, updateText } from '../change.ts'
 import { countText, numberText } from '../format.ts'
 import { membersOf, partsOf } from '../json-parts.ts'
@@ -14,6 +16,8 @@ export interface PlannedChange {
   tenant: string
   collection?: string
   key?: string
+  /** The name that an undo gives back to a tenant */
+  name?: string
   /** Current value as JSON text, undefined if there is none */
   before?: string | undefined
   /** New value as JSON text, undefined if there is none */
@@ -23,7 +27,7 @@ export interface PlannedChange {
   inheritedFrom?: string
 }
 
-/** The response to a revert or a promotion. */
+/** The response to a revert, an undo or a promotion. */
 export interface Plan {
   /** Identifies the changes */
   id: string
@@ -34,6 +38,8 @@ export interface Plan {
   keptCount: number
   /** Number of keys that a promotion leaves out, because they expire or have a lease */
   skippedCount: number
+  /** Sentences about effects and limits that the changes do not show */
+  warnings: string[]
   /** The revisions before and after the write */
   previous: number
   revision: number
@@ -44,8 +50,18 @@ export function parsePlan (json: string): Plan {
     const members = membersOf(text)
     return { ...JSON.parse(text) as PlannedChange, before: members.get('before'), data: members.get('data'), inherited: members.get('inherited') }
   })
-  const { plan: id, ...numbers } = JSON.parse(json) as Plan & { plan: string }
-  return { ...numbers, id, changes }
+  const { plan: id, ...fields } = JSON.parse(json) as Plan & Remarks & { plan: string }
+  return { ...fields, id, changes, warnings: warningsOf(fields) }
+}
+
+type Remarks = Partial<PlanNotes & Violations> & { undone?: { events: number } }
+
+function warningsOf ({ violations = [], truncated, undone, ...notes }: Remarks): string[] {
+  const warnings = describeNotes(notes)
+  for (const violation of violations) warnings.push(`A restored value violates a schema: ${describeViolation(violation)}`)
+  if (truncated) warnings.push('Not all restored values were checked against their schemas.')
+  if (undone !== undefined && undone.events > 0) warnings.push(`The write has ${countText(undone.events, 'event')}, which no undo takes back.`)
+  return warnings
 }
 
 /** Thrown by `onConfirm` after it has replaced the changes. */
@@ -57,6 +73,7 @@ export class OutdatedPlanError extends Error {
 
 interface Props {
   changes: readonly PlannedChange[]
+  warnings?: readonly string[]
   /** Text of the button that makes the changes */
   label: string
   /** The reason why the changes cannot be made */
@@ -75,7 +92,7 @@ const openedMax = 10
 const reachesMax = 20
 
 /** Shows changes before they are made, and asks for a message. */
-export function ChangePlan ({ changes, label, refusal, onConfirm, onCancel }: Props) {
+export function ChangePlan ({ changes, warnings = [], label, refusal, onConfirm, onCancel }: Props) {
   const [error, setError] = useState<Error>()
   const [isBusy, setBusy] = useState(false)
   const onSubmit = (event: SubmitEvent): void => {
@@ -97,6 +114,7 @@ export function ChangePlan ({ changes, label, refusal, onConfirm, onCancel }: Pr
         ? <p>Nothing would change.</p>
         : <p><b>{countText(changes.length, 'change')}</b></p>}
       {deletions.length > 0 && <Notice kind='warning'><b>This deletes {deletionsText(deletions)}.</b></Notice>}
+      {warnings.map((warning) => <Notice key={warning} kind='warning'>{warning}</Notice>)}
       {shown.map((change) => (
         <Details key={`${change.type} ${placeOf(change)} ${updateText(change)}`} isOpen={changes.length <= openedMax} summary={<Summary change={change} />}>
           {change.key !== undefined && (
@@ -117,9 +135,10 @@ export function ChangePlan ({ changes, label, refusal, onConfirm, onCancel }: Pr
 }
 
 function Summary ({ change }: { change: PlannedChange }) {
-  const { type, inheritedFrom } = change
+  const { type, name, inheritedFrom } = change
+  const rename = name === undefined ? undefined : `to ${name}`
   const inheritance = inheritedFrom === undefined ? undefined : `${type === 'put' ? 'overrides' : 'then inherits'} the value of ${inheritedFrom}`
-  return <><span class={`badge ${type.split('-').at(-1)}`}>{type}</span> {placeOf(change)} <span class='source note'>{updateText(change) ?? inheritance}</span></>
+  return <><span class={`badge ${type.split('-').at(-1)}`}>{type}</span> {placeOf(change)} <span class='source note'>{updateText(change) ?? rename ?? inheritance}</span></>
 }
 
 function keysByCollection (changes: readonly PlannedChange[]): [string, Place & { keys: string[] }][] {

@@ -31,7 +31,7 @@ export function Revert ({ tenant, collection, name, revision, onDone, onCancel }
   if (plan !== undefined) {
     return (
       <ChangePlan
-        label={`Revert to revision ${plan.from}`} changes={plan.changes} onCancel={onCancel}
+        label={`Revert to revision ${plan.from}`} changes={plan.changes} warnings={plan.warnings} onCancel={onCancel}
         onConfirm={async (message) => {
           try {
             const { previous, revision: last } = await send({ revision: plan.from, plan: plan.id, ...(message === '' ? {} : { message }) })

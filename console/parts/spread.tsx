@@ -6,11 +6,11 @@ import { useLoaded } from '../load.ts'
 import type { Written } from '../written.ts'
 import { Gaps, Name, Status, totalOf } from './consumers.tsx'
 import { Failure } from './notice.tsx'
-import { Revert } from './revert.tsx'
+import { Undo } from './undo.tsx'
 
 /** Confirms a write, shows how it reaches the consumers that it concerns, and offers a way back. */
 export function Spread ({ onUndone, ...written }: Written & { onUndone: () => void }) {
-  const { text, tenant, collection, name, previous, revision } = written
+  const { text, tenant, previous, revision } = written
   const [isUndoing, setUndoing] = useState(false)
   // A consumer can still reject a write that it has applied, so the updates never end. Each one asks all nodes.
   const [seconds, setSeconds] = useState(1)
@@ -46,12 +46,7 @@ export function Spread ({ onUndone, ...written }: Written & { onUndone: () => vo
           </>
         )}
       </div>
-      {isUndoing && (
-        <Revert
-          tenant={tenant} collection={collection} name={name} revision={previous}
-          onCancel={() => setUndoing(false)} onDone={onUndone}
-        />
-      )}
+      {isUndoing && <Undo revision={revision} onCancel={() => setUndoing(false)} onDone={onUndone} />}
     </>
   )
 }

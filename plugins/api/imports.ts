@@ -63,7 +63,7 @@ const body = Type.Object({
 })
 
 const imported = Type.Object({
-  previous: Type.Integer({ minimum: 0, description: 'The revision before the import. To undo the import, revert to this revision.' }),
+  previous: Type.Integer({ minimum: 0, description: 'The revision before the import.' }),
   revision: Type.Integer({ minimum: 0, description: 'The revision after the import. Equals `previous` for a dry run.' }),
 }, { examples: [{ previous: 1042, revision: 1043 }] })
 

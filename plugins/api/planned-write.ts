@@ -1,13 +1,15 @@
 import { createHash } from 'node:crypto'
-import type { FastifyRequest } from 'fastify'
+import type { FastifyReply, FastifyRequest } from 'fastify'
+import { notesMax, planNoteTypes } from '../../model/plan-note.ts'
 import { Problem } from '../../model/problem.ts'
 import { Type } from '../../model/schema-type.ts'
 import { Slices } from '../../model/slices.ts'
 import type { Operation } from '../../model/types.ts'
-import type { PlannedOperation } from '../../storage/read/revert.ts'
+import type { PlannedOperation } from '../../storage/read/planned-changes.ts'
 import { changeType, data } from '../http/schemas.ts'
+import type { WriteRequest } from '../writes/index.ts'
 
-/* Reverts and promotions are planned writes: the node computes their changes, and a dry run shows them. */
+/* Reverts, undos and promotions are planned writes: the node computes their changes, and a dry run shows them. */
 
 /** The fields of a change in the response. */
 export const plannedChange = {
@@ -16,8 +18,29 @@ export const plannedChange = {
   collection: Type.Optional(Type.String({ description: 'Name of the collection.' })),
   key: Type.Optional(Type.String({ description: 'Name of the key.' })),
   before: Type.Optional(Type.Any({ description: 'The value before the change. Absent if the key did not exist.' })),
-  ttlSeconds: Type.Optional(Type.Integer({ description: 'Only in a revert: the restored value expires after this time.' })),
+  ttlSeconds: Type.Optional(Type.Integer({ description: 'Only in a revert or an undo: the restored value expires after this time.' })),
+  lease: Type.Optional(Type.String({ description: 'Only in an undo: the lease of the restored value.' })),
   data: Type.Optional(data),
+}
+
+/** The fields of `PlanNotes` in the response. */
+export const planNotes = {
+  notes: Type.Array(Type.Object({
+    type: Type.Enum([...planNoteTypes], {
+      description: '`kept`: an undo does not delete this tenant or collection, which the write has created. ' +
+        '`leased-key-kept`: a revert leaves this key as it is, because it has a lease. ' +
+        '`leased-key-not-restored`: the earlier value had a lease, and is not restored. ' +
+        '`leased-key-deleted`: a key with a lease is deleted, which can end a lock or an election. ' +
+        '`schema-removed`: a revert deletes this schema with its collection. ' +
+        '`inherited-differs`: the tenant inherits another value than at the revision. ' +
+        '`inherited-unknown`: the history is too short to compare the inherited values.',
+    }),
+    tenant: plannedChange.tenant,
+    collection: plannedChange.collection,
+    key: plannedChange.key,
+    pattern: Type.Optional(Type.String({ description: 'Key pattern of the schema.' })),
+  }), { description: `Effects and limits that \`changes\` does not show. Lists the first ${notesMax} notes of each type.` }),
+  notesTruncated: Type.Optional(Type.Boolean({ description: 'True if `notes` is incomplete.' })),
 }
 
 export interface Plan {
@@ -36,9 +59,11 @@ export async function renderPlan (changes: PlannedOperation[]): Promise<Plan> {
     parts.push(part)
   }
   add(Buffer.from('['))
-  for (const [at, { type, tenant, collection, key, ttlSeconds, before, inherited, data: value }] of changes.entries()) {
+  for (const [at, change] of changes.entries()) {
+    const { type, tenant, collection, key, name, ttlSeconds, lease, before, inherited, data: value } = change
     if (slices.isOver) await slices.next()
-    const names = JSON.stringify({ type, tenant, collection, key, ttlSeconds, inheritedFrom: inherited?.from })
+    const inheritedFrom = inherited?.from
+    const names = JSON.stringify({ type, tenant, collection, key, name, ttlSeconds, lease, inheritedFrom })
     add(Buffer.concat([
       Buffer.from(`${at === 0 ? '' : ','}${names.slice(0, -1)}`),
       ...(inherited === undefined ? [] : [Buffer.from(',"inherited":'), inherited.data]),
@@ -70,11 +95,30 @@ export function messageOf (
   return text === undefined ? {} : { message: text }
 }
 
+interface Revisions {
+  previous: number
+  revision: number
+}
+
+/**
+ * Makes a planned write, and returns the revisions before and after it. Drops the write if its client has left: the
+ * client may have given up long ago, and would not learn which changes were made.
+ */
+export async function writePlan (
+  request: FastifyRequest, reply: FastifyReply, write: WriteRequest
+): Promise<Revisions> {
+  const refusal = (): Problem | null => (
+    request.socket.destroyed ? new Problem('BAD_REQUEST', { reason: 'the client has closed the connection' }) : null)
+  return await request.server.write(request, reply, { ...write, refusal }, ({ written, revision }) => (
+    { previous: written[0]!.revision - 1, revision })) as Revisions
+}
+
 /** Attempts of a write whose data is changed at the same time by other clients. */
 const attemptsMax = 5
 /** Errors of a write after such a change. */
 const conflicts = [
   'PRECONDITION_FAILED', 'TENANT_NOT_FOUND', 'TENANT_EXISTS', 'COLLECTION_NOT_FOUND', 'COLLECTION_EXISTS',
+  'TENANT_NOT_EMPTY', 'COLLECTION_NOT_EMPTY', 'TENANT_RENAMED', 'LEASE_NOT_FOUND', 'PLAN_OUTDATED',
 ]
 
 /** Returns true if another client has changed the data since the write was planned, and a new plan can succeed. */

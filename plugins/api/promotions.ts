@@ -16,7 +16,9 @@ import { checkFault, checkKey } from '../http/checks.ts'
 import { keyLimits, referenceLimits } from '../http/limits.ts'
 import { messageHeader, newMessage, problems } from '../http/schemas.ts'
 import { sendJson } from '../http/send-json.ts'
-import { messageOf, operationsOf, plannedChange, renderPlan, renderWithChanges, shouldPlanAgain } from './planned-write.ts'
+import {
+  messageOf, operationsOf, plannedChange, renderPlan, renderWithChanges, shouldPlanAgain, writePlan,
+} from './planned-write.ts'
 
 const examplePlan = 'k3VZ0d8rT1mQ5yXw.Zr1c0aQ9xT4m'
 
@@ -45,7 +47,7 @@ const listedKeys = Type.Array(Type.Object({
 }), { description: `The first ${keptListedMax} of these keys.` })
 
 const promoted = Type.Object({
-  previous: Type.Integer({ minimum: 0, description: 'The revision before the promotion. To undo the promotion, revert the target to this revision.' }),
+  previous: Type.Integer({ minimum: 0, description: 'The revision before the promotion.' }),
   revision: Type.Integer({ minimum: 0, description: 'The revision after the promotion. Equals `previous` if nothing was written.' }),
   plan: Type.String({ description: 'Identifies the changes. To make exactly these changes after a dry run, send it with the promotion.' }),
   promotedFrom: Type.Object({
@@ -118,10 +120,7 @@ async function promotions (instance: FastifyInstance): Promise<void> {
       let revisions = { previous: revision, revision }
       try {
         if (changes.length > 0 && dryRun) await app.tryWrite(request, write)
-        if (changes.length > 0 && !dryRun) {
-          revisions = await app.write(request, reply, write, ({ written, revision: last }) => (
-            { previous: written[0]!.revision - 1, revision: last })) as typeof revisions
-        }
+        if (changes.length > 0 && !dryRun) revisions = await writePlan(request, reply, write)
       } catch (error) {
         if (shouldPlanAgain(error, attempt)) continue
         throw error

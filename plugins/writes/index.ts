@@ -6,7 +6,9 @@ import { expectedTenantNames } from '../../storage/rows/catalog.ts'
 import { Problem, type OperationPlace } from '../../model/problem.ts'
 import { versionRefusal } from '../../model/cluster-version.ts'
 import { encodeProposal } from '../../model/command.ts'
-import type { Compare, Operation, Outcome, WriteProposal } from '../../model/types.ts'
+import type {
+  Compare, ExpectedCollection, ExpectedTenantName, Operation, Outcome, WriteProposal,
+} from '../../model/types.ts'
 import { validateCollectionName, validateMessage, validateReference, validateTenantName } from '../../model/names.ts'
 import { rejectConditions, checkFault, checkKey, checkTag, keyFault } from '../http/checks.ts'
 import type { Access } from '../auth/access.ts'
@@ -36,6 +38,11 @@ export interface WriteRequest {
   idempotencyKey?: string | undefined
   /** The leader does not check the write against schemas. */
   skipsSchemas?: boolean
+  /** Further conditions of a planned write, whose operations refer to tenants by name. */
+  expectedTenantNames?: ExpectedTenantName[]
+  expectedCollections?: ExpectedCollection[]
+  /** See `Origin.refusal`. */
+  refusal?: () => Problem | null
 }
 
 export type SuccessfulOutcome = Extract<Outcome, { ok: true }>
@@ -88,7 +95,7 @@ async function writes (app: FastifyInstance): Promise<void> {
 
   app.decorate('prepareWrite', (request, {
     compare = [], then, else: otherwise, at = () => '', fields = {}, supportsConditions = false, idempotencyKey,
-    skipsSchemas = false,
+    skipsSchemas = false, expectedTenantNames: plannedNames = [], expectedCollections = [],
   }) => {
     const access = app.access.of(request)
     assertPermissions(access, compare, { then, else: otherwise ?? [] }, at)
@@ -105,6 +112,8 @@ async function writes (app: FastifyInstance): Promise<void> {
     if (otherwise !== undefined) write.else = otherwise
     // A cluster of version 1 has no schemas, and its nodes do not know the flag.
     if (skipsSchemas && app.database.clusterVersion >= 2) write.skipsSchemas = true
+    if (plannedNames.length > 0) write.expectedTenantNames = plannedNames
+    if (expectedCollections.length > 0) write.expectedCollections = expectedCollections
     const key = idempotencyKeyOf(request, idempotencyKey, config.idempotencyKeyBytesMax)
     if (key !== null) write.idempotency = { key: keyWithIdentity(key, access), fingerprint: fingerprintOf(write) }
     if (access.identity !== null) write.author = access.identity
@@ -127,7 +136,10 @@ async function writes (app: FastifyInstance): Promise<void> {
   ) => {
     const proposal = app.prepareWrite(request, write)
     const origin = {
-      requestId: request.id, traceparent: request.traceparent ?? undefined, onTimed: serverTiming(request, reply),
+      requestId: request.id,
+      traceparent: request.traceparent ?? undefined,
+      onTimed: serverTiming(request, reply),
+      refusal: write.refusal,
     }
     const ack = ackOf(request)
     if (ack !== 'commit') {

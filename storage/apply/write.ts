@@ -1,5 +1,7 @@
 import { encodeChange, type Scope, type StoredChange } from '../rows/change.ts'
-import { rowOf, updatedCollection, type Catalog, type CollectionRow, type TenantNode } from '../rows/catalog.ts'
+import {
+  expectedCollection, rowOf, updatedCollection, type Catalog, type CollectionRow, type TenantNode,
+} from '../rows/catalog.ts'
 import { sourcesOf } from '../rows/sources.ts'
 import { valueRevision, headerBytes } from '../rows/value.ts'
 import {
@@ -13,7 +15,7 @@ import { assertQuotas } from './quotas.ts'
 import type { Staging } from './staging.ts'
 import type { CachedKey } from '../engine/row-cache.ts'
 import { timestampText } from '../../model/json/raw-json.ts'
-import type { Compare, Expiry, Operation, WriteCommand, OperationResult } from '../../model/types.ts'
+import type { Compare, ExpectedCollection, Expiry, Operation, WriteCommand, OperationResult } from '../../model/types.ts'
 import { noUsage } from '../rows/usage.ts'
 
 /**
@@ -31,6 +33,9 @@ export function executeWrite (staging: Staging, command: WriteCommand): { branch
   const { catalog } = staging
   const renamed = command.expectedTenantNames?.find(({ id, name }) => (catalog.tenant(id)?.name ?? null) !== name)
   if (renamed !== undefined) throw new Problem('TENANT_RENAMED', { tenant: renamed.id })
+  if (command.expectedCollections?.every((expected) => isAsExpected(catalog, expected)) === false) {
+    throw new Problem('PLAN_OUTDATED', { revision: staging.position.revision })
+  }
   const failed = command.compare.findIndex((compare) => !holds(staging, compare))
   if (failed !== -1 && command.else === undefined) {
     throw withPlace(comparisonProblem(staging, command.compare[failed]!), 'compare', failed)
@@ -52,6 +57,13 @@ export function executeWrite (staging: Staging, command: WriteCommand): { branch
   }
   assertQuotas(staging, start)
   return { branch, written: writer.written }
+}
+
+function isAsExpected (catalog: Catalog, { tenant, collection, shared, revisions }: ExpectedCollection): boolean {
+  const row = catalog.tenant(tenant)?.collections.get(collection)
+  if (row === undefined) return false
+  const actual = expectedCollection(tenant, row)
+  return actual.shared === shared && actual.revisions.join() === revisions.join()
 }
 
 /**

@@ -310,9 +310,11 @@ export class Database {
    *
    * @throws Problem NOT_READY while `isIncomplete` is true
    */
-  tryWrite ({ compare, then }: WriteProposal): Promise<Outcome> {
+  tryWrite ({ compare, then, author }: WriteProposal): Promise<Outcome> {
     return this.#runExclusively(() => {
       const write: WriteCommand = { kind: 'write', compare, then, timestamp: this.timestamp }
+      // Only its holder can use a lease.
+      if (author !== undefined) write.author = author
       this.cache.pin()
       return executeDryRun(this.#stage(() => [write]), this.#cluster, write).finally(() => this.cache.unpin())
     })

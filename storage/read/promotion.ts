@@ -8,7 +8,7 @@ import { valueKey } from '../rows/keys.ts'
 import type { View } from '../rows/store.ts'
 import { decodeValue, isLive } from '../rows/value.ts'
 import { sourcesOf } from './inheritance.ts'
-import type { PlannedOperation } from './revert.ts'
+import type { PlannedOperation } from './planned-changes.ts'
 import { currentValues } from './values.ts'
 
 /** A promotion lists this many of the kept and of the skipped keys. It counts all of them. */

@@ -1,20 +1,21 @@
-import { type Catalog, type CollectionRow, type TenantNode } from '../rows/catalog.ts'
-import type { ReadableDatabase } from './readable-database.ts'
-import { encodeCollectionUpdate, type CollectionUpdate } from '../../model/collection-update.ts'
 import { isDecimal } from '../../model/names.ts'
 import { Problem } from '../../model/problem.ts'
 import { Slices } from '../../model/slices.ts'
-import type { CollectionIds, Compare, Operation, StoredValue } from '../../model/types.ts'
+import type { CollectionIds, StoredValue } from '../../model/types.ts'
+import { type Catalog, type CollectionRow, type TenantNode } from '../rows/catalog.ts'
 import { revisionOfKey, versionKeyName } from '../rows/keys.ts'
+import type { Leases } from '../rows/leases.ts'
+import { sourcesOf } from '../rows/sources.ts'
 import { decodeTenantList, tenantListRange } from '../rows/tenant-lists.ts'
 import { readCatalogHistory, undo } from './branch.ts'
 import { ChangedKeys } from './changed-keys.ts'
+import { inheritedDifferences } from './inherited-differences.ts'
 import { findPastTenant } from './past-catalog.ts'
 import { readPastValue, versionsAt } from './past-values.ts'
+import { nameNow, PlannedChanges, type Place } from './planned-changes.ts'
+import type { ReadableDatabase } from './readable-database.ts'
 
-/** Limits of one revert. All its changes are one entry of the Raft log. */
-const changesMax = 20_000
-const bytesMax = 32 * 1024 * 1024
+type Database = ReadableDatabase & { readonly leases: Pick<Leases, 'keysIn'> }
 
 export interface RevertTarget {
   /** Name or id. */
@@ -29,20 +30,7 @@ export interface RevertTarget {
   assertVisible?: (tenant: Pick<TenantNode, 'name' | 'path'>) => void
 }
 
-export interface PlannedOperation extends Operation {
-  /** The current value of the key. */
-  before?: Buffer
-  /** Only for a promotion: the value that the key inherits, and the tenant that shares it. */
-  inherited?: { from: string, data: Buffer }
-  /** The revision of the newest change in a tenant or collection that the operation deletes. */
-  newest?: number
-}
-
-export interface Revert {
-  /** The changes to make. */
-  changes: PlannedOperation[]
-  /** The keys must still be at these revisions when the changes are made. */
-  compare: Compare[]
+export interface Revert extends Pick<PlannedChanges, 'changes' | 'compare' | 'notes'> {
   /** Id of the tenant whose earlier state was read. */
   tenant: number
 }
@@ -51,11 +39,11 @@ export interface Revert {
  * Returns the changes that set a tenant, collection or key back to its state at a revision. Deleted tenants and
  * collections are created again. Child tenants, collections and keys that did not exist at the revision are deleted.
  * Renamed tenants keep their new names, and existing collections keep their schemas. A restored value gets its
- * `ttlSeconds` again, and keys with a lease stay as they are.
+ * `ttlSeconds` again, and keys with a lease stay as they are. The notes name what the changes do not show.
  *
  * @throws Problem TENANT_NOT_FOUND or COLLECTION_NOT_FOUND if the target did not exist; REVERT_TOO_LARGE
  */
-export async function planRevert (database: ReadableDatabase, target: RevertTarget, revision: number): Promise<Revert> {
+export async function planRevert (database: Database, target: RevertTarget, revision: number): Promise<Revert> {
   const { tenant, descendants } = target
   // The id of a deleted tenant does not select the tenants that now have its name.
   const isDeletedId = isDecimal(tenant) && database.catalog.tenant(tenant) === null
@@ -64,7 +52,8 @@ export async function planRevert (database: ReadableDatabase, target: RevertTarg
   const past = undo(now.copy(), steps)
   const planner = new Planner(database, { now, current, past, revision })
   await planner.add(target)
-  return { changes: planner.changes, compare: planner.compare, tenant: planner.tenant }
+  const { changes, compare, notes } = planner.plan
+  return { changes, compare, notes, tenant: planner.tenant }
 }
 
 interface States {
@@ -77,15 +66,13 @@ interface States {
 }
 
 class Planner {
-  readonly changes: Revert['changes'] = []
-  readonly compare: Compare[] = []
+  readonly plan = new PlannedChanges('REVERT_TOO_LARGE')
   tenant = 0
-  readonly #database: ReadableDatabase
+  readonly #database: Database
   readonly #states: States
   readonly #changed: ChangedKeys
-  #bytes = 0
 
-  constructor (database: ReadableDatabase, states: States) {
+  constructor (database: Database, states: States) {
     this.#database = database
     this.#states = states
     this.#changed = new ChangedKeys(database.store, states.revision, states.current)
@@ -100,17 +87,26 @@ class Planner {
     this.tenant = top.id
     assertVisible?.(top)
     // The parents of a deleted tenant can have new names.
-    assertVisible?.({ name: this.#nameNow(top), path: [] })
-    if (collection !== undefined) return this.#revertOneCollection(top, collection, key)
+    assertVisible?.({ name: nameNow(this.#states, top), path: [] })
+    if (collection === undefined) await this.#revertTenants(top, descendants)
+    else await this.#revertOneCollection(top, collection, key)
+    const scope = { top, descendants, collection, key }
+    for await (const note of inheritedDifferences(this.#database, this.#states, scope, this.#changed)) {
+      if (!this.plan.note(note)) break
+    }
+  }
+
+  async #revertTenants (top: TenantNode, descendants: boolean): Promise<void> {
+    const { now, past } = this.#states
     if (this.#findNow(top) === null) this.#assertParentExists(top)
     const kept = new Set<number>()
     const slices = new Slices()
     for (const before of descendants ? past.tenants(top) : [top]) {
       if (slices.isOver) await slices.next()
       const after = this.#findNow(before)
-      const name = this.#nameNow(before)
+      const name = nameNow(this.#states, before)
       if (after !== null) kept.add(after.id)
-      else if (now.tenantByName(name) === null) this.#push({ type: 'tenant-create', tenant: name })
+      else if (now.tenantByName(name) === null) this.plan.add({ type: 'tenant-create', tenant: name })
       // An older tenant was renamed and now has the name of the deleted tenant.
       else throw new Problem('TENANT_EXISTS', { tenant: name })
       await this.#revertTenant(before, after, name)
@@ -119,24 +115,17 @@ class Planner {
     if (descendants && after !== null) await this.#deleteNewTenants(after, kept)
   }
 
-  /** Returns the current name of a tenant, or the name for a deleted tenant. Its parents can have new names. */
-  #nameNow ({ id, parent, segment }: TenantNode): string {
-    const existing = this.#states.now.tenantById(id)
-    if (existing !== null) return existing.name
-    return parent === 0 ? segment : `${this.#nameNow(this.#states.past.tenantById(parent)!)}/${segment}`
-  }
-
   /** Returns the same tenant, or a new tenant that now has its name. */
   #findNow (before: TenantNode): TenantNode | null {
     const { now, past } = this.#states
-    const named = now.tenantByName(this.#nameNow(before))
+    const named = now.tenantByName(nameNow(this.#states, before))
     return named !== null && (named.id === before.id || past.tenantById(named.id) === null) ? named : null
   }
 
   #assertParentExists ({ parent }: TenantNode): void {
     const before = parent === 0 ? null : this.#states.past.tenantById(parent)
     if (before === null || this.#findNow(before) !== null) return
-    throw new Problem('TENANT_NOT_FOUND', { tenant: this.#nameNow(before) })
+    throw new Problem('TENANT_NOT_FOUND', { tenant: nameNow(this.#states, before) })
   }
 
   /** Deletes the descendants that did not exist at the revision. */
@@ -148,8 +137,17 @@ class Planner {
       // The deletion of a tenant includes its descendants.
       if (kept.has(id) || !kept.has(parent)) continue
       const newest = await this.#newestRevision(id)
-      this.#push({ type: 'tenant-delete', tenant: name, recursive: true, newest })
+      this.plan.add({ type: 'tenant-delete', tenant: name, recursive: true, newest })
     }
+    for (const tenant of tenants) {
+      if (!kept.has(tenant.id)) for (const row of tenant.collections.values()) this.#noteLosses(tenant.name, row)
+    }
+  }
+
+  /** Names the schemas and the leased keys that end with a collection. */
+  #noteLosses (tenant: string, { id, name: collection, schemas = [] }: CollectionRow): void {
+    for (const { pattern } of schemas) this.plan.note({ type: 'schema-removed', tenant, collection, pattern })
+    for (const { key } of this.#database.leases.keysIn(id)) this.plan.note({ type: 'leased-key-deleted', tenant, collection, key })
   }
 
   /** Returns the revision of the newest change in a tenant or collection that was created after the past revision. */
@@ -168,44 +166,51 @@ class Planner {
     for (const row of this.#states.past.collections(before)) {
       await this.#revertCollection(row, after, { tenant, collection: row.name })
     }
-    for (const { id, name } of after === null ? [] : this.#states.now.collections(after)) {
-      if (before.collections.has(name)) continue
-      const newest = await this.#newestRevision(after!.id, id)
-      this.#push({ type: 'collection-delete', tenant, collection: name, recursive: true, newest })
+    for (const row of after === null ? [] : this.#states.now.collections(after)) {
+      if (before.collections.has(row.name)) continue
+      const newest = await this.#newestRevision(row.tenant, row.id)
+      this.plan.add({ type: 'collection-delete', tenant, collection: row.name, recursive: true, newest })
+      this.#noteLosses(tenant, row)
     }
   }
 
   async #revertOneCollection (before: TenantNode, collection: string, key: string | undefined): Promise<void> {
     const after = this.#findNow(before)
     if (after === null) throw new Problem('TENANT_NOT_FOUND', { tenant: before.name })
+    const place = { tenant: after.name, collection }
     const row = before.collections.get(collection)
-    if (row === undefined) {
+    if (row !== undefined) return await this.#revertCollection(row, after, place, key)
+    if (sourcesOf(this.#states.past, before, collection).length === 0) {
       throw new Problem('COLLECTION_NOT_FOUND', { tenant: before.name, collection, revision: this.#states.revision })
     }
-    await this.#revertCollection(row, after, { tenant: after.name, collection }, key)
+    // The tenant only inherited the collection. Its own one had no keys at the revision, so the overrides are deleted.
+    const existing = after.collections.get(collection)
+    if (existing === undefined) return
+    const { shared, ...unshared } = existing
+    await this.#revertCollection(unshared, after, place, key)
   }
 
   /** Reverts the keys and the sharing of a collection. Creates it again, with its schemas, if it was deleted. */
   async #revertCollection (row: CollectionRow, after: TenantNode | null, place: Place, key?: string): Promise<void> {
     const existing = after?.collections.get(row.name)
-    const update = (data: CollectionUpdate): void => this.#push({ type: 'collection-update', ...place, data: encodeCollectionUpdate(data) })
     if (existing === undefined) {
-      this.#push({ type: 'collection-create', ...place, continues: [{ tenant: row.tenant, collection: row.id }, ...row.continues ?? []] })
+      this.plan.add({ type: 'collection-create', ...place, continues: [idsOf(row), ...row.continues ?? []] })
     }
     const changesSharing = row.shared !== existing?.shared && (key === undefined || existing === undefined)
     // Sharing ends first and starts last, so that descendants never see values of a state that was not shared.
-    if (changesSharing && row.shared === undefined) update({ shared: false })
+    if (changesSharing && row.shared === undefined) this.plan.update(place, { shared: false })
     await this.#revertValues(row, existing, place, key)
-    if (existing === undefined) for (const { pattern, text } of row.schemas ?? []) update({ pattern, schema: text })
-    if (changesSharing && row.shared === true) update({ shared: true })
+    const schemas = existing === undefined ? row.schemas ?? [] : []
+    for (const { pattern, text } of schemas) this.plan.update(place, { pattern, schema: text })
+    if (changesSharing && row.shared === true) this.plan.update(place, { shared: true })
   }
 
   async #revertValues (
     row: CollectionRow, existing: CollectionRow | undefined, place: Place, key?: string
   ): Promise<void> {
     const { current, revision } = this.#states
-    const before: CollectionIds = { tenant: row.tenant, collection: row.id }
-    const now = existing === undefined ? null : { tenant: existing.tenant, collection: existing.id }
+    const before = idsOf(row)
+    const now = existing === undefined ? null : idsOf(existing)
     if (key !== undefined) return this.#revertKeys(place, [key], before, now)
     const keys = existing?.id === row.id
       ? await this.#changed.find(this.tenant, [before])
@@ -249,26 +254,21 @@ class Planner {
 
   #revertKey (place: Place & { key: string }, wanted: StoredValue | null, existing: StoredValue | null): void {
     if (wanted === null && existing === null) return
-    // These keys belong to running programs. A restored lock would have no holder.
-    if (wanted?.lease !== undefined || existing?.lease !== undefined) return
     const ttlSeconds = wanted?.ttlSeconds
-    if (existing !== null && wanted?.data.equals(existing.data) === true && ttlSeconds === existing.ttlSeconds) return
-    this.compare.push({ ...place, revision: existing?.revision ?? 0 })
+    const hasSameData = existing !== null && wanted?.data.equals(existing.data) === true
+    if (hasSameData && ttlSeconds === existing.ttlSeconds && wanted.lease === existing.lease) return
+    // These keys belong to running programs. A restored lock would have no holder.
+    if (wanted?.lease !== undefined || existing?.lease !== undefined) {
+      this.plan.note({ type: existing?.lease === undefined ? 'leased-key-not-restored' : 'leased-key-kept', ...place })
+      return
+    }
+    this.plan.compare.push({ ...place, revision: existing?.revision ?? 0 })
     const before = existing === null ? {} : { before: existing.data }
-    if (wanted === null) this.#push({ type: 'delete', ...place, ...before })
-    else this.#push({ type: 'put', ...place, data: wanted.data, ...ttlSeconds !== undefined && { ttlSeconds }, ...before })
-  }
-
-  #push (change: Revert['changes'][number]): void {
-    this.changes.push(change)
-    this.#bytes += (change.data?.length ?? 0) + (change.before?.length ?? 0)
-    if (this.changes.length > changesMax) throw new Problem('REVERT_TOO_LARGE', { limit: `${changesMax} changes` })
-    if (this.#bytes > bytesMax) throw new Problem('REVERT_TOO_LARGE', { limit: `${bytesMax / 1024 / 1024} MiB of values` })
+    if (wanted === null) this.plan.add({ type: 'delete', ...place, ...before })
+    else this.plan.add({ type: 'put', ...place, data: wanted.data, ...ttlSeconds !== undefined && { ttlSeconds }, ...before })
   }
 }
 
-/** The current names of a collection and its tenant. */
-interface Place {
-  tenant: string
-  collection: string
+function idsOf ({ tenant, id }: CollectionRow): CollectionIds {
+  return { tenant, collection: id }
 }

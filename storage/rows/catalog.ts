@@ -1,5 +1,7 @@
 import type { CollectionUpdate } from '../../model/collection-update.ts'
-import type { CollectionIds, Compare, ExpectedTenantName, Operation, Tenant } from '../../model/types.ts'
+import type {
+  CollectionIds, Compare, ExpectedCollection, ExpectedTenantName, Operation, Tenant,
+} from '../../model/types.ts'
 
 /** The stored form of a tenant. The full name also contains the segments of all ancestors. */
 export interface TenantRow {
@@ -260,6 +262,11 @@ export function expectedTenantNames (
     for (const { tenant } of list) if (tenant !== undefined && isTenantId(tenant)) ids.add(tenant)
   }
   return [...ids].map((id) => ({ id, name: catalog.tenant(id)?.name ?? null }))
+}
+
+export function expectedCollection (tenant: string, row: CollectionRow): ExpectedCollection {
+  const revisions = [row.id, ...(row.schemas ?? []).map(({ revision }) => revision)]
+  return { tenant, collection: row.name, shared: row.shared === true, revisions }
 }
 
 /** Tenant names never consist of digits only. */

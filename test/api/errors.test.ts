@@ -159,6 +159,17 @@ const requests: Record<ProblemCode, (t: Test) => Promise<Refusal>> = {
     await client.post('/changes', { changes })
     return client.post('/tenants/acme/revert', { revision: 2 })
   },
+  async UNDO_TOO_LARGE (t) {
+    const client = await startNodeWithCollection(t)
+    for (const key of 'abcdefghi') await client.put(`${keysPath}/${key}`, { data: 'x'.repeat(4_000_000) })
+    await client.delete('/tenants/acme?recursive=true')
+    return client.post('/changes/12/undo', {})
+  },
+  async UNDO_CONFLICT (t) {
+    const client = await startNodeWithCollection(t)
+    for (const data of [1, 2]) await client.put(`${keysPath}/k`, { data })
+    return client.post('/changes/3/undo', {})
+  },
   async PROMOTION_TOO_LARGE (t) {
     const client = await startNodeWithCollection(t)
     await client.post('/tenants', { name: 'target' })

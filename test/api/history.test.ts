@@ -79,9 +79,9 @@ test('reverts a key, a collection and a tenant in one atomic write', async (t) =
   const preview = await revert({ revision, ...key, dryRun: true })
   const changes = [{ type: 'put', tenant: 'acme', ...key, before: 2, data: 1 }]
   const { plan } = preview.body
-  t.strictSame(preview.body, { from: revision, previous: 7, revision: 7, plan, changes })
+  t.strictSame(preview.body, { from: revision, previous: 7, revision: 7, plan, notes: [], changes })
   t.equal((await client.get(`${keysPath}/a`)).body.data, 2, 'a dry run changes nothing')
-  const done = { from: revision, previous: 7, revision: 8, plan, changes }
+  const done = { from: revision, previous: 7, revision: 8, plan, notes: [], changes }
   t.strictSame((await revert({ revision, ...key, plan })).body, done)
   t.equal((await client.get(`${keysPath}/a`)).body.data, 1)
   await client.put(`${keysPath}/a`, { data: 5 })

@@ -23,6 +23,8 @@ interface Tenant {
   name: string
   path: string[]
   collections: Map<string, Map<string, unknown>>
+  /** Names of the collections that the descendants inherit. */
+  shared: Set<string>
 }
 
 /** Returns the secrets in a text. A secret is a unique word such as `value~17`. */
@@ -48,7 +50,7 @@ export class Knowledge {
     const { type, tenant: name = '', collection = '', key, data } = change
     if (type === 'tenant-create') {
       const parent = this.tenant(name.split('/').slice(0, -1).join('/'))
-      this.tenants.set(data.id, { name, path: [...parent?.path ?? [], data.id], collections: new Map() })
+      this.tenants.set(data.id, { name, path: [...parent?.path ?? [], data.id], collections: new Map(), shared: new Set() })
     }
     if (type === 'tenant-rename') {
       for (const tenant of this.tenants.values()) {
@@ -60,10 +62,16 @@ export class Knowledge {
     if (type === 'tenant-delete') this.tenants.delete(tenant!.path.at(-1)!)
     if (type === 'collection-create') tenant!.collections.set(collection, new Map())
     if (type === 'collection-delete') tenant!.collections.delete(collection)
+    const endsSharing = type === 'collection-delete' || (type === 'collection-update' && data.shared === false)
+    if (endsSharing) tenant!.shared.delete(collection)
+    if (type === 'collection-update' && data.shared === true) tenant!.shared.add(collection)
     if (type === 'put' && key !== undefined) tenant!.collections.get(collection)!.set(key, data)
     if (type === 'delete') tenant!.collections.get(collection)!.delete(key!)
-    for (const { name, collections } of this.tenants.values()) {
-      const content = JSON.stringify([name, [...collections].map(([collection, keys]) => [collection, [...keys]])])
+    for (const { name, path, collections } of this.tenants.values()) {
+      const inherited = path.map((id) => this.tenants.get(id)!)
+        .flatMap((ancestor) => [...ancestor.collections].filter(([collection]) => ancestor.shared.has(collection)))
+      const readable = [...collections, ...inherited]
+      const content = JSON.stringify([name, readable.map(([collection, keys]) => [collection, [...keys]])])
       this.#contents.set(name, new Set([...this.#contents.get(name) ?? [], ...secretsIn(content)]))
     }
   }

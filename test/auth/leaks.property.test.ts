@@ -86,6 +86,7 @@ class Run {
             const { tenant = name, revision } = random.pick(changes)
             return write('POST', `${pathOf(tenant)}/revert`, { revision })
           }],
+          [1, () => write('POST', `/changes/${random.pick(changes).revision}/undo`, {})],
         ])()
     await this.#catchUp()
   }

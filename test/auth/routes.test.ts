@@ -152,6 +152,7 @@ const table: Record<string, Case[]> = {
   'GET /tenants/:tenant/history': [{ allowed: readsAcme, url: `${acme}/history` }],
   // Requires the read role too, because the response contains current values.
   'POST /tenants/:tenant/revert': [{ allowed: ['all'], url: `${acme}/revert`, body: { revision: 2, dryRun: true } }],
+  'POST /changes/:revision/undo': [{ allowed: ['all'], url: '/changes/2/undo', body: { dryRun: true } }],
 
   'GET /receipts/:id': [{ allowed: any, url: '/receipts/none' }],
   'GET /queue': [{ allowed: admin }],

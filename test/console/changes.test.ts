@@ -69,7 +69,24 @@ test('searches the whole history by author and time, and says how far it has loo
   await page.getByText('The times are invalid.').waitFor()
 })
 
-test('undoes a whole write from a change inside it, and announces the deletions', { skip }, async (t) => {
+test('undoes one write from its page, and shows the warnings of an undo and a revert', { skip }, async (t) => {
+  const { url } = await startNodeProcess(t)
+  await fill(url)
+  await send(url, 'POST', 'changes', { ...place, key: 'checkout', data: 'text' })
+  await send(url, 'PUT', 'tenants/acme/collections/settings/schemas/checkout', { schema: { type: 'string' } })
+  const { id: lease } = await (await fetch(`${url}/leases`, { method: 'POST', headers: { 'content-type': 'application/json' }, body: '{"ttlSeconds":600}' })).json() as { id: string }
+  await send(url, 'POST', 'changes', { ...place, key: 'lock', data: 1, lease })
+  const page = await openPage(t, url, 'changes/4')
+  await page.getByRole('button', { name: 'Revert the collection' }).click()
+  await page.getByText('The key lock of acme/settings stays as it is, because it has a lease.').waitFor()
+  await page.getByRole('button', { name: 'Undo this write' }).click()
+  await page.getByText('A restored value violates a schema: acme/settings checkout').waitFor()
+  await page.getByRole('button', { name: 'Undo the write' }).click()
+  await page.getByRole('heading', { name: 'Revision 7' }).waitFor()
+  t.strictSame(await valuesOf(url), { checkout: { retries: 3 }, lock: 1 })
+})
+
+test('reverts a whole write from a change inside it, and announces the deletions', { skip }, async (t) => {
   const { url } = await startNodeProcess(t)
   await fill(url)
   const then = [['checkout', 4], ['a', 5], ['checkout', 6], ['b', 7]].map(([key, data]) => ({ ...place, key, data }))

@@ -48,11 +48,12 @@ test('imports all keys or none, and predicts a refusal', { skip }, async (t) => 
   await confirm.click()
   await page.getByText('Imported 1,200 keys.').waitFor()
   matches(t, await (await fetch(`${url}/changes/4`)).json(), { key: 'key-00000', message: 'Release 42', writeEnd: 1203 })
+  await fetch(`${url}/${checkout}`, { method: 'PUT', headers: { 'content-type': 'application/json' }, body: '{"data":"later"}' })
   await page.getByRole('button', { name: 'Undo' }).click()
   await page.getByText('This deletes 1,200 keys.').waitFor()
-  await page.getByRole('button', { name: 'Revert to revision 3' }).click()
+  await page.getByRole('button', { name: 'Undo the write' }).click()
   await page.getByRole('form').waitFor({ state: 'detached' })
-  t.strictSame(await valuesOf(url), { checkout: { retries: 3 } })
+  t.strictSame(await valuesOf(url), { checkout: 'later' }, 'the undo leaves a later write alone')
 })
 
 test('imports and exports the formats of the command line, with its errors and warnings', { skip }, async (t) => {

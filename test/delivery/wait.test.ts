@@ -32,7 +32,7 @@ test('each command that writes waits until the consumers have applied its write'
     ['import', join(site.folder, 'in.json'), config],
     ['rm', config, 'x', 'y'],
     ['promote', 'acme', 'acme/production', '--yes'],
-    ['revert', config, '--at', String(start)],
+    ['revert', config, 'k', '--at', String(start)],
   ]) {
     await report(site, 'web', await site.node.revision())
     const { ended, revision } = await startWaiting(site, args)
@@ -80,10 +80,11 @@ test('undoes a rejected write, but no write of another client', async (t) => {
   const file = join(site.folder, 'in.json')
   writeFileSync(file, '{"a":3,"c":3}')
   const imported = await startWaiting(site, ['import', file, config, '--revert-on-failure'])
-  const later = await site.write({ b: 2 })
+  const later = await site.write({ c: 4 })
   await reject(imported.revision - 2, imported.revision)
-  matches(t, await imported.ended, { code: 1, stderr: containing(`would also undo the later revision ${later}`) })
-  t.strictSame(await values(), ['a=3', 'b=2', 'c=3'])
+  matches(t, await imported.ended, { code: 1, stderr: containing(`not undone: The later write at revision ${later} has changed the key "c"`) })
+  t.strictSame(await values(), ['a=3', 'b=1', 'c=4'])
+  await site.write({ c: 3 })
   matches(t, await site.run(['import', file, config, '--wait', '60s']), { code: 1, stderr: containing('unknown directive') }, 'a second run fails too')
 
   const created = await startWaiting(site, ['import', file, 'acme/production/new', '--revert-on-failure'])

@@ -18,7 +18,6 @@ import { openStreamCall, RejectedError } from '../call.ts'
 import { keyPath } from '../paths.ts'
 import { endText, isTemporary } from './expiry.ts'
 import { describeChange, type ListedChange } from './listed-changes.ts'
-import { keyWords } from './value-input.ts'
 
 /* The writes of put, patch, edit and rm, and their dry runs. */
 
@@ -64,7 +63,7 @@ export async function warnAboutPermanentValue (
   if (ttl === undefined && lease === undefined) return
   const current = await findEffective(await openStreamCall(url), target, key)
   if (current === null || isTemporary(current) || inheritedFrom(current) !== undefined) return
-  printWarning(`this replaces a permanent value, which does not return when the key expires. To restore it, run: changewell revert ${keyWords(target, key)} --at ${current.revision}`)
+  printWarning('this replaces a permanent value, which does not return when the key expires. To restore it, run changewell undo with the revision of this write.')
 }
 
 /** The difference of the values does not show that a put removes the time or the lease. */

@@ -3,19 +3,23 @@ import { splitMembers } from '../../../model/json/envelope.ts'
 import { OpaqueReader } from '../../../model/json/opaque-reader.ts'
 import { RawJson } from '../../../model/json/raw-json.ts'
 import { closeBracket, Scanner } from '../../../model/json/scanner.ts'
+import { describeNotes, type PlanNotes } from '../../../model/plan-note.ts'
 import type { PromotionSource } from '../../../model/types.ts'
 import { describeDifference, describeValues } from '../terminal/difference.ts'
 import { inLine } from '../terminal/guard.ts'
+import { printWarning } from '../transfer/files/format.ts'
 import { nameOf } from '../transfer/item.ts'
 import type { PlaceName } from '../transfer/place.ts'
 import { expiryNote, withNote, type Expiry } from './expiry.ts'
 
-/** A change in the response to a revert or a promotion, or in the history of a tenant. */
+/** A change in the response to a revert, an undo or a promotion, or in the history of a tenant. */
 export interface ListedChange extends Expiry {
   type: string
   tenant: string
   collection?: string
   key?: string
+  /** The name that an undo gives back to a tenant. */
+  name?: string
   /** Undefined if the key did not exist. */
   before?: RawJson
   data?: RawJson
@@ -56,6 +60,7 @@ export function describeChange (change: ListedChange, comparesLines?: boolean): 
   const name = withNote(nameOf(tenant, collection, key), expiryNote(change, type === 'delete'))
   if (type.endsWith('-create')) return describeDifference({ name: `${name}/`, type: 'added' })
   if (type.endsWith('-delete')) return describeDifference({ name: `${name}/`, type: 'removed' })
+  if (change.name !== undefined) return `~ ${name}/ → ${change.name}/\n`
   if (type === 'tenant-rename') return `~ ${(JSON.parse(data!.bytes.toString()) as { previous: string }).previous}/ → ${name}/\n`
   if (type === 'collection-update') return `~ ${inLine(`${name}/: ${describeUpdate(data!)}`)}\n`
   if (inheritedFrom !== undefined) {
@@ -78,6 +83,16 @@ function describeUpdate (data: RawJson): string {
 
 export function describePromotion ({ tenant, revision }: PromotionSource): string {
   return `promoted from ${tenant} at ${revision}`
+}
+
+/** Returns the end of a sentence that reports a write. */
+export function undoHint (revision: number): string {
+  return `To undo this, run: changewell undo ${revision}`
+}
+
+/** Prints the notes of a revert or an undo as warnings. */
+export function printNotes (notes: Partial<PlanNotes>): void {
+  for (const sentence of describeNotes(notes)) printWarning(inLine(sentence))
 }
 
 /** Returns true if the change creates the place itself. No revert can undo that. */

@@ -14,7 +14,7 @@ import { findCurrentPlace, findTenant, meaningsOf, throwMissing, type Place } fr
 import { describeReach, readReach, withReach } from '../transfer/reach.ts'
 import { messageOption } from '../arguments.ts'
 import { addNodeOptions, callOf, openStreamCall, RejectedError, type Call, type StreamCall } from '../call.ts'
-import { describeChange, parseWithChanges, type ListedChange } from './listed-changes.ts'
+import { describeChange, parseWithChanges, undoHint, type ListedChange } from './listed-changes.ts'
 import { shellWord } from './value-input.ts'
 
 interface Options extends WaitOptions {
@@ -104,7 +104,7 @@ async function run (sourceName: string, targetName: string, keys: string[], opti
   if (json) stdout.write(`${withReach(text, reach)}\n`)
   else if (changes.length === 0) stdout.write(`Nothing to do: ${target.tenant} already has the own values of ${sourceName} (${count(unchanged, 'key')}).\n`)
   else if (dryRun) stdout.write(`Nothing was written. To make exactly ${changes.length === 1 ? 'this change' : `these ${total}`}, replace --dry-run with: --plan ${plan}\n`)
-  else stdout.write(`Promoted ${total} to ${target.tenant}. To undo this, run: ${await undoCommand(call, target, promotion)}\n`)
+  else stdout.write(`Promoted ${total} to ${target.tenant}. ${undoHint(promotion.revision)}\n`)
   const { previous, revision } = promotion
   await waitForConsumers(options, { tenant: target.tenant, collection: source.collection, previous, revision })
 }
@@ -160,23 +160,4 @@ async function descendantsOf (call: Call, { tenantId }: Place): Promise<{ names:
   const { body } = await call('GET', `/tenants?parent=${tenantId}&limit=${namesMax}`)
   const { tenants, next } = body as { tenants: Array<{ name: string }>, next: string | null }
   return { names: tenants.map(({ name }) => name), hasMore: next !== null }
-}
-
-/** Returns the narrowest revert, because a revert also undoes the later changes of its place. */
-async function undoCommand (call: Call, target: Place, { changes, previous }: Promotion): Promise<string> {
-  const { collection, key } = changes[0]!
-  const isInCollection = changes.every((change) => change.collection === collection && change.key !== undefined)
-  let words: string[]
-  if (isInCollection) {
-    const suffix = `/${collection!.replaceAll('/', '%2F')}`
-    // A name refers to a tenant if one exists. After an id, it can refer only to a collection.
-    const isAmbiguous = await findTenant(call, target.tenant + suffix).catch(() => true) !== null
-    words = [(isAmbiguous ? target.tenantId : target.tenant) + suffix, ...changes.length === 1 && !key!.startsWith('-') ? [key!] : []]
-  } else {
-    // The promotion is complete, so a failed request must not fail the command.
-    const hasChildren = await descendantsOf(call, target).then(({ names }) => names.length > 0, () => true)
-    words = [target.tenant, ...hasChildren ? ['--no-children'] : []]
-  }
-  if (words[0]!.startsWith('-')) words[0] = target.tenantId + words[0]!.slice(target.tenant.length)
-  return `changewell revert ${words.map(shellWord).join(' ')} --at ${previous}`
 }

@@ -1,20 +1,18 @@
 import { stdin, stdout } from 'node:process'
 import { buffer } from 'node:stream/consumers'
 import type { Command } from 'commander'
-import { isDecimal } from '../../../model/names.ts'
+import type { PlanNotes } from '../../../model/plan-note.ts'
 import { count } from '../../error-words.ts'
 import { ExplainedError } from '../../../model/explained-error.ts'
 import { addWaitOptions, assertCanWait, waitForConsumers, type WaitOptions } from '../delivery/wait.ts'
 import { confirm } from '../terminal/confirm.ts'
-import { nameOf } from '../transfer/item.ts'
-import { findPastPlace, findRenamed, findTenant, meaningsOf, unlessMissing, type PlaceName } from '../transfer/place.ts'
+import { findPastPlace, findRenamed, meaningsOf, unlessMissing, type PlaceName } from '../transfer/place.ts'
 import { describeReach, readReach, withReach } from '../transfer/reach.ts'
 import { messageOption } from '../arguments.ts'
 import { addNodeOptions, openCall, openStreamCall, RejectedError, type Call, type StreamCall } from '../call.ts'
 import { momentOption, type Moment } from '../moment.ts'
 import { tenantPath } from '../paths.ts'
-import { createsPlace, describeChange, parseWithChanges, type ListedChange } from './listed-changes.ts'
-import { shellWord } from './value-input.ts'
+import { describeChange, parseWithChanges, printNotes, undoHint, type ListedChange } from './listed-changes.ts'
 
 interface Options extends WaitOptions {
   at: Moment
@@ -30,7 +28,7 @@ interface Result {
   place: PlaceName
   /** The response as JSON. */
   text: Buffer
-  answer: {
+  answer: Partial<PlanNotes> & {
     from: number
     /** The revision before the revert. */
     previous: number
@@ -44,7 +42,7 @@ interface Result {
 
 export default function revert (command: Command): void {
   addWaitOptions(addNodeOptions(command))
-    .description('Reverts a tenant, a collection or a key to an earlier revision, in one atomic write. Restores deleted data, and deletes keys, collections and child tenants that were created since.')
+    .description('Reverts a tenant, a collection or a key to an earlier revision, in one atomic write. Restores deleted data, and deletes keys, collections and child tenants that were created since. To take back only one write, use undo.')
     .argument('<place>', 'A tenant with its child tenants, such as acme/web, or a collection, such as acme/web/config')
     .argument('[key]', 'Revert only this key of the collection')
     .addOption(momentOption('--at <time>', 'Revision or time to revert to').makeOptionMandatory())
@@ -76,16 +74,15 @@ async function run (name: string, key: string | undefined, options: Options): Pr
   const asks = stdin.isTTY && stdout.isTTY && !yes && !dryRun
   const result = asks ? await revertAfterQuestion(url, post) : await post({ dryRun })
   if (result === null) throw new ExplainedError(await explainMissing(call, send, name, meanings, at))
-  await print(call, name, key, result, options)
+  await print(result, options)
   const { place, answer: { previous, revision } } = result
   await waitForConsumers(options, { ...place, previous, revision })
 }
 
-async function print (
-  call: Call, name: string, key: string | undefined, result: Result, options: Options
-): Promise<void> {
+async function print (result: Result, options: Options): Promise<void> {
   const { url, dryRun, json } = options
-  const { text, answer: { changes, from }, isShown } = result
+  const { text, answer, isShown } = result
+  const { changes, from, revision, notes = [] } = answer
   const reach = await readReach(url, dryRun ? changes : [])
   if (json) {
     stdout.write(`${withReach(text.toString(), reach)}\n`)
@@ -93,10 +90,12 @@ async function print (
   }
   if (!isShown) for (const change of changes) stdout.write(describeChange(change))
   stdout.write(describeReach(reach))
+  if (!isShown) printNotes(answer)
   const total = `${changes.length} ${changes.length === 1 ? 'change' : 'changes'}`
-  if (changes.length === 0) stdout.write(`Nothing to do: the data is the same as at revision ${from}.\n`)
+  if (changes.length === 0 && notes.length > 0) stdout.write(`Nothing was written, but the data may still differ from revision ${from}.\n`)
+  else if (changes.length === 0) stdout.write(`Nothing to do: the data is the same as at revision ${from}.\n`)
   else if (dryRun) stdout.write(`Nothing was written. Without --dry-run, this command makes ${total}.\n`)
-  else stdout.write(`Reverted to revision ${from} with ${total}.${await undoHint(call, name, key, result)}\n`)
+  else stdout.write(`Reverted to revision ${from} with ${total}. ${undoHint(revision)}\n`)
 }
 
 /** Tries each meaning of the name, because a deleted place cannot be looked up first. Returns null if none existed. */
@@ -124,6 +123,7 @@ async function revertAfterQuestion (
     if (isShown) {
       for (const change of changes) stdout.write(describeChange(change))
       stdout.write(describeReach(await readReach(url, changes)))
+      printNotes(preview.answer)
       await confirm(`This deletes ${describeDeletions(deletions)}. Continue?`, 'the revert')
     }
     try {
@@ -154,26 +154,4 @@ async function explainMissing (
   const renamed = await findRenamed(call, past)
   if (renamed !== null) return `the tenant ${past.tenant} was renamed to ${renamed}. Use its current name.`
   return `the tenant that contained ${name} no longer exists under this name. Revert that tenant first.`
-}
-
-async function undoHint (
-  call: Call, name: string, key: string | undefined, { place, answer }: Result
-): Promise<string> {
-  const first = answer.changes[0]!
-  if (await isCreated(call, first, place)) {
-    const created = nameOf(first.tenant, first.collection?.replaceAll('/', '%2F'))
-    return ` To undo this, run: changewell ${first.collection === undefined ? 'tenants' : 'collections'} delete ${shellWord(created)}`
-  }
-  // At the previous revision, the name can refer to a newer tenant instead of the collection.
-  const isAmbiguous = place.collection !== undefined && key === undefined &&
-    await findTenant(call, name).catch(() => null) !== null
-  const parent = isAmbiguous ? await findTenant(call, place.tenant).catch(() => null) : null
-  if (parent === null) return ` To undo this, run the command with --at ${answer.previous}`
-  return ` To undo this, run: changewell revert ${shellWord(parent.tenantId + name.slice(place.tenant.length))} --at ${answer.previous}`
-}
-
-async function isCreated (call: Call, first: ListedChange, place: PlaceName): Promise<boolean> {
-  // An id has no depth. A tenant that is created again gets a new id.
-  const isId = first.type === 'tenant-create' && isDecimal(place.tenant)
-  return isId ? await findRenamed(call, { ...place, tenantId: place.tenant }) === null : createsPlace(first, place)
 }

@@ -1,7 +1,12 @@
-import { stringify, type ParsedUrlQueryInput } from 'node:querystring'
+import { isUncertain } from '../../../clients/node/src/error.ts'
 import { ExplainedError } from '../../../model/explained-error.ts'
+import { describeNotes, type PlanNotes } from '../../../model/plan-note.ts'
+import type { Violations } from '../../../model/schema-violation.ts'
+import { count } from '../../error-words.ts'
+import { escapeLine } from '../../escape-controls.ts'
 import { RejectedError, type Call } from '../call.ts'
-import { tenantPath } from '../paths.ts'
+import { listViolations } from '../failures/violations.ts'
+import { NoExactRevertError, revertWrite } from './revert-write.ts'
 
 /** An atomic write that a command has made. */
 export interface Write {
@@ -15,53 +20,42 @@ export interface Write {
   revision: number
 }
 
-interface Change {
-  revision: number
-  type: string
-  tenant: string
-  collection?: string
-  key?: string
+/** The parts of the response to an undo that say more than its changes. */
+interface Remarks extends PlanNotes, Violations {
+  undone: { events: number }
 }
 
-/** The part of a tenant that a revert sets back. */
-type Scope = { descendants: boolean } | { collection: string, key?: string }
-
-/** Reverts a write, unless this would also undo a later write. Returns a sentence with the result. */
-export async function undoWrite (call: Call, { tenant, previous, revision }: Write): Promise<string> {
+/** Takes back a write that its consumers did not confirm. Returns sentences with the result. */
+export async function undoWrite (call: Call, write: Write): Promise<string> {
+  const message = `Undo revision ${write.revision}, which a consumer did not apply`
   try {
-    const scope = narrowestScope(await readChanges(call, { tenant, descendants: true }, previous, revision))
-    const revert = async (fields: object): Promise<{ revision: number, plan: string }> => (
-      await call('POST', `${tenantPath(tenant)}/revert`, { revision: previous, ...scope, ...fields })).body as never
-    const { plan, revision: plannedAt } = await revert({ dryRun: true })
-    // The plan guards against changes after this check.
-    const [later] = await readChanges(call, { tenant, ...scope }, revision, plannedAt)
-    if (later !== undefined) return `The write remains, because a revert would also undo the later revision ${later.revision}.`
-    const done = await revert({ plan, message: `Revert revision ${revision}, which a consumer did not apply` })
-    return `The write was undone at revision ${done.revision}.`
+    return await undoInNode(call, write, message).catch(async (error: unknown) => {
+      if (!(error instanceof RejectedError) || error.code !== 'ROUTE_NOT_FOUND') throw error
+      return `The write was undone at revision ${await revertWrite(call, write, message)}.`
+    })
   } catch (error) {
     if (!(error instanceof ExplainedError)) throw error
-    const isUnknown = !(error instanceof RejectedError) || error.cause.status === 504
-    return `The write ${isUnknown ? 'may remain' : 'remains'}, because the revert failed: ${error.message}`
+    const isRefused = error instanceof RejectedError && !isUncertain(error.cause)
+    if (isRefused || error instanceof NoExactRevertError) return `The write was not undone: ${error.message}`
+    return `The write may remain, because the undo has no result: ${error.message}\nTo make sure, run: changewell undo ${write.revision}`
   }
 }
 
-function narrowestScope (changes: Change[]): Scope {
-  const [first] = changes
-  const all = (field: keyof Change): boolean => changes.every((change) => change[field] === first![field])
-  if (first === undefined) throw new ExplainedError('the history no longer contains the write.')
-  if (!all('tenant') || changes.some(({ type }) => type.startsWith('tenant-'))) return { descendants: true }
-  if (!all('collection') || first.type === 'collection-create') return { descendants: false }
-  return { collection: first.collection!, ...all('key') && first.key !== undefined && { key: first.key } }
+async function undoInNode (call: Call, { revision }: Write, message: string): Promise<string> {
+  const { body } = await call('POST', `/changes/${revision}/undo`, { message })
+  const undo = body as Remarks & { revision: number, changes: unknown[] }
+  const result = undo.changes.length === 0
+    ? 'Nothing was undone, because no change of the write is still in effect.'
+    : `The write was undone at revision ${undo.revision}.`
+  return [...warningsOf(undo), result].join('\n')
 }
 
-/** Omits events, because a revert leaves them alone. */
-async function readChanges (call: Call, filter: ParsedUrlQueryInput, after: number, until: number): Promise<Change[]> {
-  const found: Change[] = []
-  for (let since = after; since < until;) {
-    const query = stringify({ ...filter, since })
-    const { changes, lastRevision } = (await call('GET', `/changes?${query}`)).body as { changes: Change[], lastRevision: number }
-    found.push(...changes.filter(({ revision, type, key }) => revision <= until && (type !== 'put' || key !== undefined)))
-    since = lastRevision
-  }
-  return found
+/** Returns the texts that tell people what an undo leaves, and which schemas its values violate. */
+export function warningsOf (undo: Remarks): string[] {
+  const { undone: { events }, violations, truncated } = undo
+  const warnings = describeNotes(undo).map(escapeLine)
+  if (events > 0) warnings.push(`The write has ${count(events, 'event')}, which no undo takes back.`)
+  if (violations.length > 0) warnings.push(`The restored values violate a schema:${listViolations(undo)}`)
+  else if (truncated) warnings.push('The restored values could not be checked against their schemas.')
+  return warnings
 }

@@ -17,8 +17,11 @@ import {
 } from '../../http/schemas.ts'
 import { sendJson } from '../../http/send-json.ts'
 import { assertReadable, pastQuery, pastRevisionOf } from '../past-revision.ts'
-import { messageOf, operationsOf, plannedChange, renderPlan, renderWithChanges, shouldPlanAgain } from '../planned-write.ts'
+import {
+  messageOf, operationsOf, plannedChange, planNotes, renderPlan, renderWithChanges, shouldPlanAgain, writePlan,
+} from '../planned-write.ts'
 import { historyQuery, nextBefore, tenantHistoryRoute } from './tenant-history.ts'
+import { undoRoute } from './undo.ts'
 
 const history = Type.Object({
   changes: Type.Array(change),
@@ -42,18 +45,20 @@ const revertBody = Type.Object({
 
 const reverted = Type.Object({
   from: Type.Integer({ minimum: 0, description: 'The revision whose data was restored.' }),
-  previous: Type.Integer({ minimum: 0, description: 'The revision before the revert. To undo a revert of existing data, revert to this revision.' }),
+  previous: Type.Integer({ minimum: 0, description: 'The revision before the revert.' }),
   revision,
   plan: Type.String({ description: 'Identifies the changes. To make exactly these changes after a dry run, send it with the revert.' }),
+  ...planNotes,
   changes: Type.Array(Type.Object(plannedChange), { description: 'The changes of the revert, in order.' }),
-}, { examples: [{ from: 1042, previous: 1049, revision: 1050, plan: 'k3VZ0d8rT1mQ5yXw', changes: [{ type: 'put', tenant: 'acme', collection: 'settings', key: 'checkout', before: 5, data: 3 }] }] })
+}, { examples: [{ from: 1042, previous: 1049, revision: 1050, plan: 'k3VZ0d8rT1mQ5yXw', notes: [], changes: [{ type: 'put', tenant: 'acme', collection: 'settings', key: 'checkout', before: 5, data: 3 }] }] })
 
-/** Routes for the history of a tenant or a key, and for reverting data to an earlier revision. */
+/** Routes for the history of a tenant or a key, for reverting data to an earlier revision, and for undoing a write. */
 async function historyRoutes (instance: FastifyInstance): Promise<void> {
   const app = instance.withTypeProvider<TypeBoxTypeProvider>()
   const { database, config } = app
 
   tenantHistoryRoute(instance)
+  undoRoute(instance)
 
   app.get('/tenants/:tenant/collections/:collection/keys/:key/history', {
     config: { role: 'read', tenant: 'path' },
@@ -112,7 +117,7 @@ async function historyRoutes (instance: FastifyInstance): Promise<void> {
     schema: {
       operationId: 'revertTenant',
       summary: 'Revert data',
-      description: 'Sets a tenant, a collection or a key back to its state at an earlier revision or time, in one atomic write. Deleted tenants and collections are created again. Child tenants, collections and keys that were created since are deleted. Renamed tenants keep their names, and existing collections keep their schemas. The values are not checked against schemas. Send `dryRun` to see the changes first.',
+      description: 'Sets a tenant, a collection or a key back to its state at an earlier revision or time, in one atomic write. Deleted tenants and collections are created again. Child tenants, collections and keys that were created since are deleted. Renamed tenants keep their names, and existing collections keep their schemas. The values are not checked against schemas. Keys with a lease and inherited values are not reverted; see `notes`. Send `dryRun` to see the changes first.',
       tags: ['tenants'],
       params: tenantParams(),
       headers: Type.Object(messageHeader),
@@ -144,7 +149,7 @@ async function historyRoutes (instance: FastifyInstance): Promise<void> {
       await app.raft.readBarrier()
       const from = (await pastRevisionOf(database, request.body))!
       const target = { tenant, descendants, collection, key, assertVisible }
-      const { changes, compare, tenant: id } = await planRevert(database, target, from)
+      const { changes, compare, notes, tenant: id } = await planRevert(database, target, from)
       assertReadable(database, from, id)
       const { revision: current } = database
       const plan = await renderPlan(changes)
@@ -156,13 +161,12 @@ async function historyRoutes (instance: FastifyInstance): Promise<void> {
         throw new Problem('PLAN_OUTDATED', { revision: current })
       }
       if (dryRun || changes.length === 0) {
-        return sendJson(reply, renderWithChanges({ from, previous: current, revision: current, plan: plan.id }, plan))
+        const fields = { from, previous: current, revision: current, plan: plan.id, ...notes }
+        return sendJson(reply, renderWithChanges(fields, plan))
       }
       try {
-        const write = { compare, then, skipsSchemas: true }
-        const done = await app.write(request, reply, write, ({ written, revision: last }) => (
-          { from, previous: written[0]!.revision - 1, revision: last })) as Reverted
-        return sendJson(reply, renderWithChanges({ ...done, plan: plan.id }, plan))
+        const revisions = await writePlan(request, reply, { compare, then, skipsSchemas: true })
+        return sendJson(reply, renderWithChanges({ from, ...revisions, plan: plan.id, ...notes }, plan))
       } catch (error) {
         if (!shouldPlanAgain(error, attempt)) throw error
       }
@@ -174,16 +178,10 @@ function renderHistory (changes: Change[], next: number | null): Buffer {
   return Buffer.concat([Buffer.from('{"changes":['), ...joined(changes.map(({ text }) => text)), Buffer.from(`],"next":${next}}`)])
 }
 
-interface Reverted {
-  from: number
-  previous: number
-  revision: number
-}
-
 const comma = Buffer.from(',')
 
 function joined (items: Buffer[]): Buffer[] {
   return items.flatMap((item, at) => at === 0 ? [item] : [comma, item])
 }
 
-export default fp(historyRoutes, { name: 'api/history', fastify: '5.x', encapsulate: true, dependencies: ['storage', 'raft', 'auth', 'writes'] })
+export default fp(historyRoutes, { name: 'api/history', fastify: '5.x', encapsulate: true, dependencies: ['storage', 'raft', 'auth', 'writes', 'schemas'] })

@@ -32,7 +32,7 @@ const query = Type.Object({
 const history = Type.Object({
   changes: Type.Array(Type.Object({
     ...change.properties,
-    previous: Type.Integer({ minimum: 0, description: 'The revision before the atomic write that contains this change. To undo the write, revert to this revision.' }),
+    previous: Type.Integer({ minimum: 0, description: 'The revision before the atomic write that contains this change.' }),
     before: Type.Optional(Type.Any({ description: 'The value of the key before this change. Absent if the key did not exist.' })),
   })),
   next: nextBefore,

@@ -1,3 +1,4 @@
+import type { Problem } from '../../../model/problem.ts'
 import type { Outcome, Proposal, WriteProposal } from '../../../model/types.ts'
 import type { WriteTimes } from '../../../model/write-phases.ts'
 
@@ -13,6 +14,11 @@ export interface Origin {
   queuedAt?: number
   /** Called with the duration of each phase of the write, just before `propose` or `append` settles. */
   onTimed?: ((times: Partial<WriteTimes>) => void) | undefined
+  /**
+   * Returns a problem if the write must no longer be made. It is asked until this node proposes the write or forwards
+   * it to the leader.
+   */
+  refusal?: (() => Problem | null) | undefined
 }
 
 /** The interface between the API plugins and Raft. */

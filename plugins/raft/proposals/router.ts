@@ -198,6 +198,8 @@ export class Router {
   }
 
   #route (pending: PendingProposal): void {
+    const refusal = pending.origin?.refusal?.() ?? null
+    if (refusal !== null) return this.#refuse(pending, refusal)
     const replica = this.#replica
     const leader = replica?.leader ?? null
     if (replica === null || leader === null) return this.#park(pending)
@@ -207,7 +209,7 @@ export class Router {
     this.pipeline.propose(replica, {
       proposal,
       origin,
-      isWanted: () => this.#pending.has(pending),
+      isWanted: () => this.#pending.has(pending) && origin?.refusal?.() == null,
       waitFor,
       timer,
       onResult: (result) => this.#finish(pending, result),

@@ -47,7 +47,7 @@ function renumberWrite (command: WriteCommand, moved: Moved): WriteCommand {
       ...(promotedFrom !== undefined && { promotedFrom: { ...promotedFrom, revision: moved(promotedFrom.revision) } }),
     })
   }
-  const { compare, then, else: otherwise, expectedTenantNames } = command
+  const { compare, then, else: otherwise, expectedTenantNames, expectedCollections } = command
   return {
     ...command,
     compare: compare.map((condition) => {
@@ -59,5 +59,8 @@ function renumberWrite (command: WriteCommand, moved: Moved): WriteCommand {
     ...(expectedTenantNames === undefined
       ? {}
       : { expectedTenantNames: expectedTenantNames.map(({ id, name }) => ({ id: movedId(id), name })) }),
+    ...(expectedCollections === undefined
+      ? {}
+      : { expectedCollections: expectedCollections.map((one) => ({ ...one, revisions: one.revisions.map(moved) })) }),
   }
 }

@@ -17,7 +17,7 @@ test('asks on a terminal before it deletes', async (t) => {
   t.match(refused.output, /^- acme\/settings\/k\r\n- acme\/eu\/\r\n/)
   t.match(refused.output, /This deletes 1 tenant with all data, 1 key\. Continue\? .*canceled/s)
   t.strictSame([refused.code, await status()], [1, 200])
-  t.match((await revert('--at 2', 'y\r')).output, /\[y\/N\] y\s+Reverted to revision 2 with 2 changes\. .* --at 4\r\n$/)
+  t.match((await revert('--at 2', 'y\r')).output, /\[y\/N\] y\s+Reverted to revision 2 with 2 changes\. .* changewell undo 6\r\n$/)
   t.equal(await status(), 404)
   for (const [args, expected] of [['--at 4', 200], ['--at 2 --yes', 404], ['--at 4', 200], ['--at 2 | cat', 404]] as const) {
     t.notMatch((await revert(args, 'n\r')).output, /Continue/, args)
@@ -46,22 +46,20 @@ test('prints a hint that undoes the revert', async (t) => {
   const changewell = commandsOf(t, node)
   const state = async (): Promise<string[]> => (await node.get('/snapshot')).text.split('\n').slice(1, -2)
     .map((line) => line.replace(/"(id|revision|timestamp)":[^,}]+/g, ''))
-  async function revertAndUndo (place: string, hint: RegExp): Promise<void> {
+  async function revertAndUndo (place: string): Promise<void> {
     const before = await state()
     const { stdout } = await changewell('revert', place, '--at', '3')
-    t.ok(hint.test(stdout), stdout)
     t.strictNotSame(await state(), before)
-    const [, at, command] = /run the command with --at (\d+)\n|run: changewell (.*)\n/.exec(stdout)!
-    await changewell(...command?.split(' ') ?? ['revert', place, '--at', at!], '--yes')
+    await changewell('undo', /run: changewell undo (\d+)\n$/.exec(stdout)![1]!)
     t.strictSame(await state(), before)
   }
   await node.put(`${keysPath}/k`, { data: 1 })
   await node.delete('/tenants/acme/collections/settings?recursive=true')
-  await revertAndUndo('acme', /--at 4\n$/)
-  await revertAndUndo('acme/settings', /changewell collections delete acme\/settings\n$/)
+  await revertAndUndo('acme')
+  await revertAndUndo('acme/settings')
   await node.post('/tenants/acme/collections', { name: 'settings' })
   await node.post('/tenants', { name: 'acme/settings' })
-  await revertAndUndo('acme/settings', /changewell revert 1\/settings --at \d+\n$/)
+  await revertAndUndo('acme/settings')
 })
 
 test('shows all digits of the current value', async (t) => {

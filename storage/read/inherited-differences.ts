@@ -1,0 +1,105 @@
+import type { PlanNote } from '../../model/plan-note.ts'
+import type { CollectionIds, StoredValue } from '../../model/types.ts'
+import type { Catalog, CollectionRow, TenantNode } from '../rows/catalog.ts'
+import { versionKeyName } from '../rows/keys.ts'
+import type { Store } from '../rows/store.ts'
+import type { ChangedKeys } from './changed-keys.ts'
+import { firstRevisionOf } from './history-gaps.ts'
+import { allChanges } from './history.ts'
+import { readPastChange, readPastValue, versionsAt } from './past-values.ts'
+import { nameNow } from './planned-changes.ts'
+import type { ReadableDatabase } from './readable-database.ts'
+
+interface States {
+  now: Catalog
+  current: number
+  past: Catalog
+  revision: number
+}
+
+interface RevertScope {
+  /** The reverted tenant, in the earlier catalog. */
+  top: TenantNode
+  descendants: boolean
+  collection: string | undefined
+  key: string | undefined
+}
+
+/** Finds the inherited values that differ from an earlier revision. A revert of the tenant does not change them. */
+export async function * inheritedDifferences (
+  database: ReadableDatabase, states: States, { top, descendants, collection: only, key: onlyKey }: RevertScope,
+  changed: ChangedKeys
+): AsyncGenerator<PlanNote> {
+  if (top.parent === 0) return
+  const { store } = database
+  const { now, current, past, revision } = states
+  const tenant = nameNow(states, top)
+  const pastShared = sharedBy(past, past.tenantById(top.parent))
+  const nowShared = sharedBy(now, now.tenantByName(tenant.slice(0, tenant.lastIndexOf('/'))))
+  const names = only === undefined ? new Set([...pastShared.keys(), ...nowShared.keys()]) : [only]
+  for (const collection of names) {
+    const [before, after] = [pastShared.get(collection) ?? [], nowShared.get(collection) ?? []]
+    if (before.some((ids) => firstRevisionOf(database, { ...allChanges, tenant: ids.tenant }) > revision + 1)) {
+      yield { type: 'inherited-unknown', tenant, collection }
+      continue
+    }
+    const own = top.collections.get(collection)
+    // The overrides in a collection that is not shared do not apply to child tenants.
+    const overridesForAll = own !== undefined && (own.shared === true || !descendants || top.children.size === 0)
+    const overrides = overridesForAll ? [idsOf(own)] : []
+    const keys = onlyKey === undefined ? candidates(before, after) : [onlyKey]
+    for await (const key of keys) {
+      if (await nearestValue(store, overrides, key, revision) !== null) continue
+      const was = await nearestValue(store, before, key, revision)
+      const is = await nearestValue(store, after, key, current)
+      const isSame = was === null || is === null ? was === is : was.data.equals(is.data)
+      if (!isSame) yield { type: 'inherited-differs', tenant, collection, key }
+    }
+  }
+
+  /** Returns the keys whose inherited value can differ, each once. */
+  async function * candidates (before: CollectionIds[], after: CollectionIds[]): AsyncGenerator<string> {
+    const hasSameSources = before.length === after.length &&
+      before.every(({ collection }, at) => collection === after[at]!.collection)
+    const written = hasSameSources ? await changed.find(top.id, before) : null
+    if (written !== null) return yield * written
+    const sources = [...new Map([...before, ...after].map((ids) => [ids.collection, ids])).values()]
+    for (const [at, ids] of sources.entries()) {
+      for await (const versions of versionsAt(store, ids, current)) {
+        for (const key of versions.map((version) => versionKeyName(version.key))) {
+          if (!await hasVersion(store, sources.slice(0, at), key, current)) yield key
+        }
+      }
+    }
+  }
+}
+
+/** Returns the shared collections of a tenant and its ancestors by name, nearest first. */
+function sharedBy (catalog: Catalog, parent: TenantNode | null): Map<string, CollectionIds[]> {
+  const shared = new Map<string, CollectionIds[]>()
+  for (let node = parent; node !== null; node = catalog.tenantById(node.parent)) {
+    for (const row of node.collections.values()) {
+      if (row.shared === true) shared.set(row.name, [...shared.get(row.name) ?? [], idsOf(row)])
+    }
+  }
+  return shared
+}
+
+async function nearestValue (
+  store: Store, sources: CollectionIds[], key: string, revision: number
+): Promise<StoredValue | null> {
+  for (const ids of sources) {
+    const value = await readPastValue(store, ids, key, revision)
+    if (value !== null) return value
+  }
+  return null
+}
+
+async function hasVersion (store: Store, sources: CollectionIds[], key: string, revision: number): Promise<boolean> {
+  for (const ids of sources) if (await readPastChange(store, ids, key, revision) !== null) return true
+  return false
+}
+
+function idsOf ({ tenant, id }: CollectionRow): CollectionIds {
+  return { tenant, collection: id }
+}

@@ -1,0 +1,70 @@
+import { encodeCollectionUpdate, type CollectionUpdate } from '../../model/collection-update.ts'
+import { notesMax, type PlanNote, type PlanNotes, type PlanNoteType } from '../../model/plan-note.ts'
+import { Problem } from '../../model/problem.ts'
+import type { Compare, Operation } from '../../model/types.ts'
+import type { Catalog, TenantNode } from '../rows/catalog.ts'
+
+/** Limits of one revert or undo. All its changes are one entry of the Raft log. */
+export const changesMax = 20_000
+const bytesMax = 32 * 1024 * 1024
+
+export interface PlannedOperation extends Operation {
+  /** The current value of the key. */
+  before?: Buffer
+  /** Only for a promotion: the value that the key inherits, and the tenant that shares it. */
+  inherited?: { from: string, data: Buffer }
+  /** The revision of the newest change in a tenant or collection that the operation deletes. */
+  newest?: number
+}
+
+/** The current names of a collection and its tenant. */
+export interface Place {
+  tenant: string
+  collection: string
+}
+
+/** Collects the changes of a revert or an undo, within the limits of one write. */
+export class PlannedChanges {
+  readonly changes: PlannedOperation[] = []
+  /** The keys must still be at these revisions when the changes are made. */
+  readonly compare: Compare[] = []
+  readonly notes: PlanNotes = { notes: [] }
+  readonly #noteCounts = new Map<PlanNoteType, number>()
+  readonly #tooLarge: 'REVERT_TOO_LARGE' | 'UNDO_TOO_LARGE'
+  #bytes = 0
+
+  /** @param tooLarge the code of the problem that a change beyond the limits causes */
+  constructor (tooLarge: 'REVERT_TOO_LARGE' | 'UNDO_TOO_LARGE') {
+    this.#tooLarge = tooLarge
+  }
+
+  add (change: PlannedOperation): void {
+    this.changes.push(change)
+    this.#bytes += (change.data?.length ?? 0) + (change.before?.length ?? 0)
+    if (this.changes.length > changesMax) throw new Problem(this.#tooLarge, { limit: `${changesMax} changes` })
+    if (this.#bytes > bytesMax) throw new Problem(this.#tooLarge, { limit: `${bytesMax / 1024 / 1024} MiB of values` })
+  }
+
+  update (place: Place, update: CollectionUpdate): void {
+    this.add({ type: 'collection-update', ...place, data: encodeCollectionUpdate(update) })
+  }
+
+  /** Returns false if the plan has no room for a note of this type. */
+  note (note: PlanNote): boolean {
+    const count = this.#noteCounts.get(note.type) ?? 0
+    if (count === notesMax) {
+      this.notes.notesTruncated = true
+      return false
+    }
+    this.#noteCounts.set(note.type, count + 1)
+    this.notes.notes.push(note)
+    return true
+  }
+}
+
+/** Returns the current name of an earlier tenant, or the name for a deleted tenant. Its parents can have new names. */
+export function nameNow (catalogs: { now: Catalog, past: Catalog }, { id, parent, segment }: TenantNode): string {
+  const existing = catalogs.now.tenantById(id)
+  if (existing !== null) return existing.name
+  return parent === 0 ? segment : `${nameNow(catalogs, catalogs.past.tenantById(parent)!)}/${segment}`
+}

@@ -1,0 +1,449 @@
+/* Takes back one atomic write, and leaves all other data alone (docs/decisions/0132). */
+import { Problem, type Problems } from '../../model/problem.ts'
+import { Slices } from '../../model/slices.ts'
+import type { CollectionIds, ExpectedCollection, ExpectedTenantName, Operation, StoredValue } from '../../model/types.ts'
+import {
+  expectedCollection, rowOf, type Catalog, type CollectionRow, type SchemaRow, type TenantNode,
+} from '../rows/catalog.ts'
+import { headOf, type Change } from '../rows/change.ts'
+import type { Leases } from '../rows/leases.ts'
+import type { UsageCounters } from '../rows/usage-counters.ts'
+import { readCatalogHistory, undo, type UndoStep } from './branch.ts'
+import { allChanges } from './history.ts'
+import { assertReadableAt } from './past-catalog.ts'
+import { pastValues, readPastChange, readPastValue, valueOf } from './past-values.ts'
+import { changesMax, nameNow, PlannedChanges, type Place } from './planned-changes.ts'
+import type { ReadableDatabase } from './readable-database.ts'
+import type { WholeWrite } from './whole-write.ts'
+
+type Database = ReadableDatabase & {
+  readonly clusterVersion: number
+  readonly leases: Pick<Leases, 'byId'>
+  readonly usage: Pick<UsageCounters, 'collection'>
+}
+
+export interface UndoCaller {
+  /** Undefined for an anonymous caller. */
+  identity: string | undefined
+  /** Called with each name of a tenant that the undo uses. Throws to refuse the undo. */
+  assertAllowed: (tenant: string) => void
+}
+
+export interface Undo extends Pick<PlannedChanges, 'changes' | 'compare' | 'notes'> {
+  /** With `compare`, the conditions under which the changes are right. */
+  expectedTenantNames: ExpectedTenantName[]
+  expectedCollections: ExpectedCollection[]
+  /** The names of the tenants that the write has changed, as they will be after the undo. */
+  tenants: string[]
+  /** The revision at which the data was read. */
+  current: number
+  /** Contains the schemas that will apply to the restored values. */
+  catalog: Catalog
+}
+
+/**
+ * Returns the changes that take back a write. Returns no changes if all its data is already as it was before.
+ *
+ * @throws Problem UNDO_CONFLICT, UNDO_TOO_LARGE, REVISION_TRIMMED
+ */
+export async function planUndo (database: Database, write: WholeWrite, caller: UndoCaller): Promise<Undo> {
+  const touched = touchedBy(write)
+  const references = [...[...touched.keys()].map(String), ...await earlierNames(database, write)]
+  // Children decide whether a new tenant can be deleted.
+  const descendants = write.scopes.some(({ type }) => type === 'tenant-create')
+  const history = await readCatalogHistory(database, { references, descendants }, write.previous + 1)
+  const { catalog: now, revision: current, steps } = history
+  const later = steps.filter(({ revision }) => revision > write.revision)
+  const states = { now, current, later, left: undo(now.copy(), later), past: undo(now.copy(), steps) }
+  // The history can be trimmed during the reads.
+  const assertReadable = (): void => {
+    for (const tenant of touched.keys()) assertReadableAt(database, write.previous, { ...allChanges, tenant })
+  }
+  assertReadable()
+  return await new Planner(database, write, states, caller).plan(touched).finally(assertReadable)
+}
+
+/** Returns the names that the undo gives back to deleted and renamed tenants. Other tenants can have them by now. */
+async function earlierNames (database: Database, { previous, scopes }: WholeWrite): Promise<string[]> {
+  const ids = scopes.filter(({ type }) => type === 'tenant-delete' || type === 'tenant-rename').map(({ tenants }) => tenants.at(-1)!)
+  if (ids.length === 0) return []
+  const { catalog: now, steps } = await readCatalogHistory(database, { references: ids.map(String) }, previous + 1)
+  const past = undo(now.copy(), steps)
+  return ids.flatMap((id) => past.tenantById(id) ?? []).map(({ parent, segment }) => (
+    parent === 0 ? segment : `${nameNow({ now, past }, past.tenantById(parent)!)}/${segment}`))
+}
+
+/** The written keys, by the ids of their tenant and collection. Includes tenants and collections without such keys. */
+type Touched = Map<number, Map<number, Set<string>>>
+
+function touchedBy ({ scopes }: WholeWrite): Touched {
+  const touched: Touched = new Map()
+  for (const { type, tenants, collection, key } of scopes) {
+    const isEvent = type === 'put' && key === null
+    if (isEvent) continue
+    const tenant = tenants.at(-1)!
+    const collections = touched.get(tenant) ?? new Map<number, Set<string>>()
+    touched.set(tenant, collections)
+    if (collection === 0) continue
+    const keys = collections.get(collection) ?? new Set<string>()
+    collections.set(collection, keys)
+    if (key !== null) keys.add(key)
+  }
+  return touched
+}
+
+interface States {
+  /** The tenants and collections before the write, after it, and now. */
+  past: Catalog
+  left: Catalog
+  now: Catalog
+  /** The revision of `now`. */
+  current: number
+  /** The changes from `left` to `now`, newest first. */
+  later: UndoStep[]
+}
+
+/** One collection before the write, after it, and now. Undefined if it does not exist at that time. */
+interface Versions {
+  place: Place
+  past: CollectionRow | undefined
+  left: CollectionRow | undefined
+  now: CollectionRow | undefined
+}
+
+type Conflict = Omit<Problems['UNDO_CONFLICT'], 'undone'>
+
+/** Number of keys to load together. */
+const chunkSize = 64
+
+class Planner {
+  readonly #database: Database
+  readonly #write: WholeWrite
+  readonly #states: States
+  readonly #caller: UndoCaller
+  readonly #plan = new PlannedChanges('UNDO_TOO_LARGE')
+  readonly #expectedTenantNames: ExpectedTenantName[] = []
+  readonly #expectedCollections: ExpectedCollection[] = []
+  /** Ids of the tenants and collections that the plan deletes. */
+  readonly #deleted = new Set<number>()
+  readonly #result: Catalog
+  readonly #slices = new Slices()
+  /** A later change that has restored the earlier state. It is a conflict only if something else remains to be done. */
+  #restored: Conflict | null = null
+
+  constructor (database: Database, write: WholeWrite, states: States, caller: UndoCaller) {
+    this.#database = database
+    this.#write = write
+    this.#states = states
+    this.#caller = caller
+    this.#result = states.now.copy()
+  }
+
+  async plan (touched: Touched): Promise<Undo> {
+    // Parents have smaller ids than their children.
+    const tenants = [...touched.keys()].sort((a, b) => a - b)
+    for (const id of tenants) this.#caller.assertAllowed(this.#nameOf(id))
+    for (const id of tenants) await this.#undoTenant(id, touched.get(id)!)
+    for (const id of tenants.toReversed()) this.#deleteTenantIfNew(id)
+    const { changes, compare, notes } = this.#plan
+    if (this.#restored !== null && changes.length > 0) throw this.#conflict(this.#restored)
+    return {
+      changes,
+      compare,
+      notes,
+      expectedTenantNames: this.#expectedTenantNames,
+      expectedCollections: this.#expectedCollections,
+      tenants: tenants.map((id) => this.#result.tenantById(id)?.name ?? this.#nameOf(id)),
+      current: this.#states.current,
+      catalog: this.#result,
+    }
+  }
+
+  #nameOf (id: number): string {
+    const { past, left, now } = this.#states
+    const catalog = left.tenantById(id) === null ? past : left
+    return nameNow({ now, past: catalog }, catalog.tenantById(id)!)
+  }
+
+  async #undoTenant (id: number, written: Map<number, Set<string>>): Promise<void> {
+    const tenant = this.#nameOf(id)
+    const past = this.#states.past.tenantById(id)
+    const left = this.#states.left.tenantById(id)
+    const now = left === null ? this.#restoreTenant(past!, tenant) : this.#states.now.tenantById(id)
+    if (now !== null) this.#expectedTenantNames.push({ id: String(now.id), name: now.name })
+    if (past !== null && left !== null && past.segment !== left.segment) this.#undoRename(past, tenant)
+    const [pastRows, leftRows, nowRows] = [collectionsById(past), collectionsById(left), collectionsById(now)]
+    for (const collection of left === null ? pastRows.keys() : written.keys()) {
+      if (this.#slices.isOver) await this.#slices.next()
+      const { name } = leftRows.get(collection) ?? pastRows.get(collection)!
+      const isDeletedByWrite = !leftRows.has(collection)
+      const versions: Versions = {
+        place: { tenant, collection: name },
+        past: pastRows.get(collection),
+        left: leftRows.get(collection),
+        now: isDeletedByWrite ? now?.collections.get(name) : nowRows.get(collection),
+      }
+      if (isDeletedByWrite && left !== null && now === null) throw this.#tenantConflict(id)
+      if (isDeletedByWrite) await this.#restoreCollection(versions)
+      else await this.#undoCollection(versions, [...written.get(collection)!])
+    }
+  }
+
+  /** Returns the tenant that a later write has created in place of the deleted one, or null. */
+  #restoreTenant (past: TenantNode, tenant: string): TenantNode | null {
+    const { left, now } = this.#states
+    const successor = now.tenantByName(tenant)
+    if (successor !== null) {
+      const conflict = { tenant, revision: successor.revision }
+      if (successor.id <= this.#write.revision) throw this.#conflict(conflict)
+      this.#restored ??= conflict
+      return successor
+    }
+    const hasLostParent = left.tenantById(past.parent) !== null && now.tenantById(past.parent) === null
+    if (hasLostParent) throw this.#tenantConflict(past.parent)
+    const parent = now.tenantById(past.parent)
+    if (parent !== null) this.#expectedTenantNames.push({ id: String(parent.id), name: parent.name })
+    this.#plan.add({ type: 'tenant-create', tenant })
+    if (this.#restored !== null) throw this.#conflict(this.#restored)
+    this.#result.mutate({ kind: 'tenant', id: past.id, row: rowOf(past) })
+    return null
+  }
+
+  #undoRename (past: TenantNode, tenant: string): void {
+    const now = this.#states.now.tenantById(past.id)
+    const conflict = { tenant, revision: this.#lastChangeOf(past.id) }
+    if (now?.segment === past.segment) {
+      this.#restored ??= conflict
+      return
+    }
+    if (now === null || now.revision > this.#write.revision) throw this.#conflict(conflict)
+    const name = tenant.slice(0, -now.segment.length) + past.segment
+    this.#caller.assertAllowed(name)
+    const other = this.#states.now.tenantByName(name)
+    if (other !== null) throw this.#conflict({ tenant: name, revision: other.revision })
+    this.#plan.add({ type: 'tenant-rename', tenant, name })
+    this.#result.mutate({ kind: 'tenant', id: now.id, row: { ...rowOf(now), segment: past.segment } })
+  }
+
+  /** Creates a collection again that the write has deleted, with its keys, schemas and sharing. */
+  async #restoreCollection (versions: Versions): Promise<void> {
+    const { place, now: successor } = versions
+    const past = versions.past!
+    if (successor !== undefined) return await this.#assertRestored(place, past, successor)
+    this.#plan.add({ type: 'collection-create', ...place, continues: [idsOf(past), ...past.continues ?? []] })
+    if (this.#restored !== null) throw this.#conflict(this.#restored)
+    this.#result.mutate({ kind: 'collection', tenant: past.tenant, name: past.name, row: past })
+    for await (const value of pastValues(this.#database.store, idsOf(past), this.#write.previous)) {
+      const key = { ...place, key: value.key }
+      this.#setKey(key, this.#restorable(key, value, null), null)
+    }
+    for (const { pattern, text } of past.schemas ?? []) this.#plan.update(place, { pattern, schema: text })
+    if (past.shared === true) this.#plan.update(place, { shared: true })
+  }
+
+  /** A later write has created a collection in place of the deleted one. This is a conflict unless it has its data. */
+  async #assertRestored (place: Place, past: CollectionRow, successor: CollectionRow): Promise<void> {
+    const { store } = this.#database
+    const conflict = { ...place, revision: successor.id }
+    const hasSettings = successor.shared === past.shared &&
+      (past.schemas ?? []).every(({ pattern, text }) => schemaOf(successor, pattern)?.text === text)
+    const continuesPast = successor.continues?.some(({ collection }) => collection === past.id) === true
+    if (!continuesPast || !hasSettings) throw this.#conflict(conflict)
+    let count = 0
+    for await (const value of pastValues(store, idsOf(past), this.#write.previous)) {
+      if (++count > changesMax) throw this.#conflict(conflict)
+      const existing = await readPastValue(store, idsOf(successor), value.key, this.#states.current)
+      const wanted = this.#restorable({ ...place, key: value.key }, value, existing)
+      if (!isSameValue(wanted, existing)) throw this.#conflict(conflict)
+    }
+    this.#restored ??= conflict
+  }
+
+  /** Takes back the changes in a collection that the write has not deleted. */
+  async #undoCollection (versions: Versions, keys: string[]): Promise<void> {
+    const { place, past, now } = versions
+    const left = versions.left!
+    if (now === undefined) {
+      const conflict = { ...place, revision: this.#lastChangeOf(left.id) }
+      if (past !== undefined) throw this.#conflict(conflict)
+      if (keys.length > 0) this.#restored ??= conflict
+      return
+    }
+    const { changes } = this.#plan
+    const start = changes.length
+    const undoesSharing = this.#undoes(versions, (row) => row?.shared)
+    // Sharing ends first and starts last, so that descendants never see values of a state that was not shared.
+    if (undoesSharing && now.shared === true) this.#plan.update(place, { shared: false })
+    await this.#undoKeys(place, idsOf(now), keys)
+    const schemas = this.#undoSchemas(versions)
+    if (undoesSharing && now.shared !== true) this.#plan.update(place, { shared: true })
+    this.#result.mutate({ kind: 'collection', tenant: now.tenant, name: now.name, row: { ...now, schemas } })
+    if (past === undefined) {
+      const deletedKeys = changes.slice(start).filter(({ type }) => type === 'delete').length
+      const hasKeys = this.#database.usage.collection(now.tenant, now.id).keys > deletedKeys
+      const isShared = now.shared === true && !undoesSharing
+      this.#deleteCollection(place, now, hasKeys || isShared || schemas.length > 0)
+    }
+    // Earlier cluster versions cannot check this condition. They refuse a write that depends on it.
+    const changesSettings = changes.slice(start).some(({ key }) => key === undefined)
+    if (changesSettings || (changes.length > start && this.#database.clusterVersion >= 3)) {
+      this.#expectedCollections.push(expectedCollection(place.tenant, now))
+    }
+  }
+
+  #deleteCollection (place: Place, { id }: CollectionRow, isInUse: boolean): void {
+    if (isInUse || this.#database.clusterVersion < 3) {
+      this.#plan.note({ type: 'kept', ...place })
+      return
+    }
+    // Without `recursive`, the deletion fails if the collection gets a key in the meantime.
+    this.#plan.add({ type: 'collection-delete', ...place })
+    this.#deleted.add(id)
+  }
+
+  #deleteTenantIfNew (id: number): void {
+    const now = this.#states.now.tenantById(id)
+    if (now === null || id <= this.#write.previous) return
+    const content = [...now.collections.values(), ...now.children.values()]
+    if (content.some((item) => !this.#deleted.has(item.id))) {
+      this.#plan.note({ type: 'kept', tenant: now.name })
+      return
+    }
+    this.#plan.add({ type: 'tenant-delete', tenant: now.name })
+    this.#deleted.add(id)
+  }
+
+  /** Returns the schemas that the collection has afterwards. */
+  #undoSchemas (versions: Versions): SchemaRow[] {
+    const { place, past, left, now } = versions
+    const result = new Map(now!.schemas?.map((schema) => [schema.pattern, schema]))
+    const patterns = new Set([...past?.schemas ?? [], ...left!.schemas ?? []].map(({ pattern }) => pattern))
+    for (const pattern of patterns) {
+      if (!this.#undoes(versions, (row) => schemaOf(row, pattern)?.text)) continue
+      const wanted = schemaOf(past, pattern)
+      this.#plan.update(place, { pattern, schema: wanted?.text ?? null })
+      if (wanted === undefined) result.delete(pattern)
+      else result.set(pattern, wanted)
+    }
+    return [...result.values()]
+  }
+
+  /** Returns true if one setting of a collection must be set back. */
+  #undoes ({ place, past, left, now }: Versions, settingOf: (row?: CollectionRow) => unknown): boolean {
+    if (settingOf(past) === settingOf(left)) return false
+    // Each step contains the row that its change has replaced.
+    const change = this.#states.later.find(({ mutations }) => mutations.some(({ kind, row }) => (
+      kind === 'collection' && row?.id === now!.id && settingOf(row as CollectionRow) !== settingOf(now))))
+    if (change === undefined) return true
+    const conflict = { ...place, revision: change.revision }
+    if (settingOf(now) !== settingOf(past)) throw this.#conflict(conflict)
+    this.#restored ??= conflict
+    return false
+  }
+
+  async #undoKeys (place: Place, ids: CollectionIds, keys: string[]): Promise<void> {
+    for (let at = 0; at < keys.length; at += chunkSize) {
+      const histories = await Promise.all(keys.slice(at, at + chunkSize).map((key) => this.#readKey(ids, key)))
+      for (const history of histories) this.#undoKey(place, history)
+    }
+  }
+
+  async #readKey (ids: CollectionIds, key: string): Promise<KeyHistory> {
+    const { store } = this.#database
+    const { previous, revision } = this.#write
+    const past = await readPastValue(store, ids, key, previous)
+    const newest = await readPastChange(store, ids, key, this.#states.current)
+    const isWritten = (change: Change | null): boolean => (change?.revision ?? 0) <= revision
+    if (isWritten(newest)) return { key, past, left: valueOf(newest), now: valueOf(newest), changedAt: null }
+    // The end of a time or a lease that the write has left is not a later write.
+    const hasEnded = isExpiry(newest!) && isWritten(await readPastChange(store, ids, key, newest!.revision - 1))
+    const left = await readPastValue(store, ids, key, revision)
+    return { key, past, left, now: valueOf(newest), changedAt: hasEnded ? null : newest!.revision }
+  }
+
+  #undoKey (place: Place, { key, past, left, now, changedAt }: KeyHistory): void {
+    if (isSameValue(past, left)) return
+    const target = { ...place, key }
+    const hasExpiredToo = now === null && past?.expiresAt !== undefined && past.expiresAt === left?.expiresAt
+    const wanted = hasExpiredToo ? null : this.#restorable(target, past, now)
+    if (changedAt === null) return this.#setKey(target, wanted, now)
+    const conflict = { ...target, revision: changedAt }
+    if (!isSameValue(wanted, now)) throw this.#conflict(conflict)
+    this.#restored ??= conflict
+  }
+
+  /** Returns null for a value whose lease has ended, or belongs to another caller. */
+  #restorable (target: KeyPlace, value: StoredValue | null, existing: StoredValue | null): StoredValue | null {
+    if (value?.lease === undefined || value.lease === existing?.lease) return value
+    const lease = this.#database.leases.byId.get(value.lease)
+    if (lease !== undefined && lease.holder === this.#caller.identity) return value
+    this.#plan.note({ type: 'leased-key-not-restored', ...target })
+    return null
+  }
+
+  #setKey (target: KeyPlace, wanted: StoredValue | null, existing: StoredValue | null): void {
+    if (isSameValue(wanted, existing)) return
+    this.#plan.compare.push({ ...target, revision: existing?.revision ?? 0 })
+    const before = existing === null ? {} : { before: existing.data }
+    if (wanted !== null) return this.#plan.add({ type: 'put', ...target, data: wanted.data, ...expiryOf(wanted, existing), ...before })
+    this.#plan.add({ type: 'delete', ...target, ...before })
+    if (existing!.lease !== undefined) this.#plan.note({ type: 'leased-key-deleted', ...target })
+  }
+
+  /** Returns the revision of the newest change to the row of a tenant or a collection, or 0. */
+  #lastChangeOf (id: number): number {
+    return this.#states.later.find(({ mutations }) => mutations.some(({ row }) => row?.id === id))?.revision ?? 0
+  }
+
+  #tenantConflict (id: number): Problem {
+    return this.#conflict({ tenant: this.#nameOf(id), revision: this.#lastChangeOf(id) })
+  }
+
+  #conflict (conflict: Conflict): Problem {
+    return new Problem('UNDO_CONFLICT', { ...conflict, undone: this.#write.revision })
+  }
+}
+
+type KeyPlace = Place & { key: string }
+
+/** The values of a key before the write, after it, and now. */
+interface KeyHistory {
+  key: string
+  past: StoredValue | null
+  left: StoredValue | null
+  now: StoredValue | null
+  /** The revision of the newest later write of the key. Null if there is none. */
+  changedAt: number | null
+}
+
+function isExpiry ({ scope, text }: Change): boolean {
+  if (scope.type !== 'delete') return false
+  const { expired, lease } = headOf(text)
+  return expired === true || lease !== undefined
+}
+
+function isSameValue (a: StoredValue | null, b: StoredValue | null): boolean {
+  if (a === null || b === null) return a === b
+  return a.data.equals(b.data) && a.ttlSeconds === b.ttlSeconds && a.lease === b.lease
+}
+
+/** A restored value gets its whole time again, unless the write has kept its deadline. */
+function expiryOf (
+  { ttlSeconds, expiresAt, lease }: StoredValue, existing: StoredValue | null
+): Pick<Operation, 'ttlSeconds' | 'lease' | 'keepsExpiry'> {
+  if (lease !== undefined) return lease === existing?.lease ? { lease, keepsExpiry: true } : { lease }
+  if (ttlSeconds === undefined) return {}
+  return expiresAt === existing?.expiresAt ? { ttlSeconds, keepsExpiry: true } : { ttlSeconds }
+}
+
+function collectionsById (tenant: TenantNode | null): Map<number, CollectionRow> {
+  return new Map([...tenant?.collections.values() ?? []].map((row) => [row.id, row]))
+}
+
+function schemaOf (row: CollectionRow | undefined, pattern: string): SchemaRow | undefined {
+  return row?.schemas?.find((schema) => schema.pattern === pattern)
+}
+
+function idsOf ({ tenant, id }: CollectionRow): CollectionIds {
+  return { tenant, collection: id }
+}

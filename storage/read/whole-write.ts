@@ -1,0 +1,51 @@
+import { Problem } from '../../model/problem.ts'
+import { decodeChange, lastOfWrite, type Change, type Scope } from '../rows/change.ts'
+import { changeRange, revisionOfKey } from '../rows/keys.ts'
+import { oldestStateOf } from './history-gaps.ts'
+import { allChanges, readChange } from './history.ts'
+import { assertReadableAt } from './past-catalog.ts'
+import { changesMax } from './planned-changes.ts'
+import type { ReadableDatabase } from './readable-database.ts'
+import { isWholeWrite, writeStartOf } from './write-bounds.ts'
+
+/** An atomic write of the history, without its values. */
+export interface WholeWrite {
+  /** The revision before the write. */
+  previous: number
+  /** The last revision of the write. */
+  revision: number
+  /** The scope of each change, in order. */
+  scopes: Scope[]
+}
+
+/**
+ * Reads all changes of the atomic write that contains a revision.
+ *
+ * @param assertVisible called with each change. Throws to refuse the read.
+ * @throws Problem REVISION_NOT_FOUND, REVISION_LOST, REVISION_TRIMMED, UNDO_TOO_LARGE, NOT_READY
+ */
+export async function readWholeWrite (
+  database: ReadableDatabase, inside: number, assertVisible: (change: Change) => void
+): Promise<WholeWrite> {
+  const { store } = database
+  assertReadableAt(database, inside, null)
+  const change = await readChange(store, inside)
+  if (change === null) throw trimmed(database, inside - 1)
+  assertVisible(change)
+  const previous = await writeStartOf(store, inside) - 1
+  const revision = lastOfWrite(change)
+  if (revision - previous > changesMax) throw new Problem('UNDO_TOO_LARGE', { limit: `${changesMax} changes` })
+  const scopes: Scope[] = []
+  for await (const { key, value } of store.scan('changes', changeRange(previous + 1, revision + 1))) {
+    const next = decodeChange(revisionOfKey(key), value)
+    assertVisible(next)
+    scopes.push(next.scope)
+  }
+  if (!await isWholeWrite(database, previous + 1, revision)) throw trimmed(database, previous)
+  return { previous, revision, scopes }
+}
+
+function trimmed (database: ReadableDatabase, revision: number): Problem {
+  const oldest = Math.max(revision + 1, oldestStateOf(database, allChanges))
+  return new Problem('REVISION_TRIMMED', { revision, oldest })
+}

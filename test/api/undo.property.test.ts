@@ -1,0 +1,127 @@
+/*
+ * Makes random writes of all kinds, and undoes random earlier ones. The model sees the data as facts: a tenant, a
+ * collection, a value, a schema or sharing. A write is the difference between the facts before and after it.
+ */
+import assert from 'node:assert/strict'
+import { test } from 'tap'
+import { currentValues } from '../../storage/read/values.ts'
+import { startNode, type ApiResponse, type TestNode } from '../support/node.ts'
+import { Random } from '../support/random.ts'
+
+const seeds = 3
+const steps = 150
+
+/** The name of a fact starts with the name of its tenant or collection. Their own facts end with a slash. */
+type Facts = Map<string, string>
+
+interface Write {
+  previous: number
+  revision: number
+  before: Facts
+  /** The facts that the write has changed. */
+  changed: string[]
+}
+
+const isPlace = (fact: string): boolean => fact.endsWith('/')
+
+async function readFacts ({ app: { database } }: TestNode): Promise<Facts> {
+  const facts: Facts = new Map()
+  for (const tenant of [...database.catalog.tenants()]) {
+    facts.set(`${tenant.name}/`, '')
+    for (const { id, name, shared, schemas = [] } of tenant.collections.values()) {
+      const place = `${tenant.name}/:${name}/`
+      facts.set(place, '')
+      if (shared) facts.set(`${place}shared`, '')
+      for (const { pattern, text } of schemas) facts.set(`${place}schema ${pattern}`, text)
+      const values = currentValues(database.store, { tenant: tenant.id, collection: id })
+      for await (const { key, data, ttlSeconds } of values) {
+        facts.set(`${place}key ${key}`, `${data} ${ttlSeconds}`)
+      }
+    }
+  }
+  return facts
+}
+
+function writeAtRandom (node: TestNode, random: Random): Promise<ApiResponse> {
+  const { catalog, revision } = node.app.database
+  const anyTenant = (): string => random.pick([...catalog.tenants()])?.name ?? 'a'
+  const anyPut = (tenant = anyTenant()): object => (
+    { tenant, collection: random.pick(['c', 'd']), key: random.pick(['k', 'l', 'm']), data: random.below(1e9) })
+  const tenant = anyTenant()
+  const child = tenant.length > 3 || random.chance(0.2) ? random.pick(['a', 'b']) : `${tenant}/${random.pick(['a', 'b'])}`
+  const path = `/tenants/${encodeURIComponent(tenant)}`
+  const collection = `${path}/collections/${random.pick(['c', 'd'])}`
+  const created = [{ type: 'tenant-create', tenant: child }, ...['c', 'd'].map((name) => ({ type: 'collection-create', tenant: child, collection: name }))]
+  return random.weighted<() => Promise<ApiResponse>>([
+    [2, () => node.post('/tenants', { name: child })],
+    [3, () => node.post('/imports', { changes: [...created, anyPut(child), anyPut(child)] })],
+    [2, () => node.post(`${path}/collections`, { name: random.pick(['c', 'd']) })],
+    [5, () => node.post('/changes', { ...anyPut(), ...random.chance(0.2) && { ttlSeconds: 3600 } })],
+    [4, () => node.post('/changes', { changes: [anyPut(), anyPut(), anyPut()] })],
+    [2, () => node.delete(`${collection}/keys/k`)],
+    [2, () => node.request(random.chance(0.7) ? 'PUT' : 'DELETE', `${collection}/sharing`)],
+    [2, () => node.put(`${collection}/schemas/${random.pick(['k', '*'])}`, { schema: { title: `${random.below(1e9)}` } })],
+    [1, () => node.delete(`${collection}/schemas/k`)],
+    [1, () => node.delete(`${collection}?recursive=true`)],
+    [1, () => node.delete(`${path}?recursive=true`)],
+    [1, () => node.post(`${path}/revert`, { revision: revision - random.below(Math.min(revision + 1, 20)) })],
+    [2, () => node.post('/promotions', { from: anyTenant(), to: tenant })],
+  ])()
+}
+
+/** @param later the facts that later writes have changed */
+function checkUndo (write: Write, later: Set<string>, before: Facts, after: Facts, response: ApiResponse): void {
+  const { status, text } = response
+  const isUntouched = [...later].every((fact) => (
+    !write.changed.some((own) => own === fact || (isPlace(fact) && own.startsWith(fact)))))
+  if (status !== 200) {
+    assert.equal(status, 409, text)
+    assert.ok(!isUntouched, `a conflict without a later change: ${text}`)
+    return assert.deepEqual(after, before)
+  }
+  const hasWritten = JSON.parse(text).changes.length > 0
+  const wanted = new Map(before)
+  // A later write can have created another place with the same name, and facts in it.
+  const isInLaterPlace = (fact: string): boolean => [...later].some((place) => isPlace(place) && fact.startsWith(place))
+  for (const fact of write.changed) {
+    const earlier = write.before.get(fact)
+    if (hasWritten && !isPlace(fact)) assert.ok(!later.has(fact), `the undo ignores a later change of ${fact}`)
+    if (earlier !== undefined) wanted.set(fact, earlier)
+    else if (!isPlace(fact) && !isInLaterPlace(fact)) wanted.delete(fact)
+  }
+  const created = write.changed.filter((fact) => isPlace(fact) && !write.before.has(fact) && !later.has(fact))
+  for (const place of created.sort().reverse()) {
+    if (![...wanted.keys()].some((fact) => fact !== place && fact.startsWith(place))) wanted.delete(place)
+  }
+  assert.deepEqual(after, wanted, text)
+}
+
+for (let seed = 1; seed <= seeds; seed++) {
+  test(`an undo takes back one write and nothing else, seed ${seed}`, async (t) => {
+    const node = await startNode(t)
+    const random = new Random(seed)
+    const writes: Write[] = []
+    const counts = { undone: 0, refused: 0 }
+    let facts: Facts = new Map()
+    for (let step = 0; step < steps; step++) {
+      const previous = node.app.database.revision
+      const at = writes.length - 1 - random.below(random.pick([2, 10]))
+      const undone = random.chance(0.3) ? writes[at] : undefined
+      const path = undone && `/changes/${undone.revision - random.below(undone.revision - undone.previous)}/undo`
+      const response = await (path === undefined ? writeAtRandom(node, random) : node.post(path, {}))
+      const after = await readFacts(node)
+      const { revision } = node.app.database
+      if (undone !== undefined) {
+        checkUndo(undone, new Set(writes.slice(at + 1).flatMap(({ changed }) => changed)), facts, after, response)
+        counts[response.status === 200 ? 'undone' : 'refused']++
+        const retry = await node.post(path!, {})
+        assert.deepEqual([retry.status, node.app.database.revision], [response.status, revision], `retry: ${retry.text}`)
+      }
+      const names = new Set([...facts.keys(), ...after.keys()])
+      const changed = [...names].filter((fact) => facts.get(fact) !== after.get(fact))
+      if (revision > previous) writes.push({ previous, revision, before: facts, changed })
+      facts = after
+    }
+    t.ok(counts.undone > 10 && counts.refused > 0, JSON.stringify(counts))
+  })
+}
