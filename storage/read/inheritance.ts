@@ -46,7 +46,7 @@ export function peekEffectiveValue (
  * @param revision the caller must check afterwards that the history reaches back to an earlier revision
  */
 export async function readEffectiveValue (
-  database: CachedDatabase, sources: readonly Source[], key: string, revision: number
+  database: CachedDatabase, sources: readonly Source[], key: string, revision = database.revision
 ): Promise<EffectiveValue | null> {
   const cached = revision === database.revision ? peekEffectiveValue(database.cache, sources, key) : undefined
   if (cached !== undefined) return cached
