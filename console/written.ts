@@ -2,10 +2,8 @@
 export interface Written {
   /** Says what happened, such as `Imported 3 keys`. */
   text: string
-  /** The tenant, collection or key that contains all changes */
+  /** The tenant that contains all changes, with its descendants */
   tenant: string
-  collection?: string | undefined
-  name?: string | undefined
   /** The revisions before and after the write */
   previous: number
   revision: number

@@ -50,7 +50,7 @@ export function Promote ({ comparison, source, keys, onDone, onCancel }: Props) 
     try {
       const { previous, revision, changes } = await send({ plan: plan!.id, ...message !== '' && { message } })
       const count = countText(changes.filter(({ key }) => key !== undefined).length, 'key')
-      onDone({ text: `Promoted ${count} from ${from} to ${to}`, tenant: to, ...scope !== 'tenant' && { collection }, previous, revision })
+      onDone({ text: `Promoted ${count} from ${from} to ${to}`, tenant: to, previous, revision })
     } catch (reason) {
       if (!(reason instanceof ApiError) || reason.code !== 'PLAN_OUTDATED') throw reason
       setPreview({ plan: await send({ dryRun: true }) })

@@ -50,7 +50,7 @@ export function Import ({ tenant, collection, onDone, onClose }: Props) {
     const { changes } = preview!
     try {
       const previous = await sendImport(changes, message === '' ? {} : { message })
-      onDone({ text: `Imported ${countText(changes.length, 'key')}`, ...place, previous, revision: previous + changes.length })
+      onDone({ text: `Imported ${countText(changes.length, 'key')}`, tenant: place.tenant, previous, revision: previous + changes.length })
     } catch (reason) {
       if (reason instanceof OutdatedPlanError) setPreview(await previewOf(place, preview!))
       throw reason

@@ -68,7 +68,7 @@ export function KeyValue ({ tenant, collection, name, title, onWritten, actions,
         : save(json, headers))
       const { revision } = await response.json() as { revision: number }
       close()
-      onWritten({ text: `${verb} ${name} in ${tenant}`, ...place, name, previous: revision - 1, revision })
+      onWritten({ text: `${verb} ${name} in ${tenant}`, tenant, previous: revision - 1, revision })
     } catch (reason) {
       const isConflict = reason instanceof ApiError && (reason.code === 'PRECONDITION_FAILED' || reason.code === 'KEY_NOT_FOUND')
       if (isConflict && json !== undefined) setRejected(true)

@@ -35,7 +35,7 @@ export function Revert ({ tenant, collection, name, revision, onDone, onCancel }
         onConfirm={async (message) => {
           try {
             const { previous, revision: last } = await send({ revision: plan.from, plan: plan.id, ...(message === '' ? {} : { message }) })
-            onDone({ text: `Reverted ${name ?? collection ?? tenant}`, tenant, collection, name, previous, revision: last })
+            onDone({ text: `Reverted ${name ?? collection ?? tenant}`, tenant, previous, revision: last })
           } catch (reason) {
             if (!(reason instanceof ApiError) || reason.code !== 'PLAN_OUTDATED') throw reason
             setPlan(await send({ revision: plan.from, dryRun: true }))

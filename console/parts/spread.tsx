@@ -31,7 +31,7 @@ export function Spread ({ onUndone, ...written }: Written & { onUndone: () => vo
           {total > 0 && `${numberText(current)} of ${countText(total, 'consumer')} ${current === 1 ? 'has' : 'have'} applied it. `}
           {rejected > 0 && `${numberText(rejected)} rejected it. `}
           {failed > 0 && `${numberText(failed)} failed. `}
-          {!isUndoing && <button class='quiet' onClick={() => setUndoing(true)}>Undo</button>}
+          {!isUndoing && revision > previous && <button class='quiet' onClick={() => setUndoing(true)}>Undo</button>}
         </p>
         <Failure error={error} />
         {value !== undefined && <Gaps list={value} />}

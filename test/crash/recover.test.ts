@@ -152,6 +152,7 @@ t.test('gives new revisions to writes that may not have been committed', async (
       compare: [{ ...inCollection, revision: revision + 3 }],
       then: [{ type: 'put', ...inCollection, data: Buffer.from('2') }],
       expectedTenantNames: [{ id: inCollection.tenant, name: 'late' }],
+      expectedCollections: [{ tenant: 'late', collection: 'c', shared: false, revisions: [revision + 2] }],
     },
     {
       kind: 'writes',

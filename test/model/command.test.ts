@@ -15,6 +15,7 @@ const commands: Command[] = [
   write,
   { ...write, receipt },
   { ...write, skipsSchemas: true, then: [{ ...write.then[0]!, promotedFrom: { tenant: 's', revision: 7 } }] },
+  { ...write, expectedCollections: [{ tenant: 't', collection: 'c', shared: true, revisions: [2, 5] }] },
   { ...write, receipt, parts: [{ compare: 0, then: 1 }] },
   { kind: 'writes', timestamp, writes: [write, { ...write, receipt }] },
   { kind: 'reject', timestamp, receipt, code: 'NOT_READY', params: { reason: 'r' } },

@@ -1,18 +1,21 @@
 import { stdin, stdout } from 'node:process'
 import { buffer } from 'node:stream/consumers'
 import type { Command } from 'commander'
+import { isDecimal } from '../../../model/names.ts'
 import type { PlanNotes } from '../../../model/plan-note.ts'
 import { count } from '../../error-words.ts'
 import { ExplainedError } from '../../../model/explained-error.ts'
 import { addWaitOptions, assertCanWait, waitForConsumers, type WaitOptions } from '../delivery/wait.ts'
 import { confirm } from '../terminal/confirm.ts'
-import { findPastPlace, findRenamed, meaningsOf, unlessMissing, type PlaceName } from '../transfer/place.ts'
+import { findPastPlace, findRenamed, findTenant, meaningsOf, unlessMissing, type PlaceName } from '../transfer/place.ts'
 import { describeReach, readReach, withReach } from '../transfer/reach.ts'
 import { messageOption } from '../arguments.ts'
 import { addNodeOptions, openCall, openStreamCall, RejectedError, type Call, type StreamCall } from '../call.ts'
 import { momentOption, type Moment } from '../moment.ts'
 import { tenantPath } from '../paths.ts'
-import { describeChange, parseWithChanges, printNotes, undoHint, type ListedChange } from './listed-changes.ts'
+import {
+  createsPlace, describeChange, parseWithChanges, printNotes, undoHint, type ListedChange,
+} from './listed-changes.ts'
 
 interface Options extends WaitOptions {
   at: Moment
@@ -74,15 +77,17 @@ async function run (name: string, key: string | undefined, options: Options): Pr
   const asks = stdin.isTTY && stdout.isTTY && !yes && !dryRun
   const result = asks ? await revertAfterQuestion(url, post) : await post({ dryRun })
   if (result === null) throw new ExplainedError(await explainMissing(call, send, name, meanings, at))
-  await print(result, options)
+  await print(call, name, key, result, options)
   const { place, answer: { previous, revision } } = result
   await waitForConsumers(options, { ...place, previous, revision })
 }
 
-async function print (result: Result, options: Options): Promise<void> {
+async function print (
+  call: Call, name: string, key: string | undefined, result: Result, options: Options
+): Promise<void> {
   const { url, dryRun, json } = options
   const { text, answer, isShown } = result
-  const { changes, from, revision, notes = [] } = answer
+  const { changes, from, notes = [] } = answer
   const reach = await readReach(url, dryRun ? changes : [])
   if (json) {
     stdout.write(`${withReach(text.toString(), reach)}\n`)
@@ -95,7 +100,7 @@ async function print (result: Result, options: Options): Promise<void> {
   if (changes.length === 0 && notes.length > 0) stdout.write(`Nothing was written, but the data may still differ from revision ${from}.\n`)
   else if (changes.length === 0) stdout.write(`Nothing to do: the data is the same as at revision ${from}.\n`)
   else if (dryRun) stdout.write(`Nothing was written. Without --dry-run, this command makes ${total}.\n`)
-  else stdout.write(`Reverted to revision ${from} with ${total}. ${undoHint(revision)}\n`)
+  else stdout.write(`Reverted to revision ${from} with ${total}. ${await hintOf(call, name, key, result)}\n`)
 }
 
 /** Tries each meaning of the name, because a deleted place cannot be looked up first. Returns null if none existed. */
@@ -154,4 +159,16 @@ async function explainMissing (
   const renamed = await findRenamed(call, past)
   if (renamed !== null) return `the tenant ${past.tenant} was renamed to ${renamed}. Use its current name.`
   return `the tenant that contained ${name} no longer exists under this name. Revert that tenant first.`
+}
+
+/** Programs can read the revision from the sentence with --at, so a pipe gets this sentence wherever it is true. */
+async function hintOf (call: Call, name: string, key: string | undefined, { place, answer }: Result): Promise<string> {
+  const first = answer.changes[0]!
+  // An id has no depth. A tenant that is created again gets a new id.
+  const isNew = createsPlace(first, place) || (first.type === 'tenant-create' && isDecimal(place.tenant))
+  if (stdout.isTTY || isNew) return undoHint(answer.revision)
+  // At the previous revision, the name can refer to a newer tenant instead of the collection.
+  const isAmbiguous = place.collection !== undefined && key === undefined &&
+    await findTenant(call, name).catch(() => null) !== null
+  return isAmbiguous ? undoHint(answer.revision) : `To undo this, run the command with --at ${answer.previous}`
 }

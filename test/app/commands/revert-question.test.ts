@@ -46,20 +46,22 @@ test('prints a hint that undoes the revert', async (t) => {
   const changewell = commandsOf(t, node)
   const state = async (): Promise<string[]> => (await node.get('/snapshot')).text.split('\n').slice(1, -2)
     .map((line) => line.replace(/"(id|revision|timestamp)":[^,}]+/g, ''))
-  async function revertAndUndo (place: string): Promise<void> {
+  async function revertAndUndo (place: string, hint: RegExp): Promise<void> {
     const before = await state()
     const { stdout } = await changewell('revert', place, '--at', '3')
+    t.ok(hint.test(stdout), stdout)
     t.strictNotSame(await state(), before)
-    await changewell('undo', /run: changewell undo (\d+)\n$/.exec(stdout)![1]!)
+    const [, at, command] = /run the command with --at (\d+)\n|run: changewell (.*)\n/.exec(stdout)!
+    await changewell(...command?.split(' ') ?? ['revert', place, '--at', at!], '--yes')
     t.strictSame(await state(), before)
   }
   await node.put(`${keysPath}/k`, { data: 1 })
   await node.delete('/tenants/acme/collections/settings?recursive=true')
-  await revertAndUndo('acme')
-  await revertAndUndo('acme/settings')
+  await revertAndUndo('acme', /--at 4\n$/)
+  await revertAndUndo('acme/settings', /changewell undo \d+\n$/)
   await node.post('/tenants/acme/collections', { name: 'settings' })
   await node.post('/tenants', { name: 'acme/settings' })
-  await revertAndUndo('acme/settings')
+  await revertAndUndo('acme/settings', /changewell undo \d+\n$/)
 })
 
 test('shows all digits of the current value', async (t) => {

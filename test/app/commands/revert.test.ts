@@ -24,7 +24,7 @@ test('get, ls and diff read an earlier state, and revert returns to it', async (
 
   const changes = '~ acme/settings/http\n    timeoutMs: 25 → 250\n    + a/b: 1\n- acme/settings/new\n+ acme/settings/old: 1\n'
   matches(t, await changewell('revert', 'acme', '--at', '4', '--dry-run'), { code: 0, stdout: `${changes}Nothing was written. Without --dry-run, this command makes 3 changes.\n` })
-  matches(t, await changewell('revert', 'acme', '--at', '4'), { code: 0, stdout: `${changes}Reverted to revision 4 with 3 changes. To undo this, run: changewell undo 10\n` })
+  matches(t, await changewell('revert', 'acme', '--at', '4'), { code: 0, stdout: `${changes}Reverted to revision 4 with 3 changes. To undo this, run the command with --at 7\n` })
   matches(t, await changewell('revert', 'acme', '--at', '4'), { code: 0, stdout: 'Nothing to do: the data is the same as at revision 4.\n' })
   matches(t, await changewell('revert', 'acme/settings', 'new', '--at', '7'), { code: 0, stdout: /^\+ acme\/settings\/new: 2\n/ })
   await changewell('collections', 'delete', 'acme/settings', '--yes')

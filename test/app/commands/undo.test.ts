@@ -4,7 +4,8 @@ import { undoWrite } from '../../../app/cli/delivery/undo-write.ts'
 import { ExplainedError } from '../../../model/explained-error.ts'
 import { matches } from '../../support/matches.ts'
 import { keysPath, startNodeWithCollection } from '../../support/node.ts'
-import { commandsOf } from '../command.ts'
+import { waitFor } from '../../support/wait-for.ts'
+import { commandsOf, start } from '../command.ts'
 import { runInTerminal } from '../terminal.ts'
 
 test('undo and the warnings of revert', async (t) => {
@@ -77,4 +78,19 @@ test('undo and the warnings of revert', async (t) => {
     const { revision } = (await node.put('/tenants/acme%2Feu/collections/settings/keys/old', { data: 4 })).body
     t.match(await undo(revision), /^The write was not undone: the node runs a release without undo/, 'a first override')
   })
+})
+
+test('undo --wait waits for the consumers of all tenants of the write', async (t) => {
+  const node = await startNodeWithCollection(t)
+  await node.post('/imports', { changes: [{ type: 'tenant-create', tenant: 'globex' }, { type: 'collection-create', tenant: 'globex', collection: 'settings' }] })
+  await node.post('/changes', { changes: ['acme', 'globex'].map((tenant) => ({ tenant, collection: 'settings', key: 'k', data: 1 })) })
+  const report = (tenant: string, revision: number): Promise<unknown> => (
+    node.post(`/tenants/${tenant}/consumers`, { name: 'web', instance: 'one', revision, intervalSeconds: 600 }))
+  for (const tenant of ['acme', 'globex']) await report(tenant, 6)
+  const { output, ended } = start(t, ['undo', '5', '--wait', '60s'], { CHANGEWELL_URL: node.url })
+  await waitFor(() => output.stderr.includes('0 of 2 consumers'), 'the wait')
+  await report('acme', 8)
+  await waitFor(() => output.stderr.includes('1 of 2 consumers'), 'the first consumer')
+  await report('globex', 8)
+  matches(t, await ended, { code: 0, stdout: /The write was undone at revision 8/, stderr: /2 of 2 consumers have applied revision 8/ })
 })
