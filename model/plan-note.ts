@@ -47,6 +47,6 @@ function describeNote ({ type, tenant, collection, key, pattern }: PlanNote): st
     case 'inherited-differs':
       return `The inherited value of the key ${key} of ${place} still differs. To set it back, revert the tenant that shares it.`
     case 'inherited-unknown':
-      return `The inherited values of ${place} may still differ. The history of the tenant that shares them is too short to tell.`
+      return `The inherited values of ${place} may still differ. They are too many to compare, or their history is trimmed.`
   }
 }

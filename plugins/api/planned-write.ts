@@ -33,7 +33,7 @@ export const planNotes = {
         '`leased-key-deleted`: a key with a lease is deleted, which can end a lock or an election. ' +
         '`schema-removed`: a revert deletes this schema with its collection. ' +
         '`inherited-differs`: the tenant inherits another value than at the revision. ' +
-        '`inherited-unknown`: the history is too short to compare the inherited values.',
+        '`inherited-unknown`: the inherited values are too many to compare, or their history is trimmed.',
     }),
     tenant: plannedChange.tenant,
     collection: plannedChange.collection,

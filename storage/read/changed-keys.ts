@@ -57,8 +57,7 @@ export class ChangedKeys {
         if (bytes > bytesMax) return null
       }
     }
-    // Latin-1 strings sort like their bytes.
-    return [...keys].map((key) => Buffer.from(key).toString('latin1')).sort().map((key) => Buffer.from(key, 'latin1').toString())
+    return sortedByBytes(keys)
   }
 
   async #listOf (tenant: number): Promise<Map<number, number[]> | null> {
@@ -81,4 +80,9 @@ export class ChangedKeys {
     }
     return found
   }
+}
+
+export function sortedByBytes (keys: Iterable<string>): string[] {
+  // Latin-1 strings sort like their bytes.
+  return [...keys].map((key) => Buffer.from(key).toString('latin1')).sort().map((key) => Buffer.from(key, 'latin1').toString())
 }

@@ -3,12 +3,15 @@ import type { CollectionIds, StoredValue } from '../../model/types.ts'
 import type { Catalog, CollectionRow, TenantNode } from '../rows/catalog.ts'
 import { versionKeyName } from '../rows/keys.ts'
 import type { Store } from '../rows/store.ts'
-import type { ChangedKeys } from './changed-keys.ts'
-import { firstRevisionOf } from './history-gaps.ts'
+import { sortedByBytes, type ChangedKeys } from './changed-keys.ts'
+import { oldestStateOf } from './history-gaps.ts'
 import { allChanges } from './history.ts'
-import { readPastChange, readPastValue, versionsAt } from './past-values.ts'
+import { readPastValue, versionsAt } from './past-values.ts'
 import { nameNow } from './planned-changes.ts'
 import type { ReadableDatabase } from './readable-database.ts'
+
+/** Limits the comparison of one collection. */
+const keysMax = 20_000
 
 interface States {
   now: Catalog
@@ -39,7 +42,9 @@ export async function * inheritedDifferences (
   const names = only === undefined ? new Set([...pastShared.keys(), ...nowShared.keys()]) : [only]
   for (const collection of names) {
     const [before, after] = [pastShared.get(collection) ?? [], nowShared.get(collection) ?? []]
-    if (before.some((ids) => firstRevisionOf(database, { ...allChanges, tenant: ids.tenant }) > revision + 1)) {
+    const isTrimmed = before.some((ids) => oldestStateOf(database, { ...allChanges, tenant: ids.tenant }) > revision)
+    const keys = onlyKey === undefined ? await candidates(before, after) : [onlyKey]
+    if (isTrimmed || keys === null) {
       yield { type: 'inherited-unknown', tenant, collection }
       continue
     }
@@ -47,8 +52,7 @@ export async function * inheritedDifferences (
     // The overrides in a collection that is not shared do not apply to child tenants.
     const overridesForAll = own !== undefined && (own.shared === true || !descendants || top.children.size === 0)
     const overrides = overridesForAll ? [idsOf(own)] : []
-    const keys = onlyKey === undefined ? candidates(before, after) : [onlyKey]
-    for await (const key of keys) {
+    for (const key of keys) {
       if (await nearestValue(store, overrides, key, revision) !== null) continue
       const was = await nearestValue(store, before, key, revision)
       const is = await nearestValue(store, after, key, current)
@@ -57,20 +61,20 @@ export async function * inheritedDifferences (
     }
   }
 
-  /** Returns the keys whose inherited value can differ, each once. */
-  async function * candidates (before: CollectionIds[], after: CollectionIds[]): AsyncGenerator<string> {
+  /** Returns the keys whose inherited value can differ, or null if there are too many. */
+  async function candidates (before: CollectionIds[], after: CollectionIds[]): Promise<string[] | null> {
     const hasSameSources = before.length === after.length &&
       before.every(({ collection }, at) => collection === after[at]!.collection)
     const written = hasSameSources ? await changed.find(top.id, before) : null
-    if (written !== null) return yield * written
-    const sources = [...new Map([...before, ...after].map((ids) => [ids.collection, ids])).values()]
-    for (const [at, ids] of sources.entries()) {
+    if (written !== null) return written
+    const keys = new Set<string>()
+    for (const ids of [...before, ...after]) {
       for await (const versions of versionsAt(store, ids, current)) {
-        for (const key of versions.map((version) => versionKeyName(version.key))) {
-          if (!await hasVersion(store, sources.slice(0, at), key, current)) yield key
-        }
+        for (const version of versions) keys.add(versionKeyName(version.key))
+        if (keys.size > keysMax) return null
       }
     }
+    return sortedByBytes(keys)
   }
 }
 
@@ -93,11 +97,6 @@ async function nearestValue (
     if (value !== null) return value
   }
   return null
-}
-
-async function hasVersion (store: Store, sources: CollectionIds[], key: string, revision: number): Promise<boolean> {
-  for (const ids of sources) if (await readPastChange(store, ids, key, revision) !== null) return true
-  return false
 }
 
 function idsOf ({ tenant, id }: CollectionRow): CollectionIds {

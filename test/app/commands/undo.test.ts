@@ -92,5 +92,6 @@ test('undo --wait waits for the consumers of all tenants of the write', async (t
   await report('acme', 8)
   await waitFor(() => output.stderr.includes('1 of 2 consumers'), 'the first consumer')
   await report('globex', 8)
-  matches(t, await ended, { code: 0, stdout: /The write was undone at revision 8/, stderr: /2 of 2 consumers have applied revision 8/ })
+  const stderr = /2 of 2 consumers have applied revision 8/
+  matches(t, await ended, { code: 0, stdout: /The write was undone at revision 8/, stderr })
 })
