@@ -16,7 +16,7 @@ export const planNoteTypes = [
 export type PlanNoteType = typeof planNoteTypes[number]
 
 /** A plan has at most this many notes of each type. */
-export const notesMax = 100
+export const notesMax = 20
 
 export interface PlanNotes {
   notes: PlanNote[]
