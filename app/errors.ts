@@ -546,6 +546,14 @@ export const errors: ErrorTable = {
       'GET /cluster/settings lists the hooks.',
     example: { hook: 'naming', reason: 'keys must be lower case' },
   },
+  SHARE_EXCEEDED: {
+    status: 429,
+    title: 'Share exceeded',
+    detail: ({ resource, limit, remedy }) => `This request exceeds your share of ${limit} ${resource}. The rest is reserved for ` +
+      `other callers. ${sentence(remedy)}`,
+    headers: ({ retryAfterSeconds = 1 }) => retryAfter(retryAfterSeconds),
+    example: { resource: 'leases', limit: 90_000, remedy: 'Revoke the leases that you do not need, or use one lease for several keys.' },
+  },
   TOO_MANY_READERS: {
     status: 429,
     title: 'Too many readers',

@@ -107,3 +107,8 @@ export function firstToken (hash: string, creator: string | null, createdAt: num
 export function tokenIdentity (name: string): string {
   return `token:${name}`
 }
+
+/** The reverse of `tokenIdentity`. Returns null for other identities. */
+export function tokenNameOf (identity: string): string | null {
+  return identity.startsWith('token:') ? identity.slice('token:'.length) : null
+}

@@ -110,6 +110,11 @@ export interface Problems {
   CONSUL_KEY_INHERITED: { path: string, from: string }
   ORIGIN_NOT_ALLOWED: { origin: string }
   // Limits, timeouts and failures of the node or the cluster
+  /**
+   * The caller or its tenant has used up its part of something that all callers share. `resource` is a plural with the
+   * unit of `limit`, such as "bytes of request bodies". `remedy` is a sentence. `retryAfterSeconds` is 1 by default.
+   */
+  SHARE_EXCEEDED: { resource: string, limit: number, remedy: string, retryAfterSeconds?: number }
   TOO_MANY_READERS: { setting: string, limit: number }
   TOO_MANY_WRITES: { limit: number }
   TOO_MUCH_UNCOMMITTED: { limitBytes: number }

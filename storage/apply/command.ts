@@ -51,7 +51,8 @@ function execute (staging: Staging, cluster: Cluster, command: SingleCommand): O
       return executeWithReceipt(staging, command)
     case 'expiry':
     case 'lease-grant':
-    case 'lease-revoke': return toOutcome(staging, () => ({ branch: 'then', written: executeExpiry(staging, command) }))
+    case 'lease-revoke':
+      return toOutcome(staging, () => ({ branch: 'then', written: executeExpiry(staging, cluster.access, command) }))
     case 'reject': return executeRejection(staging, command)
     case 'expire': expire(staging); break
     case 'trim': trim(staging, command.firstRevision); break

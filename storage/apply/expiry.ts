@@ -1,13 +1,15 @@
-import { leasesMax } from '../../model/expiry.ts'
+import { leasesMax, leaseTable } from '../../model/expiry.ts'
 import { timestampText } from '../../model/json/raw-json.ts'
 import { Problem } from '../../model/problem.ts'
+import { assertShare } from '../../model/shares.ts'
 import type {
-  ExpiringKey, ExpiryCommand, KeyIds, LeaseGrantCommand, LeaseRevokeCommand, Operation, OperationResult,
+  ExpiringKey, ExpiryCommand, KeyIds, LeaseGrant, LeaseGrantCommand, LeaseRevokeCommand, Operation, OperationResult,
 } from '../../model/types.ts'
+import type { AccessRecords } from '../rows/access-records.ts'
 import { collectionNames } from '../rows/catalog.ts'
 import { expiryIndexKey } from '../rows/expiry.ts'
 import { metaKeys } from '../rows/keys.ts'
-import type { Leases } from '../rows/leases.ts'
+import { ownerOf, type Lease, type Leases } from '../rows/leases.ts'
 import { setLease } from './set-lease.ts'
 import type { Staging } from './staging.ts'
 import { Writer } from './write.ts'
@@ -17,19 +19,19 @@ export type LeaseOrExpiryCommand = ExpiryCommand | LeaseGrantCommand | LeaseRevo
 /**
  * Returns the deletions if the command revokes a lease.
  *
- * @throws Problem LEASE_NOT_FOUND, LEASE_LIMIT_REACHED, NO_LEADER
+ * @throws Problem LEASE_NOT_FOUND, LEASE_LIMIT_REACHED, SHARE_EXCEEDED, NO_LEADER
  * @throws MissingRows if rows must be loaded first
  */
-export function executeExpiry (staging: Staging, command: LeaseOrExpiryCommand): OperationResult[] {
+export function executeExpiry (
+  staging: Staging, access: AccessRecords, command: LeaseOrExpiryCommand
+): OperationResult[] {
   const { leases, position } = staging
   if (command.kind === 'lease-revoke') {
     if (!leases.byId.has(command.id)) throw new Problem('LEASE_NOT_FOUND', { lease: command.id })
     return endLeases(staging, [command.id], {}, command.author)
   }
   if (command.kind === 'lease-grant') {
-    if (leases.byId.size >= leasesMax) throw new Problem('LEASE_LIMIT_REACHED', { kind: 'leases', limit: leasesMax })
-    const { lease } = command
-    if (!leases.byId.has(lease.id)) setLease(staging, lease.id, { ...lease, term: position.term })
+    grantLease(staging, access, command.lease)
     return []
   }
   // A later leader may have renewed the leases, and has its own expiry clock.
@@ -50,6 +52,19 @@ export function executeExpiry (staging: Staging, command: LeaseOrExpiryCommand):
 export function neededKeys (leases: Leases, command: ExpiryCommand | LeaseRevokeCommand): KeyIds[] {
   if (command.kind === 'lease-revoke') return leases.keysOf(command.id)
   return [...command.keys, ...command.ended.flatMap((id) => leases.keysOf(id))]
+}
+
+function grantLease (staging: Staging, access: AccessRecords, grant: LeaseGrant): void {
+  const { leases, position } = staging
+  if (leases.byId.size >= leasesMax) throw new Problem('LEASE_LIMIT_REACHED', { kind: 'leases', limit: leasesMax })
+  if (leases.byId.has(grant.id)) return
+  const lease: Lease = { ...grant, term: position.term }
+  if (staging.clusterVersion >= 3) {
+    const root = grant.holder === undefined ? undefined : access.rootOf(grant.holder)
+    if (root !== undefined && root !== grant.holder) lease.root = root
+    assertShare(leaseTable, { total: leases.byId.size, held: leases.countByOwner.of(ownerOf(lease)) })
+  }
+  setLease(staging, lease.id, lease)
 }
 
 /** Each deletion is a write of its own. */

@@ -7,11 +7,10 @@ import type { Staging } from './staging.ts'
  * @param lease undefined deletes the lease
  */
 export function setLease (staging: Staging, id: string, lease: Lease | undefined): void {
-  const { byId } = staging.leases
-  const set = (to: Lease | undefined): unknown => to === undefined ? byId.delete(id) : byId.set(id, to)
-  const before = byId.get(id)
-  set(lease)
-  staging.onRollback(() => set(before))
+  const { leases } = staging
+  const before = leases.byId.get(id)
+  leases.set(id, lease)
+  staging.onRollback(() => leases.set(id, before))
   staging.expiryNews.leases.push(id)
   if (lease === undefined) staging.delete('catalog', leaseRowKey(id))
   else staging.put('catalog', leaseRowKey(id), encodeLease(lease))

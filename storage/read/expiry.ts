@@ -12,14 +12,14 @@ export async function readLeases (view: Pick<View, 'get' | 'scanChunks'>): Promi
   for await (const rows of view.scanChunks('catalog', leaseRows)) {
     for (const { value } of rows) {
       const lease = JSON.parse(value.toString()) as Lease
-      leases.byId.set(lease.id, lease)
+      leases.set(lease.id, lease)
     }
   }
   for await (const rows of view.scanChunks('catalog', leasedKeyRows)) {
     for (const { key } of rows) {
       const leased = decodeLeasedKey(key)
       const { lease: id } = leased
-      if (!leases.byId.has(id)) leases.byId.set(id, { id, ttlSeconds: lostLeaseSeconds, term: 0 })
+      if (!leases.byId.has(id)) leases.set(id, { id, ttlSeconds: lostLeaseSeconds, term: 0 })
       leases.attach(leased)
     }
   }

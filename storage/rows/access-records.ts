@@ -1,4 +1,4 @@
-import type { IssuerRecord, RuleRecord, TokenRecord } from '../../model/access.ts'
+import { tokenIdentity, tokenNameOf, type IssuerRecord, type RuleRecord, type TokenRecord } from '../../model/access.ts'
 import type { AccessItem } from './access.ts'
 
 /** The tokens, rules and issuers in memory. A change replaces the object of a record. */
@@ -42,6 +42,18 @@ export class AccessRecords {
       if (next !== undefined) line.push(next)
     }
     return line
+  }
+
+  /**
+   * Returns the identity that is responsible for an identity. A token, and a token of a token, count as their creator.
+   * A token that an administrator has created is its own root, like each identity that is not a token.
+   */
+  rootOf (identity: string): string {
+    const token = this.tokens.get(tokenNameOf(identity) ?? '')
+    if (token === undefined) return identity
+    const line = this.lineOf(token)
+    const top = line.find((_, at) => line[at + 1]?.rights.admin === true) ?? line.at(-1)!
+    return top.sponsor === undefined ? tokenIdentity(top.name) : top.creator!
   }
 
   put (item: AccessItem): void {

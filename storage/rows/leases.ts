@@ -1,10 +1,13 @@
 import type { KeyIds, LeaseGrant } from '../../model/types.ts'
 import { prefixRange } from './keys.ts'
+import { Tally } from './tally.ts'
 
 export interface Lease extends LeaseGrant {
   /** The last Raft term in which the lease was granted or renewed. 0 after a restore. */
   term: number
   lock?: LockPlace
+  /** The root of the holder at the time of the grant, if that is another identity. Needs cluster version 3. */
+  root?: string
 }
 
 /** The place of a lease in the queue of a lock. */
@@ -36,19 +39,37 @@ export function leaseRowKey (id: string): Buffer {
   return Buffer.concat([Buffer.of(leaseKind), Buffer.from(id, 'hex')])
 }
 
-export function encodeLease ({ id, ttlSeconds, holder, description, term, lock }: Lease): Buffer {
-  return Buffer.from(JSON.stringify({ id, ttlSeconds, holder, description, term, lock }))
+export function encodeLease ({ id, ttlSeconds, holder, description, term, lock, root }: Lease): Buffer {
+  return Buffer.from(JSON.stringify({ id, ttlSeconds, holder, description, term, lock, root }))
 }
 
 /** All leases and their keys, in memory. During a batch, they can be a few commands ahead of the values. */
 export class Leases {
-  readonly byId = new Map<string, Lease>()
   /** Ordered by term. Contains the newest start, and those that `startAfter` needs for the leases. */
   termStarts: readonly TermStart[] = []
   /** Number of keys in all leases. */
   keyCount = 0
+  /** Number of leases for each result of `ownerOf`. */
+  readonly countByOwner = new Tally()
+  readonly #byId = new Map<string, Lease>()
   readonly #byLease = new Map<string, Set<LeasedKey>>()
   readonly #byCollection = new Map<number, Map<string, LeasedKey>>()
+
+  get byId (): ReadonlyMap<string, Lease> {
+    return this.#byId
+  }
+
+  /** @param lease undefined deletes the lease */
+  set (id: string, lease: Lease | undefined): void {
+    const before = this.#byId.get(id)
+    if (before !== undefined) this.countByOwner.add(ownerOf(before), -1)
+    if (lease === undefined) {
+      this.#byId.delete(id)
+      return
+    }
+    this.#byId.set(id, lease)
+    this.countByOwner.add(ownerOf(lease), 1)
+  }
 
   /** Returns the first known start of a later term. */
   startAfter (term: number): TermStart | undefined {
@@ -99,6 +120,11 @@ export class Leases {
     this.keyCount--
     return leased
   }
+}
+
+/** Returns the identity for whose share a lease counts. Anonymous callers have one share together. */
+export function ownerOf ({ root, holder }: Lease): string {
+  return root ?? holder ?? ''
 }
 
 /** A tenant can get another name, and a name another tenant. Programs can use either to ask for the lock. */

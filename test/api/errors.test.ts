@@ -9,6 +9,7 @@ import { secure } from '../auth/secured.ts'
 import { bearer, files, tokenOf } from '../auth/files.ts'
 import { configOf, slowSchema, slowValue, startNodeWithSchema } from '../schemas/support.ts'
 import { Cluster, type ClusterNode } from '../support/cluster/cluster.ts'
+import { fillLeases } from '../support/fill-leases.ts'
 import { startIssuer } from '../support/issuer.ts'
 import { matches } from '../support/matches.ts'
 import { checkProblem, checkStandardHeaders } from '../support/responses.ts'
@@ -288,6 +289,12 @@ const requests: Record<ProblemCode, (t: Test) => Promise<Refusal>> = {
     const { id: lease } = (await client.post('/leases', { ttlSeconds: 600 })).body
     const changes = Array.from({ length: leaseKeysMax + 1 }, (_, at) => ({ tenant: 'acme', collection: 'settings', key: `k${at}`, lease }))
     return client.post('/changes', { changes })
+  },
+  async SHARE_EXCEEDED (t) {
+    const client = await startNode(t)
+    await client.get('/readyz')
+    fillLeases(client, 90_000)
+    return client.post('/leases', { ttlSeconds: 600 })
   },
   async QUOTA_EXCEEDED (t) {
     const client = await startNodeWithCollection(t)

@@ -229,7 +229,7 @@ async function leases (instance: FastifyInstance): Promise<void> {
     const access = checkedAccess(request)
     const rendered: ShownLease[] = []
     const slices = new Slices()
-    for (const [at, { term, lock, ...grant }] of found.entries()) {
+    for (const [at, { term, lock, root, ...grant }] of found.entries()) {
       if (slices.isOver) await slices.next()
       const namesOf = collectionNames(database.catalog)
       const all = database.leases.keysOf(grant.id)
