@@ -16,7 +16,7 @@ import { tempDir } from '../support/temp-dir.ts'
  * FORMAT is the version of the database format. Run this for each release. Never change existing examples.
  */
 const [name = '', checkout] = process.argv.slice(2)
-if (!/^\d+-/.test(name) || checkout === undefined) throw new Error('pass a name such as 4-0.2.0, and the path of a checkout')
+if (!/^\d+-/.test(name) || checkout === undefined) throw new Error('pass a name such as 4-0361dce1, and the path of a checkout')
 const target = fileURLToPath(new URL(name, import.meta.url))
 const pack = (directory: string, file: string): unknown => (
   execFileSync('tar', ['-czf', join(target, file), '--exclude=LOG*', '-C', directory, '.']))
