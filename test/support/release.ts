@@ -10,9 +10,12 @@ import { project } from './project.ts'
 import { skipOutsideCi } from './requirements.ts'
 
 /** The commit of the newest release. A cluster of this release must upgrade node by node. */
-export const previousRelease = 'fb3517e7'
+export const previousRelease = '0361dce1'
 
-const hasHistory = spawnSync('git', ['cat-file', '-e', `${previousRelease}^{commit}`], { cwd: project }).status === 0
+/** The oldest release that has client libraries and upgrades node by node. It supports only cluster version 1. */
+export const firstRollingRelease = 'fb3517e7'
+
+const hasHistory = spawnSync('git', ['cat-file', '-e', `${firstRollingRelease}^{commit}`], { cwd: project }).status === 0
 
 /** The reason to skip tests of earlier releases, or false. With CI=true, these tests fail instead. */
 export const withoutHistory = skipOutsideCi(!hasHistory && 'the Git history is missing (git fetch --unshallow)')

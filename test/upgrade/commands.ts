@@ -1,7 +1,9 @@
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Test } from 'tap'
-import { start, type RunningCommand } from '../app/command.ts'
+import { run, start, type RunningCommand } from '../app/command.ts'
+import { files } from '../auth/files.ts'
+import { program } from '../support/build.ts'
 import { startNodeProcess } from '../support/node-process.ts'
 import { tempDir } from '../support/temp-dir.ts'
 import { waitFor } from '../support/wait-for.ts'
@@ -46,7 +48,7 @@ restore file.backup --data-dir restored
 `.trim().split('\n')
 
 /** Runs the script with a program for the commands and a program for the node. Returns what a calling program sees. */
-export async function runScript (t: Test, programs: { commands: string, node: string }): Promise<string[]> {
+async function runScript (t: Test, programs: { commands: string, node: string }): Promise<string[]> {
   const settings = { CHANGEWELL_NODE_NAME: 'node-1', CHANGEWELL_SLOW_WRITE_MS: '0' }
   const { url } = await startNodeProcess(t, settings, { program: programs.node })
   const cwd = tempDir(t)
@@ -73,4 +75,31 @@ function withoutVaryingParts (output: string): string {
     .replace(/127\.0\.0\.1:\d+/g, 'ADDRESS')
     .replace(/\b[0-9a-f]{16}\b/g, 'ID')
     .replace(/\t\d+\.\d+\.\d+\t[\d.]+ \w+\t[\d.]+ \w+$/gm, '\tVERSION\tDATA\tFREE')
+}
+
+/** Runs the script with all combinations of the commands and the server of both releases. */
+export async function compareOutput (t: Test, old: string): Promise<void> {
+  const [expected, oldCommands, newCommands, allNew] = await Promise.all([
+    runScript(t, { commands: old, node: old }),
+    runScript(t, { commands: old, node: program() }),
+    runScript(t, { commands: program(), node: old }),
+    runScript(t, { commands: program(), node: program() }),
+  ])
+  t.strictSame(expected.flatMap((result) => /^.* → [^0]/.exec(result) ?? []), [
+    'get acme/config missing → 1', 'diff acme/config --from 3 → 1',
+  ], 'the other commands of the script succeed')
+  t.strictSame(oldCommands, expected, 'old commands with the new server')
+  t.strictSame(newCommands, expected, 'new commands with the old server')
+  t.strictSame(allNew, expected, 'new commands with the new server')
+}
+
+/** Logs in with the commands of each release at a node of the other one. */
+export async function checkLogin (t: Test, old: string): Promise<void> {
+  const settings = { CHANGEWELL_AUTH_HTPASSWD: files(t, { users: ['ann'] }).config.authHtpasswd! }
+  await Promise.all([[program(), old], [old, program()]].map(async ([commands, node]) => {
+    const { url } = await startNodeProcess(t, settings, { program: node! })
+    const home = { XDG_CONFIG_HOME: tempDir(t) }
+    await start(t, ['login', url, '--user', 'ann:ann'], home, { program: [process.execPath, commands!], cwd: home.XDG_CONFIG_HOME }).ended
+    t.match((await run(t, ['whoami'], home)).stdout, /^identity\tann\n/)
+  }))
 }

@@ -5,7 +5,7 @@ import t from 'tap'
 import { bundleOptions } from '../../../test/support/build.ts'
 import { keysPath, startNodeWithCollection } from '../../../test/support/node.ts'
 import { project } from '../../../test/support/project.ts'
-import { previousRelease, withoutHistory } from '../../../test/support/release.ts'
+import { firstRollingRelease, withoutHistory } from '../../../test/support/release.ts'
 import { tempDir } from '../../../test/support/temp-dir.ts'
 import { waitFor } from '../../../test/support/wait-for.ts'
 import { FaultProxy, hangUp } from '../../contract/fault-proxy.ts'
@@ -91,7 +91,7 @@ t.test('stores expiries in a copy that the previous release can read', { skip: w
   for (const replica of [online, offline]) t.strictSame(keys.map((key) => replica.collection('settings').entry(key)), expected)
 
   const source = tempDir(t)
-  execFileSync('tar', ['-xC', source], { input: execFileSync('git', ['archive', previousRelease, 'clients/node/src'], { cwd: project }) })
+  execFileSync('tar', ['-xC', source], { input: execFileSync('git', ['archive', firstRollingRelease, 'clients/node/src'], { cwd: project }) })
   const outfile = join(source, 'client.mjs')
   buildSync({ ...bundleOptions, entryPoints: [join(source, 'clients/node/src/index.ts')], outfile })
   const old: Replica = await (await import(outfile)).openReplica({ url: proxy.url, tenant: 'acme', folder })
