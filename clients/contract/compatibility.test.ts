@@ -6,7 +6,7 @@ import t, { type Test } from 'tap'
 import { version } from '../../app/version.ts'
 import { matches } from '../../test/support/matches.ts'
 import { project } from '../../test/support/project.ts'
-import { previousRelease, withoutHistory as skip } from '../../test/support/release.ts'
+import { firstRollingRelease, withoutHistory as skip } from '../../test/support/release.ts'
 import { tempDir } from '../../test/support/temp-dir.ts'
 import { waitFor } from '../../test/support/wait-for.ts'
 import { Client } from '../node/src/index.ts'
@@ -42,8 +42,8 @@ async function startEarlyServer (t: Test): Promise<string> {
 t.test('lists exactly the tested servers in the compatibility table', async (t) => {
   const rows = [...upgrades.matchAll(/^\| (\S+) \| (\S+) and later \|$/gm)]
     .map(([, library, server]) => [library, server])
-  const previous = `\`${previousRelease}\``
-  t.strictSame(rows, [[previous, previous], [version.replace(/\.\d+$/, ''), previous]])
+  const oldest = `\`${firstRollingRelease}\``
+  t.strictSame(rows, [[oldest, oldest], ['0.2', oldest], [version.replace(/\.\d+$/, ''), oldest]])
 })
 
 t.test('reports errors with a server from before the libraries', { skip }, async (t) => {

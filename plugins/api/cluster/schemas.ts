@@ -45,7 +45,7 @@ export const exampleMember = {
   reachable: true,
   matchIndex: 5120,
   entriesBehind: 0,
-  clusterVersionMax: 2,
+  clusterVersionMax: 3,
 }
 
 export const exampleJoining = { ...exampleMember, state: 'catching up', matchIndex: 2048, entriesBehind: 3072, waitsFor: 'log replication (at index 2048)' }
@@ -142,8 +142,8 @@ export const cluster = Type.Object({
   examples: [{
     id: exampleMember.id,
     clusterId: '6aa1e34af74864e9',
-    clusterVersion: 2,
-    clusterVersionSupported: 2,
+    clusterVersion: 3,
+    clusterVersionSupported: 3,
     leader: exampleMember.id,
     term: 3,
     revision: 1042,
