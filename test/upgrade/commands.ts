@@ -77,8 +77,12 @@ function withoutVaryingParts (output: string): string {
     .replace(/\t\d+\.\d+\.\d+\t[\d.]+ \w+\t[\d.]+ \w+$/gm, '\tVERSION\tDATA\tFREE')
 }
 
-/** Runs the script with all combinations of the commands and the server of both releases. */
-export async function compareOutput (t: Test, old: string): Promise<void> {
+/**
+ * Runs the script with all combinations of the commands and the server of both releases.
+ *
+ * @param restoreError the error of the old release for a backup of the new server, if it refuses this backup
+ */
+export async function compareOutput (t: Test, old: string, restoreError?: string): Promise<void> {
   const [expected, oldCommands, newCommands, allNew] = await Promise.all([
     runScript(t, { commands: old, node: old }),
     runScript(t, { commands: old, node: program() }),
@@ -88,7 +92,9 @@ export async function compareOutput (t: Test, old: string): Promise<void> {
   t.strictSame(expected.flatMap((result) => /^.* → [^0]/.exec(result) ?? []), [
     'get acme/config missing → 1', 'diff acme/config --from 3 → 1',
   ], 'the other commands of the script succeed')
-  t.strictSame(oldCommands, expected, 'old commands with the new server')
+  const refusal = `${script.at(-1)} → 1\nchangewell: file.backup: ${restoreError}\n`
+  const withRefusal = restoreError === undefined ? expected : expected.with(script.length - 1, refusal)
+  t.strictSame(oldCommands, withRefusal, 'old commands with the new server')
   t.strictSame(newCommands, expected, 'new commands with the old server')
   t.strictSame(allNew, expected, 'new commands with the new server')
 }

@@ -1,4 +1,5 @@
 import t from 'tap'
+import { version } from '../../app/version.ts'
 import { program } from '../support/build.ts'
 import { createCollection } from '../support/cluster/clients.ts'
 import { Cluster } from '../support/cluster/cluster.ts'
@@ -59,4 +60,5 @@ t.test('offers no state inside a write that the old release has trimmed', { skip
   }
 })
 
-t.test('prints the same output with the commands and the server of either release', { skip }, (t) => compareOutput(t, old))
+t.test('prints the same output with the commands and the server of either release', { skip }, (t) => (
+  compareOutput(t, old, `the backup has cluster version 3, but this release supports only version 2. Use release ${version} or later.`)))
