@@ -5,6 +5,7 @@ import * as config from '../../app/config.ts'
 import * as errors from '../../app/errors.ts'
 import * as contract from '../../discovery/contract.ts'
 import * as provider from '../../discovery/provider.ts'
+import { supportedClusterVersion } from '../../model/cluster-version.ts'
 import { startNode } from '../support/node.ts'
 import { project } from '../support/project.ts'
 import { namesOf, type Names } from './names.ts'
@@ -14,6 +15,8 @@ const releases = join(project, 'test/compatibility/releases')
 /** The range of a setting, such as `port:0..65535`, can grow. The default of a maximum can become "no limit". */
 function covers (current: string, released: string): boolean {
   if (current === released.replace(/Max=\d+$/, 'Max=null')) return true
+  // This default is the top of the range of the setting, which grows with each cluster version.
+  if (released.startsWith('clusterVersionMax=')) return current === `clusterVersionMax=${supportedClusterVersion}`
   const [now, then] = [current, released].map((name) => /^(\w+):(\d+)\.\.(\d+)$/.exec(name))
   if (!now || !then) return current === released
   return now[1] === then[1] && Number(now[2]) <= Number(then[2]) && Number(now[3]) >= Number(then[3])

@@ -41,9 +41,13 @@ for (const release of releases) {
   })
 }
 
-/** Compares all fields. Only the version and the listed fields of pods may differ from the earlier release. */
+/** Compares all fields. Only the version, new alerts and the listed fields of pods may differ from the release. */
 function assertCompatible (t: Test, objects: KubernetesObject[], before: KubernetesObject[]): void {
-  const normalize = (list: KubernetesObject[]): string => JSON.stringify(list).replace(/(changewell[:-]|version":")\d+\.\d+\.\d+/g, '$1')
+  const released = JSON.stringify(before)
+  const isNewAlert = ({ alert }: { alert?: string }): boolean => alert !== undefined && !released.includes(`"alert":"${alert}"`)
+  const withoutNewAlerts = (name: string, value: any): unknown => name === 'rules' ? value.filter((rule: object) => !isNewAlert(rule)) : value
+  const normalize = (list: KubernetesObject[]): string => JSON.stringify(list, withoutNewAlerts)
+    .replace(/(changewell[:-]|version":")\d+\.\d+\.\d+/g, '$1')
   const expected = normalize(before)
     .replace(/(_HOST","value":)"0\.0\.0\.0"/g, '$1"::"')
     .replace(/("fsGroupChangePolicy":)"OnRootMismatch"/g, '$1"Always"')
