@@ -165,7 +165,10 @@ class Run {
       const found = revisionsOf(response).filter((at) => at >= (all.body.next ?? 0) || visible.includes(at))
       assert.deepEqual(found, visible, `wrong history for ${context}`)
     } else if (covers(read, name) && deleted !== true) {
-      const { status, text } = await this.#send('admin', request)
+      // A snapshot has all keys if the state that it is compared to is hidden.
+      const hasAllKeys = response.status === 200 && !response.text.includes('"changedOnly"')
+      const url = hasAllKeys ? request.url.replace(/comparedTo=\d+&?/, '') : request.url
+      const { status, text } = await this.#send('admin', { ...request, url })
       assert.deepEqual([response.status, secretsIn(response.text)], [status, secretsIn(text)], `missing data for ${context}`)
     }
   }
