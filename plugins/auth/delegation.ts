@@ -96,8 +96,20 @@ export class Delegation {
     const expiresAt = this.#checkedExpiry(seconds === undefined ? current : now + seconds * 1000)
     // The previous secret must not gain time or rights from the new creator.
     const gainsRights = !isOwn && new Rights(this.#permissions.ofToken(token).grant).missingFrom(token.rights) !== null
+    if (gainsRights) this.#assertRevivesNone(token)
     const previous = { hash: token.hash, expiresAt: Math.min(current, gainsRights ? now : now + overlapSeconds * 1000) }
     return { ...isOwn ? token : { ...kept, ...this.#origin }, hash, previous, expiresAt }
+  }
+
+  /** The previous creator may still have the secrets of the descendants, which would get their rights back. */
+  #assertRevivesNone (token: TokenRecord): void {
+    const permissions = this.#permissions
+    const current = new Rights(permissions.ofToken(token).grant)
+    const reduced = permissions.records.descendantsOf(token.name)
+      .find(({ parent, rights }) => parent === token.name && current.missingFrom(rights) !== null)
+    if (reduced === undefined) return
+    throw refused(`the rotation would give lost rights back to the token "${reduced.name}", which "${token.name}" has created; ` +
+      'revoke or rotate that token first')
   }
 
   #hasCreated (token: TokenRecord): boolean {
