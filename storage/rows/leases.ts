@@ -86,6 +86,11 @@ export class Leases {
     return first
   }
 
+  isHolder (identity: string): boolean {
+    for (const { holder } of this.#byId.values()) if (holder === identity) return true
+    return false
+  }
+
   keyCountOf (lease: string): number {
     return this.#byLease.get(lease)?.size ?? 0
   }

@@ -16,3 +16,13 @@ test('gives no rights back to the tokens that a rotated token has created', asyn
   const { secret } = (await node.post('/tokens/ci/rotate', {}, admin)).body
   t.strictSame((await node.get('/whoami', withSecret(secret))).body.write, ['acme'])
 })
+
+test('keeps the name of a revoked token until its leases have ended', async (t) => {
+  const { node, admin, create } = await secure(t)
+  const { id } = (await node.post('/leases', { ttlSeconds: 600 }, await create('deploy', { write: ['a'] }))).body
+  await node.delete('/tokens/deploy', admin)
+  const namesake = { name: 'deploy', write: ['b'] }
+  assertProblem(t, await node.post('/tokens', namesake, admin), 409, 'TOKEN_EXISTS', { hasLeases: true })
+  await node.delete(`/leases/${id}`, admin)
+  t.equal((await node.post('/tokens', namesake, admin)).status, 201)
+})

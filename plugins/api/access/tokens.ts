@@ -147,6 +147,9 @@ export function tokenRoutes (instance: FastifyInstance): void {
     const change = await app.changeAccess(request, () => {
       const created = delegationOf(request).create(name, grant, expiresSeconds, hash)
       if (permissions.isInFiles(tokenIdentity(name))) throw new Problem('TOKEN_EXISTS', { name })
+      // A lease belongs to a name, so the new token could renew the leases of a revoked one.
+      const isRevokedHolder = !database.access.tokens.has(name) && database.leases.isHolder(tokenIdentity(name))
+      if (isRevokedHolder) throw new Problem('TOKEN_EXISTS', { name, hasLeases: true })
       return { action: 'token-create', token: created }
     })
     return reply.code(201).send({ ...render(change.token), secret })
