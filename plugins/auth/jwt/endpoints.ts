@@ -81,7 +81,12 @@ export class Endpoints {
     // A discovery document can name any host, but the token is only for the host that an administrator has set.
     const sendsToken = keysToken !== undefined && originOf(address) === originOf(keysUrl)
     const response = await this.send(address, {
-      headers: { accept: 'application/json, application/jwk-set+json', ...sendsToken && { authorization: `Bearer ${keysToken}` } },
+      headers: {
+        accept: 'application/json, application/jwk-set+json',
+        // Issuers allow caches to keep a key set for hours, but a token with a new key needs the current set.
+        'cache-control': 'no-cache',
+        ...sendsToken && { authorization: `Bearer ${keysToken}` },
+      },
     })
     if (response.status !== 200) throw new IssuerError(`${address} returned status ${response.status}`)
     return response.json().catch(() => { throw new IssuerError(`${address} returned no JSON`) })

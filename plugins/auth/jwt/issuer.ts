@@ -14,7 +14,7 @@ const keyTypes = new Map([
 ])
 
 /** Settings that decide which tokens are valid, and who their callers are. */
-const meaningFields = ['url', 'audience', 'clientId', 'nameClaim', 'groupsClaim', 'keysUrl'] as const
+const meaningFields = ['url', 'audience', 'clientId', 'nameClaim', 'groupsClaim', 'keysUrl', 'userinfoKey'] as const
 
 export interface IssuerContext {
   log: FastifyBaseLogger
@@ -81,28 +81,36 @@ export class Issuer {
     const { keyCache } = this
     let key = await this.#findSigner(token, alg, kid)
     if (key === null && this.#settings.keys === undefined) {
-      // The key can be new. Only a current key set shows that the token is wrong.
+      // The key can be new, even if its id is not. Only a current key set shows that the token is wrong.
       if (!keyCache.isPausedAfterFailure) await keyCache.refresh()
       key = await this.#findSigner(token, alg, kid)
       if (key === null && keyCache.failure !== null) throw new Problem('ISSUER_UNAVAILABLE', { issuer: this.name, reason: keyCache.failure })
     }
     if (key !== null) return key
+    const named = this.#keysNamed(kid)
+    if (named.some((each) => fits(each, alg))) throw new InvalidToken('its signature is wrong')
+    if (named.length > 0) throw new InvalidToken(`its algorithm ${alg} does not fit the key ${shown(kid)}`)
     throw new InvalidToken(`no key of the issuer "${this.name}" matches its signature${kid === undefined ? '' : ` (key id ${shown(kid)})`}`)
   }
 
-  /** Returns null if a key that this node does not know can have signed the token. */
   async #findSigner (token: string, alg: string, kid: string | undefined): Promise<JsonWebKey | null> {
     const { compactVerify } = await import('jose')
-    const all = [...this.keyCache.keys]
-    const named = all.filter((key) => kid !== undefined && key.kid === kid)
-    const candidates = (named.length > 0 ? named : all.filter((key) => kid === undefined || key.kid === undefined))
-      .filter((key) => (key.crv ?? key.kty) === keyTypes.get(alg) && (key.alg ?? alg) === alg)
-    for (const key of candidates) {
+    const named = this.#keysNamed(kid)
+    const candidates = named.length > 0 ? named : [...this.keyCache.keys].filter((key) => !kid || key.kid === undefined)
+    for (const key of candidates.filter((each) => fits(each, alg))) {
       if (await compactVerify(token, key as JWK, { algorithms: [alg] }).then(() => true, () => false)) return key
     }
-    if (named.length === 0) return null
-    throw new InvalidToken(candidates.length === 0 ? `its algorithm ${alg} does not fit the key ${shown(kid)}` : 'its signature is wrong')
+    return null
   }
+
+  /** Several keys can have the same id (RFC 7517, section 4.5). */
+  #keysNamed (kid: string | undefined): JsonWebKey[] {
+    return [...this.keyCache.keys].filter((key) => kid !== undefined && key.kid === kid)
+  }
+}
+
+function fits (key: JsonWebKey, alg: string): boolean {
+  return (key.crv ?? key.kty) === keyTypes.get(alg) && (key.alg ?? alg) === alg
 }
 
 /** The audience of an ID token from a sign-in is the client id. */

@@ -1,7 +1,7 @@
 import type { JsonWebKey } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { IssuerError } from './endpoints.ts'
-import { keyFault } from './settings.ts'
+import { signingKeyOf } from './signing-key.ts'
 
 /** Minimum time between two loads. Anyone can cause a load, with a token that names an unknown key. */
 export const loadPauseMs = 5000
@@ -52,10 +52,15 @@ export class KeyCache {
     this.#nextLoadAt = -Infinity
   }
 
+  /** Uses fixed keys. */
+  replace (members: unknown[]): void {
+    this.#use(signingKeysOf(members))
+  }
+
   /** Returns true if a previous key is no longer in the set. */
-  replace (keys: JsonWebKey[]): boolean {
+  #use (keys: JsonWebKey[]): boolean {
     const previous = this.#keys
-    this.#keys = new Map(keys.map((key) => [identityOf(key), previous.get(identityOf(key)) ?? { ...key }]))
+    this.#keys = new Map(keys.map((key) => [identityOf(key), previous.get(identityOf(key)) ?? key]))
     this.#current = new Set(this.#keys.values())
     return [...previous.values()].some((key) => !this.#current.has(key))
   }
@@ -65,9 +70,9 @@ export class KeyCache {
     if (pauseMs > 0) await sleep(pauseMs, null, { ref: false })
     let hasLostKeys = false
     try {
-      const keys = (await this.#options.load()).slice(0, keysMax).filter(isSigningKey)
+      const keys = signingKeysOf(await this.#options.load())
       if (keys.length === 0) throw new IssuerError('the key set has no public key for signatures')
-      hasLostKeys = this.replace(keys)
+      hasLostKeys = this.#use(keys)
       ;[this.loadedAt, this.failure] = [new Date(), null]
     } catch (error) {
       this.failure = (error as Error).message
@@ -77,11 +82,10 @@ export class KeyCache {
   }
 }
 
-function isSigningKey (key: unknown): key is JsonWebKey {
-  return typeof key === 'object' && key !== null && (key as JsonWebKey).use !== 'enc' && keyFault(key as JsonWebKey) === null
+function signingKeysOf (members: unknown[]): JsonWebKey[] {
+  return members.slice(0, keysMax).map(signingKeyOf).filter((key) => key !== null)
 }
 
-/** Ignores the order of members, and members that can change while the key stays the same, such as certificates. */
 function identityOf ({ kid, alg, kty, crv, n, e, x, y }: JsonWebKey): string {
   return JSON.stringify([kid, alg, kty, crv, n, e, x, y])
 }

@@ -15,6 +15,8 @@ export interface IssuerSettings {
   clientId?: string
   clientSecret?: string
   scopes?: string[]
+  /** Signs the claims from the userinfo endpoint. It exists while the API field `userinfo` is true. */
+  userinfoKey?: string
 }
 
 /**
@@ -35,6 +37,7 @@ export function checkSettings ({ url, keys, keysUrl, keysToken, ca, clientId, ..
   for (const field of ['clientSecret', 'scopes'] as const) {
     if (client[field] !== undefined && clientId === undefined) check(field, 'requires clientId')
   }
+  if (client.userinfoKey !== undefined && clientId === undefined) check('userinfo', 'requires clientId')
 }
 
 /**

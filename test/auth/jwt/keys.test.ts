@@ -1,7 +1,8 @@
+import { createPrivateKey, X509Certificate } from 'node:crypto'
 import { once } from 'node:events'
 import { createServer, type RequestListener } from 'node:http'
 import type { AddressInfo } from 'node:net'
-import { decodeJwt, exportJWK, SignJWT } from 'jose'
+import { decodeJwt, exportJWK, SignJWT, type JWK } from 'jose'
 import t, { test, type Test } from 'tap'
 import { authority, leaf } from '../../support/certificates.ts'
 import { createKey, startIssuer, type TestIssuer } from '../../support/issuer.ts'
@@ -45,6 +46,53 @@ test('follows a rotation with one load for many unknown keys, and calls no URL f
   issuer.keys.pop()
   matches(t, await refresh('rotation'), { keys: 1 })
   t.match(await stream.text(), /"problem"/, 'a withdrawn key ends the streams of its tokens')
+})
+
+test('follows a new key with the id of the old key, and asks caches for the current set', async (t) => {
+  const issuer = await startIssuer(t)
+  await register('same-id', issuer)
+  for (const alg of ['ES256', 'EdDSA']) {
+    const old = await issuer.sign()
+    t.equal((await whoami(old)).status, 200)
+    const { keyCache } = node.app.jwt.issuers.get('same-id')!
+    const { privateKey, jwk } = await createKey(alg)
+    issuer.keys = [{ privateKey, jwk: { ...jwk, kid: issuer.keys[0]!.jwk.kid! } }]
+    keyCache.endPause()
+    t.equal((await whoami(await issuer.sign())).status, 200, alg)
+    keyCache.endPause()
+    t.equal((await whoami(old)).status, 401)
+  }
+  t.strictSame(new Set(issuer.requests.map(({ headers }) => headers['cache-control'])), new Set(['no-cache']))
+})
+
+test('accepts the forms in which issuers publish a key, but no key for encryption', async (t) => {
+  const issuer = await startIssuer(t)
+  await register('forms', issuer)
+  const [rsa, other, issued] = [await createKey('RS256'), await createKey('ES256'), leaf(null)]
+  const { kid, alg, ...numbers } = rsa.jwk
+  const padded = Buffer.concat([Buffer.of(0), Buffer.from(numbers.n!, 'base64url')]).toString('base64')
+  const x5c = [new X509Certificate(issued.certificate).raw.toString('base64')]
+  const claims = decodeJwt(await issuer.sign())
+  const signed = await issuer.sign({}, rsa)
+  const withoutId = await new SignJWT(claims).setProtectedHeader({ alg: 'RS256' }).sign(rsa.privateKey)
+  const ofCertificate = await new SignJWT(claims).setProtectedHeader({ alg: 'ES256', kid: 'x' }).sign(createPrivateKey(issued.key))
+  const cases: Array<[string, object[], string, number]> = [
+    ['a key without kid and alg', [numbers], signed, 200],
+    ['empty fields', [{ ...numbers, kid: '', alg: '', use: '' }], signed, 200],
+    ['a token without kid', [rsa.jwk], withoutId, 200],
+    ['one kid for several keys', [{ ...other.jwk, kid }, { ...rsa.jwk, alg: 'RS512' }, rsa.jwk], signed, 200],
+    ['operations of the private key', [{ ...rsa.jwk, key_ops: ['sign', 'verify'] }], signed, 200],
+    ['base64 with a leading zero', [{ ...rsa.jwk, n: padded }], signed, 200],
+    ['only a certificate', [{ kty: 'EC', kid: 'x', x5c }], ofCertificate, 200],
+    ['use for encryption', [{ ...rsa.jwk, use: 'enc' }], signed, 401],
+    ['operations for encryption', [{ ...rsa.jwk, key_ops: ['encrypt'] }], signed, 401],
+  ]
+  for (const [form, members, token, status] of cases) {
+    issuer.keys = [other.jwk, { x5c: ['damaged'] }, ...members].map((jwk) => ({ ...rsa, jwk: jwk as JWK }))
+    await refresh('forms')
+    node.app.jwt.issuers.get('forms')!.keyCache.endPause()
+    t.equal((await whoami(token)).status, status, form)
+  }
 })
 
 test('keeps the keys during an outage, and reports the outage for a key that it does not know', async (t) => {

@@ -68,13 +68,15 @@ test('rejects each invalid token, and logs the reason but not the token', async 
     [`${valid.split('.')[0]}.bm8.c2ln`, 'malformed'],
   ]
   for (const [token, reason] of cases) {
+    node.app.jwt.issuers.get('corp')!.keyCache.endPause()
     matches(t, await whoami(token), { status: 401, body: { code: 'UNAUTHENTICATED', detail: containing(reason) } }, reason)
     t.ok(logs.some((record) => record.msg === 'JWT rejected' && record.reason.includes(reason)), `logs: ${reason}`)
     t.notMatch(JSON.stringify(logs), containing(token.split('.')[1]!))
   }
   matches(t, await whoami(await issuer.sign({ exp: 1_700_000_000 })), { status: 401, body: { code: 'CREDENTIAL_EXPIRED' } })
   matches(t, logs.at(-1), { msg: 'JWT rejected', reason: 'it expired at 2023-11-14T22:13:20.000Z' })
-  t.strictSame(issuer.requests.map(({ url }) => url), ['/.well-known/openid-configuration', '/keys'], 'loads the keys once')
+  const load = ['/.well-known/openid-configuration', '/keys']
+  t.strictSame(issuer.requests.map(({ url }) => url), [...load, ...load, ...load], 'loads the keys again only for the two tokens that a new key could explain')
 })
 
 test('limits the log records about invalid tokens', async (t) => {
