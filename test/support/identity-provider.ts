@@ -73,7 +73,6 @@ export class IdentityProvider {
       claims: { email: ['email', 'email_verified'], profile: ['groups'] },
       conformIdTokenClaims: false,
       pkce: { required: () => true },
-      issueRefreshToken: () => true,
       rotateRefreshToken: true,
       findAccount: (_context: unknown, accountId: string) => ({
         accountId, claims: () => ({ sub: accountId, email: `${accountId}@example.com`, email_verified: true, groups: this.groups }),

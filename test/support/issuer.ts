@@ -27,6 +27,10 @@ export interface TestIssuer {
   keys: SigningKey[]
   /** While this is true, each request gets the status 503. */
   isDown: boolean
+  /** Further fields of the discovery document. */
+  metadata: object
+  /** Handles all other paths. */
+  respond: RequestListener
   /** All received requests. */
   requests: IncomingMessage[]
   /** Returns a token for the subject `ann` that is valid for an hour. An undefined claim is omitted. */
@@ -43,10 +47,11 @@ export async function startIssuer (t: Test, certificate?: Issued): Promise<TestI
   const respond: RequestListener = (request, response) => {
     issuer.requests.push(request)
     const body = {
-      '/.well-known/openid-configuration': { issuer: url, jwks_uri: `${url}/keys` },
+      '/.well-known/openid-configuration': { issuer: url, jwks_uri: `${url}/keys`, ...issuer.metadata },
       '/keys': { keys: issuer.keys.map(({ jwk }) => jwk) },
     }[request.url!]
-    if (issuer.isDown || body === undefined) response.writeHead(issuer.isDown ? 503 : 404).end()
+    if (issuer.isDown) response.writeHead(503).end()
+    else if (body === undefined) issuer.respond(request, response)
     else response.setHeader('content-type', 'application/json').end(JSON.stringify(body))
   }
   const server = certificate === undefined
@@ -60,6 +65,8 @@ export async function startIssuer (t: Test, certificate?: Issued): Promise<TestI
     settings: { url, audience: 'changewell' },
     keys: [await createKey()],
     isDown: false,
+    metadata: {},
+    respond: (_request, response) => response.writeHead(404).end(),
     requests: [],
     sign: (claims = {}, { privateKey, jwk } = issuer.keys[0]!) => (
       new SignJWT({ iss: url, aud: 'changewell', sub: 'ann', exp: inSeconds(3600), jti: randomUUID(), ...claims })

@@ -24,6 +24,7 @@ interface SetOptions extends Options {
   clientId?: string
   clientSecretFile?: string
   scopes?: string
+  userinfo?: true
   tokenDaysMax?: number
 }
 
@@ -66,6 +67,7 @@ Examples:
     .option('--client-id <id>', 'Enable single sign-on with this OpenID Connect client')
     .option('--client-secret-file <file>', 'Secret of the client, if it has one')
     .option('--scopes <scopes>', 'Scopes for single sign-on, with commas. Default: profile,email,offline_access.')
+    .option('--userinfo', 'At a sign-in, read a missing name, groups or email address from the userinfo endpoint')
     .option('--token-days-max <days>', 'Days by which a token that a caller creates can outlast its JWT. Default: 365 with a client id, otherwise 0.', parseDays)
     .action(set)
   addNodeCommand(command, 'refresh', 'Load the keys of an issuer on one node now')
@@ -99,6 +101,7 @@ async function set (name: string, issuerUrl: string, options: SetOptions): Promi
     clientId,
     clientSecret: await read(options.clientSecretFile),
     scopes: options.scopes?.split(/[ ,]+/).filter((scope) => scope !== ''),
+    userinfo: options.userinfo,
   })
   const { status: { failure } } = await refresh(call, name, options.json)
   if (failure !== null) stderr.write(`changewell: the issuer is saved, but the node cannot load its keys: ${failure}\n`)

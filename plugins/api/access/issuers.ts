@@ -1,3 +1,4 @@
+import { randomBytes } from 'node:crypto'
 import type { FastifyInstance } from 'fastify'
 import type { TypeBoxTypeProvider } from '@fastify/type-provider-typebox'
 import type { Static } from 'typebox'
@@ -35,6 +36,9 @@ const shown = {
   clientId: Type.Optional(line(256, 'Id of the OpenID Connect client. It enables single sign-on.')),
   scopes: Type.Optional(Type.Array(Type.String({ pattern: '^[!-~]{1,256}$' }), {
     maxItems: 32, description: 'Scopes for single sign-on, besides `openid`. Default: `profile`, `email` and `offline_access`, if the issuer supports them.',
+  })),
+  userinfo: Type.Optional(Type.Boolean({
+    description: 'If true, a sign-in reads the name, the groups and the email address from the userinfo endpoint, unless the ID token has them. Requires cluster version 3.',
   })),
   tokenDaysMax: Type.Optional(Type.Integer({
     minimum: 0, maximum: 3650, description: `Days by which a token that a caller creates can outlast its JWT. Default: ${peopleTokenDays} with a client id, otherwise 0.`,
@@ -129,14 +133,23 @@ export function issuerRoutes (instance: FastifyInstance): void {
       response: { 200: issuer, ...problems },
     },
   }, async (request) => {
-    const { params: { name }, body } = request
+    const { params: { name }, body: { userinfo = false, ...body } } = request
     const isForPeople = body.clientId !== undefined
-    const wanted = { nameClaim: isForPeople ? 'email' : 'sub', groupsClaim: 'groups', tokenDaysMax: isForPeople ? peopleTokenDays : 0, ...body }
+    const given = { nameClaim: isForPeople ? 'email' : 'sub', groupsClaim: 'groups', tokenDaysMax: isForPeople ? peopleTokenDays : 0, ...body }
+    const newKey = userinfo ? { userinfoKey: randomBytes(32).toString('hex') } : {}
     rejectConditions(request)
-    checkSettings(wanted)
-    const { keysToken, clientSecret, keys, ca, ...open } = wanted
-    const details = { ...open, ...keys !== undefined && { keys: keys.length }, ...ca !== undefined && { hasCa: true } }
+    checkSettings({ ...given, ...newKey })
+    const { keysToken, clientSecret, keys, ca, ...open } = given
+    const details = {
+      ...open,
+      ...keys !== undefined && { keys: keys.length },
+      ...ca !== undefined && { hasCa: true },
+      ...userinfo && { userinfo },
+    }
     await app.changeAccess(request, () => {
+      // Another key would end the tokens of all people who have signed in.
+      const userinfoKey = userinfo ? jwt.issuers.get(name)?.settings.userinfoKey : undefined
+      const wanted = { ...given, ...userinfoKey === undefined ? newKey : { userinfoKey } }
       assertUnique(name, wanted)
       // A caller that sets the keys can sign a token for each rule of the issuer.
       const delegation = new Delegation(request.caller!, access.permissions)
@@ -186,10 +199,12 @@ export function issuerRoutes (instance: FastifyInstance): void {
   })
 }
 
-function render ({ name, settings: { keysToken, clientSecret, ...open }, keyCache }: Issuer): Static<typeof issuer> {
+function render ({ name, settings, keyCache }: Issuer): Static<typeof issuer> {
+  const { keysToken, clientSecret, userinfoKey, ...open } = settings
   return {
     name,
     ...open,
+    ...userinfoKey !== undefined && { userinfo: true },
     hasKeysToken: keysToken !== undefined,
     hasClientSecret: clientSecret !== undefined,
     status: { keys: keyCache.keys.size, loadedAt: keyCache.loadedAt?.toISOString() ?? null, failure: keyCache.failure },

@@ -23,7 +23,7 @@ const proof = Type.Object({
 }, { additionalProperties: false, examples: [{ refreshToken: missing }] })
 
 const session = Type.Object({
-  token: Type.String({ description: 'ID token of the issuer. Send it as a bearer token.' }),
+  token: Type.String({ description: 'ID token of the issuer. If the issuer has the setting `userinfo`, further claims can follow it. Send it as a bearer token.' }),
   identity: Type.String({ description: 'Identity of the callers with this token.' }),
   expiresInSeconds: Type.Integer({ description: 'Time until the token expires.' }),
   refreshToken: Type.Optional(Type.String({ description: 'Gets the next token. If it is absent, an earlier refresh token stays valid.' })),

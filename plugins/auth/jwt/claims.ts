@@ -39,7 +39,7 @@ export function bearerOf (
   for (const [name, value] of Object.entries(payload)) if (!technicalClaims.has(name)) flatten(name, value, claims)
   // Some issuers let their users enter any address. Amazon Cognito sends the flag as a string.
   if (claims.has('email') && claims.get('email_verified')?.[0] !== 'true') {
-    if (nameClaim === 'email') throw new InvalidToken('its email address is not verified (claim "email_verified")')
+    if (nameClaim === 'email') throw new InvalidToken(unverifiedReason(claims.has('email_verified')))
     claims.delete('email')
   }
   // Microsoft Entra ID replaces more than 200 groups with a URL. A node never calls a URL from a token.
@@ -55,6 +55,11 @@ export function bearerOf (
   const others = [...claims].flatMap(([claim, values]) => values.map((value) => `claim:${issuer}:${claim}=${value}`))
   const actor = actorClaims.map((claim) => payload[claim]).find(isUsableName)
   return { identity, subjects: [`user:${identity}`, ...groups, ...others], ...actor !== undefined && { actor } }
+}
+
+function unverifiedReason (hasFlag: boolean): string {
+  const reason = 'its email address is not verified (claim "email_verified")'
+  return hasFlag ? reason : `${reason}. If the issuer omits this claim, set the issuer with --userinfo or another --name-claim`
 }
 
 function isUsableName (value: unknown): value is string {

@@ -2,18 +2,22 @@ import { maxHeaderSize } from 'node:http'
 import type * as OpenId from 'openid-client'
 import { Problem } from '../../../model/problem.ts'
 import { InvalidToken } from './claims.ts'
+import { Client, type ClientError } from './client.ts'
+import { offlineParameters, scopeOf } from './dialects.ts'
 import { IssuerError } from './endpoints.ts'
 import { shown, type Issuer } from './issuer.ts'
 import type { IssuerSettings } from './settings.ts'
+import { appendClaims, missingClaims } from './userinfo.ts'
 import type { JwtVerifier } from './verifier.ts'
-
-/** The scopes for a name, an email address and a refresh token. */
-const defaultScopes = ['profile', 'email', 'offline_access']
 
 /** Anonymous callers start sign-ins, so their requests to issuers are limited. */
 const runningMax = 32
 
-const metadataMaxAgeMs = 60_000
+/** A device code with a PKCE verifier. Callers treat the whole text as the code. */
+const codeWithVerifier = /^pkce\.([\w-]{43})\.(.+)$/s
+
+/** These errors of OAuth do not end a login. */
+const temporaryErrors = new Set(['temporarily_unavailable', 'server_error'])
 
 /** The rest of the limit is for the URL and the other headers of a request. */
 const tokenBytesMax = maxHeaderSize - 2048
@@ -23,7 +27,7 @@ export type Proof =
   { callbackUrl: string, state: string, verifier: string } | { deviceCode: string } | { refreshToken: string }
 
 export interface Session {
-  /** The ID token. */
+  /** The ID token, with the claims from the userinfo endpoint if the issuer has this setting. */
   token: string
   identity: string
   expiresInSeconds: number
@@ -44,17 +48,17 @@ export interface DeviceRequest {
   expiresInSeconds: number
 }
 
-type Step<Result> = (openId: typeof OpenId, client: OpenId.Configuration, issuer: Issuer) => Promise<Result>
+type Granted = OpenId.TokenEndpointResponse & OpenId.TokenEndpointResponseHelpers
 
 /**
- * The OpenID Connect client for the console and the command line. The caller keeps all state of a sign-in, so each step
+ * The steps of a sign-in for the console and the command line. The caller keeps all state of a sign-in, so each step
  * can use another node (docs/decisions/0110).
  *
  * All methods throw the problems ISSUER_NOT_FOUND, ISSUER_UNAVAILABLE, SIGN_IN_FAILED and TOO_MANY_ATTEMPTS.
  */
 export class SignIn {
   readonly #verifier: JwtVerifier
-  readonly #metadata = new WeakMap<IssuerSettings, { value: OpenId.ServerMetadata, loadedAt: number }>()
+  readonly #clients = new WeakMap<IssuerSettings, Client>()
   #running = 0
 
   constructor (verifier: JwtVerifier) {
@@ -68,47 +72,51 @@ export class SignIn {
 
   /** Starts the authorization code flow with PKCE (RFC 7636). The issuer checks `redirectUrl`. */
   authorize (name: string, redirectUrl: string): Promise<{ url: string, state: string, verifier: string }> {
-    return this.#run(name, async (openId, client, issuer) => {
+    return this.#run(name, async (client) => {
+      const { openId, settings: { scopes } } = client
+      const metadata = await client.metadata()
       const [state, verifier] = [openId.randomState(), openId.randomPKCECodeVerifier()]
-      const { href } = openId.buildAuthorizationUrl(client, {
+      const parameters = {
         redirect_uri: redirectUrl,
-        scope: scopeOf(issuer, client),
+        scope: scopeOf(metadata, scopes),
         state,
-        code_challenge: await openId.calculatePKCECodeChallenge(verifier),
-        code_challenge_method: 'S256',
-      })
+        ...offlineParameters(metadata, scopes),
+        ...await challengeOf(client, verifier),
+      }
+      const { href } = openId.buildAuthorizationUrl(await client.withoutSecret(), parameters)
       return { url: href, state, verifier }
     })
   }
 
   /** Starts the device flow (RFC 8628). */
   authorizeDevice (name: string): Promise<DeviceRequest> {
-    return this.#run(name, async (openId, client, issuer) => {
-      if (client.serverMetadata().device_authorization_endpoint === undefined) throw failed(name, 'it does not support the device flow')
-      const started = await openId.initiateDeviceAuthorization(client, { scope: scopeOf(issuer, client) })
-      return {
-        deviceCode: started.device_code,
-        userCode: started.user_code,
-        url: started.verification_uri_complete ?? started.verification_uri,
-        intervalSeconds: started.interval ?? 5,
-        expiresInSeconds: started.expires_in,
-      }
+    return this.#run(name, async (client) => {
+      if ((await client.metadata()).device_authorization_endpoint === undefined) throw failed(name, 'it does not support the device flow')
+      return startDevice(client).catch((error: ClientError) => {
+        if (error.error !== 'invalid_request') throw error
+        // PKCE is no part of this flow, but Keycloak requires it from a client that must use it in the browser.
+        return startDevice(client, client.openId.randomPKCECodeVerifier())
+      })
     })
   }
 
   /** Returns a token that this node has verified. The access token of the issuer never leaves the node. */
   finish (name: string, proof: Proof): Promise<Session | Pending> {
-    return this.#run(name, async (openId, client) => {
-      let granted: OpenId.TokenEndpointResponse
+    return this.#run(name, async (client) => {
+      let granted: Granted
       try {
-        granted = await grant(openId, client, proof)
+        granted = await grant(client, proof)
       } catch (error) {
-        const code = error instanceof openId.ResponseBodyError ? error.error : null
+        const code = error instanceof client.openId.ResponseBodyError ? error.error : null
         if (code === 'authorization_pending' || code === 'slow_down') return { slowDown: code === 'slow_down' }
         throw error
       }
-      const { id_token: token, refresh_token: refreshToken } = granted
-      if (token === undefined) throw failed(name, 'it sent no ID token')
+      const { id_token: idToken, refresh_token: refreshToken } = granted
+      if (idToken === undefined) throw failed(name, 'it sent no ID token')
+      const { userinfoKey } = client.settings
+      const token = userinfoKey === undefined
+        ? idToken
+        : appendClaims(idToken, await userinfoOf(client, granted), userinfoKey)
       if (token.length > tokenBytesMax) {
         throw failed(name, `its token has ${token.length} bytes, but at most ${tokenBytesMax} fit in a request. Let the issuer send only the groups that rules use`)
       }
@@ -120,22 +128,21 @@ export class SignIn {
 
   /** Revokes a refresh token (RFC 7009). Returns false if the issuer does not support this. */
   revoke (name: string, refreshToken: string): Promise<boolean> {
-    return this.#run(name, async (openId, client) => {
-      if (client.serverMetadata().revocation_endpoint === undefined) return false
-      await openId.tokenRevocation(client, refreshToken, { token_type_hint: 'refresh_token' })
+    return this.#run(name, async (client) => {
+      if ((await client.metadata()).revocation_endpoint === undefined) return false
+      await client.call((configuration) => client.openId.tokenRevocation(configuration, refreshToken, { token_type_hint: 'refresh_token' }))
       return true
     })
   }
 
-  async #run<Result> (name: string, step: Step<Result>): Promise<Result> {
+  async #run<Result> (name: string, step: (client: Client) => Promise<Result>): Promise<Result> {
     const issuer = this.#verifier.issuers.get(name)
     if (issuer === undefined) throw new Problem('ISSUER_NOT_FOUND', { issuer: name })
     if (!hasClient(issuer)) throw failed(name, 'it has no client id')
     if (this.#running >= runningMax) throw new Problem('TOO_MANY_ATTEMPTS', { retryAfterSeconds: 1 })
     this.#running++
     try {
-      const openId = await import('openid-client')
-      return await step(openId, await this.#clientOf(openId, issuer), issuer)
+      return await step(await this.#clientOf(issuer))
     } catch (error) {
       throw problemOf(name, error as Error)
     } finally {
@@ -143,23 +150,10 @@ export class SignIn {
     }
   }
 
-  async #clientOf (openId: typeof OpenId, { settings, endpoints }: Issuer): Promise<OpenId.Configuration> {
-    let metadata = this.#metadata.get(settings)
-    if (metadata === undefined || performance.now() - metadata.loadedAt > metadataMaxAgeMs) {
-      metadata = { value: await endpoints.metadata(), loadedAt: performance.now() }
-      this.#metadata.set(settings, metadata)
-    }
-    const { url, clientId, clientSecret } = settings
-    // The standard makes the first method the default.
-    const usesBasic = metadata.value.token_endpoint_auth_methods_supported?.includes('client_secret_post') !== true
-    const authenticate = usesBasic ? openId.ClientSecretBasic : openId.ClientSecretPost
-    const client = new openId.Configuration(metadata.value, clientId!, {},
-      clientSecret === undefined ? openId.None() : authenticate(clientSecret))
-    client[openId.customFetch] = (address, { method, headers, body }) => (
-      endpoints.send(address, { method, headers, body: body?.toString() }))
-    // `checkSettings` allows this only for loopback addresses.
-    if (url.startsWith('http:')) openId.allowInsecureRequests(client)
-    return client
+  async #clientOf ({ settings, endpoints }: Issuer): Promise<Client> {
+    const openId = await import('openid-client')
+    if (!this.#clients.has(settings)) this.#clients.set(settings, new Client(openId, settings, endpoints))
+    return this.#clients.get(settings)!
   }
 }
 
@@ -167,22 +161,55 @@ function hasClient ({ settings }: Issuer): boolean {
   return settings.clientId !== undefined
 }
 
-/** Omits default scopes that the issuer does not list, because some issuers reject unknown scopes. */
-function scopeOf ({ settings }: Issuer, client: OpenId.Configuration): string {
-  const supported = client.serverMetadata().scopes_supported ?? defaultScopes
-  return [...new Set(['openid', ...settings.scopes ?? defaultScopes.filter((scope) => supported.includes(scope))])].join(' ')
+async function challengeOf ({ openId }: Client, verifier: string): Promise<Record<string, string>> {
+  return { code_challenge: await openId.calculatePKCECodeChallenge(verifier), code_challenge_method: 'S256' }
 }
 
-function grant (
-  openId: typeof OpenId, client: OpenId.Configuration, proof: Proof
-): Promise<OpenId.TokenEndpointResponse> {
-  if ('refreshToken' in proof) return openId.refreshTokenGrant(client, proof.refreshToken)
+/** @param verifier set to use PKCE */
+async function startDevice (client: Client, verifier?: string): Promise<DeviceRequest> {
+  const scope = scopeOf(await client.metadata(), client.settings.scopes)
+  const parameters = { scope, ...verifier !== undefined && await challengeOf(client, verifier) }
+  const started = await client.call((configuration) => (
+    client.openId.initiateDeviceAuthorization(configuration, parameters)))
+  return {
+    deviceCode: verifier === undefined ? started.device_code : `pkce.${verifier}.${started.device_code}`,
+    userCode: started.user_code,
+    url: started.verification_uri_complete ?? started.verification_uri,
+    intervalSeconds: started.interval ?? 5,
+    expiresInSeconds: started.expires_in,
+  }
+}
+
+function grant (client: Client, proof: Proof): Promise<Granted> {
+  const { openId } = client
+  if ('refreshToken' in proof) return refresh(client, proof.refreshToken)
   if ('deviceCode' in proof) {
-    return openId.genericGrantRequest(client, 'urn:ietf:params:oauth:grant-type:device_code', { device_code: proof.deviceCode })
+    const [, verifier, code = proof.deviceCode] = codeWithVerifier.exec(proof.deviceCode) ?? []
+    const parameters = { device_code: code, ...verifier !== undefined && { code_verifier: verifier } }
+    return client.call((configuration) => openId.genericGrantRequest(configuration, 'urn:ietf:params:oauth:grant-type:device_code', parameters))
   }
   const { callbackUrl, state, verifier } = proof
   const checks = { expectedState: state, pkceCodeVerifier: verifier }
-  return openId.authorizationCodeGrant(client, new URL(callbackUrl), checks)
+  return client.call((configuration) => openId.authorizationCodeGrant(configuration, new URL(callbackUrl), checks))
+}
+
+/** Repeats the scopes, because Okta otherwise omits the groups. */
+async function refresh (client: Client, refreshToken: string): Promise<Granted> {
+  const send = (parameters: Record<string, string>): Promise<Granted> => (
+    client.call((configuration) => client.openId.refreshTokenGrant(configuration, refreshToken, parameters)))
+  const scope = scopeOf(await client.metadata(), client.settings.scopes)
+  return send({ scope }).catch((error: ClientError) => {
+    // The login has fewer scopes: the user has declined one, or the settings have changed. Dex uses the second code.
+    if (error.error === 'invalid_scope' || error.error === 'invalid_request') return send({})
+    throw error
+  })
+}
+
+/** Returns the claims that the ID token lacks. The library checks that the response is about the same user. */
+async function userinfoOf (client: Client, granted: Granted): Promise<Record<string, unknown>> {
+  const claims = granted.claims()!
+  const userinfo = await client.openId.fetchUserInfo(await client.withoutSecret(), granted.access_token, claims.sub)
+  return missingClaims(claims, userinfo, client.settings)
 }
 
 function failed (issuer: string, reason: string): Problem {
@@ -190,15 +217,18 @@ function failed (issuer: string, reason: string): Problem {
 }
 
 /** Separates an outage of the issuer, after which a refresh token is still valid, from a rejection. */
-function problemOf (
-  issuer: string, error: Error & { error?: string, error_description?: string, status?: number }
-): Problem {
+function problemOf (issuer: string, error: ClientError): Problem {
   if (error instanceof Problem) return error
   if (error instanceof InvalidToken) return failed(issuer, `the node rejects the token, because ${error.message}`)
+  const unavailable = (reason: string): Problem => new Problem('ISSUER_UNAVAILABLE', { issuer, reason })
   const { cause, error: code, error_description: description } = error
-  const outage = [error, cause].find((each) => each instanceof IssuerError)?.message
-  const isLimited = (cause instanceof Response ? cause : error).status === 429
-  if (outage !== undefined || isLimited) return new Problem('ISSUER_UNAVAILABLE', { issuer, reason: outage ?? 'it limits the rate of requests' })
-  if (code !== undefined) return failed(issuer, `it returned the error ${shown(code)}${description === undefined ? '' : ` (${shown(description)})`}`)
+  const outage = [error, cause].find((each) => each instanceof IssuerError)
+  if (outage !== undefined) return unavailable(outage.message)
+  if ((cause instanceof Response ? cause : error).status === 429) return unavailable('it limits the rate of requests')
+  if (code !== undefined) {
+    const reason = `it returned the error ${shown(code)}${description === undefined ? '' : ` (${shown(description)})`}`
+    return temporaryErrors.has(code) ? unavailable(reason) : failed(issuer, reason)
+  }
+  if (cause instanceof Response) return failed(issuer, `it returned an unexpected response with status ${cause.status}`)
   return failed(issuer, cause instanceof Error ? cause.message : error.message)
 }

@@ -4,6 +4,7 @@ import type { Credential } from '../principal.ts'
 import { bearerOf, InvalidToken } from './claims.ts'
 import { audiencesOf, Issuer, shown, type IssuerContext } from './issuer.ts'
 import type { IssuerSettings } from './settings.ts'
+import { appendedClaims, withoutAppendedClaims } from './userinfo.ts'
 
 /** The clock of an issuer can be this far ahead. Expiry has no tolerance, because clients renew tokens early. */
 const clockSkewSeconds = 60
@@ -37,9 +38,9 @@ export class ExpiredToken extends InvalidToken {
   }
 }
 
-/** Returns true if a bearer token has the form of a signed or unsigned JWT. */
+/** Returns true if a bearer token has the form of a signed or unsigned JWT, with or without appended claims. */
 export function isJwt (token: string): boolean {
-  return /^ey[\w-]+\.[\w-]+\.[\w-]*$/.test(token)
+  return /^ey[\w-]+\.[\w-]+\.[\w-]*(~[\w-]+\.[\w-]+)?$/.test(token)
 }
 
 /** Verifies JWTs with the keys of all issuers, and remembers the results. */
@@ -90,7 +91,7 @@ export class JwtVerifier {
 
   /** @throws InvalidToken, ExpiredToken; Problem ISSUER_UNAVAILABLE */
   async verify (token: string): Promise<Credential> {
-    const { header, payload } = await decode(token)
+    const { header, payload } = await decode(withoutAppendedClaims(token))
     try {
       const credential = await this.#credentialOf(token, header, payload)
       // The issuer can have changed during the wait.
@@ -112,8 +113,9 @@ export class JwtVerifier {
     // The claims come first, so that only a token that could be valid makes the node load keys.
     const issuer = this.#issuerOf(payload)
     const expiresAt = expiryOf(payload, this.now)
-    const key = await issuer.signerOf(token, header)
-    const bearer = bearerOf(issuer.name, issuer.settings, payload)
+    const key = await issuer.signerOf(withoutAppendedClaims(token), header)
+    const claims = { ...appendedClaims(token, issuer.settings.userinfoKey), ...payload }
+    const bearer = bearerOf(issuer.name, issuer.settings, claims)
     const { identity } = bearer
     if (this.#options.isInFiles(identity)) throw new InvalidToken(`its identity ${shown(identity)} is also in the files of the node`)
     return {
