@@ -1,3 +1,4 @@
+import { rmSync } from 'node:fs'
 import { mkdir, readFile, rm, stat } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { Readable } from 'node:stream'
@@ -18,6 +19,8 @@ export interface Profile extends PartialSettings {
   url: string
   /** Expiry of `token` by the clock of this machine (ISO 8601). */
   expiresAt?: string
+  /** Time from which commands renew `token` (ISO 8601). */
+  renewAt?: string
   /** Short name of the issuer, if `token` comes from single sign-on. */
   issuer?: string
   refreshToken?: string
@@ -104,10 +107,18 @@ export async function withProfileLock<Result> (name: string, work: () => Promise
     const ageMs = await stat(lock).then(({ mtimeMs }) => Math.abs(Date.now() - mtimeMs), () => 0)
     await (ageMs > lockMaxAgeMs ? rm(lock, { recursive: true, force: true }) : sleep(50))
   }
+  const unlock = (): void => {
+    try {
+      rmSync(lock, { recursive: true, force: true })
+    } catch {}
+  }
+  // A command can exit while it renews its token in the background.
+  process.once('exit', unlock)
   try {
     return await work()
   } finally {
-    await rm(lock, { recursive: true, force: true }).catch(() => {})
+    process.off('exit', unlock)
+    unlock()
   }
 }
 

@@ -1,8 +1,18 @@
+import { setTimeout as sleep } from 'node:timers/promises'
 import { ExplainedError } from '../../model/explained-error.ts'
 import { defaultProfile, readProfile, saveProfile, withProfileLock, type Profile } from './profile.ts'
 
-/** A token is renewed this long before its expiry, so that it lasts for a request. */
+/** A token is renewed this long before its expiry, or after half of its lifetime if that is later. */
 const renewalMarginMs = 60_000
+
+/** A token with less time may expire before its request arrives, so the request waits for the renewal. */
+const requestMs = 2000
+
+/** The first request of a command waits this long for a renewal, so that a short command rarely ends during one. */
+const firstWaitMs = 1000
+
+/** Pause after a failed renewal, while the token is still valid. */
+const retryPauseMs = 5000
 
 /** The response of `POST /auth/sso/{issuer}/token`. */
 export interface Granted {
@@ -20,14 +30,24 @@ export class SignedOutError extends ExplainedError {}
 /** Returns the fields of a profile for a token from single sign-on. */
 export function sessionOf (issuer: string, { token, expiresInSeconds, refreshToken }: Granted): Omit<Profile, 'url'> {
   // The clock of this machine can differ from the clock of the issuer.
-  const expiresAt = new Date(Date.now() + expiresInSeconds * 1000).toISOString()
-  return { issuer, token, expiresAt, ...refreshToken !== undefined && { refreshToken } }
+  const lifetimeMs = expiresInSeconds * 1000
+  const after = (ms: number): string => new Date(Date.now() + ms).toISOString()
+  return {
+    issuer,
+    token,
+    expiresAt: after(lifetimeMs),
+    renewAt: after(Math.max(lifetimeMs / 2, lifetimeMs - renewalMarginMs)),
+    ...refreshToken !== undefined && { refreshToken },
+  }
 }
 
 /** The expiring token of a profile. All running commands share it through the file. */
 export class Session {
   readonly #name: string
   #profile: Profile
+  #renewal: Promise<void> | null = null
+  #nextAttemptAt = -Infinity
+  #isFirstCall = true
 
   constructor (name: string, profile: Profile) {
     this.#name = name
@@ -35,17 +55,19 @@ export class Session {
   }
 
   /**
-   * Returns the token, and renews it first if it expires soon.
+   * Returns the token. Renews it in the background if it expires soon, so that a slow issuer cannot delay a request,
+   * such as the renewal of a lease.
    *
    * @throws SignedOutError; ExplainedError if the token has expired, and the cluster or the issuer is unavailable
    */
   async token (post: AnonymousPost): Promise<string> {
-    if (this.#remainingMs > renewalMarginMs) return this.#profile.token!
-    try {
-      // An issuer can end the session if two commands use the same refresh token (RFC 9700, section 4.14.2).
-      await withProfileLock(this.#name, () => this.#renew(post))
-    } catch (error) {
-      if (this.#remainingMs <= 0) throw error
+    const isFirstCall = this.#isFirstCall
+    this.#isFirstCall = false
+    if (this.#remainingMs <= requestMs) {
+      await this.#renewOnce(post).catch((error: unknown) => { if (this.#remainingMs <= 0) throw error })
+    } else if (this.#isDue && performance.now() >= this.#nextAttemptAt) {
+      const renewal = this.#renewOnce(post).catch(() => { this.#nextAttemptAt = performance.now() + retryPauseMs })
+      if (isFirstCall) await Promise.race([renewal, sleep(firstWaitMs, null, { ref: false })])
     }
     return this.#profile.token!
   }
@@ -55,12 +77,24 @@ export class Session {
     return expiresAt === undefined ? Infinity : Date.parse(expiresAt) - Date.now()
   }
 
+  get #isDue (): boolean {
+    const { renewAt } = this.#profile
+    if (renewAt === undefined) return this.#remainingMs <= renewalMarginMs
+    return this.#remainingMs <= requestMs || Date.parse(renewAt) <= Date.now()
+  }
+
+  /** An issuer can end the session after a second use of a refresh token (RFC 9700, section 4.14.2). */
+  #renewOnce (post: AnonymousPost): Promise<void> {
+    this.#renewal ??= withProfileLock(this.#name, () => this.#renew(post)).finally(() => { this.#renewal = null })
+    return this.#renewal
+  }
+
   async #renew (post: AnonymousPost): Promise<void> {
     const stored = await readProfile(this.#name)
     if (stored?.url !== this.#profile.url || stored.token === undefined) throw this.#signedOut('you have logged out')
     this.#profile = stored
     // Another command may have renewed the token.
-    if (this.#remainingMs > renewalMarginMs) return
+    if (!this.#isDue) return
     const { url, issuer, refreshToken } = stored
     if (issuer === undefined || refreshToken === undefined) throw this.#signedOut('your login has expired')
     let granted

@@ -1,6 +1,7 @@
 import { stderr, stdout } from 'node:process'
 import type { Command } from 'commander'
 import { ExplainedError } from '../../../model/explained-error.ts'
+import { loginPrefix } from '../../../plugins/auth/login-token.ts'
 import { postAnonymously } from '../call.ts'
 import { connectWith } from '../connection.ts'
 import { defaultProfile, deleteProfile, profileOption, readProfile, withProfileLock, type Profile } from '../profile.ts'
@@ -8,7 +9,7 @@ import { defaultProfile, deleteProfile, profileOption, readProfile, withProfileL
 export default function logout (command: Command): void {
   command
     .description('Deletes the URL and the credentials that `changewell login` has stored. ' +
-      'Revokes the refresh token of single sign-on. A token that you gave to `login` remains valid.')
+      'Revokes the refresh token of single sign-on, and warns if a copy of the profile would still work. A token that you gave to `login` remains valid.')
     .addOption(profileOption('Name of the profile').default(defaultProfile))
     .action(run)
     .addHelpText('after', `
@@ -25,15 +26,24 @@ async function run ({ profile: name }: { profile: string }): Promise<void> {
     return stored
   })
   stdout.write(`deleted the profile ${name}\n`)
-  if (profile === null) return
-  await revoke(profile).catch(({ message }: Error) => {
-    stderr.write(`changewell: the login stays valid until it expires, because it could not be revoked: ${message}\n`)
-  })
+  const warning = profile === null
+    ? 'nothing was revoked, because the profile was unreadable.'
+    : await revoke(profile).catch(({ message }: Error) => `the login stays valid until it expires, because it could not be revoked: ${message}`)
+  if (warning !== null) stderr.write(`changewell: ${warning}\n`)
 }
 
-async function revoke (profile: Profile): Promise<void> {
-  const { url, issuer, refreshToken } = profile
+/** Returns a warning if the login stays valid, or null. */
+async function revoke (profile: Profile): Promise<string | null> {
+  const { url, token, expiresAt, issuer, refreshToken } = profile
+  const hasExpired = expiresAt !== undefined && Date.parse(expiresAt) <= Date.now()
+  if (issuer === undefined) {
+    if (hasExpired || token?.startsWith(loginPrefix) !== true) return null
+    return `nothing was revoked. A copy of the profile stays valid until ${expiresAt === undefined ? '' : `${expiresAt}, or until `}your password changes.`
+  }
+  if (refreshToken === undefined) return hasExpired ? null : `nothing was revoked. A copy of the profile stays valid until ${expiresAt}.`
   connectWith(profile)
-  if (issuer === undefined || refreshToken === undefined) return
-  await postAnonymously(url, `/auth/sso/${encodeURIComponent(issuer)}/revoke`, { refreshToken })
+  const { revoked } = await postAnonymously(url, `/auth/sso/${encodeURIComponent(issuer)}/revoke`, { refreshToken }) as { revoked: boolean }
+  if (revoked) return null
+  return `nothing was revoked, because the issuer ${issuer} does not support this. ` +
+    'A copy of the profile stays valid until you end your sessions at the issuer.'
 }
