@@ -37,8 +37,8 @@ test('the commands of the page give rights to people, CI jobs and pods', async (
   t.match(stdout, containing(`corp\t${corp.url}\tchangewell\tyes\t1\n`))
   const callers: Array<[Promise<string>, object]> = [
     [corp.sign({ email: 'ann@example.com', email_verified: true, groups: ['payments'] }), { identity: 'corp:ann@example.com', write: ['acme/staging'], admin: true }],
-    [github.sign({ sub: 'repo:acme/shop:ref:refs/heads/main' }), { write: ['acme/staging'] }],
-    [github.sign({ sub: 'repo:acme/shop:pull_request' }), { code: 'FORBIDDEN' }],
+    [github.sign({ sub: 'repo:acme@17/shop@42:ref:refs/heads/main' }), { write: ['acme/staging'] }],
+    [github.sign({ sub: 'repo:acme@17/shop@42:pull_request' }), { code: 'FORBIDDEN' }],
     [gitlab.sign({ project_path: 'acme/shop' }), { read: ['acme'] }],
     [pods.sign({ sub: 'system:serviceaccount:shop:checkout', 'kubernetes.io': { namespace: 'shop' } }), { read: ['acme/common', 'acme/shop'] }],
   ]
