@@ -34,7 +34,7 @@ async function recordCredentials (
   const received: unknown[] = []
   const server = createServer(({ url, headers }, response) => {
     received.push(headers.authorization)
-    response.writeHead(200, { 'content-type': 'application/json' }).end(JSON.stringify(url === '/cluster' ? cluster() : { ...health, ...caller }))
+    response.writeHead(url === '/consumers' ? 404 : 200, { 'content-type': 'application/json' }).end(JSON.stringify(url === '/cluster' ? cluster() : { ...health, ...caller }))
   }).listen(0, '127.0.0.1')
   t.teardown(() => { server.close() })
   await once(server, 'listening')
@@ -149,7 +149,8 @@ test('sends stored credentials only to the URLs for which they were stored', asy
   t.equal((await run(t, ['whoami'], { ...settings, CHANGEWELL_URL: other.url })).code, 0)
   t.strictSame(other.received, [undefined, undefined, undefined, undefined])
   t.equal((await run(t, ['whoami', '--url', `${own.url}/`], settings)).code, 0)
-  t.strictSame(own.received, [basic, basic, bearer, bearer, bearer, bearer].map((header) => header('ann').authorization))
+  const sent = [basic, basic, bearer, bearer, bearer, bearer, bearer]
+  t.strictSame(own.received, sent.map((header) => header('ann').authorization))
   // The address of a member does not get the credentials in the environment either.
   t.equal((await run(t, ['status'], { ...settings, CHANGEWELL_TOKEN: tokenOf('bob') })).code, 0)
   t.equal(own.received.at(-1), bearer('bob').authorization)
