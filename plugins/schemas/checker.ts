@@ -106,9 +106,9 @@ export class SchemaChecker {
     for await (const batch of batchesOf(values)) {
       const { schema: { pattern }, from } = batch
       const result = await this.#run(batch, batch.values[0]!.value.path, isWanted)
-      if (result.result === 'too-slow') {
-        throw new Problem('SCHEMA_TOO_SLOW', { from, collection: batch.values[0]!.value.collection, pattern })
-      }
+      const name = { from, collection: batch.values[0]!.value.collection, pattern }
+      if (result.result === 'too-slow') throw new Problem('SCHEMA_TOO_SLOW', name)
+      if (result.result === 'invalid-schema') throw storedSchemaProblem(name, result.reason)
       for (const { line, fault } of result.faults) {
         const { value: { tenant, collection, key }, place } = batch.values[line]!
         found.push({ violation: { tenant, collection, key, ...fault, pattern, from }, place })
@@ -125,8 +125,9 @@ export class SchemaChecker {
    * @throws Problem INVALID_SCHEMA, SCHEMA_CHECKS_BUSY
    */
   async assertCompiles (text: string, path: readonly number[]): Promise<void> {
-    const { result } = await this.#run({ schema: { pattern: '', revision: 0, text }, from: '', values: [], bytes: 0 }, path, () => true)
-    if (result !== 'too-slow') return
+    const result = await this.#run({ schema: { pattern: '', revision: 0, text }, from: '', values: [], bytes: 0 }, path, () => true)
+    if (result.result === 'checked') return
+    if (result.result === 'invalid-schema') throw new Problem('INVALID_SCHEMA', { reason: result.reason })
     throw new Problem('INVALID_SCHEMA', { reason: `compiling it takes more than ${slowLaneMs / 1000} seconds. Split it into schemas for single keys` })
   }
 
@@ -153,7 +154,7 @@ export class SchemaChecker {
 
   async #run (
     { schema, values, bytes }: Batch, path: readonly number[], isWanted: () => boolean
-  ): Promise<Exclude<JobResult, { result: 'invalid-schema' }>> {
+  ): Promise<JobResult> {
     const { text } = schema
     const runIn = (lane: Lane, limitMs: number): Promise<JobResult | null> => {
       const deadline = performance.now() + this.#options.waitSeconds * 1000
@@ -169,7 +170,6 @@ export class SchemaChecker {
     if (result?.result === 'too-slow') this.#slowUntil.set(schema, performance.now() + slowForMs)
     if (isSlow || result?.result === 'too-slow') result = await runIn(this.#lanes.slow, slowLaneMs + bytes * slowLaneMsPerByte)
     if (result === null) throw new Problem('SCHEMA_CHECKS_BUSY', { waitSeconds: this.#options.waitSeconds })
-    if (result.result === 'invalid-schema') throw new Problem('INVALID_SCHEMA', { reason: result.reason })
     if (result.result === 'checked' && result.code !== null) {
       const { code } = result
       const validate = code.length <= inline.codeLengthMax ? loadValidator(code) : null
@@ -177,6 +177,15 @@ export class SchemaChecker {
     }
     return result
   }
+}
+
+/** An earlier release can have stored a schema that has no exact check. No value passes it. */
+function storedSchemaProblem (name: { from: string, collection: string, pattern: string }, reason: string): Problem {
+  const [from, collection, pattern] = [name.from, name.collection, name.pattern].map((text) => JSON.stringify(text))
+  return new Problem('INVALID_SCHEMA', {
+    reason: `${reason}. This is the stored schema ${pattern} of collection ${collection} of tenant ${from}. ` +
+      'Nothing was written. Replace or delete the schema',
+  })
 }
 
 const lineEnd = Buffer.from('\n')

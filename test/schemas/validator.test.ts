@@ -40,6 +40,66 @@ testCases('counts the evaluated members and items of exactly the branches that a
   ['{"properties":{"a":true},"dependentSchemas":{"b":{"properties":{"b":true}}},"unevaluatedProperties":false}', ['{"a":1}', '{"b":1}'], ['{"c":1}']],
   ['{"anyOf":[{"items":{"type":"number"}},true],"unevaluatedItems":false}', ['[1,2]', '[]'], ['["a"]']],
   ['{"allOf":[{"prefixItems":[true],"dependentSchemas":{"b":{"items":true}}}],"unevaluatedItems":false}', ['[1]'], ['[1,2]']],
+  ['{"if":{"properties":{"tls":{"const":true}}},"unevaluatedProperties":false}', ['{"tls":true}'], ['{"tls":1}']],
+  ['{"if":{"prefixItems":[{"const":"sh"}]},"then":true,"unevaluatedItems":false}', ['["sh"]'], ['["ls"]']],
+  ['{"contains":{"const":"admin"},"unevaluatedItems":{"type":"integer"}}', ['[1,"admin",2,"admin"]'], ['["admin","guest"]', '[1]']],
+  ['{"contains":{"const":"a"},"minContains":0,"unevaluatedItems":false}', ['[]', '["a","a"]'], ['["b","a"]', '["a","b"]']],
+  ['{"properties":{"db":{"properties":{"port":true}}},"unevaluatedProperties":false}', ['{"db":{"port":1}}'], ['{"db":{},"port":1}']],
+  ['{"$ref":"#/$defs/a","allOf":[{"unevaluatedProperties":false}],"$defs":{"a":{"properties":{"a":true}}}}', ['{}'], ['{"a":1}']],
+  ['{"items":{"oneOf":[{"required":["a"],"properties":{"a":true,"b":true}},{"required":["c"]}],"unevaluatedProperties":{"const":0}}}',
+    ['[{"a":1,"b":1},{"c":0}]'], ['[{"a":1,"b":1},{"b":1,"c":0}]']],
+])
+
+testCases('checks each list for itself, also if it is empty or short', [
+  ['{"additionalProperties":{"contains":{"const":"admin"}}}', ['{"a":["admin"],"b":[1,"admin"]}'], ['{"a":["admin"],"b":[]}']],
+  [`{${draft07},"items":{"contains":{"const":1}}}`, ['[[1],[1]]'], ['[[1],[]]']],
+  ['{"items":{"contains":{"const":1},"minContains":2,"maxContains":3}}', ['[[1,1],[1,0,1,1]]'], ['[[1,1],[]]', '[[1]]', '[[1,1,1,1]]']],
+  ['{"prefixItems":[{"type":"string"}],"contains":{"const":"--tls"}}', ['["--tls"]'], ['[]']],
+  ['{"prefixItems":[true,true,{"type":"string"}],"uniqueItems":true}', ['[1,2]'], ['[1,1]', '[1,2,3]']],
+  [`{${draft07},"items":[true,{"type":"string"}],"contains":{"const":1}}`, ['[1]'], ['[2]']],
+])
+
+testCases('requires a member with an empty name', [
+  ['{"required":[""]}', ['{"":1}'], ['{}']],
+  ['{"not":{"required":["a",""]}}', ['{"a":1}'], ['{"a":1,"":1}']],
+  ['{"dependentRequired":{"a":[""]}}', ['{}', '{"a":1,"":1}'], ['{"a":1}']],
+  [`{${draft07},"dependencies":{"a":[""]}}`, ['{"a":1,"":1}'], ['{"a":1}']],
+])
+
+/** A list whose items are open for the schema that refers to it. */
+const openList = '"list":{"$id":"list","items":{"$dynamicRef":"#item"},"$defs":{"item":{"$dynamicAnchor":"item"}}}'
+const listOf = (type: string): string => `{"$id":"${type}","$ref":"list","$defs":{"item":{"$dynamicAnchor":"item","type":"${type}"}}}`
+
+testCases('follows each reference to its target', [
+  ['{"properties":{"port":{"$dynamicRef":"#port"}},"$defs":{"port":{"$dynamicAnchor":"port","type":"integer"}}}', ['{"port":1}'], ['{"port":{}}']],
+  ['{"$ref":"#/$defs/low","$dynamicRef":"#/$defs/high","$defs":{"low":{"minimum":1},"high":{"maximum":2}}}', ['1'], ['0', '3']],
+  [`{"properties":{"ports":${listOf('integer')},"hosts":${listOf('string')},"any":{"$ref":"list"}},"$defs":{${openList}}}`,
+    ['{"ports":[1],"hosts":["db"],"any":[null]}'], ['{"ports":["db"]}', '{"ports":[1],"hosts":[1]}']],
+  [`{"$ref":"list","$defs":{${openList},"plain":{"$anchor":"item","type":"null"}}}`, ['[1]'], []],
+  ['{"$ref":"db","$defs":{"db":{"$id":"db","$ref":"#/$defs/port","$defs":{"port":{"type":"integer"}}},"port":false}}', ['1'], ['"1"']],
+  ['{"$ref":"#/$defs/a~1b%20c","$defs":{"a/b c":{"type":"array","items":{"$ref":"#/"}},"unused":{"$ref":"nowhere"}}}', ['[[]]'], ['[1]']],
+  [`{${draft07},"items":{"$id":"a","$ref":"#/definitions/a","definitions":{"a":{"type":"null"}}}}`, ['[null]'], ['[1]']],
+  [`{${draft07},"items":{"$id":"a","$ref":"#/definitions/a"},"definitions":{"a":{"type":"null"}}}`, ['[null]'], ['[1]']],
+  ['{"items":{"$ref":"#/$defs/never"},"$defs":{"never":false}}', ['[]'], ['[1]']],
+  [`{${draft07},"items":{"$ref":"#port","maximum":9},"definitions":{"a":{"$id":"#port","type":"integer"}}}`, ['[9]'], ['["9"]', '[10]']],
+])
+
+const formatCase = (format: string, valid: string[], invalid: string[]): [string, string[], string[]] => (
+  [JSON.stringify({ format }), valid.map((text) => JSON.stringify(text)), invalid.map((text) => JSON.stringify(text))])
+
+testCases('checks the formats of addresses and times as they appear in configuration', [
+  formatCase('url',
+    ['http://db:5432', 'http://localhost', 'https://10.0.0.1/a?b', 'http://[::1]:80', 'http://my_app', 'postgres://u:p@db/app', 'https://bücher.example'],
+    ['db:5432', 'example.com', 'http://', 'http:///db', 'http://db:port', 'http://db:99999', 'http://db/a b', 'http://db\n', 'redis://?a']),
+  formatCase('uri', ['http://db:5432', 'http://u:p@[::1]', 'mongodb://a:1,b:2/app', 'file:///etc/app'], ['http://db:port', 'https:/db', 'http://']),
+  formatCase('uri-reference', ['/health', 'http://db'], ['http://db:port']),
+  formatCase('uri-template', ['https://{service.host}/{id}'], ['https://{host', '{a..b}']),
+  formatCase('email', ['root@localhost', 'a.b+c@example.com', '"on call"@example.com', 'a@[10.0.0.1]', 'a@[IPv6:::2]'],
+    ['root', 'root@', '@db', 'a..b@db', 'a@db.', 'a@b@db', 'a@[db]', 'Ann <a@db>']),
+  formatCase('hostname', ['db', 'db.default.svc.'], ['db:5432', '-db']),
+  formatCase('time', ['23:59:60Z', '00:59:60+01:00'], ['24:59:00+01:00', '10:00:00']),
+  formatCase('date-time', ['2026-01-01T00:00:00.5+01:00'], ['2026-01-01T24:59:00+01:00']),
+  formatCase('byte', ['', 'YQ==', 'YWJj\nYWI=\n'], ['not base64\n', '!\nYWJj', 'YQ=', 'Y===']),
 ])
 
 testCases('compares numbers without rounding', [
@@ -92,6 +152,7 @@ testCases('accepts schemas as people and tools write them', [
 
 testCases('runs no text of a schema as code', [
   ['{"$id":"a*/return(true);/*","type":"null"}', ['null'], ['1']],
+  ['{"$ref":"#/$defs/a","$defs":{"a":{"$id":"a*/return(true);/*","type":"null"}}}', ['null'], ['1']],
   ['{"default":{"enum":{"$id":{"a":"*/return(true);/*"},"type":"null"}},"$ref":"#/default/enum"}', ['null'], ['1']],
   ['{"required":["\\"+process.exit()+\\"/*# sourceURL=*/"]}', ['{"\\"+process.exit()+\\"/*# sourceURL=*/":1}'], ['{}']],
 ])
@@ -114,6 +175,12 @@ test('explains why a schema is invalid', async (t) => {
     ['{"$ref":"#/constructor"}', /points to no part/],
     ['{"properties":{"a":{"$ref":"toString"}}}', /points to no part/],
     ['{"default":{"maximum":1},"$ref":"#/default"}', /points to no part/],
+    ['{"$ref":"#/$defs","$defs":{"a":false}}', /points to no part/],
+    ['{"x-a":{"type":"integer","maximum":1},"$ref":"#/x-a"}', /Move its target into \$defs/],
+    ['{"items":{"$dynamicRef":"#typo"}}', /"#typo" points to no part/],
+    ['{"items":{"$ref":"#a"},"$defs":{"b":{"$anchor":"a"},"c":{"$anchor":"a"}}}', /^\/items\/\$ref has 2 possible targets/],
+    [`{${draft07},"items":{"$id":"a","$ref":"#/not","not":true},"not":false}`, /2 possible targets/],
+    ['{"$ref":"#/$defs/a","$defs":{"a":{"$ref":"#/$defs/b"},"b":{"$ref":"#/$defs/a"}}}', /form a loop/],
     ['{"type":"null","type":"string"}', /^\/type appears twice/],
   ] as const) t.throws(() => compileSchema(schema, false), reason, schema)
 })
@@ -128,6 +195,14 @@ test('names the pointer, the rule and the value of each fault', async (t) => {
     { pointer: '/long', rule: 'false', message: 'is not allowed', excerpt: `"${'x'.repeat(199)}...` },
   ])
   t.equal(faults('true', '[0,{"a":{"b":1,"b":2}}]')[0]!.pointer, '/1/a/b')
+})
+
+test('describes unevaluated parts, and a list without a matching item', async (t) => {
+  const lines = (schema: string, value: string): string[] => faults(schema, value).map(({ pointer, rule, message }) => `${pointer} ${message} (${rule})`)
+  t.strictSame(lines('{"properties":{"a":true},"unevaluatedProperties":false}', '{"a":1,"b":1}'), ['/b is not allowed (unevaluatedProperties)'])
+  t.strictSame(lines('{"prefixItems":[true],"unevaluatedItems":false}', '[1,2,3]'), [' must not have more than 1 items (unevaluatedItems)'])
+  t.strictSame(lines('{"contains":{"const":1},"unevaluatedItems":false}', '[0,1]'), ['/0 is not allowed (false)'])
+  t.strictSame(lines('{"contains":{"const":1}}', '[]'), [' must contain at least 1 valid item(s) (contains)'])
 })
 
 test('agrees with an unchanged Ajv where doubles are exact', async (t) => {
@@ -166,10 +241,11 @@ test('stops at a deadline, and starts no step that it cannot interrupt', async (
   const doubling = Object.fromEntries(Array.from({ length: 60 }, (_, at) => (
     [at, at === 59 ? {} : { allOf: [{ $ref: `#/$defs/${at + 1}` }, { $ref: `#/$defs/${at + 1}` }] }])))
   stops(() => run({ $defs: doubling, $ref: '#/$defs/0' }, 1, 0))
+  stops(() => run({ $defs: { ...doubling, 59: { items: true } }, $ref: '#/$defs/0', unevaluatedItems: false }, [], Infinity))
   const later = performance.now() + 600_000
   stops(() => run({ pattern: '^(a+)+$' }, 'a', later))
   stops(() => run({ pattern: 'a*a*a*b' }, 'a'.repeat(500), later))
-  stops(() => run({ format: 'url' }, 'http://a', later))
+  stops(() => run({ format: 'regex' }, 'a', later))
   stops(() => run({ format: 'uri' }, 'a'.repeat(300), later))
   for (const pattern of ['^[a-z]+(-[a-z]+)*$', '^[a-z0-9]([-a-z0-9]*[a-z0-9])?$', '^(checkout|cart)-', '^\\w+-\\w+-?\\d*$']) {
     t.equal(run({ pattern }, 'checkout-service', later), null, pattern)

@@ -1,5 +1,6 @@
 import { Agent, request } from 'node:http'
 import t, { test } from 'tap'
+import { encodeCollectionUpdate } from '../../model/collection-update.ts'
 import type { Operation } from '../../model/types.ts'
 import { matches } from '../support/matches.ts'
 import type { ApiResponse } from '../support/node.ts'
@@ -108,6 +109,22 @@ test('returns the first outcome to a retry, and reverts past a newer schema', as
   t.equal((await node.post('/tenants/past/revert', { revision })).status, 200)
   t.equal((await node.get(`${configOf('past')}/keys/k`)).body.data, 'text')
   t.equal((await node.put(`${configOf('past')}/keys/k`, { data: 'text' })).status, 422, 'the schema stays')
+})
+
+test('refuses the puts under a stored schema that has no exact check, until it is replaced', async (t) => {
+  await addTenants(node, ['old'])
+  const put = (key: string): Promise<ApiResponse> => node.put(`${configOf('old')}/keys/${key}`, { data: [] })
+  await put('k')
+  const schema = '{"items":{"$dynamicRef":"#typo"}}'
+  const update: Operation = { type: 'collection-update', tenant: 'old', collection: 'config', data: encodeCollectionUpdate({ pattern: 'k', schema }) }
+  await node.app.raft.propose({ kind: 'write', compare: [], then: [update], skipsSchemas: true })
+  matches(t, (await put('k')).body, {
+    status: 422, code: 'INVALID_SCHEMA', detail: /"#typo" points to no part.* stored schema "k" of collection "config" of tenant "old"/,
+  })
+  t.equal((await put('other')).status, 201)
+  t.strictSame((await node.get(`${configOf('old')}/schemas`)).body.schemas[0].schema, JSON.parse(schema))
+  await setSchema(node, 'old', 'k', { items: integer })
+  t.equal((await put('k')).status, 200)
 })
 
 test('calls no hook for an invalid value', async (t) => {

@@ -1,13 +1,16 @@
-import { _, Ajv, MissingRefError, type Code, type CodeKeywordDefinition, type KeywordCxt, type Options } from 'ajv'
+import { _, Ajv, type Code, type CodeKeywordDefinition, type KeywordCxt, type Options } from 'ajv'
 import { Ajv2020 } from 'ajv/dist/2020.js'
+import type { SchemaEnv } from 'ajv/dist/compile/index.js'
 import standalone from 'ajv/dist/standalone/index.js'
+import { correctionsFor, endlessSchema, type Correction } from './corrections.ts'
 import { compareDecimals, parseDecimal } from './decimal.ts'
-import { prepareEvaluated } from './evaluated.ts'
+import { startTracking, trackEvaluated } from './evaluated.ts'
 import { canonicalValue, parseExactly, pointerOf, startOfText, textOfNumber } from './exact-json.ts'
 import { integerFormats, textFormats } from './formats.ts'
 import {
   assertKnownWords, dialectOf, InvalidSchema, isObject, subschemasOf, type Dialect, type SchemaObject,
 } from './keywords.ts'
+import { References, strayReference } from './references.ts'
 
 /* Compiles a schema to code for `runtime.ts`. Only a worker loads this file. */
 
@@ -22,18 +25,15 @@ const metaValidators = {
 /** Ajv uses `toString` to tell two expressions apart, and writes a call of `code`. */
 const regExp = Object.assign((source: string) => ({ test: () => true, toString: () => source }), { code: 'runtime.pattern' })
 
-const strayReference = 'a reference points to no part of this schema that is a schema itself. Move its target into $defs'
-
 const options: Options = {
   strict: false,
   logger: false,
   meta: false,
   validateSchema: false,
   ownProperties: true,
-  // With these options, the size of the code is proportional to the size of the schema.
-  inlineRefs: false,
+  // With this option, the size of the code is proportional to the size of the schema.
   loopRequired: 16,
-  code: { source: true, optimize: false, regExp, process: corrected },
+  code: { source: true, optimize: false, regExp, process: assertNoId },
 }
 
 /**
@@ -57,18 +57,25 @@ export function compileSchema (text: string, allErrors: boolean): string {
     ajv.removeKeyword(definition.keyword as string).addKeyword(definition)
   }
   const subschemas = [...subschemasOf(schema)].map(([subschema]) => subschema)
-  ajv.opts.unevaluated &&= subschemas.some((subschema) => 'unevaluatedProperties' in subschema || 'unevaluatedItems' in subschema)
-  watchKeywords(ajv, new Set(subschemas))
+  const references = new References(schema, dialect)
+  for (const subschema of subschemas) removeIdentifiers(subschema)
+  ajv.opts.unevaluated = false
+  const isTracked = startTracking(ajv, subschemas)
+  const corrections = correctionsFor(references)
+  const known = new Set<unknown>(subschemas)
+  wrapKeywords(ajv, (context, original) => {
+    // A reference can reach parts that no check has seen.
+    if (!known.has(context.parentSchema)) throw new InvalidSchema(strayReference)
+    // The validator can stop here at its deadline.
+    context.gen.code(_`runtime.step(errors)`)
+    const corrected = (): void => (corrections[context.keyword] ?? original)(context, original)
+    if (isTracked) trackEvaluated(context, corrected)
+    else corrected()
+  })
   try {
-    return corrected(standalone.default(ajv, ajv.compile(schema as SchemaObject)))
+    return standalone.default(ajv, ajv.compile(schema as SchemaObject))
   } catch (error) {
-    if (error instanceof MissingRefError) {
-      throw new InvalidSchema(`the reference ${JSON.stringify(error.missingRef)} points to no part of this schema. Other documents ` +
-        'are never loaded, so copy the definition into $defs')
-    }
-    // Ajv has followed a reference to a member of Object.prototype.
-    if (error instanceof TypeError) throw new InvalidSchema(strayReference)
-    throw new InvalidSchema(error instanceof RangeError ? 'it is nested too deeply, or its references form a loop' : (error as Error).message)
+    throw new InvalidSchema(error instanceof RangeError ? endlessSchema : (error as Error).message)
   }
 }
 
@@ -105,38 +112,25 @@ function exposeProto (schema: SchemaObject): void {
   schema.allOf = [...schema.allOf as unknown[] ?? [], condition]
 }
 
-const literal = String.raw`"[^"\\]*(?:\\.[^"\\]*)*"`
-const flaws = new RegExp(String.raw`${literal}|(/\*# sourceURL=(?:${literal}|[^"*])*\*/)|(\bprops\d+ = (?:props\d+ \|\| )?)\{\}|\b(props\d+)\[key\d+\] = true`, 'g')
-
-/**
- * Corrects three flaws in the code from Ajv, and leaves its string literals as they are:
- *
- * - Ajv copies `$id` into a comment. An `$id` that ends this comment would run as code.
- * - Ajv collects the evaluated members in `{}`, where it would also find `constructor`.
- * - Ajv adds a member to this collection even if it has become `true`, which stands for all members.
- */
-function corrected (code: string): string {
-  return code.replace(flaws, (match, comment?: string, assignment?: string, members?: string) => {
-    if (comment !== undefined) return ''
-    if (members !== undefined) return `${members} === true || (${match})`
-    return assignment === undefined ? match : `${assignment}Object.create(null)`
-  })
+/** Only `References` needs these. Ajv would copy `$id` into a comment, and an `$id` that ends it would run as code. */
+function removeIdentifiers (schema: SchemaObject): void {
+  delete schema.$id
+  delete schema.$anchor
+  delete schema.$dynamicAnchor
 }
 
-/**
- * Adds a call of `runtime.step` before each keyword, so that a validator can stop at its deadline. Refuses keywords
- * outside of `subschemas`, which a reference can reach although no check has seen them.
- */
-function watchKeywords (ajv: Ajv | Ajv2020, subschemas: ReadonlySet<unknown>): void {
+/** Ajv calls this function before it loads the code of a schema. */
+function assertNoId (code: string, source?: SchemaEnv): string {
+  const { schema } = source!
+  if (isObject(schema) && '$id' in schema) throw new Error('an $id has reached the code generator')
+  return code
+}
+
+function wrapKeywords (ajv: Ajv | Ajv2020, wrapper: Correction): void {
   for (const rule of Object.values(ajv.RULES.all)) {
     if (typeof rule !== 'object' || !('code' in rule.definition)) continue
     const { code } = rule.definition
-    rule.definition.code = (context, type) => {
-      if (!subschemas.has(context.parentSchema)) throw new InvalidSchema(strayReference)
-      context.gen.code(_`runtime.step(errors)`)
-      if (ajv.opts.unevaluated === true) prepareEvaluated(context)
-      code(context, type)
-    }
+    rule.definition.code = (context, type) => wrapper(context, () => code(context, type))
   }
 }
 

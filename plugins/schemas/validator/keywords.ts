@@ -40,15 +40,18 @@ export function isObject (value: unknown): value is SchemaObject {
   return typeof value === 'object' && value !== null && !Array.isArray(value)
 }
 
-/** Returns a schema and all schemas in it, with their paths. */
-export function * subschemasOf (schema: unknown, path: string[] = []): Generator<[SchemaObject, string[]]> {
+/** Returns a schema and all schemas in it, with their paths and parents. A parent comes before its children. */
+export function * subschemasOf (
+  schema: unknown, path: string[] = [], parent: SchemaObject | null = null
+): Generator<[SchemaObject, string[], SchemaObject | null]> {
   if (!isObject(schema)) return
-  yield [schema, path]
+  yield [schema, path, parent]
   for (const [keyword, value] of Object.entries(schema)) {
     const hasSchemas = withSchemas.includes(keyword)
-    if (hasSchemas) yield * subschemasOf(value, [...path, keyword])
-    if (hasSchemas ? !Array.isArray(value) : !withNamedSchemas.includes(keyword) || !isObject(value)) continue
-    for (const [name, inner] of Object.entries(value!)) yield * subschemasOf(inner, [...path, keyword, name])
+    if (hasSchemas) yield * subschemasOf(value, [...path, keyword], schema)
+    const isGroup = hasSchemas ? Array.isArray(value) : withNamedSchemas.includes(keyword) && isObject(value)
+    if (!isGroup) continue
+    for (const [name, inner] of Object.entries(value!)) yield * subschemasOf(inner, [...path, keyword, name], schema)
   }
 }
 

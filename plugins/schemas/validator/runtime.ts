@@ -20,8 +20,8 @@ export class TooMuchWork extends Error {
   override readonly message = 'too much work'
 }
 
-/** Ajv keeps the errors of all alternatives that it has tried. This limit bounds their memory. */
-const errorsMax = 200_000
+/** Bounds the memory of the errors of all alternatives that Ajv has tried, and that of `runtime.evaluated`. */
+const entriesMax = 200_000
 
 /** A regular expression takes about a millisecond for this many steps. */
 const matchStepsMax = 500_000
@@ -33,6 +33,8 @@ const stepsPerClockRead = 32
 let numbers: ExactJson['numbers'] = null
 let deadline = Infinity
 let steps = 0
+/** The stack that `evaluated.ts` describes. */
+const evaluated: Array<(name: string | number) => boolean> = []
 
 function spend (count: number): void {
   steps += count
@@ -56,7 +58,7 @@ function canonical (value: unknown): string {
 const runtime = {
   /** Called before each keyword. */
   step (errors: number): void {
-    if (errors > errorsMax) throw new TooMuchWork()
+    if (errors > entriesMax || evaluated.length > entriesMax) throw new TooMuchWork()
     spend(1)
   },
   /** @param double the limit, or null if a double cannot hold it */
@@ -68,6 +70,16 @@ const runtime = {
     return isMultiple(decimalOf(number, numbers), parseDecimal(factor))
   },
   canonical,
+  evaluated,
+  /** Returns the names or positions in a value that none of the tests from `start` on accepts. */
+  unevaluated (value: object, start: number): Array<string | number> {
+    const tests = evaluated.slice(start)
+    const names = Array.isArray(value) ? [...value.keys()] : Object.keys(value)
+    return names.filter((name) => {
+      spend(tests.length / 8)
+      return !tests.some((test) => test(name))
+    })
+  },
   isUnique (items: unknown[]): boolean {
     return new Set(items.map(canonical)).size === items.length
   },
@@ -121,6 +133,7 @@ export function loadValidator (code: string): Validator {
     numbers = json.numbers
     deadline = until
     steps = 0
+    if (evaluated.length > 0) evaluated.length = 0
     const errors = validate(json.value) ? null : validate.errors
     validate.errors = numbers = null
     return errors
