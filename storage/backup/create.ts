@@ -60,7 +60,7 @@ export async function createBackup (
   try {
     const header = await readHeader(view, release, continued?.revision ?? null)
     const branches = tenant === undefined ? null : { references: [tenant], descendants: true }
-    const history = await readViewHistory(view, database, branches, header.firstRevision)
+    const history = await readViewHistory(view, database, branches, header.firstRevision, true)
     const catalog = continued === null ? await history.readCatalog() : new Catalog()
     const top = tenant === undefined ? null : catalog.tenant(tenant)
     if (tenant !== undefined && top === null) throw new Problem('TENANT_NOT_FOUND', { tenant })

@@ -1,6 +1,6 @@
 /* Reads of a few tenants use only the branches of these tenants, because a catalog can be large. */
 import { isDecimal, segmentsMax } from '../../model/names.ts'
-import { Catalog, rowOf, type Mutation } from '../rows/catalog.ts'
+import { Catalog, rowOf, type CollectionRow, type Mutation } from '../rows/catalog.ts'
 import { catalogRevisionKey, catalogRevisionRange, metaKeys, revisionOfKey } from '../rows/keys.ts'
 import { decodePosition } from '../rows/meta.ts'
 import type { View } from '../rows/store.ts'
@@ -31,8 +31,21 @@ export interface CatalogHistory {
   steps: UndoStep[]
 }
 
-/** Number of undo rows that one request reads. */
-const rowsPerRead = 256
+/**
+ * The revisions of the states that must have their schemas, or `all`. Each undo row contains all schemas of its
+ * collection, so the rows of a few hundred changes can fill the heap (docs/decisions/0149).
+ */
+type SchemasAt = readonly number[] | 'all'
+
+export interface SchemaOptions {
+  /** By default, only the state after all steps has its schemas. */
+  at?: SchemasAt
+  /** Gets each step with all its schemas, and the current catalog. The steps of a collection come newest first. */
+  inspect?: (step: UndoStep, now: Catalog) => void
+}
+
+/** Number of undo rows that one request reads. Each can have several hundred KiB. */
+const rowsPerRead = 32
 
 /**
  * Returns the current state of some branches, and their changes from a revision on, as far as the history has them.
@@ -40,19 +53,25 @@ const rowsPerRead = 256
  * @param branches null selects all tenants
  */
 export async function readCatalogHistory (
-  database: ReadableDatabase, branches: Branches | null, from: number
+  database: ReadableDatabase, branches: Branches | null, from: number, schemas: SchemaOptions = {}
 ): Promise<CatalogHistory> {
   while (!database.undoIndex.covers(from)) await database.undoIndex.loadOlder(database.store)
   const { catalog: now, revision, store } = database
   const replacements = database.undoIndex.since(from)
   const ids = branches === null ? null : selectTenants(now, replacements, branches)
   const catalog = ids === null ? now.copy() : copyTenants(now, ids)
+  const dropSchemas = schemaDropper(schemas.at ?? [from - 1])
   const readSteps = async (revisions: number[]): Promise<UndoStep[]> => {
     const steps: UndoStep[] = []
     for (let at = 0; at < revisions.length; at += rowsPerRead) {
       const wanted = revisions.slice(at, at + rowsPerRead)
       const rows = await store.getMany(wanted.map((one) => ({ family: 'history', key: catalogRevisionKey(one) })))
-      rows.forEach((row, place) => { if (row !== null) steps.push(stepOf(wanted[place]!, row)) })
+      for (const [place, row] of rows.entries()) {
+        if (row === null) continue
+        const step = stepOf(wanted[place]!, row)
+        schemas.inspect?.(step, catalog)
+        steps.push(dropSchemas(step))
+      }
     }
     return steps
   }
@@ -66,6 +85,25 @@ export async function readCatalogHistory (
   // The history can be trimmed during the reads.
   const steps = replaced.concat(created).filter((step) => step.revision >= database.firstRevision)
   return { catalog, revision, steps: steps.sort((a, b) => b.revision - a.revision) }
+}
+
+/** Returns a function that removes the unneeded schemas from steps. It must get the steps newest first. */
+function schemaDropper (schemasAt: SchemasAt): (step: UndoStep) => UndoStep {
+  if (schemasAt === 'all') return (step) => step
+  /** The oldest row so far, by the id of its collection and the state that it belongs to. */
+  const kept = new Map<string, CollectionRow>()
+  return (step) => {
+    const state = Math.max(-1, ...schemasAt.filter((revision) => revision < step.revision))
+    for (const { kind, row } of step.mutations) {
+      if (kind !== 'collection' || row === null) continue
+      // The id of a collection is the revision that created it.
+      const existed = row.id <= state
+      const key = `${row.id} ${state}`
+      delete (existed ? kept.get(key) : row)?.schemas
+      if (existed) kept.set(key, row)
+    }
+    return step
+  }
 }
 
 /** Applies steps to a catalog, and returns this catalog. */
@@ -84,14 +122,17 @@ export interface ViewHistory {
  * Like `readCatalogHistory`, but for a view. The `trimmedRevision` of a tenant can be newer than the view.
  *
  * @param database the database of the view. Without it, or if it has trimmed needed changes, all tenants are read.
+ * @param keepsAllSchemas if false, only the states before and after all steps have their schemas
  */
 export async function readViewHistory (
-  view: View, database: ReadableDatabase | undefined, branches: Branches | null, from = Infinity
+  view: View, database: ReadableDatabase | undefined, branches: Branches | null, from = Infinity,
+  keepsAllSchemas = false
 ): Promise<ViewHistory> {
   const { revision: newest, firstRevision, indexedSince } = decodePosition(await view.get('meta', metaKeys.applied))
   const first = Math.max(firstRevision, Math.min(from, newest + 1))
+  const schemas: SchemaOptions = { at: keepsAllSchemas ? 'all' : [first - 1, newest] }
   if (database !== undefined && branches !== null && (indexedSince ?? Infinity) <= newest) {
-    const { catalog, revision, steps } = await readCatalogHistory(database, branches, first)
+    const { catalog, revision, steps } = await readCatalogHistory(database, branches, first, schemas)
     if (revision >= newest && database.firstRevision <= first) {
       undo(catalog, steps.filter((step) => step.revision > newest))
       return { readCatalog: async () => catalog, steps: [steps.filter((step) => step.revision <= newest)] }

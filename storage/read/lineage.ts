@@ -34,11 +34,12 @@ export function copyLineage (catalog: Catalog, path: readonly number[]): Catalog
   return copy
 }
 
-/** Returns the lineage of a tenant at a revision. The history must contain all changes since. */
+/** Returns the lineage of a tenant at a revision, without earlier schemas. The history must contain all changes since. */
 export async function readLineage (
   database: ReadableDatabase, path: readonly number[], revision: number
 ): Promise<Lineage> {
-  const { catalog, steps } = await readCatalogHistory(database, { references: path.map(String) }, revision + 1)
+  const branches = { references: path.map(String) }
+  const { catalog, steps } = await readCatalogHistory(database, branches, revision + 1, { at: [] })
   const inverses = steps.map(({ revision, mutations }) => (
     { revision, mutations: mutations.map((mutation) => catalog.mutate(mutation)).reverse() }))
   return { catalog, steps: inverses.reverse() }

@@ -38,7 +38,8 @@ interface Found {
 export async function findDeleted (
   database: ReadableDatabase, tenant: string, collection?: string
 ): Promise<Found | null> {
-  const { catalog, steps } = await readCatalogHistory(database, { references: [tenant] }, database.firstRevision)
+  const branches = { references: [tenant] }
+  const { catalog, steps } = await readCatalogHistory(database, branches, database.firstRevision, { at: [] })
   const past = catalog.copy()
   const find = (): Found | null => {
     const { tenant: node, collection: row } = findIn(past, tenant, collection ?? '')

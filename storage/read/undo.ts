@@ -14,6 +14,7 @@ import { assertReadableAt } from './past-catalog.ts'
 import { pastValues, readPastChange, readPastValue, valueOf } from './past-values.ts'
 import { changesMax, nameNow, PlannedChanges, type Place } from './planned-changes.ts'
 import type { ReadableDatabase } from './readable-database.ts'
+import { SchemaChanges } from './schema-changes.ts'
 import type { WholeWrite } from './whole-write.ts'
 
 type Database = ReadableDatabase & {
@@ -51,10 +52,14 @@ export async function planUndo (database: Database, write: WholeWrite, caller: U
   const references = [...[...touched.keys()].map(String), ...await earlierNames(database, write)]
   // Children decide whether a new tenant can be deleted.
   const descendants = write.scopes.some(({ type }) => type === 'tenant-create')
-  const history = await readCatalogHistory(database, { references, descendants }, write.previous + 1)
+  const schemaChanges = new SchemaChanges()
+  const history = await readCatalogHistory(database, { references, descendants }, write.previous + 1, {
+    at: [write.previous, write.revision],
+    inspect: (step, catalog) => { if (step.revision > write.revision) schemaChanges.add(step, catalog) },
+  })
   const { catalog: now, revision: current, steps } = history
   const later = steps.filter(({ revision }) => revision > write.revision)
-  const states = { now, current, later, left: undo(now.copy(), later), past: undo(now.copy(), steps) }
+  const states = { now, current, later, schemaChanges, left: undo(now.copy(), later), past: undo(now.copy(), steps) }
   // The history can be trimmed during the reads.
   const assertReadable = (): void => {
     for (const tenant of touched.keys()) assertReadableAt(database, write.previous, { ...allChanges, tenant })
@@ -101,6 +106,7 @@ interface States {
   current: number
   /** The changes from `left` to `now`, newest first. */
   later: UndoStep[]
+  schemaChanges: SchemaChanges
 }
 
 /** One collection before the write, after it, and now. Undefined if it does not exist at that time. */
@@ -271,7 +277,7 @@ class Planner {
     }
     const { changes } = this.#plan
     const start = changes.length
-    const undoesSharing = this.#undoes(versions, (row) => row?.shared)
+    const undoesSharing = this.#undoes(versions, (row) => row?.shared, this.#sharingChangeOf(now))
     // Sharing ends first and starts last, so that descendants never see values of a state that was not shared.
     if (undoesSharing && now.shared === true) this.#plan.update(place, { shared: false })
     await this.#undoKeys(place, idsOf(now), keys)
@@ -319,7 +325,8 @@ class Planner {
     const result = new Map(now!.schemas?.map((schema) => [schema.pattern, schema]))
     const patterns = new Set([...past?.schemas ?? [], ...left!.schemas ?? []].map(({ pattern }) => pattern))
     for (const pattern of patterns) {
-      if (!this.#undoes(versions, (row) => schemaOf(row, pattern)?.text)) continue
+      const changedAt = this.#states.schemaChanges.lastOf(now!.id, pattern)
+      if (!this.#undoes(versions, (row) => schemaOf(row, pattern)?.text, changedAt)) continue
       const wanted = schemaOf(past, pattern)
       this.#plan.update(place, { pattern, schema: wanted?.text ?? null })
       if (wanted === undefined) result.delete(pattern)
@@ -328,14 +335,24 @@ class Planner {
     return [...result.values()]
   }
 
-  /** Returns true if one setting of a collection must be set back. */
-  #undoes ({ place, past, left, now }: Versions, settingOf: (row?: CollectionRow) => unknown): boolean {
-    if (settingOf(past) === settingOf(left)) return false
+  /** Returns the revision of the last change to the sharing of a collection after the write. */
+  #sharingChangeOf ({ id, shared }: CollectionRow): number | undefined {
     // Each step contains the row that its change has replaced.
-    const change = this.#states.later.find(({ mutations }) => mutations.some(({ kind, row }) => (
-      kind === 'collection' && row?.id === now!.id && settingOf(row as CollectionRow) !== settingOf(now))))
-    if (change === undefined) return true
-    const conflict = { ...place, revision: change.revision }
+    return this.#states.later.find(({ mutations }) => mutations.some(({ kind, row }) => (
+      kind === 'collection' && row?.id === id && row.shared !== shared)))?.revision
+  }
+
+  /**
+   * Returns true if one setting of a collection must be set back.
+   *
+   * @param changedAt the last change of this setting after the write
+   */
+  #undoes (
+    { place, past, left, now }: Versions, settingOf: (row?: CollectionRow) => unknown, changedAt: number | undefined
+  ): boolean {
+    if (settingOf(past) === settingOf(left)) return false
+    if (changedAt === undefined) return true
+    const conflict = { ...place, revision: changedAt }
     if (settingOf(now) !== settingOf(past)) throw this.#conflict(conflict)
     this.#restored ??= conflict
     return false
