@@ -28,6 +28,7 @@ import nodeMetrics from '../plugins/metrics/node-metrics.ts'
 import queue from '../plugins/queue/index.ts'
 import raft, { assertDataPresent, assertNotRecovering, assertNotRestoring } from '../plugins/raft/index.ts'
 import schemas from '../plugins/schemas/index.ts'
+import shares from '../plugins/shares/index.ts'
 import storage from '../plugins/storage/index.ts'
 import tls, { Tls } from '../plugins/tls/index.ts'
 import webhooks from '../plugins/webhooks/index.ts'
@@ -76,6 +77,7 @@ export async function buildServer (config: Config, logger: FastifyBaseLogger): P
     await app.register(raft)
     await app.register(replicatedAccess)
     await app.register(jwt)
+    await app.register(shares)
     await app.register(feed)
     await app.register(minRevision)
     await app.register(consumers)

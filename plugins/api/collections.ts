@@ -58,7 +58,7 @@ async function collections (instance: FastifyInstance): Promise<void> {
   const { database, config } = app
 
   app.get('/tenants/:tenant/collections', {
-    config: { role: 'read', tenant: 'path' },
+    config: { role: 'read', tenant: 'path', takesTurn: true },
     schema: {
       operationId: 'listCollections',
       summary: 'List collections',

@@ -85,7 +85,7 @@ async function promotions (instance: FastifyInstance): Promise<void> {
   const { database, config } = app
 
   app.post('/promotions', {
-    config: { role: 'write', tenant: 'body' },
+    config: { role: 'write', tenant: 'body', takesTurn: true },
     schema: {
       operationId: 'promoteValues',
       summary: 'Promote values to another tenant',

@@ -37,7 +37,7 @@ async function reachRoute (instance: FastifyInstance): Promise<void> {
   const { database, config } = app
 
   app.post('/tenants/:tenant/collections/:collection/reach', {
-    config: { role: 'read', tenant: 'path' },
+    config: { role: 'read', tenant: 'path', takesTurn: true },
     schema: {
       operationId: 'getReach',
       summary: 'List the tenants that inherit keys',

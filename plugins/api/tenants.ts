@@ -45,7 +45,7 @@ async function tenants (instance: FastifyInstance): Promise<void> {
   const { database, config } = app
 
   app.get('/tenants', {
-    config: { role: 'read', tenant: 'visible' },
+    config: { role: 'read', tenant: 'visible', takesTurn: true },
     schema: {
       operationId: 'listTenants',
       summary: 'List tenants',

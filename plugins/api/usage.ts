@@ -56,7 +56,7 @@ async function usageRoute (instance: FastifyInstance): Promise<void> {
   const { database, config } = app
 
   app.get('/usage', {
-    config: { role: 'read', tenant: 'visible' },
+    config: { role: 'read', tenant: 'visible', takesTurn: true },
     schema: {
       operationId: 'getUsage',
       summary: 'Get the size of tenants',

@@ -45,7 +45,7 @@ async function readBlocking (reader: Reader, tenant: string, query: Query, reply
     assertPermitted()
     const scope = new Scope(database, tenant, selection)
     // The wait starts before the read, so that it misses no change.
-    const changed = feed.waiters.wait((change) => scope.concerns(change), scope.revision, secondsLeft(), response)
+    const changed = feed.waiters.wait((change) => scope.concerns(change), scope.revision, secondsLeft(), reply)
     const listing = checked === scope.revision ? null : await readIfNewer()
     if (listing !== null) return listing
     checked = await changed
@@ -59,7 +59,8 @@ async function readBlocking (reader: Reader, tenant: string, query: Query, reply
   }
 
   async function read (): Promise<Listing> {
-    const listing = await reader.read(tenant, selection)
+    const scan = (): Promise<Listing> => reader.read(tenant, selection)
+    const listing = await (selection.isPrefix ? request.server.responses.inTurn(request, scan) : scan())
     assertPermitted()
     return listing
   }

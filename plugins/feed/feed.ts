@@ -1,6 +1,7 @@
-import type { ServerResponse } from 'node:http'
+import type { FastifyReply } from 'fastify'
 import type { Change, StoredChange } from '../../storage/rows/change.ts'
 import { Problem } from '../../model/problem.ts'
+import { SharedLimit } from '../shares/shared-limit.ts'
 import { ChunkCache, FeedStream, type EndReason, type StreamOptions } from './stream.ts'
 import { Tail } from './tail.ts'
 import { Waiters } from './waiters.ts'
@@ -26,6 +27,7 @@ export class Feed {
   readonly ended: Record<EndReason, number> = { client: 0, stalled: 0, shutdown: 0, problem: 0 }
   readonly #options: FeedOptions
   readonly #streams = new Set<FeedStream>()
+  readonly #streamPlaces: SharedLimit
   readonly #chunks = new ChunkCache()
   readonly #heartbeatTimer: NodeJS.Timeout
   /** Published changes whose delivery has not started yet. */
@@ -36,6 +38,7 @@ export class Feed {
     this.#options = options
     this.tail = new Tail(options.lastRevision, options.tailBytesMax)
     this.waiters = new Waiters(options.blockedReadersMax)
+    this.#streamPlaces = new SharedLimit(options.streamsMax)
     this.#heartbeatTimer = setInterval(() => {
       for (const stream of this.#streams) stream.sendHeartbeat()
     }, options.streamHeartbeatSeconds * 1000)
@@ -89,13 +92,13 @@ export class Feed {
    *
    * @throws Problem TOO_MANY_READERS, DRAINING
    */
-  async reach (revision: number, timeoutSeconds: number, response: ServerResponse): Promise<boolean> {
+  async reach (revision: number, timeoutSeconds: number, reply: FastifyReply): Promise<boolean> {
     const deadline = performance.now() + timeoutSeconds * 1000
-    while (this.tail.lastRevision < revision && !response.destroyed) {
+    while (this.tail.lastRevision < revision && !reply.raw.destroyed) {
       const left = deadline - performance.now()
       if (left <= 0) return false
       if (this.#closed) throw new Problem('DRAINING', { reason: 'the node is shutting down' })
-      await this.waiters.wait(() => true, this.tail.lastRevision, left / 1000, response)
+      await this.waiters.wait(() => true, this.tail.lastRevision, left / 1000, reply)
     }
     return true
   }
@@ -107,9 +110,9 @@ export class Feed {
   }
 
   /** @throws Problem TOO_MANY_READERS, DRAINING */
-  assertStreamAllowed (): void {
+  assertStreamAllowed (owner: string): void {
     const limit = this.#options.streamsMax
-    if (this.#streams.size >= limit) throw new Problem('TOO_MANY_READERS', { setting: 'CHANGEWELL_STREAMS_MAX', limit })
+    if (!this.#streamPlaces.hasRoom(owner)) throw new Problem('TOO_MANY_READERS', { setting: 'CHANGEWELL_STREAMS_MAX', limit })
     if (this.#closed) throw new Problem('DRAINING', { reason: 'the node is shutting down' })
   }
 
@@ -117,7 +120,7 @@ export class Feed {
    * Starts a stream on a response whose headers were sent. Call it in the same turn of the event loop as
    * `assertStreamAllowed`.
    */
-  openStream (options: Pick<StreamOptions, 'response' | 'source' | 'view' | 'framing' | 'since'>): void {
+  openStream (owner: string, options: Pick<StreamOptions, 'response' | 'source' | 'view' | 'framing' | 'since' | 'hold'>): void {
     const stream = new FeedStream({
       ...options,
       tail: this.tail,
@@ -127,10 +130,12 @@ export class Feed {
       renderProblem: this.#options.renderProblem,
       onEnd: (ended, reason) => {
         this.#streams.delete(ended)
+        this.#streamPlaces.remove(owner)
         this.ended[reason]++
       },
     })
     this.#streams.add(stream)
+    this.#streamPlaces.add(owner)
     // The response emits no event if the client has already disconnected.
     if (options.response.destroyed) stream.end('client')
     else stream.pump()

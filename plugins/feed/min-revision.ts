@@ -20,7 +20,7 @@ async function minRevision (app: FastifyInstance): Promise<void> {
 
   async function waitFor (wanted: number, reply: FastifyReply): Promise<void> {
     database.assertNotLost(wanted)
-    if (await feed.reach(wanted, timeoutSeconds, reply.raw)) return
+    if (await feed.reach(wanted, timeoutSeconds, reply)) return
     throw new Problem('REVISION_TIMEOUT', { wanted, revision: database.revision, timeoutSeconds })
   }
 }

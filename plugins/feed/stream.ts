@@ -18,6 +18,8 @@ export interface StreamOptions {
   stallSeconds: number
   /** Shared by all streams. */
   chunks: ChunkCache
+  /** Counts bytes that only this stream keeps for a slow client. Returns the function that releases them. */
+  hold: (bytes: number) => () => void
   onEnd: (stream: FeedStream, reason: EndReason) => void
   /** Renders the error that ends a stream. */
   renderProblem: (problem: Problem, framing: Framing) => Buffer
@@ -37,6 +39,8 @@ const diskChangesMax = 2000
 /** Time for a client to read the end of a closed stream. */
 const endGraceMs = 1000
 
+const retryMs = 1000
+
 /**
  * One open stream. It sends the changes after its cursor, from memory if possible and otherwise from disk. While the
  * client is slow, the stream pauses with a bounded buffer and does not delay other streams. The stream resumes at its
@@ -52,12 +56,15 @@ export class FeedStream {
   /** True if the client knows that it has received all changes up to the newest revision. */
   #isEndReported = false
   #ended = false
+  /** Releases the bytes of a very large page. */
+  #release: (() => void) | null = null
 
   constructor (options: StreamOptions) {
     this.#options = options
     this.#cursor = options.since
     options.response.on('drain', () => {
       this.#isBlocked = false
+      this.#releasePage()
       this.pump()
     })
     onStalled(options.response, options.stallSeconds, () => this.end('stalled'))
@@ -113,6 +120,7 @@ export class FeedStream {
   end (reason: EndReason, problem?: Problem): void {
     if (this.#ended) return
     this.#ended = true
+    this.#releasePage()
     const { response, framing } = this.#options
     if (problem !== undefined) response.write(this.#options.renderProblem(problem, framing))
     if (reason === 'stalled' || this.#isBlocked) response.destroy()
@@ -122,6 +130,11 @@ export class FeedStream {
       response.once('close', () => clearTimeout(grace))
     }
     this.#options.onEnd(this, reason)
+  }
+
+  #releasePage (): void {
+    this.#release?.()
+    this.#release = null
   }
 
   #sendProgress (): void {
@@ -164,11 +177,15 @@ export class FeedStream {
         const bytes = encodeChanges(changes, framing)
         this.#write(atEnd ? Buffer.concat([bytes, encodeProgress(framing, lastRevision, true)]) : bytes)
         this.#isEndReported = atEnd
+        // The limit for streams bounds the memory for pages of the usual size.
+        if (this.#isBlocked && bytes.length > 2 * diskChunkBytesMax) this.#release ??= this.#options.hold(bytes.length)
       }
       this.pump()
     } catch (error) {
       this.#isReading = false
       const problem = asProblem(error)
+      // The read got no turn in time. The client is better off waiting than connecting again.
+      if (problem.code === 'SHARE_EXCEEDED') return void setTimeout(() => this.pump(), retryMs).unref()
       // The database is not readable while the node installs a snapshot. After the installation, `Feed.restart` resumes
       // the stream. If `Feed.restart` was already called during this read, resume the stream here.
       if (problem.code !== 'NOT_READY') this.end('problem', problem)
@@ -258,6 +275,12 @@ function buildChunk (since: number, { tail, source, framing, view }: ChunkOption
       break
     }
     const part = frame.encode(framing)
+    // All streams share the bytes of a large change. A copy for each slow client could take gigabytes.
+    if (part.length > chunkBytes) {
+      if (parts.length === 0) return { bytes: part, lastRevision: revision, isEndReported: false, problem }
+      revision--
+      break
+    }
     parts.push(part)
     bytes += part.length
   }

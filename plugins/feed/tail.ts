@@ -49,6 +49,9 @@ export function encodeProgress (framing: Framing, lastRevision: number, atEnd: b
 /** Approximate memory for the objects of one frame. */
 const frameOverheadBytes = 400
 
+const nearChangesMax = 256
+const nearBytesMax = 32 * 1024
+
 const noSlab = Buffer.alloc(0)
 
 /** The newest changes in memory, without gaps, up to `bytesMax`. */
@@ -114,6 +117,15 @@ export class Tail {
   /** Returns true if all changes after the revision are in memory. */
   covers (since: number): boolean {
     return since + 1 >= this.firstRevision
+  }
+
+  /** Returns true if the changes after the revision are in memory, and are few and small. */
+  isNearEnd (since: number): boolean {
+    const count = this.lastRevision - since
+    if (count > nearChangesMax || !this.covers(since)) return false
+    let bytes = 0
+    for (let at = this.#ends.length - count; at < this.#ends.length; at++) bytes += this.#ends[at]! - this.#starts[at]!
+    return bytes <= nearBytesMax
   }
 
   /** @throws RangeError if the revision is not in memory */

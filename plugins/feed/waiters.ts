@@ -1,6 +1,7 @@
-import type { ServerResponse } from 'node:http'
+import type { FastifyReply } from 'fastify'
 import type { Change } from '../../storage/rows/change.ts'
 import { Problem } from '../../model/problem.ts'
+import { SharedLimit } from '../shares/shared-limit.ts'
 
 interface Waiter {
   matches: (change: Change) => boolean
@@ -12,11 +13,11 @@ interface Waiter {
 /** Requests that wait for a matching change. */
 export class Waiters {
   readonly #waiters = new Set<Waiter>()
-  readonly #max: number
+  readonly #places: SharedLimit
   #closed = false
 
   constructor (max: number) {
-    this.#max = max
+    this.#places = new SharedLimit(max)
   }
 
   get size (): number {
@@ -30,24 +31,24 @@ export class Waiters {
    * @param since the newest published revision, which the caller has read
    * @throws Problem TOO_MANY_READERS
    */
-  wait (
-    matches: (change: Change) => boolean, since: number, seconds: number, response: ServerResponse
-  ): Promise<number> {
-    if (this.#waiters.size >= this.#max) {
-      throw new Problem('TOO_MANY_READERS', { setting: 'CHANGEWELL_BLOCKED_READERS_MAX', limit: this.#max })
+  wait (matches: (change: Change) => boolean, since: number, seconds: number, reply: FastifyReply): Promise<number> {
+    const { raw: response, request: { owner } } = reply
+    if (!this.#places.hasRoom(owner)) {
+      throw new Problem('TOO_MANY_READERS', { setting: 'CHANGEWELL_BLOCKED_READERS_MAX', limit: this.#places.max })
     }
     if (this.#closed || response.destroyed) return Promise.resolve(since)
     return new Promise((resolve) => {
       const wake = (): void => {
         clearTimeout(timer)
         response.off('close', wake)
-        this.#waiters.delete(waiter)
+        if (this.#waiters.delete(waiter)) this.#places.remove(owner)
         resolve(waiter.checkedRevision)
       }
       const waiter: Waiter = { matches, checkedRevision: since, wake }
       const timer = setTimeout(wake, seconds * 1000)
       response.once('close', wake)
       this.#waiters.add(waiter)
+      this.#places.add(owner)
     })
   }
 

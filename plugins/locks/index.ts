@@ -1,5 +1,6 @@
 import type { FastifyInstance } from 'fastify'
 import fp from 'fastify-plugin'
+import { ownerOf } from '../shares/owner.ts'
 import { LockManager } from './manager.ts'
 import { lockMetrics } from './metrics.ts'
 
@@ -16,6 +17,7 @@ async function locks (app: FastifyInstance): Promise<void> {
     catalog: () => database.catalog,
     waitSeconds: config.lockWaitSeconds,
     waitersMax: config.lockWaitersMax,
+    shareOf: ({ author }) => ownerOf(database, author),
     onWaited: lockMetrics(app.metrics.registry, () => manager),
   })
   raft.addWriteStage({

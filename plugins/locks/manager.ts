@@ -3,12 +3,15 @@ import type { Catalog } from '../../storage/rows/catalog.ts'
 import { segmentsMax } from '../../model/names.ts'
 import { Problem } from '../../model/problem.ts'
 import type { WriteProposal, Operation } from '../../model/types.ts'
+import { SharedLimit } from '../shares/shared-limit.ts'
 import { LockTable, modes, type Hold, type Lock, type LockedResource } from './table.ts'
 
 export interface LockManagerOptions {
   catalog: () => Catalog
   waitSeconds: number
   waitersMax: number
+  /** Returns the name under which a write counts for `waitersMax`. By default, all writes count together. */
+  shareOf?: (write: WriteProposal) => string
   /** Called when a write stops waiting, with the total wait time. */
   onWaited?: (event: { result: WaitResult, seconds: number }) => void
 }
@@ -39,6 +42,7 @@ interface Waiter {
   locks: Lock[]
   hold: Hold<Owner>
   deadline: number
+  share: string
 }
 
 const timeoutCheckMs = 50
@@ -51,10 +55,12 @@ export class LockManager {
   readonly #options: LockManagerOptions
   readonly #table = new LockTable<Owner>()
   readonly #waiters = new Set<Waiter>()
+  readonly #places: SharedLimit
   #timer: NodeJS.Timeout | null = null
 
   constructor (options: LockManagerOptions) {
     this.#options = options
+    this.#places = new SharedLimit(options.waitersMax)
   }
 
   /** Number of writes that hold their locks. */
@@ -81,7 +87,7 @@ export class LockManager {
   /** Releases all locks and refuses all waiting writes, because this node is no longer the leader or shuts down. */
   abandon (): void {
     const waiters = [...this.#waiters]
-    this.#waiters.clear()
+    for (const waiter of waiters) this.#remove(waiter)
     this.#table.clear()
     for (const waiter of waiters) {
       this.#recordWait(waiter.hold, 'abandoned')
@@ -99,18 +105,20 @@ export class LockManager {
       if (isRetry) this.#recordWait(hold, 'granted')
       return this.#grant(request, hold)
     }
-    if (!isRetry && this.#waiters.size >= waitersMax) {
+    const share = this.#options.shareOf?.(request.proposal) ?? ''
+    if (!isRetry && !this.#places.hasRoom(share)) {
       this.#table.release(hold)
       return request.refuse(new Problem('TOO_MANY_WAITERS', { limit: waitersMax }))
     }
-    waiter = { request, locks, hold, deadline: since + waitSeconds * 1000 }
+    waiter = { request, locks, hold, deadline: since + waitSeconds * 1000, share }
     this.#waiters.add(waiter)
+    this.#places.add(share)
     this.#timer ??= setInterval(() => this.#expire(), timeoutCheckMs).unref()
   }
 
   #onGranted (waiter: Waiter): void {
     const { request, locks, hold } = waiter
-    this.#waiters.delete(waiter)
+    this.#remove(waiter)
     // If the write refers to a tenant by id, the tenant may have been renamed during the wait.
     if (!haveSameTenants(locks, requiredLocks(request.proposal, this.#options.catalog()))) {
       this.#table.release(hold)
@@ -118,6 +126,10 @@ export class LockManager {
     }
     this.#recordWait(hold, 'granted')
     this.#grant(request, hold)
+  }
+
+  #remove (waiter: Waiter): void {
+    if (this.#waiters.delete(waiter)) this.#places.remove(waiter.share)
   }
 
   #grant (request: LockRequest, hold: Hold<Owner>): void {
@@ -128,7 +140,7 @@ export class LockManager {
     const now = performance.now()
     for (const waiter of this.#waiters) {
       if (waiter.deadline > now) continue
-      this.#waiters.delete(waiter)
+      this.#remove(waiter)
       this.#recordWait(waiter.hold, 'timeout')
       this.#table.release(waiter.hold)
       waiter.request.refuse(new Problem('LOCK_TIMEOUT', { waitSeconds: this.#options.waitSeconds }))

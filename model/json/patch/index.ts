@@ -3,9 +3,9 @@ import { checkEncoding } from '../envelope.ts'
 import { OpaqueReader } from '../opaque-reader.ts'
 import { endOfBody, Scanner } from '../scanner.ts'
 import { applyJsonPatch } from './json-patch.ts'
-import { applyMergePatch, readMergePatch } from './merge-patch.ts'
+import { applyMergePatch, checkMergePatch } from './merge-patch.ts'
 import { readOperations } from './operations.ts'
-import { DuplicateMember, Tree, type JsonNode } from './tree.ts'
+import { DuplicateMember, Tree } from './tree.ts'
 
 export const patchTypes = ['application/merge-patch+json', 'application/json-patch+json'] as const
 
@@ -33,7 +33,8 @@ export interface Patch {
 }
 
 /**
- * Reads a JSON Merge Patch (RFC 7396) or a JSON Patch (RFC 6902).
+ * Checks a JSON Merge Patch (RFC 7396) or a JSON Patch (RFC 6902). The result keeps only the text, because an opened
+ * patch needs many times more memory, and it may have to wait.
  *
  * @throws Problem INVALID_JSON, INVALID_FIELD
  */
@@ -43,15 +44,9 @@ export async function readPatch (type: PatchType, body: Buffer, limits: PatchLim
   checkEncoding(body)
   // The values of a JSON Patch are inside a list and an operation.
   const text = await compact(reader, body, limits.depthMax + (isMerge ? 0 : 2))
-  let change: (tree: Tree, value: string, bytesMax: number) => Promise<JsonNode>
   try {
-    if (isMerge) {
-      const patch = await readMergePatch(reader, text.toString())
-      change = (tree, value) => applyMergePatch(tree, value, patch)
-    } else {
-      const operations = await readOperations(reader, text.toString(), limits.operationsMax)
-      change = (tree, value, bytesMax) => applyJsonPatch(tree, value, operations, bytesMax)
-    }
+    if (isMerge) await checkMergePatch(reader, text.toString())
+    else await readOperations(reader, text.toString(), limits.operationsMax)
   } catch (error) {
     throw error instanceof DuplicateMember ? new Problem('INVALID_JSON', { reason: error.message }) : error
   }
@@ -59,7 +54,10 @@ export async function readPatch (type: PatchType, body: Buffer, limits: PatchLim
   async function apply (value: Buffer): Promise<Buffer> {
     const tree = new Tree()
     const bytesMax = Math.max(limits.bytesMax, value.length)
-    const result = await tree.render(await change(tree, value.toString(), bytesMax))
+    const [target, patch] = [value.toString(), text.toString()]
+    const result = await tree.render(isMerge
+      ? await applyMergePatch(tree, target, patch)
+      : await applyJsonPatch(tree, target, await readOperations(tree, patch, limits.operationsMax), bytesMax))
     if (result.length > bytesMax) throw new Problem('VALUE_TOO_LARGE', { limit: `${limits.bytesMax} bytes`, setting: 'CHANGEWELL_BODY_BYTES_MAX' })
     // The result is valid JSON, so only its depth can cause an error.
     return await compact(tree, result, limits.depthMax).catch((cause: unknown) => {

@@ -1,36 +1,38 @@
 import { Problem } from '../../problem.ts'
-import { DuplicateMember, isObject, JsonObject, type JsonNode, type Tree } from './tree.ts'
+import { DuplicateMember, isObject, type JsonNode, type JsonObject, type Tree } from './tree.ts'
 
 /**
- * Applies a JSON Merge Patch (RFC 7396, section 2). New members go to the end of their object.
+ * Applies a JSON Merge Patch (RFC 7396, section 2). New members go to the end of their object. Each merged member
+ * becomes text again at once, so only the objects on one path are open.
  *
- * @param patch a result of `readMergePatch`. It is not changed.
+ * @param patch text that has passed `checkMergePatch`
  * @throws Problem PATCH_FAILED
  */
-export async function applyMergePatch (tree: Tree, target: JsonNode, patch: JsonNode): Promise<JsonNode> {
-  if (!(patch instanceof JsonObject)) return patch
+export async function applyMergePatch (tree: Tree, target: JsonNode, patch: string): Promise<JsonNode> {
+  if (!isObject(patch)) return patch
   const merged = await tree.open(isObject(target) ? target : '{}').catch((error: unknown) => {
     throw error instanceof DuplicateMember ? new Problem('PATCH_FAILED', { reason: error.message }) : error
   }) as JsonObject
-  for (const [name, value] of patch) {
+  for (const [name, value] of await tree.open(patch) as Map<string, string>) {
     if (value === 'null') merged.delete(name)
-    else merged.set(name, await applyMergePatch(tree, merged.get(name) ?? 'null', value))
+    else {
+      const member = await applyMergePatch(tree, merged.get(name) ?? 'null', value)
+      merged.set(name, typeof member === 'string' ? member : (await tree.render(member)).toString())
+    }
     await tree.pause()
   }
   return merged
 }
 
 /**
- * Opens all objects of a merge patch, except those in arrays.
+ * Checks all objects of a merge patch, except those in arrays.
  *
  * @throws DuplicateMember
  */
-export async function readMergePatch (tree: Tree, text: string): Promise<JsonNode> {
-  if (!isObject(text)) return text
-  const patch = await tree.open(text) as JsonObject
-  for (const [name, value] of patch) {
-    patch.set(name, await readMergePatch(tree, value as string))
+export async function checkMergePatch (tree: Tree, text: string): Promise<void> {
+  if (!isObject(text)) return
+  for (const value of (await tree.open(text) as Map<string, string>).values()) {
+    await checkMergePatch(tree, value)
     await tree.pause()
   }
-  return patch
 }

@@ -8,8 +8,8 @@ export type JsonNode = string | JsonNode[] | JsonObject
 
 /** The members of an object, in order. Unlike a plain object, a map treats `__proto__` and `1` as normal names. */
 export class JsonObject extends Map<string, JsonNode> {
-  /** The original text of the names that contain escapes. */
-  readonly spellings = new Map<string, string>()
+  /** The original text of the names that contain escapes. Most objects have none, and an empty map is large. */
+  spellings: Map<string, string> | undefined
 }
 
 /** Thrown for an object that has two members with the same name, because a patch could mean either of them. */
@@ -57,7 +57,7 @@ export class Tree {
       const hasEscapes = spelling.includes('\\')
       const name: string = hasEscapes ? JSON.parse(spelling) : spelling.slice(1, -1)
       if (members.has(name)) throw new DuplicateMember(name)
-      if (hasEscapes) members.spellings.set(name, spelling)
+      if (hasEscapes) (members.spellings ??= new Map()).set(name, spelling)
       members.set(name, value)
     })
     return members
@@ -112,5 +112,5 @@ export class Tree {
 }
 
 function spellingOf ({ spellings }: JsonObject, name: string): string {
-  return spellings.get(name) ?? JSON.stringify(name)
+  return spellings?.get(name) ?? JSON.stringify(name)
 }

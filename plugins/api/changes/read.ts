@@ -17,6 +17,7 @@ import { confirmInherit, inheritHeader } from '../inherit.ts'
 import { deletedProblem, effectiveQueryOf, filterOf, framingOf, sinceOf, waitSecondsOf, type FilterQuery } from './query.ts'
 import { EffectiveSource, type EffectiveQuery } from '../../feed/effective-source.ts'
 import { historySource, tenantSource, type Source } from '../../feed/source.ts'
+import { sourceInTurns } from '../../feed/source-in-turns.ts'
 
 const sinceLimits: Limits = () => ({ pattern: `^(now|${revisionPattern})$` })
 const blockLimits: Limits = ({ blockSecondsMax }) => ({ maximum: blockSecondsMax })
@@ -113,7 +114,7 @@ async function readRoutes (instance: FastifyInstance): Promise<void> {
     const since = inherit === true && start > 0 ? Math.max(start, startedAt) : start
     database.assertNotLost(since)
     if (since <= database.revision) return
-    if (!await feed.reach(since, config.leaderWaitSeconds, reply.raw)) {
+    if (!await feed.reach(since, config.leaderWaitSeconds, reply)) {
       throw new Problem('REVISION_AHEAD', { since, revision: database.revision })
     }
     await app.access.recheck(request)
@@ -145,7 +146,9 @@ async function readRoutes (instance: FastifyInstance): Promise<void> {
 
   async function openHistory (request: HistoryRequest): Promise<OpenFeed> {
     const access = app.access.of(request)
-    const requested = await filterOf(database, request.query)
+    const find = (): Promise<Filter> => filterOf(database, request.query)
+    // The search for a deleted tenant or collection reads the history of the catalog.
+    const requested = await (request.query.deleted === true ? app.responses.inTurn(request, find) : find())
     // A deleted tenant has no current name, so the permissions are checked for each of its changes.
     const isLive = database.catalog.tenantById(requested.tenant) !== null
     const view = access.view(isLive ? requested.tenant : null, request.headers['changewell-rights'])
@@ -227,7 +230,8 @@ async function readRoutes (instance: FastifyInstance): Promise<void> {
   })
 
   async function serve (request: FastifyRequest, reply: FastifyReply, feedRequest: FeedRequest): Promise<FastifyReply> {
-    const { source, view, rightsHash, query } = feedRequest
+    const { view, rightsHash, query } = feedRequest
+    const source = sourceInTurns(feedRequest.source, request)
     // Permissions may have changed while the request waited for a revision.
     assertAccess(view)
     const vary = reply.getHeader('vary')
@@ -241,8 +245,9 @@ async function readRoutes (instance: FastifyInstance): Promise<void> {
     if (query.limit > config.pageChangesMax) {
       throw new Problem('INVALID_FIELD', { field: 'limit', reason: `must be at most ${config.pageChangesMax} (CHANGEWELL_PAGE_CHANGES_MAX)` })
     }
-    if (framing === 'page') return sendPage(request, reply, feedRequest, since)
-    feed.assertStreamAllowed()
+    if (framing === 'page') return sendPage(request, reply, { ...feedRequest, source }, since)
+    const { owner } = request
+    feed.assertStreamAllowed(owner)
     source.assertNoGap(since)
     reply.header('content-type', framing === 'sse' ? 'text/event-stream; charset=utf-8' : 'application/x-ndjson; charset=utf-8')
     reply.header('x-accel-buffering', 'no')
@@ -253,8 +258,9 @@ async function readRoutes (instance: FastifyInstance): Promise<void> {
     reply.hijack()
     reply.raw.writeHead(200, reply.getHeaders() as Record<string, string>)
     reply.raw.flushHeaders()
+    const hold = (bytes: number): () => void => app.responses.hold(owner, bytes)
     if (request.method === 'HEAD') reply.raw.end()
-    else feed.openStream({ response: reply.raw, source, view, framing, since })
+    else feed.openStream(owner, { response: reply.raw, source, view, framing, since, hold })
     return reply
   }
 
@@ -277,7 +283,7 @@ async function readRoutes (instance: FastifyInstance): Promise<void> {
         const left = (deadline - performance.now()) / 1000
         if (left <= 0) break
         let after = found.lastRevision
-        if (after >= feed.tail.lastRevision) after = await feed.waiters.wait(source.matches, after, left, reply.raw)
+        if (after >= feed.tail.lastRevision) after = await feed.waiters.wait(source.matches, after, left, reply)
         found = await read(after)
       }
     }

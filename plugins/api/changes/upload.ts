@@ -4,6 +4,7 @@ import { Problem } from '../../../model/problem.ts'
 import { Slices } from '../../../model/slices.ts'
 import type { Outcome } from '../../../model/types.ts'
 import type { RenderedProblem } from '../../http/problems/render.ts'
+import { objectBytes } from '../../shares/bodies.ts'
 import type { RejectedOutcome, SuccessfulOutcome } from '../../writes/index.ts'
 import { LineSplitter } from '../../../model/line-splitter.ts'
 
@@ -13,6 +14,8 @@ export interface UploadOptions<Write> {
   lineBytesMax: number
   /** If more than this many bytes of the response are unread, the upload waits for the client. */
   bufferBytesMax: number
+  /** Reports the memory that the upload needs. Returns a problem if the caller has no room for it. */
+  hold: (bytes: number) => Problem | null
   /** Returns a problem if the line is invalid. Returns a promise only for a large line. */
   parse: (line: Buffer) => Write | Problem | Promise<Write | Problem>
   /** Returns the number of changes and tags of a write. */
@@ -46,7 +49,7 @@ const groupBytesMax = 1024 * 1024
 /** A group is applied without a pause, and a few bytes can describe a row. Each row therefore counts as this size. */
 const rowBytes = 256
 
-const carriageReturn = 0x0d
+const [lineFeed, carriageReturn] = [0x0a, 0x0d]
 
 /** If the response ends before the request, the client has this much time to read the end of the response. */
 const endGraceMs = 1000
@@ -61,6 +64,9 @@ export class Upload<Write> {
   readonly #slices = new Slices()
   #waiting: Line<Write>[] = []
   #waitingBytes = 0
+  /** Memory for the incomplete last line, and for the group that is being applied. */
+  #partialBytes = 0
+  #groupBytes = 0
   /** Continues to read the request. */
   #onRoom = (): void => {}
   #isApplying = false
@@ -111,7 +117,14 @@ export class Upload<Write> {
   async #readAll (): Promise<void> {
     const { body, lineBytesMax } = this.#options
     const splitter = new LineSplitter(lineBytesMax)
-    for await (const chunk of body.iterator({ destroyOnReturn: false })) await this.#accept(splitter.split(chunk))
+    for await (const chunk of body.iterator({ destroyOnReturn: false }) as AsyncIterable<Buffer>) {
+      this.#partialBytes += chunk.length + objectBytes
+      this.#reportMemory()
+      await this.#accept(this.#isAccepting ? splitter.split(chunk) : [])
+      // The splitter drops a line that is too long.
+      if (chunk.includes(lineFeed)) this.#partialBytes = chunk.length - chunk.lastIndexOf(lineFeed) - 1
+      else this.#partialBytes = Math.min(this.#partialBytes, 2 * lineBytesMax)
+    }
     await this.#accept([splitter.end()])
     this.#end ??= null
     void this.#applyAll()
@@ -138,6 +151,12 @@ export class Upload<Write> {
     void this.#applyAll()
   }
 
+  /** Accepts no further lines if the caller has no room for them. */
+  #reportMemory (): void {
+    const problem = this.#options.hold(this.#partialBytes + this.#waitingBytes + this.#groupBytes)
+    if (problem !== null && this.#isAccepting) this.#end = problem
+  }
+
   #waitForRoom (): Promise<void> {
     return new Promise((resolve) => {
       this.#onRoom = resolve
@@ -158,6 +177,8 @@ export class Upload<Write> {
     this.#isApplying = true
     while (this.#waiting.length > 0 && !this.#isBlocked) await this.#applyGroup(this.#takeGroup())
     this.#isApplying = false
+    this.#groupBytes = 0
+    this.#reportMemory()
     if (this.#waiting.length === 0 && this.#end !== undefined) this.#close(this.#end)
   }
 
@@ -167,6 +188,7 @@ export class Upload<Write> {
     do bytes += this.#waiting[count++]!.bytes
     while (count < Math.min(this.#waiting.length, countMax) && bytes < groupBytesMax)
     this.#waitingBytes -= bytes
+    this.#groupBytes = bytes
     if (this.#refused > 0) this.#refused--
     const group = this.#waiting.splice(0, count)
     this.#onRoom()
@@ -229,7 +251,7 @@ export class Upload<Write> {
 
 /** A client can repeat the same line after a temporary problem. */
 function isTemporary ({ status }: RenderedProblem): boolean {
-  return status >= 500
+  return status >= 500 || status === 429
 }
 
 function isBlank (line: Buffer): boolean {

@@ -68,11 +68,13 @@ export class Uploads {
       response: reply.raw,
       lineBytesMax: config.bodyBytesMax,
       bufferBytesMax: config.streamBufferBytesMax,
+      hold: (bytes) => request.bodyMemory?.resize(bytes) ?? null,
       parse: (text) => {
         try {
           const line = parseIfSmall(text, limits)
           if (!(line instanceof LargeBody)) return this.#prepare(request, line)
-          return line.parse().then((parsed) => this.#prepare(request, parsed))
+          return this.#app.parsing.run(request.owner, () => line.parse())
+            .then((parsed) => this.#prepare(request, parsed))
             .catch((error) => toProblem(error, request))
         } catch (error) {
           return toProblem(error, request)

@@ -19,7 +19,7 @@ async function writeRoutes (instance: FastifyInstance): Promise<void> {
   })
 
   app.post('/changes', {
-    config: { role: 'write', tenant: 'body' },
+    config: { role: 'write', tenant: 'body', streamedType: 'application/x-ndjson' },
     schema: {
       operationId: 'createChanges',
       summary: 'Write changes',

@@ -2,6 +2,7 @@ import { Readable } from 'node:stream'
 import type { FastifyInstance, FastifyRequest } from 'fastify'
 import { Problem } from '../../../model/problem.ts'
 import type { View } from '../../../storage/rows/store.ts'
+import { SharedLimit } from '../../shares/shared-limit.ts'
 
 /** An export of the database at one revision. */
 interface Export {
@@ -14,10 +15,11 @@ interface Export {
 /** Streams exports of the database to clients, and limits their number. */
 export class Downloads {
   readonly #app: FastifyInstance
-  #running = 0
+  readonly #running: SharedLimit
 
   constructor (app: FastifyInstance) {
     this.#app = app
+    this.#running = new SharedLimit(app.config.snapshotsMax)
   }
 
   /**
@@ -31,11 +33,12 @@ export class Downloads {
     request: FastifyRequest, consistency: 'linearizable' | 'local', create: (view: View) => Promise<Export>
   ): Promise<{ revision: number, stream: Readable }> {
     const { access, config, database, raft } = this.#app
-    if (this.#running >= config.snapshotsMax) {
+    const { owner } = request
+    if (!this.#running.hasRoom(owner)) {
       throw new Problem('TOO_MANY_READERS', { setting: 'CHANGEWELL_SNAPSHOTS_MAX', limit: config.snapshotsMax })
     }
     const rights = access.of(request).view(null)
-    this.#running++
+    this.#running.add(owner)
     try {
       if (consistency === 'linearizable') await raft.readBarrier()
       const { revision, chunks, discard } = await create(await database.store.view())
@@ -44,14 +47,14 @@ export class Downloads {
       // Ends the download as soon as the caller loses access, even if the client reads nothing.
       const unlisten = access.onChange(() => { if (rights?.revokedProblem() != null) stream.destroy() })
       stream.once('close', () => {
-        this.#running--
+        this.#running.remove(owner)
         unlisten()
         // Releases the view of the database if the client disconnected before the first chunk.
         void discard()
       })
       return { revision, stream }
     } catch (error) {
-      this.#running--
+      this.#running.remove(owner)
       throw error
     }
   }

@@ -61,7 +61,7 @@ async function historyRoutes (instance: FastifyInstance): Promise<void> {
   undoRoute(instance)
 
   app.get('/tenants/:tenant/collections/:collection/keys/:key/history', {
-    config: { role: 'read', tenant: 'path' },
+    config: { role: 'read', tenant: 'path', takesTurn: true },
     schema: {
       operationId: 'getKeyHistory',
       summary: 'Get the history of a key',
@@ -113,7 +113,7 @@ async function historyRoutes (instance: FastifyInstance): Promise<void> {
   }
 
   app.post('/tenants/:tenant/revert', {
-    config: { role: 'write', tenant: 'path' },
+    config: { role: 'write', tenant: 'path', takesTurn: true },
     schema: {
       operationId: 'revertTenant',
       summary: 'Revert data',

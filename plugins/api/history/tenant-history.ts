@@ -54,7 +54,7 @@ export function tenantHistoryRoute (instance: FastifyInstance): void {
   const { database, config } = app
 
   app.get('/tenants/:tenant/history', {
-    config: { role: 'read', tenant: 'path' },
+    config: { role: 'read', tenant: 'path', takesTurn: true },
     schema: {
       operationId: 'getTenantHistory',
       summary: 'Get the history of a tenant',

@@ -60,7 +60,7 @@ export function undoRoute (instance: FastifyInstance): void {
   const { database } = app
 
   app.post('/changes/:revision/undo', {
-    config: { role: 'write', tenant: 'body' },
+    config: { role: 'write', tenant: 'body', takesTurn: true },
     schema: {
       operationId: 'undoWrite',
       summary: 'Undo a write',

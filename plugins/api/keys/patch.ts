@@ -2,7 +2,7 @@ import type { FastifyInstance } from 'fastify'
 import fp from 'fastify-plugin'
 import type { TypeBoxTypeProvider } from '@fastify/type-provider-typebox'
 import type { TSchema } from 'typebox'
-import { patchTypes, readPatch, type PatchType } from '../../../model/json/patch/index.ts'
+import { patchTypes, type PatchType } from '../../../model/json/patch/index.ts'
 import { Problem } from '../../../model/problem.ts'
 import { Type } from '../../../model/schema-type.ts'
 import type { Operation } from '../../../model/types.ts'
@@ -92,7 +92,7 @@ async function patchRoute (instance: FastifyInstance): Promise<void> {
     }
     const compare = compareOf(request.headers, names)
     const type = mediaTypeOf(request) as PatchType
-    const patch = await readPatch(type, request.body as Buffer, limits)
+    const patch = await patcher.read(request, type, limits)
     // The fingerprint of a retry must not depend on the current value, so the write starts with the patch as its data.
     const data = Buffer.concat([Buffer.from(type), patch.text])
     const put: Operation = { type: 'put', ...names, ...notesOf(request.query), ...expiryOf(request.query), data }

@@ -1,11 +1,12 @@
 import { performance } from 'node:perf_hooks'
 import type { FastifyInstance, FastifyRequest } from 'fastify'
 import { Counter } from 'prom-client'
-import type { Patch } from '../../../model/json/patch/index.ts'
+import { readPatch, type Patch, type PatchLimits, type PatchType } from '../../../model/json/patch/index.ts'
 import { Problem } from '../../../model/problem.ts'
 import type { Compare, Operation, Outcome, WriteProposal } from '../../../model/types.ts'
 import { readNewestEffectiveValue } from '../../../storage/read/inheritance.ts'
 import type { Origin } from '../../raft/proposals/consensus.ts'
+import { FairSemaphore } from '../../shares/fair-semaphore.ts'
 import { Attempts, isConflict } from './attempts.ts'
 import { readSources } from './find.ts'
 import { expiryOf } from './key-route.ts'
@@ -24,7 +25,7 @@ export interface PatchRequest {
   prepare: () => WriteProposal
 }
 
-/** Larger values are patched one at a time, because an opened value can need 20 times its size in memory. */
+/** Larger values and patches are opened one at a time, because an opened value can need 20 times its size in memory. */
 const smallBytesMax = 64 * 1024
 
 /**
@@ -35,16 +36,28 @@ export class Patcher {
   readonly #app: FastifyInstance
   /** Patches of one key on this node wait for each other. They conflict only with other nodes and with puts. */
   readonly #turns: Turns
+  /** Limits the values that are in memory for patches. */
+  readonly #values: FairSemaphore
+  readonly #large: FairSemaphore
   readonly #conflicts: Counter
 
   constructor (app: FastifyInstance) {
     this.#app = app
     this.#turns = new Turns({ waitSeconds: app.config.lockWaitSeconds, waitersMax: app.config.lockWaitersMax })
+    const waitSeconds = app.config.requestTimeoutSeconds
+    this.#values = new FairSemaphore({ turns: 8, resource: 'patches at a time', waitSeconds })
+    this.#large = new FairSemaphore({ turns: 1, resource: 'large patch at a time', waitSeconds })
     this.#conflicts = new Counter({
       name: 'changewell_patch_conflicts_total',
       help: 'Attempts of patches that started again because another write had changed the key',
       registers: [app.metrics.registry],
     })
+  }
+
+  /** @throws Problem as `readPatch`; SHARE_EXCEEDED */
+  read (request: FastifyRequest, type: PatchType, limits: PatchLimits): Promise<Patch> {
+    const body = request.body as Buffer
+    return this.#open(request, body.length, () => readPatch(type, body, limits))
   }
 
   /** @throws Problem as `Consensus.propose` and `Patch.apply`; KEY_NOT_FOUND, PRECONDITION_FAILED, LOCK_TIMEOUT */
@@ -56,7 +69,7 @@ export class Patcher {
     // Later attempts need no barrier, because this node has applied the write that caused the conflict.
     await raft.readBarrier()
     const deadline = performance.now() + lockWaitSeconds * 1000
-    const endTurn = await this.#turns.take(`${database.catalog.tenant(tenant)?.id}\n${collection}\n${key}`)
+    const endTurn = await this.#turns.take(`${database.catalog.tenant(tenant)?.id}\n${collection}\n${key}`, task.request.owner)
     let pauseMs = 0
     try {
       for (;;) {
@@ -78,7 +91,7 @@ export class Patcher {
 
   async #attempt (task: PatchRequest, attempts: Attempts | null): Promise<Outcome> {
     const proposal = task.prepare()
-    const [patched] = await Promise.allSettled([this.#patched(task)])
+    const [patched] = await Promise.allSettled([this.#values.run(task.request.owner, () => this.#patched(task))])
     // The value may already contain an earlier attempt, so the patch may no longer fit. Look for this attempt after the
     // value is read: an attempt that is applied later causes a conflict, or has the same idempotency key.
     const known = await attempts?.findOutcome() ?? null
@@ -105,12 +118,13 @@ export class Patcher {
     // A new override does not end with the inherited value.
     const isKept = current.from === names.tenant && (current.ttlSeconds ?? current.lease) !== undefined
     const kept = isKept ? { ...expiryOf(current), keepsExpiry: true as const } : {}
-    const endTurn = current.data.length + patch.text.length > smallBytesMax ? await this.#turns.take('large') : null
-    try {
-      return { data: await patch.apply(current.data), revision: current.revision, kept }
-    } finally {
-      endTurn?.()
-    }
+    const data = await this.#open(request, current.data.length + patch.text.length, () => patch.apply(current.data))
+    return { data, revision: current.revision, kept }
+  }
+
+  /** Runs a task that opens this many bytes of JSON. */
+  #open<Result> (request: FastifyRequest, bytes: number, task: () => Promise<Result>): Promise<Result> {
+    return bytes > smallBytesMax ? this.#large.run(request.owner, task) : task()
   }
 }
 

@@ -39,7 +39,7 @@ export async function readKey (app: FastifyInstance, request: FastifyRequest, re
   reply.header('changewell-revision', revision ?? database.revision)
   const { tenant, value } = revision === null
     ? await readCurrent(app, request, inherits)
-    : await readPast(app, request, inherits, revision)
+    : await app.responses.inTurn(request, () => readPast(app, request, inherits, revision))
   if (value === null) throw new Problem('KEY_NOT_FOUND', { tenant, collection, key })
   return value
 }

@@ -20,11 +20,14 @@ export async function readList (
   app: FastifyInstance, cache: ListCache, request: FastifyRequest, query: ListQuery
 ): Promise<ListPage> {
   const { inherits, revision } = query
-  if (revision !== null) return listPageOf(await readPastPage(app, request, query, revision))
+  if (revision !== null) {
+    return listPageOf(await app.responses.inTurn(request, () => readPastPage(app, request, query, revision)))
+  }
   const { sources } = findSources(app, request, inherits)
   const cached = cache.page(sources, query, inherits)
   if (cached !== null) return cached
-  const page = await readSources(app, request, inherits, (found) => readPage(app.database.store, found.sources, query))
+  const page = await app.responses.inTurn(request, () => (
+    readSources(app, request, inherits, (found) => readPage(app.database.store, found.sources, query))))
   cache.countStoreReads(sources, page.values.length)
   return listPageOf(page)
 }

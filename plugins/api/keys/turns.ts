@@ -1,4 +1,5 @@
 import { Problem } from '../../../model/problem.ts'
+import { SharedLimit } from '../../shares/shared-limit.ts'
 
 export interface TurnsOptions {
   waitSeconds: number
@@ -10,10 +11,11 @@ export class Turns {
   readonly #options: TurnsOptions
   /** The waiting tasks of each name that is in use. */
   readonly #queues = new Map<string, Set<() => void>>()
-  #waiting = 0
+  readonly #waiting: SharedLimit
 
   constructor (options: TurnsOptions) {
     this.#options = options
+    this.#waiting = new SharedLimit(options.waitersMax)
   }
 
   /**
@@ -21,10 +23,10 @@ export class Turns {
    *
    * @throws Problem LOCK_TIMEOUT, TOO_MANY_WAITERS
    */
-  async take (name: string): Promise<() => void> {
+  async take (name: string, owner: string): Promise<() => void> {
     const queue = this.#queues.get(name)
     if (queue === undefined) this.#queues.set(name, new Set())
-    else await this.#wait(queue)
+    else await this.#wait(queue, owner)
     return () => {
       const [next] = this.#queues.get(name)!
       if (next === undefined) this.#queues.delete(name)
@@ -32,20 +34,20 @@ export class Turns {
     }
   }
 
-  #wait (queue: Set<() => void>): Promise<void> {
+  #wait (queue: Set<() => void>, owner: string): Promise<void> {
     const { waitSeconds, waitersMax } = this.#options
-    if (this.#waiting >= waitersMax) throw new Problem('TOO_MANY_WAITERS', { limit: waitersMax })
+    if (!this.#waiting.hasRoom(owner)) throw new Problem('TOO_MANY_WAITERS', { limit: waitersMax })
     return new Promise((resolve, reject) => {
       const leave = (problem?: Problem): void => {
         clearTimeout(timer)
         queue.delete(leave)
-        this.#waiting--
+        this.#waiting.remove(owner)
         if (problem === undefined) resolve()
         else reject(problem)
       }
       const timer = setTimeout(() => leave(new Problem('LOCK_TIMEOUT', { waitSeconds })), waitSeconds * 1000)
       queue.add(leave)
-      this.#waiting++
+      this.#waiting.add(owner)
     })
   }
 }

@@ -42,12 +42,16 @@ function parseLargeBodies (app: FastifyInstance): void {
     const responded = Buffer.isBuffer(body) ? responseOf(request) : undefined
     if (earlier === undefined && !(body instanceof LargeBody) && responded === undefined) return next()
     const own: Promise<void> = Promise.resolve(earlier)
-      .then(async () => { if (body instanceof LargeBody) request.body = await body.parse() })
+      .then(async () => { if (body instanceof LargeBody) request.body = await parseInTurn(request, body) })
       .then(() => next(), next)
       .then(() => responded)
       .finally(() => { if (newest.get(socket) === own) newest.delete(socket) })
     newest.set(socket, own)
   })
+}
+
+function parseInTurn (request: FastifyRequest, body: LargeBody): Promise<unknown> {
+  return request.server.parsing.run(request.owner, () => body.parse())
 }
 
 /** Reads only the first part of the body, so that the node can respond before the client has sent all of it. */

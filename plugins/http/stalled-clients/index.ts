@@ -2,6 +2,7 @@ import type { ServerResponse } from 'node:http'
 import type { FastifyInstance } from 'fastify'
 import fp from 'fastify-plugin'
 import { closeDeadConnections } from './dead-connections.ts'
+import { closeQueuedResponses } from './queued-responses.ts'
 
 /** Smaller responses are not monitored, because the system buffers them completely. */
 const smallBytesMax = 64 * 1024
@@ -14,6 +15,7 @@ const smallBytesMax = 64 * 1024
 async function stalledClients (app: FastifyInstance): Promise<void> {
   const { streamStallSeconds } = app.config
   closeDeadConnections(app)
+  closeQueuedResponses(app)
   app.addHook('onSend', (_request, { raw }, payload, done) => {
     if (isLarge(payload)) onStalled(raw, streamStallSeconds, () => raw.destroy())
     done()

@@ -1,6 +1,7 @@
 import { performance } from 'node:perf_hooks'
 import { Problem } from '../../../model/problem.ts'
-import type { Outcome, Proposal, WriteProposal } from '../../../model/types.ts'
+import type { Operation, Outcome, Proposal, WriteProposal } from '../../../model/types.ts'
+import { SharedLimit } from '../../shares/shared-limit.ts'
 import type { Origin } from './consensus.ts'
 import type { WaitFor } from './proposal-result.ts'
 import type { IssuedReceipt } from './receipts.ts'
@@ -8,6 +9,7 @@ import { WriteTimer } from './write-timer.ts'
 
 export interface PendingProposalsOptions {
   writesMax: number
+  ownerOf: (write: WriteProposal) => string
   receiptText: (receipt: IssuedReceipt, write: WriteProposal) => string
   /** Called just before the caller gets the result. Not called if the write queue will send the write again. */
   onSettled: (pending: PendingProposal) => void
@@ -43,12 +45,19 @@ export interface PendingProposal extends NewProposal {
   leader: string | null
   /** Index in the list of pending proposals, or -1 after the caller has received the result. */
   place: number
+  readonly owner: string
+  /** How often the proposal counts towards the limit for writes. */
+  readonly weight: number
   readonly timer: WriteTimer
   readonly resolve: (outcome: Outcome | null) => void
   readonly reject: (error: Error) => void
 }
 
 const sweepIntervalMs = 100
+
+/** A large write counts several times. With the default limit, 200,000 changes, conditions and tags can be pending. */
+const rowsPerWrite = 20
+const rowsMin = 200_000
 
 /**
  * The proposals whose callers wait for a result. One interval timer checks all timeouts, because a separate timer for
@@ -61,10 +70,12 @@ export class PendingProposals {
    */
   readonly #all: PendingProposal[] = []
   readonly #options: PendingProposalsOptions
+  readonly #writes: SharedLimit
   readonly #sweep: NodeJS.Timeout
 
   constructor (options: PendingProposalsOptions) {
     this.#options = options
+    this.#writes = new SharedLimit(options.writesMax)
     this.#sweep = setInterval(() => this.#expire(), sweepIntervalMs)
     this.#sweep.unref()
   }
@@ -73,7 +84,14 @@ export class PendingProposals {
     return this.#all.length
   }
 
+  /** @throws Problem TOO_MANY_WRITES */
   add ({ proposal, origin, waitFor, receipt, timeoutMs, leaderDeadline }: NewProposal): PendingProposal {
+    // The limit applies only to client writes, so that cluster commands still work when clients reach the limit.
+    const isWrite = proposal.kind === 'write'
+    const owner = isWrite ? this.#options.ownerOf(proposal) : ''
+    const weight = isWrite ? this.#weightOf(proposal) : 0
+    if (isWrite && !this.#writes.hasRoom(owner, weight)) throw new Problem('TOO_MANY_WRITES', { limit: this.#writes.max })
+    this.#writes.add(owner, weight)
     let resolve!: PendingProposal['resolve']
     let reject!: PendingProposal['reject']
     const outcome = new Promise<Outcome | null>((_resolve, _reject) => { resolve = _resolve; reject = _reject })
@@ -91,18 +109,14 @@ export class PendingProposals {
       isUncertain: false,
       isReceiptRenewed: false,
       leader: null,
+      owner,
+      weight,
       timer: new WriteTimer(origin?.queuedAt),
       resolve,
       reject,
     }
     this.#all.push(pending)
     return pending
-  }
-
-  /** @throws Problem TOO_MANY_WRITES */
-  assertRoom (): void {
-    const limit = this.#options.writesMax
-    if (this.#all.length >= limit) throw new Problem('TOO_MANY_WRITES', { limit })
   }
 
   has (pending: PendingProposal): boolean {
@@ -143,7 +157,15 @@ export class PendingProposals {
       last.place = pending.place
     }
     pending.place = -1
+    this.#writes.remove(pending.owner, pending.weight)
     return true
+  }
+
+  #weightOf ({ compare, then, else: otherwise }: WriteProposal): number {
+    const { max } = this.#writes
+    const rows = compare.length + rowsOf(then) + rowsOf(otherwise)
+    const weight = Math.ceil(rows / Math.max(rowsPerWrite, rowsMin / max))
+    return Math.min(Math.max(weight, 1), max)
   }
 
   #expire (): void {
@@ -158,4 +180,10 @@ export class PendingProposals {
     if (receipt === null || proposal.kind !== 'write') return {}
     return { receipt: this.#options.receiptText(receipt, proposal) }
   }
+}
+
+function rowsOf (operations: readonly Operation[] = []): number {
+  let rows = operations.length
+  for (const { tags } of operations) rows += tags?.length ?? 0
+  return rows
 }

@@ -4,6 +4,7 @@ import { Problem } from '../../../model/problem.ts'
 import { versionRefusal } from '../../../model/cluster-version.ts'
 import { addReceipt } from '../../../model/command.ts'
 import type { Outcome, Proposal, WriteProposal } from '../../../model/types.ts'
+import { ownerOf } from '../../shares/owner.ts'
 import type { ClusterClock } from '../cluster-clock.ts'
 import type { Replica } from '../replica/replica.ts'
 import { PeerError, type Transport } from '../transport/index.ts'
@@ -62,6 +63,7 @@ export class Router {
     this.#options = options
     this.#pending = new PendingProposals({
       writesMax: options.writesPendingMax,
+      ownerOf: ({ author }) => ownerOf(options.database, author),
       receiptText: (receipt, write) => options.receipts.textOf(receipt, write),
       onSettled: (pending) => this.#reportTimes(pending),
     })
@@ -164,8 +166,6 @@ export class Router {
     if (this.#closed) throw draining()
     const refusal = this.refusalOf(proposal)
     if (refusal !== null) throw refusal
-    // The limit applies only to client writes, so that cluster commands still work when clients reach the limit.
-    if (proposal.kind === 'write') this.#pending.assertRoom()
     const { leaderWaitSeconds } = this.#options
     const needsReceipt = proposal.kind === 'write' && proposal.receipt === undefined
     const receipt = needsReceipt ? this.#issueReceipt(proposal) : null

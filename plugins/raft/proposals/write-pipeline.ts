@@ -10,7 +10,9 @@ import type { WriteTimer } from './write-timer.ts'
  * The stages in their order, and the phases to which their times count. Hooks come before locks, so that a slow hook
  * holds no locks (docs/decisions/0043).
  */
-const timedPhases = { schemas: 'hooks', hooks: 'hooks', locks: 'locks', 'new-schemas': 'locks' } as const
+const timedPhases = {
+  schemas: 'hooks', hooks: 'hooks', locks: 'locks', 'new-schemas': 'locks', uncommitted: 'locks',
+} as const
 const stageOrder = Object.keys(timedPhases)
 
 /**

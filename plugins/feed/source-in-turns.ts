@@ -1,0 +1,24 @@
+import type { FastifyRequest } from 'fastify'
+import type { Source } from './source.ts'
+
+/**
+ * Returns a source whose expensive reads wait for a turn of the caller. A reader that is up to date needs no turn,
+ * because one write can wake thousands of such readers.
+ */
+export function sourceInTurns (source: Source, request: FastifyRequest): Source {
+  const { feed: { tail }, responses } = request.server
+  // A derived source reads the history of the catalog if this has changed.
+  const isCheap = (since: number): boolean => (
+    tail.isNearEnd(since) && (source.isDerived !== true || since >= tail.catalogRevision))
+  return {
+    isUnfiltered: source.isUnfiltered,
+    ...(source.isDerived && { isDerived: true }),
+    matches: source.matches,
+    deletedProblem: () => source.deletedProblem(),
+    get firstRevision () { return source.firstRevision },
+    assertNoGap: (since) => source.assertNoGap(since),
+    read: (since, limit, bytesMax) => isCheap(since)
+      ? source.read(since, limit, bytesMax)
+      : responses.inTurn(request, () => source.read(since, limit, bytesMax)),
+  }
+}

@@ -1,0 +1,33 @@
+import type { FastifyInstance, FastifyRequest } from 'fastify'
+import fp from 'fastify-plugin'
+import { limitBodies } from './bodies.ts'
+import { FairSemaphore } from './fair-semaphore.ts'
+import { ownerOf } from './owner.ts'
+import { Responses } from './responses.ts'
+import { shareUncommitted } from './uncommitted.ts'
+
+declare module 'fastify' {
+  interface FastifyInstance {
+    responses: Responses
+    /** Turns for parsing large bodies, whose values can need 20 times the size of their text. */
+    parsing: FairSemaphore
+  }
+  interface FastifyRequest {
+    /** The name under which the request counts for shares. It can change, so keep it for as long as you count. */
+    readonly owner: string
+  }
+}
+
+/** Gives each caller a share of the memory and the work that all routes need (docs/decisions/0148). */
+async function shares (app: FastifyInstance): Promise<void> {
+  const { config, database } = app
+  app.decorateRequest('owner', { getter (this: FastifyRequest) { return ownerOf(database, this.caller?.identity) } })
+  app.decorate('responses', new Responses(app))
+  app.decorate('parsing', new FairSemaphore({
+    turns: 8, resource: 'large bodies that are parsed at a time', waitSeconds: config.requestTimeoutSeconds,
+  }))
+  limitBodies(app)
+  shareUncommitted(app)
+}
+
+export default fp(shares, { name: 'shares', fastify: '5.x', dependencies: ['storage', 'auth', 'raft', 'problems'] })

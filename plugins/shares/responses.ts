@@ -1,0 +1,100 @@
+import type { FastifyInstance, FastifyReply, FastifyRequest, RouteHandlerMethod } from 'fastify'
+import { Problem } from '../../model/problem.ts'
+import { FairSemaphore } from './fair-semaphore.ts'
+import { SharedLimit } from './shared-limit.ts'
+
+declare module 'fastify' {
+  interface FastifyRequest {
+    /** Ends the last turn of the request. Null if it has had none. */
+    endTurn: (() => void) | null
+  }
+  interface FastifyContextConfig {
+    /** The handler runs in a turn. Set this if its work or its response grows with the stored data. */
+    takesTurn?: true
+  }
+}
+
+/** Smaller responses are not counted, because the system buffers them completely. */
+const smallBytesMax = 64 * 1024
+
+const unreadBytesMax = 256 * 1024 * 1024
+
+/** A turn can fill a page or a plan, and can use a slice of each turn of the event loop. */
+const turns = 8
+
+/**
+ * Bounds the work and the memory for responses. Expensive responses are computed in turns. Large responses count until
+ * they are sent, and an owner with too many of them gets no turn.
+ */
+export class Responses {
+  readonly #unread = new SharedLimit(unreadBytesMax)
+  readonly #turns: FairSemaphore
+
+  constructor (app: FastifyInstance) {
+    this.#turns = new FairSemaphore({
+      turns,
+      resource: 'expensive requests at a time',
+      waitSeconds: app.config.requestTimeoutSeconds,
+      isPaused: (owner) => !this.#unread.hasRoom(owner),
+    })
+    app.decorateRequest('endTurn', null)
+    app.addHook('onRoute', (route) => {
+      if (route.config?.takesTurn === true) route.handler = this.#takingTurns(route.handler)
+    })
+    app.addHook('onSend', (request, reply, payload, next) => {
+      request.endTurn?.()
+      if (!isLarge(payload)) return next()
+      if (canRefuse(request) && !this.#unread.hasRoom(request.owner)) return next(refuse(reply))
+      // A string would stay on the heap, which is much smaller than the memory for buffers.
+      const bytes = typeof payload === 'string' ? Buffer.from(payload) : payload
+      if (!reply.raw.destroyed) reply.raw.once('close', this.hold(request.owner, bytes.length))
+      next(null, bytes)
+    })
+  }
+
+  /**
+   * Runs a task in a turn of the caller. The task must not wait for changes, or for another turn. Permissions can
+   * change before it starts.
+   *
+   * @throws Problem SHARE_EXCEEDED; BAD_REQUEST if the client has left
+   */
+  inTurn<Result> (request: FastifyRequest, task: () => Result | PromiseLike<Result>): Promise<Result> {
+    return this.#turns.run(request.owner, (endTurn) => {
+      if (request.socket.destroyed) throw new Problem('BAD_REQUEST', { reason: 'the client has closed the connection' })
+      // A task that returns its reply would otherwise last until the client has read the response.
+      request.endTurn = endTurn
+      return task()
+    })
+  }
+
+  /** Counts bytes that a client has not read yet. Returns the function that releases them. */
+  hold (owner: string, bytes: number): () => void {
+    this.#unread.add(owner, bytes)
+    return () => {
+      this.#unread.remove(owner, bytes)
+      this.#turns.wake()
+    }
+  }
+
+  #takingTurns (handler: RouteHandlerMethod): RouteHandlerMethod {
+    return (request, reply) => this.inTurn(request, () => {
+      request.server.access.recheck(request)
+      return handler.call(request.server, request, reply)
+    })
+  }
+}
+
+function isLarge (payload: unknown): payload is string | Buffer {
+  return (typeof payload === 'string' || payload instanceof Buffer) && payload.length > smallBytesMax
+}
+
+/** The response to a write must report its outcome. A request with a turn has waited for room. */
+function canRefuse ({ method, endTurn, routeOptions }: FastifyRequest): boolean {
+  return method === 'GET' && endTurn === null && routeOptions.config.role !== 'metrics'
+}
+
+function refuse (reply: FastifyReply): Problem {
+  reply.removeHeader('etag').header('cache-control', 'no-store')
+  const remedy = 'Read the earlier responses, and send fewer requests at a time.'
+  return new Problem('SHARE_EXCEEDED', { resource: 'bytes of unread responses', limit: unreadBytesMax, remedy, retryAfterSeconds: 1 })
+}
