@@ -4,6 +4,8 @@ import { BinaryReader, BinaryWriter } from '../../model/binary.ts'
 import { Problem } from '../../model/problem.ts'
 import { decodeProposal, encodeProposal, UnknownCommandError } from '../../model/command.ts'
 import type { Outcome, Receipt, WriteProposal } from '../../model/types.ts'
+import { ownerOf } from '../shares/owner.ts'
+import { SharedLimit } from '../shares/shared-limit.ts'
 import type { QueueFile } from './file.ts'
 
 type Origin = NonNullable<Parameters<FastifyInstance['raft']['propose']>[1]>
@@ -20,7 +22,7 @@ export interface QueuedWrite {
 export interface QueueOptions {
   file: QueueFile
   raft: Pick<FastifyInstance['raft'], 'propose' | 'receipts' | 'refusalOf'>
-  database: Pick<FastifyInstance['database'], 'timestamp'>
+  database: Pick<FastifyInstance['database'], 'timestamp' | 'access'>
   writesMax: number
   bytesMax: number
   /** Time after which a write is rejected if no leader has accepted it. */
@@ -39,6 +41,7 @@ interface Item extends QueuedWrite {
   queuedAt: number
   number: number
   bytes: number
+  owner: string
 }
 
 /** Delay before a write is sent again. This delay does not include the wait for a leader. */
@@ -56,8 +59,8 @@ export class Queue {
   readonly #closing = new AbortController()
   #items: Item[] = []
   #bytes = 0
-  /** Writes that are not on disk yet. They count towards the limits. */
-  #unsynced = { writes: 0, bytes: 0 }
+  /** They also count the writes that are not on disk yet. */
+  readonly #limits: Record<'writes' | 'bytes', SharedLimit>
   #nextNumber: number
   #isSending = false
   /** Reason why the first write cannot be sent. */
@@ -67,6 +70,7 @@ export class Queue {
 
   constructor (options: QueueOptions) {
     this.#options = options
+    this.#limits = { writes: new SharedLimit(options.writesMax), bytes: new SharedLimit(options.bytesMax) }
     for (const [number, bytes] of options.file.writes) this.#push(number, bytes.length, decodeQueuedWrite(bytes))
     this.#nextNumber = (this.#items.at(-1)?.number ?? 0) + 1
     const { length } = this.#items
@@ -110,17 +114,18 @@ export class Queue {
     const { after, ...receipt } = raft.receipts.issue(timeoutSeconds * 1000, true)
     const write: QueuedWrite = { acceptedAt: Date.now(), after, origin, proposal: { ...proposal, receipt } }
     const bytes = encodeQueuedWrite(write)
-    this.#assertSpace(bytes.length)
+    const owner = ownerOf(this.#options.database, proposal.author)
+    this.#assertSpace(owner, bytes.length)
     const number = this.#nextNumber++
     const text = raft.receipts.textOf({ ...receipt, after }, proposal)
-    this.#countUnsynced(1, bytes.length)
+    this.#count(owner, 1, bytes.length)
     try {
       await file.add(number, bytes)
     } catch (error) {
       const reason = `the write queue file is not writable (${reasonOf(error as Error)})`
       throw new Problem('OUTCOME_UNKNOWN', { reason, receipt: text }, { cause: error })
     } finally {
-      this.#countUnsynced(-1, -bytes.length)
+      this.#count(owner, -1, -bytes.length)
     }
     onTimed?.({ queue: Math.round((performance.now() - startedAt) * 1000) / 1000 })
     this.#push(number, bytes.length, write)
@@ -134,22 +139,25 @@ export class Queue {
     await this.#options.file.close()
   }
 
-  #assertSpace (bytes: number): void {
+  #assertSpace (owner: string, bytes: number): void {
     const { writesMax, bytesMax } = this.#options
-    const writes = this.#items.length + this.#unsynced.writes
-    if (writes >= writesMax) throw new Problem('QUEUE_FULL', { setting: 'CHANGEWELL_QUEUE_WRITES_MAX', limit: writesMax })
-    if (this.#bytes + this.#unsynced.bytes + bytes > bytesMax) {
+    if (!this.#limits.writes.hasRoom(owner)) {
+      throw new Problem('QUEUE_FULL', { setting: 'CHANGEWELL_QUEUE_WRITES_MAX', limit: writesMax })
+    }
+    if (!this.#limits.bytes.hasRoom(owner, bytes)) {
       throw new Problem('QUEUE_FULL', { setting: 'CHANGEWELL_QUEUE_BYTES_MAX', limit: bytesMax })
     }
   }
 
-  #countUnsynced (writes: number, bytes: number): void {
-    this.#unsynced.writes += writes
-    this.#unsynced.bytes += bytes
+  #count (owner: string, writes: number, bytes: number): void {
+    this.#limits.writes.add(owner, writes)
+    this.#limits.bytes.add(owner, bytes)
   }
 
   #push (number: number, bytes: number, write: QueuedWrite): void {
-    this.#items.push({ ...write, number, bytes, queuedAt: performance.now() })
+    const owner = ownerOf(this.#options.database, write.proposal.author)
+    this.#items.push({ ...write, number, bytes, owner, queuedAt: performance.now() })
+    this.#count(owner, 1, bytes)
     this.#bytes += bytes
   }
 
@@ -220,6 +228,7 @@ export class Queue {
     const { file, log, onDone } = this.#options
     this.#items.shift()
     this.#bytes -= item.bytes
+    this.#count(item.owner, -1, -item.bytes)
     if (this.#items.length === 0) this.#waitsFor = null
     file.remove(item.number)
     onDone(result, (performance.now() - item.queuedAt) / 1000)
