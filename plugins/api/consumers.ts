@@ -132,7 +132,7 @@ async function consumerRoutes (instance: FastifyInstance): Promise<void> {
       ...(identity !== null && { identity }),
       ...((stopped === true || failed === true) && { stopped: true }),
       ...(failed === true && { failed }),
-    }, readCheck(request.caller?.principal ?? anonymous, tenant.id))
+    }, readCheck(request.caller?.principal ?? anonymous, tenant.id), identity === null ? undefined : request.owner)
     return { reportSeconds }
   })
 
@@ -153,7 +153,7 @@ async function consumerRoutes (instance: FastifyInstance): Promise<void> {
     await reach(until ?? since ?? 0, config.leaderWaitSeconds, reply)
     const { id } = find(request.params.tenant)
     const includes = (tenant: number): boolean => descendants || tenant === id
-    return visiblePart(request, await consumers.list({ tenant: id, includes, since, until }), limit)
+    return visiblePart(request, await consumers.list(request.owner, { tenant: id, includes, since, until }), limit)
   })
 
   app.get('/consumers', {
@@ -171,7 +171,8 @@ async function consumerRoutes (instance: FastifyInstance): Promise<void> {
       const tenant = database.catalog.tenantById(id)
       return tenant !== null && app.access.of(request).can('read', tenant.name)
     }
-    return visiblePart(request, await consumers.list({ tenant: 0, includes }), request.query.limit ?? 1000)
+    const found = await consumers.list(request.owner, { tenant: 0, includes })
+    return visiblePart(request, found, request.query.limit ?? 1000)
   })
 
   /** A tenant may have been renamed during the wait for the other nodes. */
@@ -183,7 +184,7 @@ async function consumerRoutes (instance: FastifyInstance): Promise<void> {
   /** @throws Problem REVISION_AHEAD */
   async function reach (wanted: number, seconds: number, reply: FastifyReply): Promise<void> {
     if (wanted <= feed.tail.lastRevision) return
-    if (!await feed.reach(wanted, seconds, reply.raw)) throw new Problem('REVISION_AHEAD', { since: wanted, revision: database.revision })
+    if (!await feed.reach(wanted, seconds, reply)) throw new Problem('REVISION_AHEAD', { since: wanted, revision: database.revision })
     app.access.recheck(reply.request)
   }
 

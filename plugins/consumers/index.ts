@@ -1,17 +1,19 @@
 import type { FastifyInstance } from 'fastify'
 import fp from 'fastify-plugin'
 import type { ConsumerList } from '../../model/consumer.ts'
+import { FairSemaphore } from '../shares/fair-semaphore.ts'
 import { consumerMetrics } from './metrics.ts'
-import { Reports, type AgedReport } from './reports.ts'
-import { surveyConsumers, type SurveyRange } from './survey.ts'
+import { Reports, type AgedReport, type Gap } from './reports.ts'
+import { surveyConsumers } from './survey.ts'
+import type { SurveyRange } from './tenant-survey.ts'
 
 declare module 'fastify' {
   interface FastifyInstance {
     consumers: {
       /** The reports that this node has received. They are not replicated. */
       reports: Reports
-      /** Asks all nodes for their reports. */
-      list: (query: ConsumerQuery) => Promise<ConsumerList>
+      /** Asks all nodes for their reports, in a turn of the owner. */
+      list: (owner: string, query: ConsumerQuery) => Promise<ConsumerList>
     }
   }
 }
@@ -33,8 +35,8 @@ interface NodeAnswer {
   reports: AgedReport[]
   /** The rest of `restartMs`. */
   incompleteMs: number
-  /** The time for which a report that found no room can be missing. Nodes of 0.2.0 omit it. */
-  fullMs?: number
+  /** Nodes of 0.2.0 omit this field. */
+  gaps?: Gap[]
 }
 
 /** Knows which programs have applied which revision. */
@@ -45,7 +47,7 @@ async function consumers (app: FastifyInstance): Promise<void> {
   const answer = (tenant: number): NodeAnswer => ({
     reports: reports.list(tenant),
     incompleteMs: Math.max(0, completeAt - performance.now()),
-    fullMs: reports.incompleteMs(tenant),
+    gaps: reports.gaps(tenant),
   })
   raft.leaderQueries.handleOnNode('consumers', (tenant) => answer(tenant as number))
 
@@ -64,17 +66,23 @@ async function consumers (app: FastifyInstance): Promise<void> {
       nodes.filter((node) => test(node.answer)).map(({ name }) => name).sort())
     const answers = nodes.flatMap((node) => node.answer ?? [])
     const found = answers.flatMap((each) => each.reports).filter(({ tenants }) => includes(tenants.at(-1)!))
-    const incompleteMs = Math.max(0, ...answers.flatMap((each) => [each.incompleteMs, each.fullMs ?? 0]))
+    const fullMs = (each: NodeAnswer | null): number => (each?.gaps ?? [])
+      .reduce((longest, gap) => includes(gap.tenant) ? Math.max(longest, gap.remainingMs) : longest, 0)
+    const incompleteMs = Math.max(0, ...answers.flatMap((each) => [each.incompleteMs, fullMs(each)]))
     return {
       ...await surveyConsumers(found, { database, tail, limits: config }, range),
       unreachable: namesOf((each) => each === null),
       restarted: namesOf((each) => (each?.incompleteMs ?? 0) > 0),
-      full: namesOf((each) => (each?.fullMs ?? 0) > 0),
+      full: namesOf((each) => fullMs(each) > 0),
       incompleteSeconds: Math.ceil(incompleteMs / 1000),
     }
   }
 
-  app.decorate('consumers', { reports, list })
+  // A list holds the reports of all nodes. It has its own turns, because it can wait for a node that does not respond.
+  const turns = new FairSemaphore({
+    turns: 4, resource: 'lists of consumers at a time', waitSeconds: config.requestTimeoutSeconds,
+  })
+  app.decorate('consumers', { reports, list: (owner, query) => turns.run(owner, () => list(query)) })
   // The other metrics must remain available if the storage fails.
   consumerMetrics(app.metrics.registry, async () => (
     raft.status.leader === raft.status.nodeId ? list({ tenant: 0 }).catch(() => null) : null))

@@ -9,14 +9,16 @@ import { headOf, type Change } from '../../storage/rows/change.ts'
 import { EffectiveSource } from '../feed/effective-source.ts'
 import { historySource, type ReadLimits, type Source } from '../feed/source.ts'
 import type { Tail } from '../feed/tail.ts'
+import type { ReadBudget } from './read-budget.ts'
 
 export interface ReadingContext {
   database: Database
   tail: Tail
   limits: ReadLimits
+  budget: ReadBudget
 }
 
-type Selection = Pick<ConsumerReport, 'inherit' | 'collections'>
+export type Selection = Pick<ConsumerReport, 'inherit' | 'collections'>
 
 const wholeFeed = { key: null, tags: [], author: null, startedAt: 0 }
 
@@ -26,13 +28,15 @@ export class Reading {
   readonly #tenant: TenantNode
   readonly #selection: Selection
   readonly #source: Source
+  readonly #budget: ReadBudget
 
-  constructor ({ database, tail, limits }: ReadingContext, tenant: TenantNode, selection: Selection) {
+  constructor ({ database, tail, limits, budget }: ReadingContext, tenant: TenantNode, selection: Selection) {
     const { inherit, collections } = selection
     // The sharing of another collection would interrupt the feed of the whole tenant.
     const collection = collections?.length === 1 ? collections[0]! : null
     const query = { ...wholeFeed, collection, path: tenant.path, reference: tenant.name }
     this.#database = database
+    this.#budget = budget
     this.#tenant = tenant
     this.#selection = selection
     this.#source = inherit
@@ -42,11 +46,13 @@ export class Reading {
 
   /**
    * Returns the changes after `since`, up to `until`, that concern the consumer. Returns null if they are unknown,
-   * because the history was trimmed or the inheritance has changed.
+   * because the history was trimmed, the inheritance has changed, or the budget is used up.
    */
   async page (since: number, until: number, limit: number): Promise<Page | null> {
+    if (!this.#budget.startPage()) return null
     try {
       const { changes, lastRevision } = await this.#source.read(since, Math.min(limit, until - since))
+      this.#budget.count(changes)
       return { changes: changes.filter((change) => change.revision <= until && this.#concerns(change)), lastRevision }
     } catch (error) {
       if (error instanceof Problem && error.code !== 'STORAGE_FAILED') return null

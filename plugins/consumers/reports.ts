@@ -22,6 +22,12 @@ export interface AgedReport extends Report {
   revoked?: true
 }
 
+/** A tenant that lacks a report, and the time until its consumer has reported again. */
+export interface Gap {
+  tenant: number
+  remainingMs: number
+}
+
 interface Entry {
   report: Report
   receivedAt: number
@@ -30,7 +36,7 @@ interface Entry {
   isAuthorized: () => boolean
 }
 
-/** The reports of one identity, or the anonymous reports of one tenant. The oldest report comes first. */
+/** The reports of one owner, or the anonymous reports of one tenant. The oldest report comes first. */
 interface Share {
   entries: Map<string, Entry>
   places: number
@@ -71,8 +77,8 @@ export function keyOf ({ tenants, identity, name, instance }: Report): string {
  */
 export class Reports {
   readonly #shares = new Map<string | number, Share>()
-  /** By the id of each tenant that lacks a report, and of each of its ancestors: the time until which this matters. */
-  readonly #incompleteUntil = new Map<number, number>()
+  /** By the id of each tenant that lacks a report: its path, and the time until which this matters. */
+  readonly #incomplete = new Map<number, { tenants: number[], until: number }>()
   readonly #placesMax: number
   readonly #now: () => number
   #places = 0
@@ -91,11 +97,12 @@ export class Reports {
 
   /**
    * @param isAuthorized returns true while the credentials of the report can read the tenant
+   * @param root the identity for whose share the report counts
    * @throws Problem TOO_MANY_READERS
    */
-  add (report: Report, isAuthorized: () => boolean): void {
+  add (report: Report, isAuthorized: () => boolean, root = report.identity): void {
     const key = keyOf(report)
-    const owner = report.identity ?? report.tenants.at(-1)!
+    const owner = root ?? report.tenants.at(-1)!
     const places = Math.ceil(Buffer.byteLength(JSON.stringify(report)) / placeBytes)
     const growth = (): number => places - (this.#shares.get(owner)?.entries.get(key)?.places ?? 0)
     const isFull = (): boolean => this.#places + growth() > this.#placesMax
@@ -127,12 +134,15 @@ export class Reports {
   }
 
   /**
-   * Returns the time for which `list` can lack a report that found no room, in milliseconds.
+   * Returns the tenants for which `list` can lack a report that found no room.
    *
    * @param tenant id of a tenant, which includes its descendants. 0 selects all tenants.
    */
-  incompleteMs (tenant: number): number {
-    return Math.max(0, (this.#incompleteUntil.get(tenant) ?? 0) - this.#now())
+  gaps (tenant: number): Gap[] {
+    const now = this.#now()
+    return [...this.#incomplete]
+      .filter(([, { tenants, until }]) => until > now && (tenant === 0 || tenants.includes(tenant)))
+      .map(([id, { until }]) => ({ tenant: id, remainingMs: until - now }))
   }
 
   /** Removes the oldest report of the largest share, if that share has more than the given number of places. */
@@ -149,8 +159,9 @@ export class Reports {
   }
 
   #markIncomplete ({ tenants }: Report, durationMs: number): void {
-    const until = this.#now() + durationMs
-    for (const id of [0, ...tenants]) this.#incompleteUntil.set(id, Math.max(until, this.#incompleteUntil.get(id) ?? 0))
+    const id = tenants.at(-1)!
+    const until = Math.max(this.#now() + durationMs, this.#incomplete.get(id)?.until ?? 0)
+    this.#incomplete.set(id, { tenants, until })
   }
 
   #remove (share: Share, key: string): void {
@@ -171,8 +182,8 @@ export class Reports {
       }
       if (share.entries.size === 0) this.#shares.delete(owner)
     }
-    for (const [id, until] of this.#incompleteUntil) {
-      if (until <= now) this.#incompleteUntil.delete(id)
+    for (const [id, { until }] of this.#incomplete) {
+      if (until <= now) this.#incomplete.delete(id)
     }
   }
 }

@@ -19,17 +19,18 @@ const pageChanges = 1000
 export class WriteEffect {
   readonly #reading: Reading
   readonly #write: Range
-  readonly #lastRevision: number
+  readonly #readNextChange: () => Promise<number>
   /** By the applied revision of a consumer. */
   readonly #isOnlyNews = new Map<number, Promise<boolean>>()
   #keys: Promise<Set<string> | null> | undefined
   #nextChange: Promise<number> | undefined
   #intactSince: Promise<number | null> | undefined
 
-  constructor (reading: Reading, write: Range, lastRevision: number) {
+  /** @param readNextChange returns the first revision after the write that can concern the consumers */
+  constructor (reading: Reading, write: Range, readNextChange: () => Promise<number>) {
     this.#reading = reading
     this.#write = write
-    this.#lastRevision = lastRevision
+    this.#readNextChange = readNextChange
   }
 
   /** Returns true if a rejected state differs from the last applied state only by this write. */
@@ -53,11 +54,8 @@ export class WriteEffect {
     return revision >= intactSince ? 'kept' : 'restored'
   }
 
-  /** Returns the first revision after the write that can concern the consumers. */
   #findNextChange (): Promise<number> {
-    const { until } = this.#write
-    return (this.#nextChange ??= this.#reading.changes(until, this.#lastRevision, 32).next().then(({ done, value }) => (
-      done === true ? this.#lastRevision + 1 : value?.revision ?? until + 1)))
+    return (this.#nextChange ??= this.#readNextChange())
   }
 
   /** Returns true if the write replaces all changes between a revision and itself. */

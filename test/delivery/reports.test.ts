@@ -53,7 +53,7 @@ test('shares a full table equally, and remembers which tenants lack a report', a
   const { clock, reports, add, states } = table(4)
   const greedy = { identity: 'greedy', tenants: [1, 2], intervalSeconds: 86_400 }
   const other = { identity: 'other', tenants: [1, 3], intervalSeconds: 86_400 }
-  const incomplete = () => [0, 1, 2, 3].filter((tenant) => reports.incompleteMs(tenant) > 0)
+  const incomplete = () => [0, 1, 2, 3].filter((tenant) => reports.gaps(tenant).length > 0)
   for (const name of ['g1', 'g2', 'g3', 'g4']) add(name, greedy)
   t.strictSame(incomplete(), [])
   for (const name of ['o1', 'o2', 'o2']) add(name, other)
