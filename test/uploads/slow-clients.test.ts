@@ -21,6 +21,7 @@ function start (lineCount: number) {
   new Upload<string>({
     body,
     response: response as unknown as ServerResponse,
+    hold: () => null,
     lineBytesMax: 1000,
     bufferBytesMax,
     parse: (line) => {

@@ -1,0 +1,93 @@
+/** What a caller with `read` and `write` on the tenant `greedy` sends to each route. */
+
+export interface GreedyRequest {
+  path: string
+  body?: unknown
+  type?: string
+}
+
+/** Returns the request with this number. One request of a case must get `status`, which is 200 by default. */
+export type GreedyCase = { status?: number, request: (at: number) => GreedyRequest }
+
+export const tenant = '/tenants/greedy'
+export const data = `${tenant}/collections/data`
+export const large = 'x'.repeat(1_000_000)
+
+const schemas = `${tenant}/collections/checked/schemas`
+const place = { tenant: 'greedy', collection: 'data' }
+const changes = Array.from({ length: 200 }, (_, at) => ({ ...place, key: `small${at}`, data: at }))
+const flags = JSON.stringify(Object.fromEntries(Array.from({ length: 20_000 }, (_, at) => [`u${at}`, {}])))
+
+const get = (path: string, status = 200): GreedyCase => ({ status, request: () => ({ path }) })
+const send = (path: string, body: unknown, status = 200): GreedyCase => ({ status, request: () => ({ path, body }) })
+const each = (request: GreedyCase['request'], status = 200): GreedyCase => ({ status, request })
+
+const collection = '/tenants/:tenant/collections/:collection'
+const key = `${collection}/keys/:key`
+
+/** In the order in which they run. Routes for administrators and metrics need no case, because they refuse the caller. */
+export const greedyCases: Record<string, GreedyCase> = {
+  'GET /changes': get('/changes?tenant=greedy&inherit=true&since=4'),
+  'GET /changes/:revision': get('/changes/7'),
+  'GET /tenants/:tenant/changes': get(`${tenant}/changes`),
+  'GET /snapshot': get('/snapshot?tenant=greedy'),
+  [`GET ${collection}/keys`]: get(`${data}/keys`),
+  [`GET ${key}`]: get(`${data}/keys/large0?revision=10`),
+  [`GET ${key}/text`]: get(`${data}/keys/large0/text`),
+  [`GET ${key}/history`]: get(`${data}/keys/large0/history`),
+  'GET /tenants/:tenant/history': get(`${tenant}/history`),
+  'GET /v1/kv/*': get('/v1/kv/data/?recurse'),
+  'POST /tenants/:tenant/revert': send(`${tenant}/revert`, { revision: 6, dryRun: true }),
+  'POST /changes/:revision/undo': send('/changes/7/undo', { dryRun: true }),
+  'POST /tenants': each((at) => ({ path: '/tenants', body: { name: `greedy/t${at}` } }), 201),
+  'POST /promotions': send('/promotions', { from: 'greedy', to: 'greedy/t0', dryRun: true }),
+  'GET /tenants': get('/tenants'),
+  'GET /usage': get('/usage'),
+  'GET /tenants/:tenant': get(tenant),
+  [`PUT ${collection}/sharing`]: get(`${data}/sharing`),
+  [`POST ${collection}/reach`]: send(`${data}/reach`, { keys: changes.slice(0, 100).map((change) => change.key) }),
+  [`DELETE ${collection}/sharing`]: get(`${data}/sharing`),
+  'PUT /tenants/:tenant': each((at) => ({ path: `${tenant}%2Ft${at}`, body: { name: `greedy/u${at}` } })),
+  'DELETE /tenants/:tenant': each((at) => ({ path: `${tenant}%2Fu${at}` })),
+  'POST /tenants/:tenant/collections': each((at) => ({ path: `${tenant}/collections`, body: { name: `c${at}` } }), 201),
+  'GET /tenants/:tenant/collections': get(`${tenant}/collections`),
+  [`GET ${collection}`]: get(data),
+  [`DELETE ${collection}`]: each((at) => ({ path: `${tenant}/collections/c${at}` })),
+  [`PUT ${key}`]: each((at) => ({ path: `${data}/keys/k${at}`, body: { data: large } }), 201),
+  [`PATCH ${key}`]: each((at) => ({ path: `${data}/keys/k${at}`, body: flags, type: 'application/merge-patch+json' })),
+  [`PUT ${key}/text`]: each((at) => ({ path: `${data}/keys/k${at}/text`, body: large, type: 'text/plain' })),
+  [`DELETE ${key}`]: each((at) => ({ path: `${data}/keys/k${at}` })),
+  'PUT /v1/kv/*': send('/v1/kv/data/consul', large.slice(0, 100_000)),
+  'DELETE /v1/kv/*': get('/v1/kv/data/consul?recurse'),
+  'POST /changes': each(() => ({ path: '/changes', body: changes.map((one) => JSON.stringify(one)).join('\n'), type: 'application/x-ndjson' })),
+  'POST /transactions': send('/transactions', { then: changes }),
+  'POST /imports': send('/imports', { changes, dryRun: true }),
+  [`PUT ${collection}/schemas/:pattern`]: each((at) => ({ path: `${schemas}/k${at}`, body: { schema: { description: large.slice(0, 5000) } } }), 201),
+  [`GET ${collection}/schemas`]: get(schemas),
+  [`GET ${collection}/schemas/:pattern`]: get(`${schemas}/k0`),
+  [`POST ${key}/check`]: send(`${tenant}/collections/checked/keys/k0/check`, { data: large }),
+  [`DELETE ${collection}/schemas/:pattern`]: each((at) => ({ path: `${schemas}/k${at}` })),
+  'POST /tenants/:tenant/consumers': each((at) => ({ path: `${tenant}/consumers`, body: { name: `c${at}`, revision: 4, collections: [`c${at}`] } })),
+  'GET /tenants/:tenant/consumers': get(`${tenant}/consumers?since=4`),
+  'GET /consumers': get('/consumers'),
+  'POST /leases': send('/leases', { ttlSeconds: 3600 }, 201),
+  'GET /leases': get('/leases'),
+  'GET /leases/:id': get('/leases/0123456789abcdef', 404),
+  'POST /leases/:id/renew': get('/leases/0123456789abcdef/renew', 404),
+  'DELETE /leases/:id': get('/leases/0123456789abcdef', 404),
+  'POST /tokens': each((at) => ({ path: '/tokens', body: { name: `t${at}`, read: ['greedy'] } }), 201),
+  'GET /tokens': get('/tokens'),
+  'POST /tokens/:name/rotate': each((at) => ({ path: `/tokens/t${at}/rotate`, body: {} })),
+  'DELETE /tokens/:name': each((at) => ({ path: `/tokens/t${at}` })),
+  'GET /receipts/:id': get('/receipts/unknown', 404),
+  'GET /whoami': get('/whoami'),
+  'GET /cluster': get('/cluster'),
+  'GET /v1/agent/self': get('/v1/agent/self'),
+  'GET /v1/status/leader': get('/v1/status/leader'),
+  'GET /livez': get('/livez'),
+  'GET /readyz': get('/readyz'),
+  'GET /health': get('/health'),
+  'GET /openapi.json': get('/openapi.json'),
+  'GET /documentation/errors': get('/documentation/errors'),
+  'GET /': get('/'),
+}
