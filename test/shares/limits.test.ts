@@ -81,18 +81,19 @@ test('refuses only the bodies of a caller that has too many, until it closes the
 test('refuses or delays large responses while their caller has too many unread ones', async (t) => {
   const node = await startShared(t, {})
   await node.put(`${keysPath}/large`, { data: 'x'.repeat(4_000_000) }, modest)
-  const socket = connect(node.port, '127.0.0.1').pause()
+  const sockets = Array.from({ length: 7 }, () => connect(node.port, '127.0.0.1').pause())
   const get = (path: string, accept = '*/*'): string => (
     `GET ${path} HTTP/1.1\r\nhost: a\r\naccept: ${accept}\r\nauthorization: ${greedy.authorization}\r\n\r\n`)
   // The first stream never ends, so the other responses stay in the node.
-  socket.write(get('/changes?since=now', 'text/event-stream').repeat(2) + get(`${keysPath}/large`).repeat(70))
+  const pipelined = get('/changes?since=now', 'text/event-stream').repeat(2) + get(`${keysPath}/large`).repeat(10)
+  for (const socket of sockets) socket.write(pipelined)
   await waitFor(async () => (await node.get(`${keysPath}/large`, greedy)).body.code === 'SHARE_EXCEEDED', 'a refusal')
   let isAnswered = false
   const page = node.get('/changes', greedy).finally(() => { isAnswered = true })
   t.equal((await node.get('/changes', modest)).status, 200)
   t.equal((await node.get(`${keysPath}/large`, modest)).status, 200)
   t.equal(isAnswered, false)
-  socket.resetAndDestroy()
+  for (const socket of sockets) socket.resetAndDestroy()
   t.equal((await page).status, 200)
   await waitFor(() => node.app.feed.streams === 0, 'the end of the pipelined stream')
 })
