@@ -59,8 +59,7 @@ async function readBlocking (reader: Reader, tenant: string, query: Query, reply
   }
 
   async function read (): Promise<Listing> {
-    const scan = (): Promise<Listing> => reader.read(tenant, selection)
-    const listing = await (selection.isPrefix ? request.server.responses.inTurn(request, scan) : scan())
+    const listing = await reader.read(tenant, selection, request.owner)
     assertPermitted()
     return listing
   }

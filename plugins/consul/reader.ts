@@ -24,15 +24,18 @@ export class Reader {
   }
 
   /**
-   * Concurrent reads of the same keys share their result, because one write can wake thousands of requests.
+   * Concurrent reads of the same keys share their result, because one write can wake thousands of requests. A
+   * prefix is read in a turn of the owner.
    *
    * @throws Problem CONSUL_TENANT_MISSING, and as `scanScope`
    */
-  read (tenant: string, selection: Selection): Promise<Listing> {
-    const id = JSON.stringify([this.#app.database.revision, tenant, selection])
+  read (tenant: string, selection: Selection, owner: string): Promise<Listing> {
+    const { database, responses } = this.#app
+    const id = JSON.stringify([database.revision, tenant, selection, selection.isPrefix && owner])
     let listing = this.#running.get(id)
     if (listing === undefined) {
-      listing = this.#read(tenant, selection).finally(() => this.#running.delete(id))
+      const read = (): Promise<Listing> => this.#read(tenant, selection)
+      listing = (selection.isPrefix ? responses.turns.run(owner, read) : read()).finally(() => this.#running.delete(id))
       this.#running.set(id, listing)
     }
     return listing

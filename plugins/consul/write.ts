@@ -57,7 +57,7 @@ export async function deleteKeys (reader: Reader, request: FastifyRequest, reply
   if (cas !== null) access.of(request).assert('read', tenant)
   return retryRaces(async () => {
     await raft.readBarrier()
-    const { items } = await reader.read(tenant, { path, isPrefix: recurse })
+    const { items } = await reader.read(tenant, { path, isPrefix: recurse }, request.owner)
     const [first] = items
     if (first === undefined) return true
     if (cas !== null && cas !== first.revision) return false
@@ -81,7 +81,7 @@ export async function deleteKeys (reader: Reader, request: FastifyRequest, reply
 /** Returns 0 if the key has no value. */
 async function revisionOf (reader: Reader, request: FastifyRequest, tenant: string, path: string): Promise<number> {
   request.server.access.of(request).assert('read', tenant)
-  return (await reader.read(tenant, { path, isPrefix: false })).items[0]?.revision ?? 0
+  return (await reader.read(tenant, { path, isPrefix: false }, request.owner)).items[0]?.revision ?? 0
 }
 
 async function retryRaces (write: (attempt: number) => Promise<boolean>): Promise<boolean> {

@@ -27,11 +27,14 @@ const turns = 8
  * they are sent, and an owner with too many of them gets no turn.
  */
 export class Responses {
+  /** For work that several requests share. One request uses `inTurn`. */
+  readonly turns: FairSemaphore
   readonly #unread = new SharedLimit(unreadBytesMax)
-  readonly #turns: FairSemaphore
+  /** Several responses can send the same buffer, which then counts once. */
+  readonly #sending = new Map<Buffer, { responses: number, release: () => void }>()
 
   constructor (app: FastifyInstance) {
-    this.#turns = new FairSemaphore({
+    this.turns = new FairSemaphore({
       turns,
       resource: 'expensive requests at a time',
       waitSeconds: app.config.requestTimeoutSeconds,
@@ -44,10 +47,11 @@ export class Responses {
     app.addHook('onSend', (request, reply, payload, next) => {
       request.endTurn?.()
       if (!isLarge(payload)) return next()
-      if (canRefuse(request) && !this.#unread.hasRoom(request.owner)) return next(refuse(reply))
+      const isShared = typeof payload !== 'string' && this.#sending.has(payload)
+      if (!isShared && canRefuse(request) && !this.#unread.hasRoom(request.owner)) return next(refuse(reply))
       // A string would stay on the heap, which is much smaller than the memory for buffers.
       const bytes = typeof payload === 'string' ? Buffer.from(payload) : payload
-      if (!reply.raw.destroyed) reply.raw.once('close', this.hold(request.owner, bytes.length))
+      if (!reply.raw.destroyed) this.#holdUntilClosed(reply, bytes)
       next(null, bytes)
     })
   }
@@ -59,7 +63,7 @@ export class Responses {
    * @throws Problem SHARE_EXCEEDED; BAD_REQUEST if the client has left
    */
   inTurn<Result> (request: FastifyRequest, task: () => Result | PromiseLike<Result>): Promise<Result> {
-    return this.#turns.run(request.owner, (endTurn) => {
+    return this.turns.run(request.owner, (endTurn) => {
       if (request.socket.destroyed) throw new Problem('BAD_REQUEST', { reason: 'the client has closed the connection' })
       // A task that returns its reply would otherwise last until the client has read the response.
       request.endTurn = endTurn
@@ -72,8 +76,19 @@ export class Responses {
     this.#unread.add(owner, bytes)
     return () => {
       this.#unread.remove(owner, bytes)
-      this.#turns.wake()
+      this.turns.wake()
     }
+  }
+
+  #holdUntilClosed ({ raw, request }: FastifyReply, bytes: Buffer): void {
+    const sending = this.#sending.get(bytes) ?? { responses: 0, release: this.hold(request.owner, bytes.length) }
+    sending.responses++
+    this.#sending.set(bytes, sending)
+    raw.once('close', () => {
+      if (--sending.responses > 0) return
+      this.#sending.delete(bytes)
+      sending.release()
+    })
   }
 
   #takingTurns (handler: RouteHandlerMethod): RouteHandlerMethod {

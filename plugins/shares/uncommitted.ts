@@ -7,7 +7,7 @@ import { reservePart, SharedLimit } from './shared-limit.ts'
 /** Approximate size of the fixed fields of an operation in the Raft log. */
 const operationBytes = 64
 
-/** Shares the room for uncommitted writes on the leader. The Raft log has a hard limit, so the reserve lies below it. */
+/** Shares the room for uncommitted writes on the leader. The Raft log has a hard limit, so the reserve is inside. */
 export function shareUncommitted ({ config, database, raft }: FastifyInstance): void {
   const limitBytes = config.uncommittedBytesMax
   const max = Math.floor(limitBytes / (1 + reservePart))

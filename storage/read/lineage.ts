@@ -34,7 +34,7 @@ export function copyLineage (catalog: Catalog, path: readonly number[]): Catalog
   return copy
 }
 
-/** Returns the lineage of a tenant at a revision, without earlier schemas. The history must contain all changes since. */
+/** Returns the lineage of a tenant at a revision, without old schemas. The history must contain all changes since. */
 export async function readLineage (
   database: ReadableDatabase, path: readonly number[], revision: number
 ): Promise<Lineage> {

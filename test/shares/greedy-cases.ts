@@ -1,4 +1,4 @@
-/** What a caller with `read` and `write` on the tenant `greedy` sends to each route. */
+/** The requests of a caller with `read` and `write` on the tenant `greedy`. */
 
 export interface GreedyRequest {
   path: string
@@ -25,7 +25,7 @@ const each = (request: GreedyCase['request'], status = 200): GreedyCase => ({ st
 const collection = '/tenants/:tenant/collections/:collection'
 const key = `${collection}/keys/:key`
 
-/** In the order in which they run. Routes for administrators and metrics need no case, because they refuse the caller. */
+/** The cases run in this order. Routes for administrators and metrics need none, because they refuse the caller. */
 export const greedyCases: Record<string, GreedyCase> = {
   'GET /changes': get('/changes?tenant=greedy&inherit=true&since=4'),
   'GET /changes/:revision': get('/changes/7'),
