@@ -99,3 +99,13 @@ test('does not wait for dead processes as the first process of a container', { s
   await command.waitForOutput(/started/)
   matches(t, await site.settled(await site.write({ A: '1' })), { state: 'current' })
 })
+
+test('lists two containers with the same host name and process id as two consumers', { skip }, async (t) => {
+  const site = await Site.start(t)
+  const installation = { program: ['unshare', ...container, process.execPath, program()] as [string, ...string[]], cwd: site.folder }
+  const connection = ['--url', site.node.url, '--no-cache']
+  for (const words of [['run', config, ...connection, '--', 'sleep', '600'], ['sync', config, 'same.json', ...connection]]) {
+    for (let left = 2; left > 0; left--) start(t, words, {}, installation)
+  }
+  await t.resolves(waitFor(async () => (await site.consumers()).length === 4, 'four consumers'))
+})

@@ -53,6 +53,8 @@ t.test('withholds the credentials only with --withhold-credentials', async (t) =
   for (const words of [['run', config], ['lock', config, 'job'], ['elect', config, 'leader']]) {
     matches(t, await site.run([...words, '--withhold-credentials', ...program], settings), { code: 0, stdout: `,${site.node.url}\n` })
   }
+  const sync = ['sync', config, join(site.folder, 'withheld.json'), '--once', '--withhold-credentials', '--exec', program[3]!]
+  matches(t, await site.run(sync, settings), { code: 0, stderr: `,${site.node.url}\n` })
 })
 
 t.test('the command for systemd runs a program without the credentials', async (t) => {

@@ -9,6 +9,7 @@ import { nameOf } from '../transfer/item.ts'
 import { readPosition, savePosition } from '../transfer/position-file.ts'
 import { runUntilSuccess } from '../transfer/run-script.ts'
 import { placeArgument } from '../arguments.ts'
+import { addWithholdOption } from '../withhold-credentials.ts'
 import { addNodeOptions, RejectedError } from '../call.ts'
 import { expiryNote, type Expiry } from './expiry.ts'
 
@@ -25,7 +26,7 @@ interface Options {
 const saveMs = 10_000
 
 export default function watch (command: Command): void {
-  addNodeOptions(command)
+  addWithholdOption(addNodeOptions(command))
     .description('Prints each new change of a tenant or collection, or runs a script for it. Reconnects after errors. ' +
       'The changes of a collection include those of inherited values.')
     .addArgument(placeArgument())

@@ -1,4 +1,3 @@
-import { hostname } from 'node:os'
 import { resolve } from 'node:path'
 import { Option, type Command } from 'commander'
 import { ExplainedError } from '../../../model/explained-error.ts'
@@ -11,7 +10,9 @@ import { explainPathFailure } from '../failures/path-failure.ts'
 import { extensions, printWarning } from '../transfer/files/format.ts'
 import type { Target } from '../transfer/files/read-files.ts'
 import { layoutOf } from '../transfer/files/write-files.ts'
+import { addWithholdOption } from '../withhold-credentials.ts'
 import type { Files, KeyValue } from './destination.ts'
+import { stableInstance } from './stable-instance.ts'
 import { addSubscriptionOptions, Subscription, type SubscriptionOptions } from './subscription.ts'
 import { SyncedFile } from './synced-file.ts'
 import { SyncedFolder } from './synced-folder.ts'
@@ -24,7 +25,7 @@ interface Options extends SubscriptionOptions, Scripts {
 }
 
 export default function sync (command: Command): void {
-  addNodeOptions(command)
+  addWithholdOption(addNodeOptions(command))
     .description('Keeps a file or a folder equal to the effective values of a collection. Each write changes the files in one step. ' +
       'Repairs files that were edited or deleted. While no node responds, the command starts from its copy.')
     .addArgument(collectionArgument())
@@ -52,8 +53,7 @@ async function run (target: Target, path: string, options: Options, command: Com
   if (command.getOptionValueSource('format') === 'cli' && (format ?? options.format) !== options.format) {
     printWarning(`--format is ignored, because the name ${path} determines the format`)
   }
-  // The instance stays the same after a restart, so the list of consumers has no entry for the previous process.
-  const instance = [...`${hostname()}:${resolve(path)}`.replace(/\p{Cc}/gu, '?')].slice(0, 128).join('')
+  const instance = stableInstance(resolve(path))
   const subscription = await Subscription.open(target, options, { name: [...target.collection].slice(0, 128).join(''), instance })
   try {
     const destination = format === null
