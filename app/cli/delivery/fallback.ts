@@ -92,6 +92,14 @@ export class Fallback {
     await this.#save()
   }
 
+  /** Notes that the running values are also those of a later revision. */
+  async confirmed (revision: number): Promise<void> {
+    const [running] = this.#content.entries
+    if (this.#running === undefined || running!.revision === revision) return
+    running!.revision = revision
+    await this.#save()
+  }
+
   /** Notes that the program has ended without a failure. */
   async stopped (): Promise<void> {
     this.#stopClock()

@@ -107,13 +107,17 @@ export class Supervisor {
       await this.#fallback.pardon()
       await this.#apply({ revision, variables })
       const isInUse = this.#program!.isRunning && isDeepStrictEqual(variables, this.#values!.variables)
-      if (isInUse) this.#subscription.confirm(revision)
+      if (!isInUse) return
+      this.#subscription.confirm(revision)
+      await this.#fallback.confirmed(revision)
     } catch (error) {
       if (!(error instanceof ExplainedError)) throw error
       const { lastGood } = this.#fallback
       const needsStart = this.#program === undefined
       if (needsStart && lastGood === undefined) throw error
       if (needsStart) await this.#start(lastGood!)
+      // The node then knows which writes the rejected state adds.
+      if (needsStart) this.#subscription.confirm(lastGood!.revision)
       this.#subscription.reject(revision, error.message)
       if (needsStart) await this.#fallback.started(lastGood!)
     }
