@@ -3,7 +3,7 @@ import { Problem } from '../../model/problem.ts'
 import type { StoredValue } from '../../model/types.ts'
 import type { Database } from '../../storage/database/database.ts'
 import { allChanges, type Page } from '../../storage/read/history.ts'
-import { readEffectiveValue, sourcesOf } from '../../storage/read/inheritance.ts'
+import { readNewestEffectiveValue, sourcesOf } from '../../storage/read/inheritance.ts'
 import type { TenantNode } from '../../storage/rows/catalog.ts'
 import { headOf, type Change } from '../../storage/rows/change.ts'
 import { EffectiveSource } from '../feed/effective-source.ts'
@@ -74,7 +74,7 @@ export class Reading {
   value (collection: string, key: string): Promise<StoredValue | null> {
     const sources = sourcesOf(this.#database.catalog, this.#tenant, collection)
       .filter(({ tenant }) => this.#selection.inherit || tenant.id === this.#tenant.id)
-    return readEffectiveValue(this.#database, sources, key)
+    return readNewestEffectiveValue(this.#database, sources, key)
   }
 
   /** Events and changes of schemas do not change the values of a consumer. */

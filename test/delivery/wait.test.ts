@@ -60,7 +60,7 @@ test('fails with the names of late consumers, also of one that falls silent duri
   t.equal(stderr.split('changewell: ')[1], `2 consumers did not apply revision 6 within 8 s:
   slow (one) in acme/production: still at revision 0
   crashed (one) in acme/production: stopped reporting at revision 1
-The write remains. To undo such a write, add --revert-on-failure.\n`)
+The write remains. To undo it, run: changewell undo 6\n`)
 })
 
 test('undoes a rejected write, but no write of another client', async (t) => {

@@ -89,7 +89,7 @@ export async function waitForConsumers (
   if (failure === null) return
   if (write.revision === write.previous) throw new ExplainedError(failure.reason)
   if (failure.isReplaced) throw new ExplainedError(`${failure.reason}\nNothing was undone.`)
-  const outcome = options.revertOnFailure ? await undoWrite(call, write) : 'The write remains. To undo such a write, add --revert-on-failure.'
+  const outcome = options.revertOnFailure ? await undoWrite(call, write) : `The write remains. To undo it, run: changewell undo ${revision}`
   throw new ExplainedError(`${failure.reason}\n${outcome}`)
 }
 

@@ -147,7 +147,7 @@ async function historyRoutes (instance: FastifyInstance): Promise<void> {
     app.prepareWrite(request, { then: [] })
     for (let attempt = 1; ; attempt++) {
       await app.raft.readBarrier()
-      const from = (await pastRevisionOf(database, request.body))!
+      const from = (await pastRevisionOf(database, request.body, tenant))!
       const target = { tenant, descendants, collection, key, assertVisible }
       const { changes, compare, notes, tenant: id } = await planRevert(database, target, from)
       assertReadable(database, from, id)
