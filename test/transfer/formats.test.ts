@@ -36,6 +36,13 @@ test('only warns about invalid text in a comment', async (t) => {
   matches(t, await readContent(t, 'x.yaml', Buffer.from('# gr\xfcn\na: 1', 'latin1')), { values: { a: '1' }, warnings: [/^x\.yaml:1: .* column 5/] })
 })
 
+test('warns about YAML that is indented with other spaces', async (t) => {
+  for (const [content, code] of [['db:\n\u00a0\u00a0port: 1', '00A0'], ['db:\n\u3000port: 1', '3000'], ['db:\n \u2003- 1', '2003']]) {
+    matches(t, await readContent(t, 'x.yaml', content!), { warnings: [new RegExp(`^x\\.yaml:2: the space U\\+${code} is read as text`)] })
+  }
+  t.strictSame((await readContent(t, 'x.yaml', '"\u00a0a": 1\u00a0kg')).warnings, [])
+})
+
 test('refuses YAML numbers that would lose digits', async (t) => {
   for (const number of ['012345678901', '0644', '01.10', '-010', '08', '!!int 0644']) {
     await t.rejects(readContent(t, 'x.yaml', `a: 1\nb: [${number}]`), { message: /x\.yaml:2: -?0[\d.]+ would become .* Write it in quotes/ })

@@ -33,6 +33,15 @@ const oldDate = /^\d{4}-\d\d-\d\d$|^\d{4}-\d\d?-\d\d?([Tt]|[ \t]+)\d\d?:\d\d:\d\
 const oldNumber =
   /^[-+]?(?:0b[01_]+|0x[\da-fA-F_]+|\d[\d_]*(?:\.[\d_]*(?:[eE][-+]\d+)?)?|[1-9][\d_]*(?::[0-5]?\d)+(?:\.[\d_]*)?)$/
 
+/** Web pages and chats indent with such spaces. YAML reads them as text, so nested keys move to the top level. */
+const falseIndentation = /^[\p{Zs}\u200b\ufeff]/u
+
+function doubtOfIndentation ({ source, type }: Scalar.Parsed): string | null {
+  if (type !== 'PLAIN' || !falseIndentation.test(source)) return null
+  const code = source.charCodeAt(0).toString(16).toUpperCase().padStart(4, '0')
+  return `the space U+${code} is read as text, not as indentation. Replace it with an ordinary space, or write the text in quotes.`
+}
+
 /** Returns true for a number of YAML 1.2 that is a string in YAML 1.1, such as `1e3` or `0o17`. */
 export function isNewNumber (source: string): boolean {
   return source.startsWith('0o') || (/^[-+\d.]+[eE]/.test(source) && !/\.\d*[eE][-+]/.test(source))
@@ -58,6 +67,8 @@ export function textOf (node: Scalar.Parsed): string {
  */
 export function doubtOf (node: Scalar.Parsed, version: string | undefined): string | null {
   const { value, source, tag, type } = node
+  const indentation = doubtOfIndentation(node)
+  if (indentation !== null) return indentation
   const isNumber = value instanceof NumberText || typeof value === 'bigint' || typeof value === 'number'
   if (isNumber && losesDigits(node, version)) {
     // All versions of YAML agree on the value of these numbers.
@@ -78,7 +89,10 @@ export function doubtOf (node: Scalar.Parsed, version: string | undefined): stri
 }
 
 /** Like `doubtOf`, for a key. Few readers of YAML 1.1 take the keys `y` and `n` for booleans. */
-export function doubtOfKey ({ source, tag, type }: Scalar.Parsed, version: string | undefined): string | null {
+export function doubtOfKey (node: Scalar.Parsed, version: string | undefined): string | null {
+  const { source, tag, type } = node
+  const indentation = doubtOfIndentation(node)
+  if (indentation !== null) return indentation
   if (version !== undefined || tag !== undefined || type !== 'PLAIN' || source.length === 1 || !oldBoolean.test(source)) return null
   return `the key ${source} is read as a string, but is a boolean in YAML 1.1. Write it in quotes.`
 }
