@@ -57,7 +57,7 @@ class PolicyReader {
 
   #parse (text: string): ValueNode | null {
     try {
-      return parse(text, { mode: 'json' }).body
+      return parse(text.replace(/^\ufeff/, ''), { mode: 'json' }).body
     } catch (error) {
       const { line = 0, message } = error as { line?: number, message: string }
       this.faults.push({ line, reason: `invalid JSON (${message.replace(/ ?\(\d+:\d+\)$/, '').replace(/\.$/, '')}); ${shape}` })

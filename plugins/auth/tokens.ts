@@ -7,6 +7,9 @@ const tokenCharactersMin = 20
 /** Characters of a bearer token (RFC 6750, section 2.1). */
 const tokenPattern = /^[A-Za-z0-9._~+/-]+=*$/
 
+/** A name such as `team #1` has no comment. */
+const trailingComment = /\s+#(?!\d).*$/
+
 /** Maps bearer tokens to identities. Only the SHA-256 digests of tokens are kept. */
 export class Tokens {
   readonly #tokens = new Map<string, { digest: Buffer, identity: string }>()
@@ -57,7 +60,7 @@ export function parseTokens (text: string): Parsed<Tokens> {
   const value = new Tokens()
   const faults: Parsed<Tokens>['faults'] = []
   for (const { line, content } of linesOf(text)) {
-    const [, token = content, name = ''] = /^(\S+)\s+(.*)$/.exec(content) ?? []
+    const [, token = content, name = ''] = /^(\S+)\s+(.*)$/.exec(content.replace(trailingComment, '')) ?? []
     const reason = name === '' ? 'missing name after the token' : identityFault(name) ?? tokenFault(token)
     if (reason !== null) faults.push({ line, reason })
     else if (!value.add(parseDigest(token), name)) faults.push({ line, reason: 'duplicate token; remove one' })

@@ -37,6 +37,13 @@ test('reports every error in an htpasswd file, with the line and the solution', 
   matches(t, parseHtpasswd('\n# no users\n').faults, [{ line: 0, reason: /contains no users/ }])
 })
 
+test('reads a comment after a token, and files with a byte order mark', async (t) => {
+  const { value, faults } = parseTokens(`\ufeff${tokenOf('ann')} ann  # laptop\r\n${tokenOf('bob')} team #1\t#old\n${tokenOf('eve')} # eve`)
+  t.strictSame([...value.identities()], ['ann', 'team #1'])
+  t.strictSame(faults, [{ line: 3, reason: 'missing name after the token' }])
+  t.strictSame(parsePolicy('\ufeff{"identities":{"ann":{"read":["acme"]}}}').faults, [])
+})
+
 test('reports every error in a token file without revealing tokens', async (t) => {
   const digest = 'ab'.repeat(32)
   const lines: [string, RegExp | null][] = [
