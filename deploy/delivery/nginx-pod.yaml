@@ -5,6 +5,8 @@ metadata:
   name: web
 spec:
   serviceAccountName: web
+  # A Service named changewell would otherwise set variables such as CHANGEWELL_PORT, which the command refuses.
+  enableServiceLinks: false
   # The sidecar sends a signal to nginx, so both run as one user and see each other's processes.
   shareProcessNamespace: true
   securityContext: { runAsNonRoot: true, runAsUser: 10001, runAsGroup: 10001, fsGroup: 10001 }

@@ -37,8 +37,9 @@ async function consul (app: FastifyInstance): Promise<void> {
   // Health checks call this route without a token. Each node accepts writes, so it reports its own address.
   app.get('/status/leader', { config: { role: 'open' }, schema }, async ({ host }, reply) => (
     reply.type('application/json').send(JSON.stringify(app.raft.status.leader === null ? '' : host))))
-  // `consul watch` calls this route to test its connection.
-  app.get('/agent/self', { config: { role: 'any', tokenOf }, schema }, async () => ({ Config: { NodeName: app.raft.nodeId } }))
+  // `consul watch` calls this route to test its connection, and Terraform's provider needs the name of a data center.
+  app.get('/agent/self', { config: { role: 'any', tokenOf }, schema }, async () => (
+    { Config: { NodeName: app.raft.nodeId, Datacenter: 'dc1' } }))
 }
 
 function unsupported ({ method, url }: FastifyRequest): Problem {

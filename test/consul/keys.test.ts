@@ -10,6 +10,10 @@ test('the keys of the Consul API', async (t) => {
   const stored = async (collection: string, key: string): Promise<string | undefined> => (
     /"data":(.*)\}$/s.exec((await node.get(`${ownPath}/${collection}/keys/${encodeURIComponent(key)}`)).text)?.[1])
 
+  await t.test('names a data center', async (t) => {
+    t.equal((await node.get('/v1/agent/self')).body.Config.Datacenter, 'dc1')
+  })
+
   await t.test('stores paths and values as changewell load does', async (t) => {
     const pairs = Object.entries({
       port: '250',

@@ -72,7 +72,8 @@ test('the commands for systemd and Kubernetes write the files and reload nginx',
   const server = spawn('sleep', ['1000'])
   t.teardown(() => server.kill('SIGKILL'))
   writeFileSync(join(folder, 'nginx.pid'), `${server.pid}\n`)
-  const { initContainers, containers } = objectsIn(join(project, 'deploy/delivery/nginx-pod.yaml'))[0]!.spec
+  const { initContainers, containers, enableServiceLinks } = objectsIn(join(project, 'deploy/delivery/nginx-pod.yaml'))[0]!.spec
+  t.equal(enableServiceLinks, false)
   for (const { args } of [initContainers[0], containers[1]]) {
     const local = args.map((word: string) => word.replace(/\/etc\/nginx|^\/cache/, `${folder}/pod`).replace('/tmp/nginx.pid', `${folder}/nginx.pid`))
     t.equal((await site.run([...local, '--once'])).code, 0)
