@@ -72,7 +72,7 @@ test('follows a tenant whose name passes to another one', async (t) => {
 test('waits for the number of --min-consumers', async (t) => {
   const site = await Site.start(t)
   matches(t, await site.run(['put', config, 'a', '1', '--wait', '1s', '--min-consumers', '2']), {
-    code: 1, stderr: containing('--min-consumers requires 2 consumers, but 0 applied revision 6.'),
+    code: 1, stderr: containing('--min-consumers requires 2 consumers, but the number with revision 6 is 0.'),
   })
   await report(site, 'first', 6)
   const { ended, shows, revision } = await startPut(site, 'a', '--min-consumers', '2')
@@ -80,6 +80,14 @@ test('waits for the number of --min-consumers', async (t) => {
   await shows('1 of 1')
   await report(site, 'second', revision)
   matches(t, await ended, { code: 0, stderr: containing('2 of 2') })
+})
+
+test('fails if all consumers end', async (t) => {
+  const site = await Site.start(t)
+  await report(site, 'web', await site.node.revision())
+  const { ended, revision } = await startPut(site, 'a', '--wait', '8s')
+  await report(site, 'web', revision - 1, { stopped: true })
+  matches(t, await ended, { code: 1, stderr: containing(`all consumers have ended, so none runs with revision ${revision}.`) })
 })
 
 test('keeps watching for the time of --bake', async (t) => {

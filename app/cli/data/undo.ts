@@ -93,7 +93,7 @@ async function post (send: StreamCall, revision: number, request: object): Promi
 
 function describeResult ({ undone, revision, changes }: Undo, isDryRun: boolean): string {
   const total = count(changes.length, 'change')
-  if (changes.length === 0) return `Nothing to do: no change of the write at revision ${undone.revision} is still in effect.`
+  if (changes.length === 0) return `Nothing to do: an undo of the write at revision ${undone.revision} would change nothing.`
   if (isDryRun) return `Nothing was written. Without --dry-run, this command makes ${total}.`
   return `The write was undone at revision ${revision} with ${total}. ${undoHint(revision)}`
 }

@@ -73,9 +73,16 @@ export class Confirmation {
   }
 
   get isConfirmed (): boolean {
+    return this.isApplied && !this.#running.some((tracked) => this.#lacksLastReport(tracked))
+  }
+
+  /** Like `isConfirmed`, but the reports after the end of `--bake` can still be missing. */
+  get isApplied (): boolean {
     const running = this.#running
-    return this.#gaps.length === 0 && running.length >= this.#expected.consumersMin &&
-      running.every((tracked) => this.#hasApplied(tracked) && !this.#lacksLastReport(tracked))
+    // If all consumers end, the write may be the cause.
+    const consumersMin = Math.max(this.#expected.consumersMin, Math.min(1, this.#tracked.size))
+    const isComplete = this.#gaps.length === 0 && running.length >= consumersMin
+    return isComplete && running.every((tracked) => this.#hasApplied(tracked))
   }
 
   /** Null if no consumer is known. */
@@ -126,7 +133,8 @@ export class Confirmation {
       return `${count(lines.length, 'consumer')} ${verb}:${listOf(lines)}${this.#gaps.length > 0 ? `\nThe ${incomplete}` : ''}`
     }
     if (this.#gaps.length > 0) return `cannot confirm revision ${revision}, because the ${incomplete}`
-    return `--min-consumers requires ${count(consumersMin, 'consumer')}, but ${running.length} applied revision ${revision}.`
+    if (running.length === 0 && this.#tracked.size > 0) return `all consumers have ended, so none runs with revision ${revision}.`
+    return `--min-consumers requires ${count(consumersMin, 'consumer')}, but the number with revision ${revision} is ${running.length}.`
   }
 
   /** Names the consumers about which the result says nothing. */

@@ -45,7 +45,7 @@ async function undoInNode (call: Call, { revision }: Write, message: string): Pr
   const { body } = await call('POST', `/changes/${revision}/undo`, { message })
   const undo = body as Remarks & { revision: number, changes: unknown[] }
   const result = undo.changes.length === 0
-    ? 'Nothing was undone, because no change of the write is still in effect.'
+    ? 'Nothing was undone, because an undo would change nothing. The same values may have existed before the write.'
     : `The write was undone at revision ${undo.revision}.`
   return [...warningsOf(undo), result].join('\n')
 }

@@ -25,6 +25,14 @@ interface Written extends Write {
   tenants?: string[]
 }
 
+interface Watch {
+  list: () => Promise<ConsumerList[]>
+  confirmation: Confirmation
+  show: (line: string | null) => void
+  revision: number
+  waitSeconds: number
+}
+
 interface Failure {
   reason: string
   /** An undo would affect a later write. */
@@ -84,7 +92,9 @@ export async function waitForConsumers (
   const revision = written.revision ?? await newestRevision(call, written.tenant)
   const write = { previous: revision, ...written, revision }
   const confirmation = new Confirmation({ ...write, consumersMin: options.minConsumers ?? 0 })
-  const failure = await findFailure(listerOf(call, write), confirmation, { ...options, wait: options.wait, revision })
+  const list = listerOf(call, write)
+  const watch = { list, confirmation, show: changePrinter(), revision, waitSeconds: options.wait }
+  const failure = await findFailure(watch, options.bake)
   for (const warning of confirmation.warnings) stderr.write(`Warning: ${warning}\n`)
   if (failure === null) return
   if (write.revision === write.previous) throw new ExplainedError(failure.reason)
@@ -99,15 +109,29 @@ async function newestRevision (call: Call, tenant: string): Promise<number> {
 }
 
 /** Returns null if all consumers have applied the write, and still run with it after `--bake`. */
-async function findFailure (
-  list: () => Promise<ConsumerList[]>, confirmation: Confirmation,
-  { wait, bake, revision }: WaitOptions & { wait: number, revision: number }
-): Promise<Failure | null> {
-  let deadline = performance.now() + wait * 1000
-  let bakeEnd: number | undefined
+async function findFailure (watch: Watch, bakeSeconds: number | undefined): Promise<Failure | null> {
+  const { confirmation, revision } = watch
+  const failure = await pollUntilConfirmed(watch, null)
+  if (failure !== null) return failure
+  if (confirmation.progress === null) {
+    stderr.write('No live consumer reads this data, so nothing has confirmed it.\n')
+    return null
+  }
+  if (bakeSeconds === undefined) return null
+  stderr.write(`Watching the consumers for ${bakeSeconds} s.\n`)
+  const bakeEnd = performance.now() + bakeSeconds * 1000
+  confirmation.bakeUntil(bakeEnd)
+  const lateFailure = await pollUntilConfirmed(watch, bakeEnd)
+  if (lateFailure === null) stderr.write(`The consumers still run with revision ${revision}.\n`)
+  return lateFailure
+}
+
+/** @param bakeEnd as in `performance.now()`. The time of `--wait` starts then, or at once if it is null. */
+async function pollUntilConfirmed (watch: Watch, bakeEnd: number | null): Promise<Failure | null> {
+  const { list, confirmation, show, revision, waitSeconds } = watch
+  let deadline = (bakeEnd ?? performance.now()) + waitSeconds * 1000
   let hasRestarted = false
-  const [showGaps, showProgress] = [changePrinter(), changePrinter()]
-  for (let pollMs = 25; ; pollMs = Math.min(pollMs * 1.5, bakeEnd === undefined ? pollMsMax : bakePollMs)) {
+  for (let pollMs = 25; ; pollMs = Math.min(pollMs * 1.5, bakeEnd === null ? pollMsMax : bakePollMs)) {
     const askedAt = performance.now()
     const lists = await list().catch((error: Error) => {
       if (error instanceof ExplainedError) return error
@@ -117,33 +141,22 @@ async function findFailure (
       if (askedAt >= deadline) return { reason: `cannot confirm revision ${revision}: ${lists.message}` }
     } else {
       confirmation.update(lists, askedAt)
-      const { gaps, progress, rejection, replacement, isConfirmed } = confirmation
-      if (gaps.length > 0) showGaps(`The list of consumers is incomplete. ${gaps.join(' ')}`)
-      else if (progress !== null) showProgress(progress)
+      const { gaps, progress, rejection, replacement, isApplied } = confirmation
+      show(gaps.length > 0 ? `The list of consumers is incomplete. ${gaps.join(' ')}` : progress)
       if (rejection !== null) return { reason: rejection }
       if (replacement !== null) return { reason: replacement, isReplaced: true }
-      if (isConfirmed && progress === null) stderr.write('No live consumer reads this data, so nothing has confirmed it.\n')
-      if (isConfirmed && (bake === undefined || progress === null)) return null
-      if (isConfirmed && bakeEnd === undefined) {
-        stderr.write(`Watching the consumers for ${bake} s.\n`)
-        bakeEnd = performance.now() + bake! * 1000
-        deadline = bakeEnd + Math.max(wait * 1000, lastReportMs)
-        confirmation.bakeUntil(bakeEnd)
-      } else if (isConfirmed) {
-        stderr.write(`The consumers still run with revision ${revision}.\n`)
-        return null
-      }
+      if (confirmation.isConfirmed) return null
       const restartSeconds = secondsAfterRestart(lists)
       if (restartSeconds > 0 && !hasRestarted) {
         stderr.write(`Waiting ${restartSeconds} s for the consumers to report again.\n`)
         deadline = Math.max(deadline, performance.now() + (restartSeconds + 1) * 1000)
         hasRestarted = true
       }
-      if (askedAt >= deadline) return { reason: confirmation.describeTimeout(wait) }
+      const awaitsLastReports = isApplied && bakeEnd !== null && askedAt < bakeEnd + lastReportMs
+      if (askedAt >= deadline && !awaitsLastReports) return { reason: confirmation.describeTimeout(waitSeconds) }
     }
     // A long list keeps the node busy, so it gets as much time for other requests.
-    const pauseMs = Math.max(pollMs, performance.now() - askedAt)
-    await sleep(Math.min(pauseMs, Math.max(0, deadline - performance.now())))
+    await sleep(Math.max(pollMs, performance.now() - askedAt))
   }
 }
 
@@ -152,10 +165,10 @@ function secondsAfterRestart (lists: ConsumerList[]): number {
 }
 
 /** Returns a function that prints a line unless it is the same as the last one. */
-function changePrinter (): (line: string) => void {
-  let last = ''
+function changePrinter (): Watch['show'] {
+  let last: string | null = null
   return (line) => {
-    if (line !== last) stderr.write(`${line}\n`)
+    if (line !== null && line !== last) stderr.write(`${line}\n`)
     last = line
   }
 }

@@ -23,7 +23,7 @@ test('undo and the warnings of revert', async (t) => {
     matches(t, await changewell('undo', '4', '--dry-run'), { code: 0, stdout: `${change}Nothing was written. Without --dry-run, this command makes 1 change.\n`, stderr })
     matches(t, await changewell('undo', '4', '-m', 'Back'), { code: 0, stdout: `${change}The write was undone at revision 6 with 1 change. To undo this, run: changewell undo 6\n`, stderr })
     matches(t, await node.newest(1), [{ data: 1, message: 'Back' }])
-    matches(t, await changewell('undo', '4'), { code: 0, stdout: 'Nothing to do: no change of the write at revision 4 is still in effect.\n' })
+    matches(t, await changewell('undo', '4'), { code: 0, stdout: 'Nothing to do: an undo of the write at revision 4 would change nothing.\n' })
     matches(t, JSON.parse((await changewell('undo', '6', '--json')).stdout), { revision: 7, changes: [{ data: 'text' }] })
   })
 
@@ -59,7 +59,7 @@ test('undo and the warnings of revert', async (t) => {
     const revision = await put('lost', 1)
     const write = { tenant: 'acme', previous: revision - 1, revision }
     t.match(await undoWrite(losing, write), /^The write may remain.*\nTo make sure, run: changewell undo \d+$/)
-    t.match(await undoWrite(call, write), /^Nothing was undone, because no change of the write is still in effect/)
+    t.match(await undoWrite(call, write), /^Nothing was undone, because an undo would change nothing/)
   })
 
   await t.test('--revert-on-failure uses a revert on a node without undo, if it is exact', async (t) => {
