@@ -191,7 +191,7 @@ export class Reports {
 function isObsolete ({ report, receivedAt, isAuthorized }: Entry, now: number, needsRoom: boolean): boolean {
   const ageMs = now - receivedAt
   const overdueMs = ageMs - missedReportsMax * report.intervalSeconds * 1000
-  if (report.failed) return ageMs > brokenMs || (needsRoom && overdueMs > 0)
+  if (report.failed) return ageMs > brokenMs
   if (report.stopped) return needsRoom || overdueMs > silentMs
   if (!isAuthorized()) return needsRoom || ageMs > brokenMs
   return overdueMs > (needsRoom ? 0 : silentMs)

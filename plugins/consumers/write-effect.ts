@@ -20,8 +20,8 @@ export class WriteEffect {
   readonly #reading: Reading
   readonly #write: Range
   readonly #readNextChange: () => Promise<number>
-  /** By the applied revision of a consumer. */
-  readonly #isOnlyNews = new Map<number, Promise<boolean>>()
+  /** The results of `#countReplacedAfter`. */
+  readonly #replacedCounts = new Map<number, Promise<number | null>>()
   #keys: Promise<Set<string> | null> | undefined
   #nextChange: Promise<number> | undefined
   #intactSince: Promise<number | null> | undefined
@@ -39,8 +39,11 @@ export class WriteEffect {
     const candidates = [firstRejected, rejected?.revision].filter((each) => each !== undefined && each > since)
     const first = candidates[0]
     if (first === undefined || (first > until && first >= await this.#findNextChange())) return false
-    if (!this.#isOnlyNews.has(revision)) this.#isOnlyNews.set(revision, this.#replacesAllAfter(revision))
-    return await this.#isOnlyNews.get(revision)!
+    if (!this.#replacedCounts.has(revision)) this.#replacedCounts.set(revision, this.#countReplacedAfter(revision))
+    const replaced = await this.#replacedCounts.get(revision)!
+    // A rejection that has started earlier keeps its cause, unless the write has replaced the rejected values.
+    const hasStartedEarlier = firstRejected !== undefined && firstRejected <= since
+    return replaced !== null && (replaced > 0 || !hasStartedEarlier)
   }
 
   /**
@@ -58,14 +61,14 @@ export class WriteEffect {
     return (this.#nextChange ??= this.#readNextChange())
   }
 
-  /** Returns true if the write replaces all changes between a revision and itself. */
-  async #replacesAllAfter (revision: number): Promise<boolean> {
+  /** Returns the number of changes between a revision and the write, or null if it does not replace them all. */
+  async #countReplacedAfter (revision: number): Promise<number | null> {
     let count = 0
     for await (const change of this.#reading.changes(revision, this.#write.since, pageChanges)) {
       const keys = await (this.#keys ??= this.#readKeys())
-      if (change === null || keys === null || !keys.has(placeOf(change)) || ++count > changesMax) return false
+      if (change === null || keys === null || !keys.has(placeOf(change)) || ++count > changesMax) return null
     }
-    return true
+    return count
   }
 
   async #readKeys (): Promise<Set<string> | null> {

@@ -52,7 +52,7 @@ test('fails if a consumer skips the value, because a later write has replaced it
   for (const name of ['quick', 'slow']) await report(site, name, later)
   matches(t, await ended, {
     code: 1,
-    stderr: containing(`a later write has replaced a value of revision ${revision} before 1 consumer confirmed it:
+    stderr: containing(`a later write or an expiry has replaced a value of revision ${revision} before 1 consumer confirmed it:
   slow in acme/production
 Nothing was undone.`),
   })
@@ -87,7 +87,7 @@ test('fails if all consumers end', async (t) => {
   await report(site, 'web', await site.node.revision())
   const { ended, revision } = await startPut(site, 'a', '--wait', '8s')
   await report(site, 'web', revision - 1, { stopped: true })
-  matches(t, await ended, { code: 1, stderr: containing(`all consumers have ended, so none runs with revision ${revision}.`) })
+  matches(t, await ended, { code: 1, stderr: containing(`no consumer runs with revision ${revision}, because they have failed or ended.`) })
 })
 
 test('keeps watching for the time of --bake', async (t) => {
@@ -117,6 +117,11 @@ test('keeps watching for the time of --bake', async (t) => {
   const killed = await bake('2s')
   await report(site, 'web', killed.revision, { intervalSeconds: 1 })
   matches(t, await killed.ended, { code: 1, stderr: containing(`1 consumer fell silent after revision ${killed.revision}`) })
+
+  const innocent = await bake('1s', '--wait', '8s', '--revert-on-failure')
+  const later = await site.write({ b: 'crash' })
+  await report(site, 'web', innocent.revision, { failed: true, rejected: { revision: later, reason: 'exit code 1' } })
+  matches(t, await innocent.ended, { code: 1, stderr: containing(`failed with revision ${later}: exit code 1\nNothing was undone.`) })
 
   const replaced = await bake('1h')
   await report(site, 'web', await site.write({ a: 'other' }))

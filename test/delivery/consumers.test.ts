@@ -95,6 +95,12 @@ test('blames a write only if the rejected state has no other new write', async (
   const [first, second] = [await site.write({ d: 800 }), await site.write({ d: 900 })]
   await report('replacing', first - 1, second)
   t.equal((await states(second)).replacing, 'rejected', 'the first write is not part of the rejected state')
+
+  const unrelated = await site.write({ e: 1 }, 'acme')
+  await report('broken', unrelated - 1, unrelated)
+  const innocent = await site.write({ f: 1 })
+  await report('broken', unrelated - 1, innocent)
+  t.equal((await states(innocent)).broken, 'late', 'the consumer was already rejecting')
 })
 
 test('marks a consumer that may have skipped the value of a write', async (t) => {
@@ -142,11 +148,13 @@ test('shows failed, rejecting and revoked consumers in status and in the metrics
   t.match((await admin('consumers')).stdout, /script\t\tsilent\t.*can no longer read the tenant$/m)
   const { text } = await site.node.get('/metrics', { authorization: `Bearer ${CHANGEWELL_TOKEN}` })
   for (const state of ['failed', 'rejected', 'silent']) t.match(text, `changewell_consumers{state="${state}"} 1`)
-  matches(t, await admin('put', 'acme/production/config', 'a', '2', '--wait', '60s'), {
-    code: 0,
+  matches(t, await admin('put', 'acme/production/config', 'a', '2', '--wait', '1s', '--revert-on-failure'), {
+    code: 1,
     stderr: containing(`ignored 2 silent or failed consumers:
   worker in acme/production: failed with revision ${revision}: no
-  script in acme/production: lost its access at revision ${revision - 1}`),
+  script in acme/production: lost its access at revision ${revision - 1}
+changewell: no consumer runs with revision ${revision + 1}, because they have failed or ended.
+Nothing was undone.`),
   })
 })
 

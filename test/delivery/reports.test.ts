@@ -66,6 +66,16 @@ test('shares a full table equally, and remembers which tenants lack a report', a
   t.strictSame(incomplete(), [])
 })
 
+test('keeps a failed consumer while another caller fills the table', async (t) => {
+  const { clock, add, states } = table(2)
+  add('failed', { stopped: true, failed: true })
+  clock.now = 60_000
+  add('g1', { identity: 'greedy' })
+  clock.now += 1000
+  t.throws(() => add('g2', { identity: 'greedy' }), { code: 'TOO_MANY_READERS' })
+  t.strictSame(states(), ['failed silent', 'g1 live'])
+})
+
 test('counts a large report as several', async (t) => {
   const { add, states } = table(4)
   const large = { rejected: { revision: 2, reason: '\u{20000}'.repeat(1000) } }

@@ -79,10 +79,18 @@ export class Confirmation {
   /** Like `isConfirmed`, but the reports after the end of `--bake` can still be missing. */
   get isApplied (): boolean {
     const running = this.#running
-    // If all consumers end, the write may be the cause.
-    const consumersMin = Math.max(this.#expected.consumersMin, Math.min(1, this.#tracked.size))
+    const consumersMin = Math.max(this.#expected.consumersMin, this.#expectsProgram ? 1 : 0)
     const isComplete = this.#gaps.length === 0 && running.length >= consumersMin
     return isComplete && running.every((tracked) => this.#hasApplied(tracked))
+  }
+
+  /** True if the write is unconfirmed only because programs have failed with earlier or later writes. */
+  get isBlameless (): boolean {
+    const failedLater = ({ consumer, hadValues }: Tracked): boolean => (
+      hadValues && consumer.state === 'failed' && consumer.rejected!.revision > this.#expected.revision)
+    const missing = this.#running.filter((tracked) => !this.#hasApplied(tracked))
+    if (this.#gaps.length > 0) return false
+    return this.#tracked.size === 0 ? this.#expectsProgram : missing.length > 0 && missing.every(failedLater)
   }
 
   /** Null if no consumer is known. */
@@ -114,7 +122,7 @@ export class Confirmation {
     const replaced = this.#running.filter((tracked) => tracked.consumer.replaced && !this.#hasApplied(tracked))
     if (replaced.length === 0) return null
     const moment = this.#bakeEnd === null ? `before ${count(replaced.length, 'consumer')} confirmed it` : 'before the end of --bake'
-    return `a later write has replaced a value of revision ${this.#expected.revision} ${moment}:` +
+    return `a later write or an expiry has replaced a value of revision ${this.#expected.revision} ${moment}:` +
       listOf(replaced.map(({ consumer }) => consumerName(consumer)))
   }
 
@@ -133,7 +141,7 @@ export class Confirmation {
       return `${count(lines.length, 'consumer')} ${verb}:${listOf(lines)}${this.#gaps.length > 0 ? `\nThe ${incomplete}` : ''}`
     }
     if (this.#gaps.length > 0) return `cannot confirm revision ${revision}, because the ${incomplete}`
-    if (running.length === 0 && this.#tracked.size > 0) return `all consumers have ended, so none runs with revision ${revision}.`
+    if (running.length === 0 && this.#expectsProgram) return `no consumer runs with revision ${revision}, because they have failed or ended.`
     return `--min-consumers requires ${count(consumersMin, 'consumer')}, but the number with revision ${revision} is ${running.length}.`
   }
 
@@ -146,6 +154,11 @@ export class Confirmation {
       ended.length > 0 && `${count(ended.length, 'consumer')} ended during the wait:${listOf(names)}`,
       ignored.length > 0 && `ignored ${count(ignored.length, 'silent or failed consumer')}:${listOf(ignored.map(describe))}`,
     ].filter((text) => text !== false)
+  }
+
+  /** True if a program has ended or failed here. Then the absence of consumers is no success. */
+  get #expectsProgram (): boolean {
+    return this.#tracked.size > 0 || [...this.#ignored?.values() ?? []].some(({ state }) => state === 'failed')
   }
 
   get #running (): Tracked[] {

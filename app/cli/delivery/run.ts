@@ -84,7 +84,7 @@ async function supervise (target: Target, words: string[], options: Options & { 
     const fallback = await Fallback.open(subscription.folder, [target, words], options.trialTime)
     const { exit, failure } = await new Supervisor(subscription, fallback, words, options).run()
     if (failure !== undefined) {
-      await subscription.fail(failure.revision, failure.reason)
+      await subscription.fail(failure.revision, failure.reason, fallback.lastGood?.revision)
       await failedInstances.add(subscription.instance)
     }
     if (exit instanceof Error) throw exit

@@ -121,8 +121,14 @@ export class Subscription {
     this.#replica.reject(revision, reason)
   }
 
-  /** Closes the subscription, and reports that the program has failed with the values of a revision. */
-  fail (revision: number, reason: string): Promise<void> {
+  /**
+   * Closes the subscription, and reports that the program has failed with the values of a revision.
+   *
+   * @param lastGood the revision of the last values with which it has run well. Each write since then can be the cause.
+   */
+  fail (revision: number, reason: string, lastGood = revision): Promise<void> {
+    // Withdraws the confirmations after that revision.
+    if (lastGood < revision) this.#replica.reject(lastGood + 1, reason)
     return this.#replica.fail(revision, reason)
   }
 

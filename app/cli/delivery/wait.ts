@@ -35,8 +35,8 @@ interface Watch {
 
 interface Failure {
   reason: string
-  /** An undo would affect a later write. */
-  isReplaced?: true
+  /** True if another write is the cause, so an undo would not help. */
+  keepsWrite?: boolean
 }
 
 /** Shorter than the gap between two reports of a consumer, so that the command sees each of them. */
@@ -98,7 +98,7 @@ export async function waitForConsumers (
   for (const warning of confirmation.warnings) stderr.write(`Warning: ${warning}\n`)
   if (failure === null) return
   if (write.revision === write.previous) throw new ExplainedError(failure.reason)
-  if (failure.isReplaced) throw new ExplainedError(`${failure.reason}\nNothing was undone.`)
+  if (failure.keepsWrite) throw new ExplainedError(`${failure.reason}\nNothing was undone.`)
   const outcome = options.revertOnFailure ? await undoWrite(call, write) : `The write remains. To undo it, run: changewell undo ${revision}`
   throw new ExplainedError(`${failure.reason}\n${outcome}`)
 }
@@ -144,7 +144,7 @@ async function pollUntilConfirmed (watch: Watch, bakeEnd: number | null): Promis
       const { gaps, progress, rejection, replacement, isApplied } = confirmation
       show(gaps.length > 0 ? `The list of consumers is incomplete. ${gaps.join(' ')}` : progress)
       if (rejection !== null) return { reason: rejection }
-      if (replacement !== null) return { reason: replacement, isReplaced: true }
+      if (replacement !== null) return { reason: replacement, keepsWrite: true }
       if (confirmation.isConfirmed) return null
       const restartSeconds = secondsAfterRestart(lists)
       if (restartSeconds > 0 && !hasRestarted) {
@@ -153,7 +153,9 @@ async function pollUntilConfirmed (watch: Watch, bakeEnd: number | null): Promis
         hasRestarted = true
       }
       const awaitsLastReports = isApplied && bakeEnd !== null && askedAt < bakeEnd + lastReportMs
-      if (askedAt >= deadline && !awaitsLastReports) return { reason: confirmation.describeTimeout(waitSeconds) }
+      if (askedAt >= deadline && !awaitsLastReports) {
+        return { reason: confirmation.describeTimeout(waitSeconds), keepsWrite: confirmation.isBlameless }
+      }
     }
     // A long list keeps the node busy, so it gets as much time for other requests.
     await sleep(Math.max(pollMs, performance.now() - askedAt))
