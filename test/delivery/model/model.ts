@@ -91,10 +91,12 @@ class Model {
 
   async play (round: Round): Promise<void> {
     const title = `${round.fault}, ${round.puts.map(({ tenant, key, value }) => `${tenant} ${key}=${value}`).join(', ')}`
-    const [node, victim] = this.#random.shuffled(this.#cluster.nodes)
-    this.#node = node!
+    // The first three consumers have started on the node with the same index.
+    const reader = this.#random.pick(readersOf(round.puts[0]!, this.#store, this.#consumers))
+    const victim = this.#cluster.nodes[Math.max(0, this.#consumers.indexOf(reader))]!
+    this.#node = this.#random.pick(this.#cluster.nodes.filter((node) => node !== victim))
     const lease = (await this.#node.write('POST', '/leases', { ttlSeconds: 600 })).body.id as string
-    const endFault = await this.#startFault(round, victim!)
+    const endFault = await this.#startFault(round, victim)
     const commands: Array<Promise<Outcome>> = []
     for (const put of round.puts) {
       const { outcome, written, isPastZero } = this.#put(put, round, lease, title)
