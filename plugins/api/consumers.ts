@@ -212,5 +212,5 @@ async function consumerRoutes (instance: FastifyInstance): Promise<void> {
 }
 
 export default fp(consumerRoutes, {
-  name: 'api/consumers', fastify: '5.x', encapsulate: true, dependencies: ['storage', 'feed', 'auth', 'consumers'],
+  name: 'api/consumers', fastify: '5.x', encapsulate: true, dependencies: ['storage', 'feed', 'auth', 'consumers', 'shares'],
 })

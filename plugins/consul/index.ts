@@ -55,5 +55,5 @@ function foreignPage (request: FastifyRequest): Problem | undefined {
 }
 
 export default fp(consul, {
-  name: 'consul', fastify: '5.x', encapsulate: true, dependencies: ['auth', 'cors', 'feed', 'problems', 'raft', 'storage', 'writes'],
+  name: 'consul', fastify: '5.x', encapsulate: true, dependencies: ['auth', 'cors', 'feed', 'problems', 'raft', 'storage', 'writes', 'shares'],
 })

@@ -26,8 +26,9 @@ async function shares (app: FastifyInstance): Promise<void> {
   app.decorate('parsing', new FairSemaphore({
     turns: 8, resource: 'large bodies that are parsed at a time', waitSeconds: config.requestTimeoutSeconds,
   }))
+  app.scheduleLargeBodies((request, parse) => app.parsing.run(request.owner, parse))
   limitBodies(app)
   shareUncommitted(app)
 }
 
-export default fp(shares, { name: 'shares', fastify: '5.x', dependencies: ['storage', 'auth', 'raft', 'problems'] })
+export default fp(shares, { name: 'shares', fastify: '5.x', dependencies: ['storage', 'auth', 'raft', 'problems', 'json'] })

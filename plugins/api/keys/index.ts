@@ -168,4 +168,4 @@ async function keys (instance: FastifyInstance): Promise<void> {
   await app.register(textRoutes)
 }
 
-export default fp(keys, { name: 'api/keys', fastify: '5.x', encapsulate: true, dependencies: ['storage', 'raft', 'auth', 'writes', 'metrics', 'tls', 'fast-path'] })
+export default fp(keys, { name: 'api/keys', fastify: '5.x', encapsulate: true, dependencies: ['storage', 'raft', 'auth', 'writes', 'metrics', 'tls', 'fast-path', 'shares'] })

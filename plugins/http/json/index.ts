@@ -6,6 +6,16 @@ import { responseOf } from '../raw-bodies.ts'
 import { LargeBody, parseIfSmall } from './large-body.ts'
 import { envelopeLimits } from './limits.ts'
 
+/** Runs the parser of a large body when its request has a turn. */
+type ParseScheduler = (request: FastifyRequest, parse: () => Promise<unknown>) => Promise<unknown>
+
+declare module 'fastify' {
+  interface FastifyInstance {
+    /** Without a scheduler, each large body is parsed at once. */
+    scheduleLargeBodies: (scheduler: ParseScheduler) => void
+  }
+}
+
 /**
  * Replaces Fastify's JSON parser with a strict one that keeps `data` members as bytes. Rejects charsets other
  * than UTF-8 with UNSUPPORTED_MEDIA_TYPE, and malformed bodies with INVALID_JSON.
@@ -36,22 +46,20 @@ async function json (app: FastifyInstance): Promise<void> {
  */
 function parseLargeBodies (app: FastifyInstance): void {
   const newest = new WeakMap<object, Promise<void>>()
+  let schedule: ParseScheduler = (_request, parse) => parse()
+  app.decorate('scheduleLargeBodies', (scheduler: ParseScheduler) => { schedule = scheduler })
   app.addHook('preValidation', (request, _reply, next) => {
     const { body, raw: { socket } } = request
     const earlier = newest.get(socket)
     const responded = Buffer.isBuffer(body) ? responseOf(request) : undefined
     if (earlier === undefined && !(body instanceof LargeBody) && responded === undefined) return next()
     const own: Promise<void> = Promise.resolve(earlier)
-      .then(async () => { if (body instanceof LargeBody) request.body = await parseInTurn(request, body) })
+      .then(async () => { if (body instanceof LargeBody) request.body = await schedule(request, () => body.parse()) })
       .then(() => next(), next)
       .then(() => responded)
       .finally(() => { if (newest.get(socket) === own) newest.delete(socket) })
     newest.set(socket, own)
   })
-}
-
-function parseInTurn (request: FastifyRequest, body: LargeBody): Promise<unknown> {
-  return request.server.parsing.run(request.owner, () => body.parse())
 }
 
 /** Reads only the first part of the body, so that the node can respond before the client has sent all of it. */
