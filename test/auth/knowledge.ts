@@ -50,7 +50,8 @@ export class Knowledge {
     const { type, tenant: name = '', collection = '', key, data } = change
     if (type === 'tenant-create') {
       const parent = this.tenant(name.split('/').slice(0, -1).join('/'))
-      this.tenants.set(data.id, { name, path: [...parent?.path ?? [], data.id], collections: new Map(), shared: new Set() })
+      const path = [...parent?.path ?? [], data.id]
+      this.tenants.set(data.id, { name, path, collections: new Map(), shared: new Set() })
     }
     if (type === 'tenant-rename') {
       for (const tenant of this.tenants.values()) {
