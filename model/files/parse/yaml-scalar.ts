@@ -34,7 +34,7 @@ const oldNumber =
   /^[-+]?(?:0b[01_]+|0x[\da-fA-F_]+|\d[\d_]*(?:\.[\d_]*(?:[eE][-+]\d+)?)?|[1-9][\d_]*(?::[0-5]?\d)+(?:\.[\d_]*)?)$/
 
 /** Web pages and chats indent with such spaces. YAML reads them as text, so nested keys move to the top level. */
-const falseIndentation = /^[\p{Zs}\u200b\ufeff]/u
+export const falseIndentation = /^[\p{Zs}\u200b\ufeff]/u
 
 function doubtOfIndentation ({ source, type }: Scalar.Parsed): string | null {
   if (type !== 'PLAIN' || !falseIndentation.test(source)) return null
