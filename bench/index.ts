@@ -4,19 +4,14 @@ import type { SuiteOptions } from './suites/setup.ts'
 
 /** Suites are loaded on demand. */
 const suites: Record<string, () => Promise<(options: SuiteOptions) => Promise<void>>> = {
-  'single-node': async () => (await import('./suites/single-node.ts')).singleNode,
-  cluster: async () => (await import('./suites/cluster.ts')).cluster,
   elections: async () => (await import('./suites/elections.ts')).elections,
   profile: async () => (await import('./suites/profile.ts')).profile,
   'cluster-profile': async () => (await import('./suites/profile.ts')).clusterProfile,
-  locks: async () => (await import('./suites/locks.ts')).locks,
   expiry: async () => (await import('./suites/expiry.ts')).expiry,
   schemas: async () => (await import('./suites/schemas.ts')).schemas,
   identity: async () => (await import('./suites/identity.ts')).identity,
   lifecycle: async () => (await import('./suites/lifecycle.ts')).lifecycle,
-  history: async () => (await import('./suites/history.ts')).history,
   clients: async () => (await import('./suites/clients.ts')).clients,
-  'etcd-grpc': async () => (await import('./suites/etcd-grpc.ts')).etcdGrpc,
   production: async () => (await import('./suites/production.ts')).production,
   'fan-out': async () => (await import('./suites/fan-out.ts')).fanOut,
   readers: async () => (await import('./suites/readers.ts')).readers,
@@ -32,11 +27,11 @@ const suites: Record<string, () => Promise<(options: SuiteOptions) => Promise<vo
 
 const help = `Usage: npm run bench -- [suite ...] [options]
 
-Suites: ${Object.keys(suites).join(', ')} (default: single-node)
+Suites: ${Object.keys(suites).join(', ')} (default: production)
 
   --quick      run fewer and shorter rounds, and do not update bench/results
   --dist DIR   measure this build instead of building the project
-  --records N  number of records for the suites expiry, identity, lifecycle, history, clients, proportion, new-replica, disk, scale and long-history (default: 100000)
+  --records N  number of records for the suites expiry, identity, lifecycle, clients, proportion, new-replica, disk, scale and long-history (default: 100000)
   --help       print this help
 `
 
@@ -49,7 +44,7 @@ const { values, positionals } = parseArgs({
     help: { type: 'boolean', default: false },
   },
 })
-const names = positionals.length === 0 ? ['single-node'] : positionals
+const names = positionals.length === 0 ? ['production'] : positionals
 const isValid = names.every((name) => Object.hasOwn(suites, name)) && /^[1-9]\d*$/.test(values.records)
 if (values.help || !isValid) {
   process.stderr.write(help)

@@ -4,20 +4,14 @@ import { startChild } from '../children.ts'
 import type { LoadResult } from '../load-generator/load.ts'
 
 /** Several callers send requests at the same time. Each caller waits for its response before the next request. */
-export interface CallerLoad {
+export interface GoJob {
   callers: number
   /** Duration of the load before the measurement. */
   warmupSeconds: number
   seconds: number
-}
-
-export interface GoJob extends CallerLoad {
   server: 'changewell' | 'etcd'
-  /**
-   * `batch` writes 100 keys atomically. `bulk` sends 16 independent writes in one request, and only to Changewell.
-   * `expiring` puts a key with its own time to live, and `renew` renews a lease.
-   */
-  operation: 'put' | 'batch' | 'bulk' | 'get' | 'list' | 'create' | 'mixed' | 'expiring' | 'renew'
+  /** `batch` writes 100 keys atomically. `expiring` puts a key with its own TTL, and `renew` renews a lease. */
+  operation: 'put' | 'batch' | 'get' | 'list' | 'create' | 'mixed' | 'expiring' | 'renew'
   /** If true, each write creates a key. By default, the requests use the same 10,000 keys. */
   hasNewKeys?: boolean
   /** If true, each request to Changewell has its own `X-Request-Id`. */

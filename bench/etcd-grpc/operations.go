@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -18,11 +17,10 @@ import (
 const (
 	keyCount  = 10_000
 	batchSize = 100
-	bulkSize  = 16
 )
 
-// operations has the same names for each server, but etcd has no "bulk". An operation sends one request, and n selects
-// its keys. The program exits if a request fails.
+// operations has the same names for each server. An operation sends one request, and n selects its keys.
+// The program exits if a request fails.
 type operations map[string]func(n int)
 
 func etcd(port, value string) operations {
@@ -115,12 +113,6 @@ func changewell(port, value string) operations {
 		}),
 		"batch": func(n int) {
 			send("POST", "/changes", `{"changes":[`+strings.Join(changes(n, batchSize), ",")+`]}`)
-		},
-		"bulk": func(n int) {
-			outcomes := sendAs("application/x-ndjson", "POST", "/changes", strings.Join(changes(n, bulkSize), "\n")+"\n")
-			if bytes.Count(outcomes, []byte(`{"revision":`)) != bulkSize {
-				log.Fatalf("a bulk write failed: %s", outcomes)
-			}
 		},
 		"get": func(n int) { send("GET", keys+key(n), "") },
 		"list": func(n int) {

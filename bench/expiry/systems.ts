@@ -25,7 +25,7 @@ export function changewellSystem (server: BenchServer): System {
     },
     put: async () => (await send<{ revision: number }>('PUT', `${url}/tenants/bench/collections/values/keys/other`, { data: 1 })).revision,
     watch: () => fetch(`${url}/changes?since=now`, { headers: { accept: 'application/x-ndjson' } }),
-    isDeletion: (line, key) => line.includes('"expired":true') && line.includes(server.marker(key)),
+    isDeletion: (line, key) => line.includes('"expired":true') && line.includes(`"key":"${key}"`),
   }
 }
 
@@ -51,7 +51,7 @@ export function etcdSystem (server: BenchServer): System {
       return Number((await send<{ header: { revision: string } }>('POST', `${url}/kv/put`, put)).header.revision)
     },
     watch: () => fetch(`${url}/watch`, { method: 'POST', body: JSON.stringify({ create_request: { key: everyKey, range_end: everyKey } }) }),
-    isDeletion: (line, key) => line.includes('"type":"DELETE"') && line.includes(server.marker(key)),
+    isDeletion: (line, key) => line.includes('"type":"DELETE"') && line.includes(`"key":"${base64(key)}"`),
   }
 }
 

@@ -3,9 +3,8 @@ import { once } from 'node:events'
 import { fileURLToPath } from 'node:url'
 import { endChild, startNode } from '../children.ts'
 import type { Target } from './connect.ts'
-import type { DeliveryJob, DeliveryResult } from './delivery.ts'
 import type { LoadJob, LoadResult } from './load.ts'
-import type { Job, JobResult } from './process.ts'
+import type { JobResult } from './process.ts'
 
 /** The load client, which runs in its own process and does one job at a time. */
 export class Client {
@@ -15,25 +14,21 @@ export class Client {
     this.#child = startNode([fileURLToPath(new URL('./process.ts', import.meta.url))])
   }
 
-  load (job: Omit<LoadJob, 'kind'>): Promise<LoadResult> {
-    return this.#run({ kind: 'load', ...job }) as Promise<LoadResult>
+  load (job: LoadJob): Promise<LoadResult> {
+    return this.#run(job)
   }
 
   /** Sends each request once. */
   async send ({ port, ca }: Target, requests: Buffer[]): Promise<void> {
     const target = ca === undefined ? { port } : { port, ca }
-    await this.#run({ kind: 'load', ...target, requests, connections: 64, warmupSeconds: 0, seconds: Infinity, once: true })
-  }
-
-  deliver (job: Omit<DeliveryJob, 'kind'>): Promise<DeliveryResult> {
-    return this.#run({ kind: 'delivery', ...job }) as Promise<DeliveryResult>
+    await this.#run({ ...target, requests, connections: 64, warmupSeconds: 0, seconds: Infinity, once: true })
   }
 
   async close (): Promise<void> {
     await endChild(this.#child)
   }
 
-  async #run (job: Job): Promise<LoadResult | DeliveryResult> {
+  async #run (job: LoadJob): Promise<LoadResult> {
     this.#child.send(job)
     const controller = new AbortController()
     const { signal } = controller

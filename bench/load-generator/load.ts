@@ -5,7 +5,6 @@ import { ResponseReader } from './response-reader.ts'
 
 /** Measures a server under load. Each connection sends its next request when it has received the previous response. */
 export interface LoadJob extends Target {
-  kind: 'load'
   connections: number
   /** The measurement starts when this time has passed and every connection has received a response. */
   warmupSeconds: number

@@ -10,8 +10,6 @@ export interface Figure {
   better: 'higher' | 'lower'
   subject: number[]
   baselines: Array<{ name: string, values: number[] }>
-  /** True if the figure is in the chart and the table, false if it is only in the table. */
-  isCharted: boolean
 }
 
 export interface Section {

@@ -42,36 +42,33 @@ export interface Aspect {
   unit: string
   better: Figure['better']
   value: (sample: LoadSample) => number
-  isCharted: boolean
 }
 
 /** Creates a figure that compares the first server with the others. */
 export function loadFigure (title: string, samples: Map<string, LoadSample[]>, aspect: Aspect): Figure {
-  const { unit, better, value, isCharted } = aspect
+  const { unit, better, value } = aspect
   const [subject, ...baselines] = [...samples].map(([name, list]) => ({ name, values: list.map(value) }))
-  return { title, unit, better, subject: subject!.values, baselines, isCharted }
+  return { title, unit, better, subject: subject!.values, baselines }
 }
 
-type Measure = Omit<Aspect, 'isCharted'>
+export const p50: Aspect = { unit: 'p50 ms', better: 'lower', value: (sample) => sample.p50Ms }
 
-export const p50: Measure = { unit: 'p50 ms', better: 'lower', value: (sample) => sample.p50Ms }
+export const p99: Aspect = { unit: 'p99 ms', better: 'lower', value: (sample) => sample.p99Ms }
 
-export const p99: Measure = { unit: 'p99 ms', better: 'lower', value: (sample) => sample.p99Ms }
-
-export const cpuTime: Measure = {
+export const cpuTime: Aspect = {
   unit: 'CPU µs per request', better: 'lower', value: (sample) => sample.cpuMicros,
 }
 
 /** CPU time of all nodes. Other programs hardly affect this time, so use it to compare versions of the code. */
-export const clusterCpuTime: Measure = {
+export const clusterCpuTime: Aspect = {
   unit: 'CPU µs per request, all nodes', better: 'lower', value: (sample) => sample.clusterCpuMicros,
 }
 
 /** Average CPU time of the two followers in a cluster of three nodes. */
-export const followerCpuTime: Measure = {
+export const followerCpuTime: Aspect = {
   unit: 'CPU µs per request, follower', better: 'lower', value: (sample) => (sample.clusterCpuMicros - sample.cpuMicros) / 2,
 }
 
-export function rate (unit: string, each = 1): Measure {
-  return { unit, better: 'higher', value: (sample) => sample.perSecond * each }
+export function rate (unit: string): Aspect {
+  return { unit, better: 'higher', value: (sample) => sample.perSecond }
 }

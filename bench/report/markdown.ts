@@ -8,14 +8,11 @@ export interface Report {
   introduction: string[]
   machine: string[]
   sections: Section[]
-  /** File name of the chart, which is in the same directory. */
-  chart?: string
 }
 
 /** Renders a report with a table of medians and ratios for each section. */
-export function renderMarkdown ({ title, introduction, machine, sections, chart }: Report): string {
+export function renderMarkdown ({ title, introduction, machine, sections }: Report): string {
   const parts = [`# ${title}`, ...introduction, machine.map((line) => `- ${line}`).join('\n')]
-  if (chart !== undefined) parts.push(`![${title}](${chart})`)
   for (const section of sections) parts.push(`## ${section.title}`, section.about, table(section))
   return parts.join('\n\n') + '\n'
 }

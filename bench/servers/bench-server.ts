@@ -3,7 +3,6 @@ import { request as requestPlain, type IncomingMessage } from 'node:http'
 import { request as requestTls } from 'node:https'
 import { text } from 'node:stream/consumers'
 import type { Target } from '../load-generator/connect.ts'
-import type { Watch } from '../load-generator/delivery.ts'
 
 /**
  * A server to measure. Its functions build requests for the API of this server. A function such as `put` builds
@@ -18,13 +17,6 @@ export interface BenchServer extends Target {
   pids: number[]
   put: (key: string, value: string) => Buffer
   get: (key: string) => Buffer
-  /** A read that can return older data. Absent if the server does not support such reads. */
-  getLocal?: (key: string) => Buffer
-  /** A request for one page with many values, based on the current data. */
-  page: (limit: number) => Promise<Buffer>
-  watches: Record<string, Watch>
-  /** The text that identifies a key in the messages to watchers. */
-  marker: (key: string) => string
   stop: () => Promise<void>
 }
 

@@ -51,32 +51,20 @@ export interface ClusterOptions {
   dist: string
   /** Prefix of the data directories. */
   folder: string
-  name?: string
   /** Returns the Node.js arguments for node `n`. The first node is 1. */
   nodeArgs?: (n: number) => string[]
-  /** Enables mutual TLS between the nodes. */
-  certificates?: Certificates
-  /** Enables TLS for clients, which also requires `certificates`. */
-  isForClients?: boolean
 }
 
 /** Starts three nodes. The first node is the leader and gets all requests. */
 export async function startChangewellCluster (
-  { dist, folder, name = 'Changewell', nodeArgs = () => [], certificates, isForClients = false }: ClusterOptions
+  { dist, folder, nodeArgs = () => [] }: ClusterOptions
 ): Promise<BenchServer> {
-  const tls: Record<string, string> = certificates === undefined ? {} : peerSettings(certificates)
-  const target: Partial<Target> = {}
-  if (certificates !== undefined && isForClients) {
-    const { ca, server } = certificates
-    Object.assign(tls, { CHANGEWELL_TLS_CERT: server.cert, CHANGEWELL_TLS_KEY: server.key })
-    target.ca = ca
-  }
   const start = (n: number, env: Record<string, string>): Promise<NodeProcess> => (
-    startBuiltNode({ dist, dataDir: `${folder}-${n}`, nodeArgs: nodeArgs(n), env: { ...tls, ...env } }))
+    startBuiltNode({ dist, dataDir: `${folder}-${n}`, nodeArgs: nodeArgs(n), env }))
   const first = await start(1, {})
   const nodes = [first]
   const { port } = first
-  const view = async <View>(): Promise<View> => JSON.parse(await sendRequest({ ...target, port }, 'GET', '/cluster')) as View
+  const view = async <View>(): Promise<View> => JSON.parse(await sendRequest({ port }, 'GET', '/cluster')) as View
   let peerAddress = ''
   // The node accepts requests before it has added its address to the member list.
   while (peerAddress === '') peerAddress = (await view<{ members: { peerAddress: string }[] }>()).members[0]?.peerAddress ?? ''
@@ -86,7 +74,7 @@ export async function startChangewellCluster (
     voters = members.filter(({ state }) => state === 'voter').length
     await new Promise((resolve) => { setTimeout(resolve, 50) })
   }
-  return createBenchServer(nodes, name, target)
+  return createBenchServer(nodes, 'Changewell')
 }
 
 const nodesInCluster = 3
@@ -112,7 +100,6 @@ async function createBenchServer (nodes: NodeProcess[], name: string, tls: Parti
   const target = { ...tls, port }
   await createIfAbsent(target, '/tenants', 'bench')
   await createIfAbsent(target, '/tenants/bench/collections', 'values')
-  const stream = (accept: string) => ({ request: requestBytes('GET', '/changes?since=now', { headers: { accept } }) })
   return {
     name,
     pid,
@@ -121,19 +108,5 @@ async function createBenchServer (nodes: NodeProcess[], name: string, tls: Parti
     stop: async () => { for (const node of nodes.toReversed()) await node.stop() },
     put: (key, value) => requestBytes('PUT', `${keys}/${key}`, { body: `{"data":${value}}` }),
     get: (key) => requestBytes('GET', `${keys}/${key}`),
-    getLocal: (key) => requestBytes('GET', `${keys}/${key}?consistency=local`),
-    async page (limit) {
-      const { lastRevision } = JSON.parse(await sendRequest(target, 'GET', '/changes?since=now')) as { lastRevision: number }
-      return requestBytes('GET', `/changes?since=${lastRevision - 2 * limit}&limit=${limit}`)
-    },
-    watches: {
-      'server-sent events': stream('text/event-stream'),
-      'NDJSON stream': stream('application/x-ndjson'),
-      'long poll': {
-        request: requestBytes('GET', '/changes?since=now'),
-        poll: { before: 'GET /changes?since=', after: '&block=60 HTTP/1.1\r\nhost: localhost\r\n\r\n' },
-      },
-    },
-    marker: (key) => `"key":"${key}"`,
   }
 }

@@ -16,32 +16,25 @@ const installed = '/usr/bin/etcd'
 export async function startEtcd (
   dataDir: string, program = installed, mutualTls?: Certificates
 ): Promise<BenchServer | null> {
-  const tls = mutualTls === undefined ? {} : { certificates: mutualTls, verifiesClients: true }
+  const tls = mutualTls === undefined ? {} : { certificates: mutualTls }
   return await startEtcdMembers({ folder: dataDir, count: 1, program, ...tls })
 }
 
-/**
- * Starts three members. The leader gets all requests. With certificates, clients connect with TLS, and members connect
- * to each other with mutual TLS.
- */
-export async function startEtcdCluster (
-  folder: string, options?: Pick<MemberOptions, 'name' | 'certificates' | 'program'>
-): Promise<BenchServer | null> {
-  return await startEtcdMembers({ folder, count: 3, ...options })
+/** Starts three members. The leader gets all requests. */
+export async function startEtcdCluster (folder: string, program: string): Promise<BenchServer | null> {
+  return await startEtcdMembers({ folder, count: 3, program })
 }
 
 interface MemberOptions {
   folder: string
   count: number
-  program?: string
-  name?: string
+  program: string
+  /** Enables mutual TLS. */
   certificates?: Certificates
-  /** Clients need a certificate. */
-  verifiesClients?: boolean
 }
 
 async function startEtcdMembers (
-  { folder, count, program = installed, name: title = 'etcd', certificates, verifiesClients = false }: MemberOptions
+  { folder, count, program, certificates }: MemberOptions
 ): Promise<BenchServer | null> {
   try {
     await access(program, constants.X_OK)
@@ -65,30 +58,25 @@ async function startEtcdMembers (
       // etcd rejects writes when its database reaches this size. Long benchmarks write more than the default of 2 GiB.
       '--quota-backend-bytes', String(8 * 2 ** 30),
       ...certificates === undefined ? [] : tlsArguments(certificates),
-      ...verifiesClients ? ['--trusted-ca-file', certificates!.caFile, '--client-cert-auth'] : [],
     ])
     await waitForLine(child, /ready to serve client requests|serving (insecure )?client requests/)
     return { child, port, ...(certificates === undefined ? {} : { ca: certificates.ca }) }
   }))
   const { child, ...target } = await leaderOf(started)
   return {
-    name: title,
+    name: 'etcd',
     pid: child.pid!,
     pids: [child, ...started.map((member) => member.child).filter((other) => other !== child)].map(({ pid }) => pid!),
     ...target,
     stop: async () => { await Promise.all(started.map((member) => endChild(member.child))) },
     put: (key, value) => post('/v3/kv/put', { key: base64(key), value: base64(value) }),
     get: (key) => post('/v3/kv/range', { key: base64(key) }),
-    getLocal: (key) => post('/v3/kv/range', { key: base64(key), serializable: true }),
-    page: async (limit) => post('/v3/kv/range', { key: everyKey, range_end: everyKey, limit }),
-    watches: { watch: { request: post('/v3/watch', { create_request: { key: everyKey, range_end: everyKey } }) } },
-    marker: (key) => `"key":"${base64(key)}"`,
   }
 }
 
-function tlsArguments ({ server, peer }: Certificates): string[] {
+function tlsArguments ({ caFile, server, peer }: Certificates): string[] {
   return [
-    '--cert-file', server.cert, '--key-file', server.key,
+    '--cert-file', server.cert, '--key-file', server.key, '--trusted-ca-file', caFile, '--client-cert-auth',
     '--peer-cert-file', peer.cert, '--peer-key-file', peer.key, '--peer-trusted-ca-file', peer.ca, '--peer-client-cert-auth',
   ]
 }
@@ -106,9 +94,6 @@ async function leaderOf<Member extends Target> (members: Member[]): Promise<Memb
     await new Promise((resolve) => { setTimeout(resolve, 100) })
   }
 }
-
-/** A request to etcd selects all keys if `key` and `range_end` both have this value. */
-const everyKey = base64('\0')
 
 function post (path: string, body: object): Buffer {
   return requestBytes('POST', path, { body: JSON.stringify(body) })

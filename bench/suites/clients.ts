@@ -93,7 +93,6 @@ function sectionOf (name: string, results: Results[]): Section {
       ...figure,
       subject: results.map((result) => result[name]![0]),
       baselines: [{ name: 'plain map', values: results.map((result) => result[name]![1]) }],
-      isCharted: false,
     })),
   }
 }

@@ -87,7 +87,7 @@ async function compareLoads (
   // Warm up the JIT compiler of the node.
   for (const { measure } of measurements) await measure()
   const samples = await inRounds(measurements, schedule.rounds)
-  return [cpuTime, rate('per second')].map((aspect) => loadFigure(title, samples, { ...aspect, isCharted: false }))
+  return [cpuTime, rate('per second')].map((aspect) => loadFigure(title, samples, aspect))
 }
 
 async function streams (node: BenchServer, count: number, rounds: number): Promise<Section> {
@@ -106,7 +106,6 @@ async function streams (node: BenchServer, count: number, rounds: number): Promi
         title: `${count.toLocaleString('en')} streams`,
         unit: 'CPU µs per stream',
         better: 'lower',
-        isCharted: false,
         subject: subject!,
         baselines: [{ name: 'plain', values: values! }],
       }],

@@ -54,7 +54,7 @@ export async function expiry (options: SuiteOptions): Promise<void> {
     ]
     await Promise.all([single.changewell.stop(), single.etcd.stop()])
     const clusters = pairOf(await startChangewellCluster({ dist, folder: join(folder, 'nodes') }),
-      await startEtcdCluster(join(folder, 'members'), { program: programs.etcd }))
+      await startEtcdCluster(join(folder, 'members'), programs.etcd))
     sections.push(await renewals('Renewals with three nodes', clusters))
     const versions = await runProgram([programs.etcd, '--version'])
     await publish('expiry', renderMarkdown({
@@ -80,7 +80,7 @@ async function renewals (title: string, pair: Pair): Promise<Section> {
     const samples = await measure(pair, loads, callers)
     rounds.push(samples)
     const name = `${callers} caller${callers === 1 ? '' : 's'}`
-    figures.push(...aspects.map((aspect) => loadFigure(name, samples, { ...aspect, isCharted: false })))
+    figures.push(...aspects.map((aspect) => loadFigure(name, samples, aspect)))
   }
   // A single round can include the background work of earlier writes.
   const [own, other] = loads.map(([name]) => (
@@ -92,15 +92,15 @@ async function renewals (title: string, pair: Pair): Promise<Section> {
 
 async function puts (pair: Pair): Promise<Section> {
   const loads: Load[] = [
-    ['Changewell', 'changewell', 'expiring'], ['Changewell without a time', 'changewell', 'put'], ['etcd', 'etcd', 'expiring'],
+    ['Changewell', 'changewell', 'expiring'], ['Changewell without a TTL', 'changewell', 'put'], ['etcd', 'etcd', 'expiring'],
   ]
-  // Without new keys, most puts without a time would also have to remove the time of an earlier put.
+  // Without new keys, most puts without a TTL would also have to remove the TTL of an earlier put.
   await warmUp(pair, loads, true)
   const samples = await measure(pair, loads, 64, true)
   return {
-    title: 'Puts with a time',
-    about: 'Each put creates a key with its own time to live. etcd needs two requests for this: one grants a lease, and one puts the key.',
-    figures: [rate('writes per second'), cpuTime].map((aspect) => loadFigure('64 callers', samples, { ...aspect, isCharted: false })),
+    title: 'Puts with a TTL',
+    about: 'Each put creates a key with its own TTL. etcd needs two requests for this: one grants a lease, and one puts the key.',
+    figures: [rate('writes per second'), cpuTime].map((aspect) => loadFigure('64 callers', samples, aspect)),
   }
 }
 
@@ -108,8 +108,8 @@ async function singleDeletions ([changewell, etcd]: readonly [System, System], c
   const both = [await deletionDelays(changewell, count), await deletionDelays(etcd, count)] as const
   return {
     title: 'Delay of a deletion',
-    about: `${count} keys expire one after the other. The delay lasts from the end of a key's time until a stream delivers the deletion. ` +
-      'The time counts from the moment at which the client sent the put.',
+    about: `${count} keys expire one after the other. The delay lasts from the end of a key's TTL until a stream delivers the deletion. ` +
+      'The TTL counts from the moment at which the client sent the put.',
     figures: ([['shortest', 0], ['median', 0.5], ['longest', 1]] as const).map(([title, share]) => (
       figureOf(title, 'ms', both, (delays) => quantile(delays, share)))),
   }
@@ -119,7 +119,7 @@ async function manyDeletions ([changewell, etcd]: readonly [System, System], cou
   const both = [await massExpiry(changewell, count), await massExpiry(etcd, count)] as const
   return {
     title: `${count.toLocaleString('en')} keys that expire together`,
-    about: 'The times of all keys end within one second. Meanwhile, one caller writes another key repeatedly. In etcd, every 1,000 keys ' +
+    about: 'The TTLs of all keys end within one second. Meanwhile, one caller writes another key repeatedly. In etcd, every 1,000 keys ' +
       'share a lease.',
     figures: [
       figureOf('median put before', 'ms', both, ({ before }) => quantile(before, 0.5)),
@@ -135,7 +135,7 @@ function figureOf<Result> (
   title: string, unit: string, [changewell, etcd]: readonly [Result, Result], read: (result: Result) => number
 ): Figure {
   const baselines = [{ name: 'etcd', values: [read(etcd)] }]
-  return { title, unit, better: 'lower', subject: [read(changewell)], baselines, isCharted: false }
+  return { title, unit, better: 'lower', subject: [read(changewell)], baselines }
 }
 
 /** Only Changewell has a JIT compiler, which needs some 40,000 requests. */

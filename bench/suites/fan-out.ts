@@ -56,7 +56,6 @@ export function fanOut (options: SuiteOptions): Promise<void> {
           title: `${count.toLocaleString('en')} streams`,
           unit,
           better: 'lower',
-          isCharted: false,
           subject: samples[0]!.map((sample) => sample[at]!),
           baselines: [{ name: plain.name, values: samples[1]!.map((sample) => sample[at]!) }],
         })),

@@ -69,7 +69,7 @@ export async function lifecycle ({ dist, quick, print, records: wanted }: SuiteO
 function figuresOf (samples: Samples, count: number): Figure[] {
   const figure = (title: string, unit: string, better: Figure['better'], value: (cost: Cost) => number): Figure => {
     const [subject, ...baselines] = [...samples].map(([name, costs]) => ({ name, values: costs.map(value) }))
-    return { title, unit, better, subject: subject!.values, baselines, isCharted: false }
+    return { title, unit, better, subject: subject!.values, baselines }
   }
   return [
     figure('rate', 'records/s', 'higher', ({ seconds }) => count / seconds),

@@ -3,18 +3,20 @@ import { runProgram } from '../children.ts'
 import { buildPrograms } from '../etcd-grpc/build.ts'
 import { GoClient, type GoJob } from '../etcd-grpc/go-client.ts'
 import type { Section } from '../measure/figure.ts'
+import { cpuTime, followerCpuTime, loadFigure, p50, p99, rate, withCpuTime } from '../measure/load-section.ts'
 import { describeMachine } from '../measure/machine.ts'
-import { fullSchedule, quickSchedule } from '../measure/rounds.ts'
+import { fullSchedule, inRounds, quickSchedule } from '../measure/rounds.ts'
 import { renderMarkdown } from '../report/markdown.ts'
 import { publish } from '../report/publish.ts'
 import type { BenchServer } from '../servers/bench-server.ts'
 import { makeCertificates } from '../servers/certificates.ts'
 import { startChangewell, startChangewellCluster } from '../servers/changewell.ts'
 import { startEtcd, startEtcdCluster } from '../servers/etcd.ts'
-import { compare } from './etcd-grpc.ts'
 import { value, withDataFolder, type SuiteOptions } from './setup.ts'
 
 type Load = Pick<Section, 'title' | 'about'> & Pick<GoJob, 'operation' | 'hasRequestId'>
+
+const callers = 64
 
 const overTls: Load[] = [{
   title: 'Puts, mutual TLS',
@@ -51,7 +53,7 @@ const inCluster: Load[] = [{
 /** Compares Changewell with etcd under the requests of a production system: with certificates, proxies and lists. */
 export async function production (options: SuiteOptions): Promise<void> {
   const { dist, quick, print } = options
-  const schedule = quick ? quickSchedule : fullSchedule
+  const { rounds, ...round } = quick ? quickSchedule : fullSchedule
   const firstSeconds = quick ? 1 : 10
   print('building etcd and its Go client ...')
   const { client: program, etcd: etcdProgram } = buildPrograms()
@@ -61,16 +63,18 @@ export async function production (options: SuiteOptions): Promise<void> {
     loads: Load[], changewell: BenchServer, etcd: BenchServer, certificateFolder?: string
   ): Promise<void> {
     const client = new GoClient(program, changewell.port, etcd.port, value, certificateFolder)
+    const servers = [['changewell', changewell], ['etcd', etcd]] as const
+    const aspects = [rate('requests per second'), p50, p99, cpuTime]
+    if (etcd.pids.length > 1) aspects.push(followerCpuTime)
     for (const { title, about, ...job } of loads) {
       print(`${title} ...`)
-      sections.push(await compare({
-        title,
-        about,
-        unit: 'requests per second',
-        callers: [64],
-        changewell: { server: changewell, load: (plan) => client.load({ server: 'changewell', ...job, ...plan }) },
-        etcd: { server: etcd, load: (plan) => client.load({ server: 'etcd', ...job, ...plan }) },
-      }, schedule, firstSeconds))
+      const warmUp = { callers, warmupSeconds: 0, seconds: firstSeconds }
+      for (const [server] of servers) await client.load({ server, ...job, ...warmUp })
+      const samples = await inRounds(servers.map(([server, processes]) => ({
+        name: processes.name,
+        measure: () => withCpuTime(processes, () => client.load({ server, ...job, callers, ...round })),
+      })), rounds)
+      sections.push({ title, about, figures: aspects.map((aspect) => loadFigure(`${callers} callers`, samples, aspect)) })
     }
     await Promise.all([changewell.stop(), etcd.stop()])
   }
@@ -82,7 +86,7 @@ export async function production (options: SuiteOptions): Promise<void> {
       (await startEtcd(at('etcd-tls'), etcdProgram, mutualTls))!, at('certs'))
     await measure(plain, await startChangewell({ dist, dataDir: at('plain') }), (await startEtcd(at('etcd'), etcdProgram))!)
     await measure(inCluster, await startChangewellCluster({ dist, folder: at('nodes') }),
-      (await startEtcdCluster(at('members'), { program: etcdProgram }))!)
+      (await startEtcdCluster(at('members'), etcdProgram))!)
     const versions = await runProgram([etcdProgram, '--version'])
     const page = renderMarkdown({
       title: 'Production requests, compared with etcd',
@@ -91,8 +95,8 @@ export async function production (options: SuiteOptions): Promise<void> {
         'callers sends the requests: to etcd with its official gRPC client, and to Changewell over HTTP/1.1. Values have 200 bytes, and ' +
         'reads are linearizable. "Request ids" means that each request to Changewell has its own `X-Request-Id`, as behind Envoy or ' +
         'ingress-nginx.',
-        `Each server first gets ${firstSeconds} seconds of the load. Then, the servers take turns in ${schedule.rounds} rounds of ` +
-        `${schedule.seconds} seconds. Values are medians of the rounds. A ratio is the median of the ratios of all rounds, with the ` +
+        `Each server first gets ${firstSeconds} seconds of the load. Then, the servers take turns in ${rounds} rounds of ` +
+        `${round.seconds} seconds. Values are medians of the rounds. A ratio is the median of the ratios of all rounds, with the ` +
         'minimum and the maximum in parentheses. Above 1×, Changewell is better. CPU time is the time of the server, without the client.',
       ],
       machine: [...await describeMachine(folder), ...versions.split('\n').filter((line) => /^(etcd|Go) Version/.test(line))],

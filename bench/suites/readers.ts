@@ -104,7 +104,8 @@ async function measureWrites (cluster: Cluster, client: Client, seconds: number)
 async function measureReads (cluster: Cluster, client: Client, seconds: number): Promise<Record<string, number>> {
   const { leader, replicas, servers, ca } = cluster
   const figures: Record<string, number> = {}
-  for (const [name, get] of [['linearizable read', leader.get], ['local read', leader.getLocal!]] as const) {
+  const getLocal = (key: string): Buffer => leader.get(`${key}?consistency=local`)
+  for (const [name, get] of [['linearizable read', leader.get], ['local read', getLocal]] as const) {
     const run = async (): Promise<number> => {
       let responses = 0
       for (const { port } of servers) {

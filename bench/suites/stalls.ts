@@ -22,7 +22,7 @@ export function stalls (options: SuiteOptions): Promise<void> {
         about: 'The requests run in this order on a new node.',
         subject: 'longest stall',
         figures: cases.map(({ title }, at) => ({
-          title, unit: 'ms', better: 'lower' as const, isCharted: false, subject: [results[at]!], baselines: [],
+          title, unit: 'ms', better: 'lower' as const, subject: [results[at]!], baselines: [],
         })),
       })
     }

@@ -4,11 +4,9 @@ import t, { type Test } from 'tap'
 import { endChildren } from '../../bench/children.ts'
 import { buildPrograms, programFolder } from '../../bench/etcd-grpc/build.ts'
 import { GoClient } from '../../bench/etcd-grpc/go-client.ts'
-import { writeWithLibrary } from '../../bench/etcd-grpc/library-writes.ts'
 import { sendRequest } from '../../bench/servers/bench-server.ts'
 import { base64, startEtcd } from '../../bench/servers/etcd.ts'
 import { value } from '../../bench/suites/setup.ts'
-import { Client } from '../../clients/node/src/index.ts'
 import { startNode, type TestNode } from '../support/node.ts'
 import { tempDir } from '../support/temp-dir.ts'
 
@@ -25,16 +23,8 @@ t.test('explains how to install Go if it is missing', async (t) => {
   t.throws(() => buildPrograms('/missing/go'), { message: /^Go is not installed.*https:\/\/go\.dev/ })
 })
 
-t.test('counts each write of the Node.js client', async (t) => {
-  const node = await startNodeWithValues(t)
-  const before = await node.revision()
-  const { responses } = await writeWithLibrary(new Client({ url: node.url, tenant: 'bench' }), plan)
-  t.ok(responses >= plan.callers)
-  t.equal(await node.revision(), before + responses)
-})
-
 t.test('counts each request from Go to Changewell and etcd', {
-  skip: existsSync(programFolder) ? false : 'requires the programs that `npm run bench -- etcd-grpc` builds',
+  skip: existsSync(programFolder) ? false : 'requires the programs that `npm run bench -- production` builds',
 }, async (t) => {
   const programs = buildPrograms()
   const node = await startNodeWithValues(t)
@@ -59,9 +49,6 @@ t.test('counts each request from Go to Changewell and etcd', {
     const { responses } = await client.load({ server, operation: 'mixed', hasRequestId: true, ...plan })
     t.equal(await revisionOf[server](), before + Math.floor(responses / 10), `mixed in ${server}`)
   }
-  const before = await node.revision()
-  const { responses } = await client.load({ server: 'changewell', operation: 'bulk', ...plan })
-  t.equal(await node.revision(), before + responses * 16, 'bulk in changewell')
   const { body } = await node.get('/tenants/bench/collections/values/keys/key-009999')
   t.strictSame(body.data, JSON.parse(value))
 })

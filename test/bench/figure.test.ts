@@ -2,7 +2,6 @@ import t from 'tap'
 import { ratioOf, type Figure } from '../../bench/measure/figure.ts'
 import { median, quantile } from '../../bench/measure/quantile.ts'
 import { inRounds } from '../../bench/measure/rounds.ts'
-import { renderChart } from '../../bench/report/chart.ts'
 import { renderMarkdown } from '../../bench/report/markdown.ts'
 
 const rate: Figure = {
@@ -11,7 +10,6 @@ const rate: Figure = {
   better: 'higher',
   subject: [100, 300, 200],
   baselines: [{ name: 'bare', values: [200, 400, 1000] }, { name: 'etcd', values: [50, 100, 100] }],
-  isCharted: true,
 }
 
 t.test('calculates the median of the ratios of all rounds', async (t) => {
@@ -52,18 +50,6 @@ t.test('renders a row with medians and ratios for each figure', async (t) => {
     introduction: ['About.'],
     machine: ['two cores'],
     sections: [{ title: 'Writes', about: 'How.', figures: [rate] }],
-    chart: 'title.svg',
   })
   t.match(page, '| writes & more, per second | 200 | 400 | 100 | **0.5×** (0.2 to 0.75) | **2×** (2 to 3) |')
-})
-
-t.test('draws better results right of the 1× line, and worse results left of the line', async (t) => {
-  const chart = renderChart('Title', [rate])
-  const line = Number(/<path d="M([\d.]+) \d+V\d+" stroke="[^"]+" stroke-opacity="1"/.exec(chart)?.[1])
-  const bars = [...chart.matchAll(/<rect x="([\d.]+)" y="(?!38)\d+" width="([\d.]+)"/g)].map(([, x, width]) => (
-    [Number(x), Number(x) + Number(width)]))
-  t.equal(bars.length, 2)
-  t.ok(bars[0]![0]! < line && Math.abs(bars[0]![1]! - line) < 0.2, 'the bar for a worse result ends at the 1× line')
-  t.ok(Math.abs(bars[1]![0]! - line) < 0.2 && bars[1]![1]! > line, 'the bar for a better result starts at the 1× line')
-  t.match(chart, 'writes &#38; more')
 })
