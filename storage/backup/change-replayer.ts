@@ -8,7 +8,7 @@ import { decodeTenantList, tenantListRange } from '../rows/tenant-lists.ts'
 import type { Command, Operation, Outcome } from '../../model/types.ts'
 import type { RestoredAccess } from './access-lines.ts'
 import { decodeLines, type BackupChange, type BackupHeader, type BackupRequest } from './lines.ts'
-import { BackupError } from './members.ts'
+import { BackupError } from '../../model/backup/members.ts'
 import { putRequest } from './row-writer.ts'
 
 /** A command loads all changes that it removes, and changes can be large. */

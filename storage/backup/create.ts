@@ -21,7 +21,7 @@ import { leaseLines } from './lease-lines.ts'
 import {
   backupVersion, encodeChangeLine, encodeLine, type BackupEnd, type BackupHeader,
 } from './lines.ts'
-import { writeMembers } from './members.ts'
+import { writeMembers } from '../../model/backup/members.ts'
 import { RevisionSet } from './revision-set.ts'
 
 export interface BackupOptions {

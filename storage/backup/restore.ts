@@ -8,8 +8,8 @@ import { RestoredAccess } from './access-lines.ts'
 import { ChangeReplayer } from './change-replayer.ts'
 import { RestoredLeases } from './lease-lines.ts'
 import { positionOf, type BackupHeader, type BackupLine } from './lines.ts'
-import { BackupError } from './members.ts'
-import type { BackupItem } from './read.ts'
+import { BackupError } from '../../model/backup/members.ts'
+import type { BackupItem } from '../../model/backup/read.ts'
 import { RowWriter } from './row-writer.ts'
 
 export interface RestoredCluster extends NewCluster {

@@ -6,7 +6,7 @@ import { existsSync } from 'node:fs'
 import { copyFile, link, open, readdir, readFile, rename, rm, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { runBackgroundJob } from '../../model/thread-pool.ts'
-import { makeDirectory, syncDirectory } from './directory.ts'
+import { makeDirectory, syncDirectory } from '../../model/disk/directory.ts'
 
 /** Returns true for a file that holds rows, or that says which files hold them. */
 export function isDatabaseFile (name: string): boolean {

@@ -4,10 +4,10 @@ import { createRequire } from 'node:module'
 import { join, resolve } from 'node:path'
 import type RocksDB from 'rocksdb-native'
 import { finishReplacement } from './database-files.ts'
-import { makeDirectory } from './directory.ts'
+import { makeDirectory } from '../../model/disk/directory.ts'
 import { InfoLog } from './info-log.ts'
 import { lockHolder } from './lock-holder.ts'
-import { explainNativeFailure } from './native-failure.ts'
+import { explainNativeFailure } from '../../model/native-failure.ts'
 import { families, type Family } from '../rows/store.ts'
 
 /** `NativeOperations` depends on internals of exactly this version. */

@@ -1,10 +1,10 @@
 import { readFile } from 'node:fs/promises'
 import { test } from 'tap'
-import { referencePages } from '../../app/cli/docs.ts'
+import { referencePages } from '../../app/cli/commands/node/docs.ts'
 import { settings } from '../../app/config.ts'
 import { explainedErrors } from '../../app/errors-page.ts'
 import { variableName } from '../../app/read-settings.ts'
-import { settingsTable } from '../../app/cli/settings-table.ts'
+import { settingsTable } from '../../app/cli/commands/node/settings-table.ts'
 
 test('finds the current output of `npm run docs` in docs/reference', async (t) => {
   for (const [name, text] of Object.entries(referencePages())) {

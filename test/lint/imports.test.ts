@@ -15,7 +15,7 @@ test('refuses each kind of import from a higher layer', async (t) => {
     ['storage/apply/new.ts', "export { readChange } from '../read/history.ts'"],
     ['plugins/http/new.ts', "await import('../auth/index.ts')"],
     ['plugins/writes/new.ts', "export * from '../api/tenants.ts'"],
-    ['app/new.ts', "import './cli/call.ts'"],
+    ['app/new.ts', "import './cli/api/call.ts'"],
     ['model/new.ts', "import '../storage/rows/keys.ts'"],
     ['clients/node/src/new.ts', "import '../../../model/names.ts'"],
     ['console/new.ts', "import '../app/version.ts'"],

@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import t, { test } from 'tap'
-import { inferSchema } from '../../app/cli/schema/infer.ts'
+import { inferSchema } from '../../app/cli/commands/schema/infer.ts'
 import { commandsOf } from '../app/command.ts'
 import { matches } from '../support/matches.ts'
 import { startNode } from '../support/node.ts'

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import fc from 'fast-check'
 import { test } from 'tap'
-import { readDump } from '../../app/cli/transfer/read-dump.ts'
+import { readDump } from '../../app/cli/api/read-dump.ts'
 import type { Database } from '../../storage/database/database.ts'
 import { allChanges } from '../../storage/read/history.ts'
 import { firstRevisionOf } from '../../storage/read/history-gaps.ts'

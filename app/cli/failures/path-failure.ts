@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { DataDirectoryError } from '../../../plugins/raft/data-directory.ts'
-import { BackupError } from '../../../storage/backup/members.ts'
+import { BackupError } from '../../../model/backup/members.ts'
 import { StorageOpenError } from '../../../storage/engine/native-database.ts'
 import { ExplainedError } from '../../../model/explained-error.ts'
 

@@ -1,7 +1,7 @@
 import { stderr, stdin } from 'node:process'
 import { createInterface } from 'node:readline'
 import { Writable } from 'node:stream'
-import { escapeControls } from '../../escape-controls.ts'
+import { escapeControls } from '../../../model/escape-controls.ts'
 import { ExplainedError } from '../../../model/explained-error.ts'
 import { control } from './guard.ts'
 

@@ -1,10 +1,10 @@
 import { json } from 'node:stream/consumers'
 import { importBytesMax, importChangesMax } from '../../../model/import-limits.ts'
 import { ExplainedError } from '../../../model/explained-error.ts'
-import { openStreamCall, RejectedError } from '../call.ts'
+import { openStreamCall, RejectedError } from '../api/call.ts'
 import { creationsOf, deletesOf, putsOf, reasonOf, renderChange, targetOf, type Change } from './changes.ts'
 import type { Comparison } from './comparison.ts'
-import type { Source } from './item.ts'
+import type { Source } from '../api/item.ts'
 
 /** Thrown before anything is written, if the changes cannot be one atomic write. */
 export class NotAtomicError extends ExplainedError {

@@ -1,8 +1,8 @@
 import { createReadStream } from 'node:fs'
 import { stat } from 'node:fs/promises'
 import { stderr, stdin } from 'node:process'
-import type { LastPart } from '../../../storage/backup/file.ts'
-import type { BackupSummary } from '../../../storage/backup/read.ts'
+import type { LastPart } from '../../../model/backup/file.ts'
+import type { BackupSummary } from '../../../model/backup/read.ts'
 import { incompleteExitCode } from '../../../model/explained-error.ts'
 import { withProgress } from '../terminal/progress.ts'
 

@@ -1,7 +1,7 @@
 import { explainViolations } from '../failures/violations.ts'
 import type { ProblemBody } from '../failures/rejection.ts'
 import type { Comparison } from './comparison.ts'
-import { nameOf, type Source } from './item.ts'
+import { nameOf, type Source } from '../api/item.ts'
 
 /** A change that makes a cluster equal to a source. The fields are those of `POST /imports`. */
 export interface Change {

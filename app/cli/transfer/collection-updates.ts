@@ -1,13 +1,13 @@
 import { ExplainedError } from '../../../model/explained-error.ts'
 import type { Violations } from '../../../model/schema-violation.ts'
-import { openStreamCall, RejectedError, type StreamCall } from '../call.ts'
+import { openStreamCall, RejectedError, type StreamCall } from '../api/call.ts'
 import { listViolations } from '../failures/violations.ts'
-import { collectionPath } from '../paths.ts'
-import { setSchema } from '../schema/set-schema.ts'
+import { collectionPath } from '../api/paths.ts'
+import { setSchema } from '../api/set-schema.ts'
 import { inLine } from '../terminal/guard.ts'
 import type { MissingUpdate } from './comparison.ts'
-import { printWarning } from './files/format.ts'
-import { nameOf } from './item.ts'
+import { printWarning } from '../files/format.ts'
+import { nameOf } from '../api/item.ts'
 
 /** Describes each update on one line. */
 export function listUpdates (updates: readonly MissingUpdate[]): string {

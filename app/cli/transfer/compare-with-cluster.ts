@@ -1,12 +1,12 @@
 import { importBytesMax, importChangesMax } from '../../../model/import-limits.ts'
 import { ExplainedError } from '../../../model/explained-error.ts'
-import { openStreamCall, RejectedError } from '../call.ts'
+import { openStreamCall, RejectedError } from '../api/call.ts'
 import { withProgress } from '../terminal/progress.ts'
 import { Comparison, parentsOf } from './comparison.ts'
 import { FaultList } from './fault-list.ts'
-import type { Item, Source } from './item.ts'
-import { openSnapshot } from './place.ts'
-import { readDump } from './read-dump.ts'
+import type { Item, Source } from '../api/item.ts'
+import { openSnapshot } from '../api/place.ts'
+import { readDump } from '../api/read-dump.ts'
 
 /** The current values of the keys that differ, by their revision. */
 export type CurrentValues = Map<number, Buffer>

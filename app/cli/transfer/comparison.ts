@@ -3,8 +3,8 @@ import { isDeepStrictEqual } from 'node:util'
 import type { CollectionUpdate } from '../../../model/collection-update.ts'
 import { escapeLineSeparators } from '../../../model/json/raw-json.ts'
 import { validateCollectionName, validateKey, validateTenantName } from '../../../model/names.ts'
-import type { Item, Value } from './item.ts'
-import type { PlaceName } from './place.ts'
+import type { Item, Value } from '../api/item.ts'
+import type { PlaceName } from '../api/place.ts'
 
 interface Tenant {
   isMissing: boolean

@@ -1,4 +1,4 @@
-import { nameOf, type Item } from './item.ts'
+import { nameOf, type Item } from '../api/item.ts'
 import { warnOnce } from './warn-once.ts'
 
 /** Leaves out the keys that have a lease. As a permanent key, the copy of a lock would never be released. */

@@ -1,6 +1,6 @@
 import { Readable } from 'node:stream'
 import { LineSplitter } from '../../../model/line-splitter.ts'
-import type { StreamCall } from '../call.ts'
+import type { StreamCall } from '../api/call.ts'
 import { ExplainedError } from '../../../model/explained-error.ts'
 import { reasonOf } from './changes.ts'
 import { FaultList } from './fault-list.ts'

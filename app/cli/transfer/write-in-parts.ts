@@ -1,8 +1,8 @@
-import { openCall, openStreamCall } from '../call.ts'
+import { openCall, openStreamCall } from '../api/call.ts'
 import { withProgress } from '../terminal/progress.ts'
 import { creationsOf, deletesOf, putsOf, renderChange, targetOf, type Change } from './changes.ts'
 import type { Comparison } from './comparison.ts'
-import type { Source } from './item.ts'
+import type { Source } from '../api/item.ts'
 import { sendWrites, type Write } from './send-writes.ts'
 
 /**

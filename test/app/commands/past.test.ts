@@ -1,5 +1,5 @@
 import { test } from 'tap'
-import { parseMoment } from '../../../app/cli/moment.ts'
+import { parseMoment } from '../../../app/cli/options/moment.ts'
 import { localTime } from '../../../app/cli/terminal/time.ts'
 import { convertToNewCluster } from '../../support/convert-to-new-cluster.ts'
 import { keysPath, startNode, startNodeWithCollection } from '../../support/node.ts'

@@ -1,6 +1,6 @@
 import { test } from 'tap'
-import { callOf, openStreamCall, type Call } from '../../../app/cli/call.ts'
-import { undoWrite } from '../../../app/cli/delivery/undo-write.ts'
+import { callOf, openStreamCall, type Call } from '../../../app/cli/api/call.ts'
+import { undoWrite } from '../../../app/cli/writes/undo-write.ts'
 import { ExplainedError } from '../../../model/explained-error.ts'
 import { matches } from '../../support/matches.ts'
 import { keysPath, startNodeWithCollection } from '../../support/node.ts'

@@ -2,7 +2,7 @@ import { isUtf8 } from 'node:buffer'
 import { compactJson } from '../../../../model/json/envelope.ts'
 import { ExplainedError } from '../../../../model/explained-error.ts'
 import { splitFlatPath } from '../../../../model/flat-path.ts'
-import type { Item } from '../item.ts'
+import type { Item } from '../../api/item.ts'
 
 /** A key and its value in a system without tenants and collections. */
 export interface Pair {

@@ -1,0 +1,268 @@
+import type { IncomingHttpHeaders, IncomingMessage, OutgoingHttpHeaders } from 'node:http'
+import { PassThrough, pipeline, type Readable } from 'node:stream'
+import { Option, type Command } from 'commander'
+import { parseAddress } from '../../../clients/node/src/address.ts'
+import { ChangewellError, dependsOnNode, isUncertain } from '../../../clients/node/src/error.ts'
+import { bodyOf, errorOf, Http, type RequestOptions } from '../../../clients/node/src/http.ts'
+import { keepAlive } from '../../../clients/node/src/wait.ts'
+import { clientSettings } from '../../config.ts'
+import { ExplainedError } from '../../../model/explained-error.ts'
+import { variableName } from '../../read-settings.ts'
+import { explainCallFailure } from '../failures/call-failure.ts'
+import { explainRejection, type ProblemBody } from '../failures/rejection.ts'
+import { connect, targetOf, type Target } from './connection.ts'
+import { profileOption } from './profile.ts'
+
+/** The options of `addNodeOptions`, except `--profile`. Each one replaces an environment variable. */
+const connectionFlags = {
+  url: '--url <url>',
+  token: '--token <token>',
+  tokenFile: '--token-file <file>',
+  user: '--user <name:password>',
+  callCa: '--ca <file>',
+  callCert: '--cert <file>',
+  callKey: '--key <file>',
+}
+
+/**
+ * Prepares a command that calls a node. Adds options for the URL, the credentials and the certificates. The action gets
+ * the URL in its option `url`, even if it comes from the environment or a profile.
+ */
+export function addNodeOptions (command: Command): Command {
+  const options = [
+    ...Object.entries(connectionFlags).map(([name, flags]) => (
+      new Option(flags, `${clientSettings[name as keyof typeof clientSettings].description} (env: ${variableName(name)})`))),
+    profileOption('Use this profile, and ignore the environment variables. To create a profile, run: changewell login'),
+  ]
+  // The help lists these options separately, after the options that are specific to the command.
+  for (const option of options) command.addOption(option.hideHelp())
+  return command
+    .hook('preAction', async () => { command.setOptionValue('url', await connect(command.opts())) })
+    .addHelpText('after', () => {
+      const help = command.createHelp()
+      const width = Math.max(...options.map(({ flags }) => flags.length))
+      return `\nConnection:\n${options.map(({ flags, description }) => help.formatItem(flags, width, description, help)).join('\n')}`
+    })
+}
+
+/**
+ * Adds a subcommand that calls a node and can print JSON.
+ *
+ * @param isDefault true to run the subcommand if the arguments contain no subcommand
+ */
+export function addNodeCommand (command: Command, name: string, description: string, isDefault = false): Command {
+  return addNodeOptions(command.command(name, { isDefault }).description(description)).option('--json', 'Print JSON')
+}
+
+export interface CallAnswer {
+  status: number
+  /** The parsed JSON; null for an empty body. */
+  body: unknown
+}
+
+/** Thrown when a node rejects a request. The message contains the explanation from the node. */
+export class RejectedError extends ExplainedError {
+  /** See `docs/reference/errors.md`. Undefined if the response is not from a node. */
+  readonly code: string | undefined
+  readonly problem: ProblemBody
+  readonly headers: IncomingHttpHeaders
+  override readonly cause: ChangewellError
+
+  constructor (cause: ChangewellError, method: string, url: string, headers: IncomingHttpHeaders = {}) {
+    const problem: ProblemBody = { ...cause.details, status: cause.status! }
+    super(explainRejection(problem, method) ?? `${url} returned status ${cause.status}.`)
+    this.cause = cause
+    this.code = problem.code
+    this.problem = problem
+    this.headers = headers
+  }
+}
+
+/** Sends a request with a JSON body. Rejects with RejectedError if the status is 400 or higher. */
+export type Call = (method: string, path: string, body?: object) => Promise<CallAnswer>
+
+export interface StreamAnswer {
+  status: number
+  headers: IncomingHttpHeaders
+  /** Fails with ExplainedError if the connection is lost. */
+  body: Readable
+}
+
+/**
+ * Sends a request. The bodies of the request and of the response are streams. Resolves when the response starts, which
+ * can be before the end of the request. Rejects with RejectedError if the status is 400 or higher. If `body` fails,
+ * rejects with its error.
+ */
+export type StreamCall = (
+  method: string, path: string, headers?: OutgoingHttpHeaders, body?: string | Readable
+) => Promise<StreamAnswer>
+
+/** If a node does not respond within this time, the command tries the next URL. */
+export const nodeTimeoutMs = 3000
+
+/** A node that does not answer a liveness check within this time is frozen. */
+const frozenMs = 10_000
+
+/** A node can need this time for its requests to an issuer. */
+const loginTimeoutMs = 20_000
+
+/** Of several URLs, the one that has answered last. Later requests of this process start with it. */
+let preferredUrl = ''
+
+/**
+ * Returns a function that calls a node with the credentials and certificates from `connect`.
+ *
+ * @param urls one URL, or several URLs with commas: a request goes to the first node that can serve it
+ * @param timeoutMs maximum time until the response starts. 0 waits as long as the node is alive.
+ * @param isAnonymous true to send no token and no password
+ * @throws {SettingsError}
+ * @throws {ExplainedError} when a certificate or key file is unreadable or invalid
+ */
+export async function openCall (urls: string, timeoutMs = 0, isAnonymous = false): Promise<Call> {
+  return callOf(await openStreamCall(urls, timeoutMs, isAnonymous))
+}
+
+export function callOf (send: StreamCall): Call {
+  return async (method, path, body) => {
+    const text = body === undefined ? '' : JSON.stringify(body)
+    const headers = text === '' ? {} : { 'content-type': 'application/json', 'content-length': Buffer.byteLength(text) }
+    const answer = await send(method, path, headers, text)
+    const answerText = await bodyOf(answer.body)
+    return { status: answer.status, body: answerText === '' ? null : JSON.parse(answerText) }
+  }
+}
+
+/** Like `openCall`, but for requests and responses that are too large to keep in memory. */
+export async function openStreamCall (urls: string, timeoutMs = 0, isAnonymous = false): Promise<StreamCall> {
+  const targets = await Promise.all(parseUrls(urls).map((url) => targetOf(url, isAnonymous)))
+  let checked: Target | undefined
+  return async (method, path, headers = {}, body = '') => {
+    const start = Math.max(0, targets.findIndex(({ url }) => url === preferredUrl))
+    const order = [...targets.slice(start), ...targets.slice(0, start)]
+    let failure: unknown
+    for (const target of order) {
+      // A frozen node accepts a write, which then cannot go to another node. The last node reports its own error.
+      const isUsable = target === checked || target === order.at(-1) ||
+        await liveness(target, nodeTimeoutMs).then((status) => status < 300, () => false)
+      if (!isUsable) continue
+      const token = await target.token?.(postAnonymously)
+      let isSent = false
+      try {
+        const answer = await send(
+          token === undefined ? target : { ...target, authorization: `Bearer ${token}` },
+          path, { method, headers, onSend: () => { isSent = true } }, body, timeoutMs)
+        checked = target
+        if (targets.length > 1) preferredUrl = target.url
+        return answer
+      } catch (error) {
+        const { cause } = error as Error
+        if (!(cause instanceof ChangewellError) || !dependsOnNode(cause) || typeof body !== 'string') throw error
+        if (method !== 'GET' && isSent && isUncertain(cause)) throw error
+        // The explanation of a node is more useful than a failed connection.
+        if (!(failure instanceof RejectedError)) failure = error
+      }
+    }
+    throw failure
+  }
+}
+
+/**
+ * Returns a function for the current token, if the token can change: it comes from a file or from `changewell login`.
+ * The function fits the option `token` of the client library.
+ */
+export async function changingToken (urls: string): Promise<(() => Promise<string>) | undefined> {
+  const { token } = await targetOf(parseUrls(urls)[0]!, false)
+  return token && (() => token(postAnonymously))
+}
+
+/** Renews or ends a login. */
+export async function postAnonymously (urls: string, path: string, body: object): Promise<unknown> {
+  return (await (await openCall(urls, loginTimeoutMs, true))('POST', path, body)).body
+}
+
+function parseUrls (urls: string): string[] {
+  // Errors and logs contain the URL.
+  if (urls.includes('@')) throw new ExplainedError('--url must not contain a user name or password. Set --user instead.', 2)
+  const all = urls.split(',').map((url) => url.trim())
+  const invalid = all.find((url) => parseAddress(url) === null)
+  if (invalid === undefined) return all
+  throw new ExplainedError(`invalid URL ${JSON.stringify(invalid)}. Set --url to a URL such as http://127.0.0.1:9000.`, 2)
+}
+
+/** Sends one request to one node. The cause of a failed connection or a rejection is a ChangewellError. */
+async function send (
+  target: Target, path: string, options: RequestOptions & { method: string }, body: string | Readable, timeoutMs: number
+): Promise<StreamAnswer> {
+  const { url } = target
+  let sourceError: Error | null = null
+  async function * sourceOf (content: Readable): AsyncGenerator<unknown> {
+    try {
+      yield * content
+    } catch (error) {
+      sourceError = error as Error
+      throw error
+    }
+  }
+  let isFrozen = false
+  // Backups, reverts and changes of members can be silent for a long time, so a fixed limit would end them.
+  async function isAlive (): Promise<boolean> {
+    // A node that shuts down or has too many connections refuses new ones, but completes its requests.
+    const refusals = ['ECONNREFUSED', 'ECONNRESET']
+    isFrozen = await liveness(target, frozenMs).then(() => false, ({ cause }) => !refusals.includes(cause?.code))
+    return !isFrozen
+  }
+  let response: IncomingMessage
+  let rejection: ChangewellError | null = null
+  try {
+    const content = typeof body === 'string' ? body : sourceOf(body)
+    response = await exchange(target, path, { ...options, body: content, ...timeoutMs === 0 && { isAlive } }, timeoutMs)
+    if (response.statusCode! >= 400) rejection = await errorOf(response)
+  } catch (error) {
+    const cause = ChangewellError.from(error)
+    const message = isFrozen && options.method !== 'GET'
+      ? `${url} has stopped responding. It may still apply the write. Read the data before you run the command again.`
+      : explainCallFailure((cause.cause ?? cause) as NodeJS.ErrnoException, target)
+    throw sourceError ?? Object.assign(new ExplainedError(message), { cause })
+  }
+  const { statusCode: status = 0, headers } = response
+  if (rejection !== null) throw new RejectedError(rejection, options.method, url, headers)
+  const type = headers['content-type'] ?? ''
+  if (status >= 300 || !/^(application\/|$)/.test(type)) {
+    response.destroy()
+    throw new ExplainedError(`${url} is not a Changewell node: it returned status ${status} and the content type "${type}". Correct --url.`)
+  }
+  const received = new PassThrough({
+    destroy (error, done) {
+      if (error === null) return done(null)
+      const reason = `the connection to ${url} was lost during the response (${error.message}). Run the command again.`
+      done(sourceError ?? new ExplainedError(reason))
+    },
+  })
+  return { status, headers, body: pipeline(response, received, () => {}) }
+}
+
+/** Returns the status of `GET /livez`. Rejects if the node does not respond. */
+async function liveness (target: Target, timeoutMs: number): Promise<number> {
+  return (await exchange(target, '/livez', {}, timeoutMs)).resume().statusCode!
+}
+
+/** Sends a request with the client library. Unlike the library, keeps the process running until the response ends. */
+async function exchange (
+  { url, authorization, certificates }: Target, path: string, options: RequestOptions, timeoutMs: number
+): Promise<IncomingMessage> {
+  const http = new Http({ url })
+  const node = { ...http.nodes.current, authorization }
+  const limit = new AbortController()
+  const timer = timeoutMs === 0 ? undefined : setTimeout(() => limit.abort(new Error(`no response for ${timeoutMs / 1000} seconds`)), timeoutMs)
+  // A node can close an idle connection just when it gets a write. The outcome of that write would be unknown.
+  const request = { ...options, headers: { ...options.headers, connection: 'close' }, signal: limit.signal }
+  try {
+    const response = await keepAlive(http.exchange(node, path, request, certificates))
+    response.socket.ref()
+    return response
+  } catch (error) {
+    throw limit.signal.reason ?? error
+  } finally {
+    clearTimeout(timer)
+  }
+}

@@ -1,0 +1,79 @@
+import { count } from '../../error-words.ts'
+import { openCall, RejectedError } from './call.ts'
+import { collectionPath } from './paths.ts'
+import { inLine } from '../terminal/guard.ts'
+import { shortList } from '../terminal/short-list.ts'
+import type { Target } from '../files/read-files.ts'
+import { nameOf } from './item.ts'
+
+/** The tenants that a change of a shared key affects. */
+export interface KeyReach extends Target {
+  key: string
+  reaches: string[]
+  reachesCount: number
+  overriddenBy: string[]
+  overriddenByCount: number
+}
+
+export interface Reach {
+  /** Empty if no changed collection is shared. */
+  keys: KeyReach[]
+  /** Number of changed keys that may be shared, but are not in `keys`. */
+  omitted: number
+}
+
+/** Limits of one preview. The node accepts 100 keys in a request. */
+const [requestsMax, keysMax] = [100, 100]
+
+/** Asks which tenants inherit the keys that a write would change. */
+export async function readReach (
+  url: string, changes: Iterable<{ tenant: string, collection?: string, key?: string }>
+): Promise<Reach> {
+  const places = new Map<string, Target & { keys: string[], total: number }>()
+  for (const { tenant, collection, key } of changes) {
+    if (collection === undefined || key === undefined) continue
+    const id = JSON.stringify([tenant, collection])
+    if (!places.has(id)) places.set(id, { tenant, collection, keys: [], total: 0 })
+    const place = places.get(id)!
+    if (place.total++ < keysMax) place.keys.push(key)
+  }
+  const call = await openCall(url)
+  const reach: Reach = { keys: [], omitted: 0 }
+  // Shared collections are usually near the top.
+  const sorted = [...places.values()].sort((a, b) => a.tenant.split('/').length - b.tenant.split('/').length)
+  for (const [at, { keys, total, ...target }] of sorted.entries()) {
+    const body = at >= requestsMax
+      ? { shared: true, keys: [] }
+      : await call('POST', `${collectionPath(target)}/reach`, { keys })
+        .then(({ body }) => body as { shared: boolean, keys: KeyReach[] }, nullIfRefused)
+    if (body?.shared !== true) continue
+    reach.keys.push(...body.keys.map((key) => ({ ...target, ...key })))
+    reach.omitted += total - body.keys.length
+  }
+  return reach
+}
+
+/** The collection can be new, and the node can run an earlier release. The dry run itself reports invalid names. */
+function nullIfRefused (error: unknown): null {
+  if (error instanceof RejectedError && error.problem.status! < 500) return null
+  throw error
+}
+
+/** Returns an empty text if nothing is shared. */
+export function describeReach ({ keys, omitted }: Reach): string {
+  const lines = keys.flatMap(({ tenant, collection, key, reaches, reachesCount, overriddenBy, overriddenByCount }) => [
+    `${nameOf(tenant, collection, key)} is shared and reaches ${listOf(reaches, reachesCount)}`,
+    ...overriddenByCount === 0 ? [] : [`    overridden in ${listOf(overriddenBy, overriddenByCount)}`],
+  ])
+  if (keys.length > 0 && omitted > 0) lines.push(`The reach of ${count(omitted, 'other key')} is not shown.`)
+  return lines.map((line) => `${inLine(line)}\n`).join('')
+}
+
+function listOf (names: string[], total: number): string {
+  return total === 0 ? 'no tenant' : `${count(total, 'tenant')}: ${shortList(names, total)}`
+}
+
+/** Adds the member `reach` to a JSON object, if anything is shared. */
+export function withReach (object: string, { keys }: Reach): string {
+  return keys.length === 0 ? object : `${object.slice(0, -1)},"reach":${JSON.stringify(keys)}}`
+}

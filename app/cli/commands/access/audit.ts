@@ -1,0 +1,43 @@
+import { stdout } from 'node:process'
+import type { Command } from 'commander'
+import { auditRecordsMax, type AuditRecord } from '../../../../model/access.ts'
+import { integerOption } from '../../options/arguments.ts'
+import { addNodeOptions, openCall } from '../../api/call.ts'
+import { printRows } from '../../terminal/print-rows.ts'
+import { timeText } from '../../terminal/time.ts'
+import type { Options } from './options.ts'
+
+interface Page {
+  records: Array<Omit<AuditRecord, 'timestamp'> & { timestamp: string }>
+  next: number | null
+}
+
+const pageRecordsMax = 1000
+
+export default function audit (command: Command): void {
+  addNodeOptions(command)
+    .description('Shows who has changed tokens, rules, issuers, settings, hooks and members, newest first. Requires the admin role.')
+    .addOption(integerOption('--limit <number>', 1, auditRecordsMax, 'Maximum number of records').default(50))
+    .option('--json', 'Print one line of JSON for each record')
+    .action(run)
+    .addHelpText('after', `
+Examples:
+  changewell audit
+  changewell audit --limit 100000 --json`)
+}
+
+async function run ({ url, json, limit }: Options & { limit: number }): Promise<void> {
+  const call = await openCall(url)
+  const records: Page['records'] = []
+  for (let before: number | null = Number.MAX_SAFE_INTEGER; before !== null && records.length < limit;) {
+    const page = (await call('GET', `/audit?before=${before}&limit=${Math.min(pageRecordsMax, limit - records.length)}`)).body as Page
+    records.push(...page.records)
+    before = page.next
+  }
+  if (json) {
+    stdout.write(records.map((record) => `${JSON.stringify(record)}\n`).join(''))
+    return
+  }
+  printRows(['TIME', 'IDENTITY', 'ACTION', 'TARGET', 'DETAILS'], records.map(({ timestamp, identity, action, target, details }) => (
+    [timeText(timestamp), identity ?? '-', action, target, JSON.stringify(details)])))
+}

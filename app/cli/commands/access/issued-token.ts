@@ -1,0 +1,19 @@
+import { stderr, stdout } from 'node:process'
+import type { Grant } from '../../../../model/access.ts'
+
+export interface Token extends Grant {
+  name: string
+  creator: string | null
+  expiresAt: string | null
+  previousExpiresAt: string | null
+  lastUsedAt: string | null
+}
+
+/** Prints only the secret on standard output, so that a script can store it. */
+export function printIssuedToken (body: unknown, json: true | undefined): void {
+  const { name, secret, expiresAt, previousExpiresAt } = body as Token & { secret: string }
+  stdout.write(`${json ? JSON.stringify(body) : secret}\n`)
+  if (json) return
+  stderr.write(`The token ${name} ${expiresAt === null ? 'does not expire' : `expires at ${expiresAt}`}. Store the secret: it is not shown again.\n`)
+  if (previousExpiresAt !== null) stderr.write(`The previous secret works until ${previousExpiresAt}.\n`)
+}

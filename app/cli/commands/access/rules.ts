@@ -1,0 +1,60 @@
+import { stdout } from 'node:process'
+import type { Command } from 'commander'
+import type { Grant } from '../../../../model/access.ts'
+import { addNodeCommand, openCall, type Call } from '../../api/call.ts'
+import { printRows } from '../../terminal/print-rows.ts'
+import { printWarning } from '../../files/format.ts'
+import { addRightsOptions, rightsOf, rightsText, type Options } from './options.ts'
+
+type Rule = Grant & { subject: string }
+
+const subjects = 'user:NAME (files and certificates), user:ISSUER:NAME, group:ISSUER:GROUP or claim:ISSUER:CLAIM=VALUE'
+
+export default function rules (command: Command): void {
+  command
+    .description('Lists and changes the rules that give rights to people and groups. Requires the admin role.')
+    .addHelpText('afterAll', `
+Examples:
+  changewell rules
+  changewell rules set group:corp:developers --read '*' --write '*/staging'
+  changewell rules set user:ann --write acme
+  changewell rules delete user:ann`)
+
+  addNodeCommand(command, 'list', 'List all rules', true).action(async ({ url, json }: Options) => {
+    const { body } = await (await openCall(url))('GET', '/rules')
+    print(body, (body as { rules: Rule[] }).rules, json)
+  })
+  addRightsOptions(addNodeCommand(command, 'set', 'Replace the rights of a subject')).argument('<subject>', subjects)
+    .action(async (subject: string, { url, json }: Options, set: Command) => {
+      const rights = rightsOf(set)
+      const call = await openCall(url)
+      const { body } = await call('PUT', pathOf(subject), rights)
+      print(body, [body as Rule], json)
+      await warnAboutIssuer(call, subject)
+    })
+  addNodeCommand(command, 'delete', 'Delete the rule of a subject').argument('<subject>', subjects)
+    .action(async (subject: string, { url, json }: Options) => {
+      await (await openCall(url))('DELETE', pathOf(subject))
+      stdout.write(json ? `${JSON.stringify({ deleted: subject })}\n` : `deleted ${subject}\n`)
+    })
+}
+
+/** A rule can come before its issuer, but a missing issuer is more often a typo. */
+async function warnAboutIssuer (call: Call, subject: string): Promise<void> {
+  const { issuers } = (await call('GET', '/issuers')).body as { issuers: Array<{ name: string }> }
+  const [, issuer] = /^\w+:([^:]+):/.exec(subject) ?? []
+  if (issuer !== undefined && !issuers.some(({ name }) => name === issuer)) {
+    printWarning(`there is no issuer ${issuer} yet. To list the issuers, run: changewell issuers`)
+  } else if (issuer === undefined && issuers.length > 0) {
+    printWarning('this rule applies only to files and certificates. For a JWT, write user:ISSUER:NAME.')
+  }
+}
+
+function pathOf (subject: string): string {
+  return `/rules/${encodeURIComponent(subject)}`
+}
+
+function print (body: unknown, list: Rule[], json: true | undefined): void {
+  if (json) stdout.write(`${JSON.stringify(body)}\n`)
+  else printRows(['SUBJECT', 'RIGHTS'], list.map((rule) => [rule.subject, rightsText(rule)]))
+}

@@ -1,0 +1,57 @@
+import { stderr, stdout } from 'node:process'
+import { InvalidArgumentError, type Command } from 'commander'
+import { printRows } from '../../terminal/print-rows.ts'
+import { addNodeCommand, openCall } from '../../api/call.ts'
+
+interface Options {
+  url: string
+  json?: true
+}
+
+export default function settings (command: Command): void {
+  command
+    .usage('[options]')
+    .description('Shows and changes the settings that all nodes of a cluster share. Without a subcommand, lists the settings.')
+    .addHelpText('afterAll', `
+Examples:
+  changewell settings
+  changewell settings set heartbeatMs=50 historyDays=90
+  changewell settings set heartbeat=50ms history=90d
+  changewell settings set historyDays=null`)
+
+  addNodeCommand(command, 'list', 'List the settings', true).action(async ({ url, json }: Options) => {
+    print((await (await openCall(url))('GET', '/cluster/settings')).body, json)
+  })
+  addNodeCommand(command, 'set', 'Change settings on all nodes, without a restart')
+    .argument('<settings...>', 'Settings such as historyDays=90 or history=90d. Values are JSON: null removes a limit.', addSetting)
+    .action(async (changes: object, { url, json }: Options) => {
+      print((await (await openCall(url))('PUT', '/cluster/settings', changes)).body, json)
+    })
+}
+
+/** The end of a setting's name for each unit, and the factor to the unit of the setting. */
+const units: Record<string, [suffix: string, factor: number]> = {
+  ms: ['Ms', 1], s: ['Ms', 1000], d: ['Days', 1], MB: ['Bytes', 1e6], GB: ['Bytes', 1e9], TB: ['Bytes', 1e12],
+}
+
+function addSetting (text: string, others: object = {}): object {
+  const [, name, value] = /^(\w+)=(.+)$/s.exec(text) ?? []
+  if (name === undefined) throw new InvalidArgumentError('Write the name and the value, such as historyDays=90.')
+  const [, amount, unit = ''] = /^(\d+)([a-z]+)$/i.exec(value!) ?? []
+  if (amount !== undefined && Object.hasOwn(units, unit)) {
+    const [suffix, factor] = units[unit]!
+    return { ...others, [name.endsWith(suffix) ? name : name + suffix]: Number(amount) * factor }
+  }
+  try {
+    return { ...others, [name]: JSON.parse(value!) }
+  } catch {
+    throw new InvalidArgumentError(`The value of ${name} is not valid JSON. Write a number, a number with a unit (${Object.keys(units).join(', ')}), null or a JSON list.`)
+  }
+}
+
+function print (body: unknown, json: true | undefined): void {
+  const { missingTenants = [], ...values } = body as { missingTenants?: string[], [name: string]: unknown }
+  if (json) stdout.write(`${JSON.stringify(body)}\n`)
+  else printRows(['SETTING', 'VALUE'], Object.entries(values).map(([name, value]) => [name, JSON.stringify(value)]))
+  for (const name of missingTenants) stderr.write(`changewell: the tenant ${name} does not exist. Check its spelling.\n`)
+}

@@ -1,0 +1,46 @@
+import { stdout } from 'node:process'
+import type { Command } from 'commander'
+import { readDumpLines } from '../../api/read-dump.ts'
+import { isStandardOutput, saveOrPrint } from '../../files/standard-output.ts'
+import { addNodeOptions, openStreamCall } from '../../api/call.ts'
+import { explainPathFailure } from '../../failures/path-failure.ts'
+import { momentOption, type Moment } from '../../options/moment.ts'
+import { withProgress } from '../../terminal/progress.ts'
+
+interface Options {
+  url: string
+  tenant?: string
+  at?: Moment
+}
+
+export default function dump (command: Command): void {
+  addNodeOptions(command)
+    .description('Saves all current tenants, collections, schemas and values as JSON lines, at one revision. A dump has no history. ' +
+      'Use `changewell backup` for disaster recovery.')
+    .argument('[file]', 'File, or - for standard output', '-')
+    .option('--tenant <tenant>', 'Save only this tenant and its child tenants')
+    .addOption(momentOption('--at <time>', 'Save the data at an earlier revision or time'))
+    .action(run)
+    .addHelpText('after', `
+Examples:
+  changewell dump monday.ndjson
+  changewell dump --tenant acme | jq -c 'select(.entry) | .entry | [.key, .data]'`)
+}
+
+async function run (path: string, { url, tenant, at }: Options): Promise<void> {
+  const send = await openStreamCall(url)
+  const { body } = await send('GET', `/snapshot?${new URLSearchParams({ ...tenant !== undefined && { tenant }, ...at })}`)
+  try {
+    const keys = await withProgress({ label: 'saving', unit: 'keys', total: null }, (update) => {
+      const check = async (written: AsyncIterable<Buffer>): Promise<number> => {
+        let count = 0
+        for await (const { kind } of readDumpLines(written, url)) if (kind === 'entry') update(++count)
+        return count
+      }
+      return saveOrPrint(path, body, check)
+    }).finally(() => body.destroy())
+    if (!isStandardOutput(path)) stdout.write(`Saved ${keys.toLocaleString('en-GB')} keys in ${path}.\n`)
+  } catch (error) {
+    throw explainPathFailure(error, path)
+  }
+}

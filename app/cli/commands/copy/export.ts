@@ -1,0 +1,87 @@
+import { stdout } from 'node:process'
+import { Option, type Command } from 'commander'
+import { ExplainedError } from '../../../../model/explained-error.ts'
+import { isTemporary } from '../../writes/expiry.ts'
+import { FaultList } from '../../transfer/fault-list.ts'
+import { extensions, formatOf, printWarning } from '../../files/format.ts'
+import type { Target } from '../../files/read-files.ts'
+import { writeFiles } from '../../files/write-files.ts'
+import { inheriting, isTopLevel, ownOption } from '../../api/inheritance.ts'
+import type { Value } from '../../api/item.ts'
+import { openSnapshot } from '../../api/place.ts'
+import { readDump } from '../../api/read-dump.ts'
+import { isStandardOutput } from '../../files/standard-output.ts'
+import { addNodeOptions, openStreamCall } from '../../api/call.ts'
+import { collectionArgument } from '../../options/arguments.ts'
+import { explainPathFailure } from '../../failures/path-failure.ts'
+import { momentOption, type Moment } from '../../options/moment.ts'
+import { withProgress } from '../../terminal/progress.ts'
+
+interface Options {
+  url: string
+  format: 'json' | 'yaml'
+  at?: Moment
+  own?: true
+  nest?: true
+  text?: true
+}
+
+export default function exportFiles (command: Command): void {
+  addNodeOptions(command)
+    .description('Saves the own and the inherited values of a collection as files that `changewell import` reads.')
+    .addArgument(collectionArgument())
+    .argument('<path>', `A new folder with one file for each key, a ${extensions} file for all keys, or - for standard output`)
+    .addOption(new Option('--format <format>', 'Format of the files in a folder, or of standard output').choices(['json', 'yaml']).default('json'))
+    .option('--text', 'In a folder, write each string as a text file with the name of its key')
+    .option('--nest', 'In a single file, make nested objects from dotted keys, such as db.port')
+    .addOption(momentOption('--at <time>', 'Save the values at an earlier revision or time'))
+    .addOption(ownOption())
+    .action(run)
+    .addHelpText('after', `
+Examples:
+  changewell export acme/web config
+  changewell export acme/web config --text
+  changewell export acme/web web.yaml --nest
+  changewell export acme/web - --format yaml --at yesterday`)
+}
+
+async function run (
+  { tenant, collection }: Target, path: string, { url, at, own, ...style }: Options, command: Command
+): Promise<void> {
+  if (command.getOptionValueSource('format') === 'cli' && (formatOf(path) ?? style.format) !== style.format) {
+    printWarning(`--format is ignored, because the name ${path} determines the format`)
+  }
+  const send = inheriting(await openStreamCall(url), own ?? isTopLevel(tenant))
+  const body = await openSnapshot(send, { tenant, collection }, at)
+  const warnings = new FaultList()
+  let [count, inherited, temporary] = [0, 0, 0]
+  try {
+    await withProgress({ label: 'exporting', unit: 'keys', total: null }, async (update) => {
+      async function * values (): AsyncGenerator<Value> {
+        let exists = false
+        let name: string | undefined
+        for await (const item of readDump(body, url)) {
+          // Use the tenant name in the first item, because `tenant` can be an id.
+          name ??= item.tenant
+          if (item.tenant !== name || item.collection !== collection) continue
+          exists = true
+          if (item.value === undefined) continue
+          if (item.value.from !== undefined) inherited++
+          if (isTemporary(item.value)) temporary++
+          yield item.value
+          update(++count)
+        }
+        if (!exists) throw new ExplainedError(`the tenant ${tenant} ${at === undefined ? 'has' : 'had'} no collection ${collection}. Check the name.`)
+      }
+      await writeFiles(path, values(), { ...style, warn: (warning) => warnings.add(warning) })
+    })
+  } catch (error) {
+    throw explainPathFailure(error, path)
+  }
+  if (warnings.count > 0) for (const warning of warnings.text.split('\n')) printWarning(warning)
+  if (inherited > 0) {
+    printWarning(`${inherited} of the keys ${inherited === 1 ? 'is' : 'are'} inherited. An import would turn them into overrides. To leave them out, add --own`)
+  }
+  if (temporary > 0) printWarning(`${temporary} of the keys ${temporary === 1 ? 'expires' : 'expire'}. An import would make them permanent`)
+  if (!isStandardOutput(path)) stdout.write(`Saved ${count.toLocaleString('en-GB')} keys in ${path}.\n`)
+}

@@ -1,0 +1,57 @@
+import { stderr } from 'node:process'
+import type { Command } from 'commander'
+import { addApplyOptions, apply, type ApplyOptions } from '../../transfer/apply.ts'
+import { ExplainedError } from '../../../../model/explained-error.ts'
+import { FaultList } from '../../transfer/fault-list.ts'
+import { printWarning } from '../../files/format.ts'
+import { addFileOptions, openFiles, type FileOptions, type Target } from '../../files/read-files.ts'
+import type { Source } from '../../api/item.ts'
+import { collectionArgument } from '../../options/arguments.ts'
+import { addWaitOptions, assertCanWait, waitForConsumers, type WaitOptions } from '../../writes/wait.ts'
+import { explainPathFailure } from '../../failures/path-failure.ts'
+
+export default function importFiles (command: Command): void {
+  addWaitOptions(addFileOptions(addApplyOptions(command)))
+    .description('Writes JSON, YAML, TOML, .properties, .env and text files to a collection. The differences are one atomic write.')
+    .argument('<path>', 'A folder: each file becomes a key, such as eu/checkout for eu/checkout.json. ' +
+      'A file: each member or variable becomes a key.')
+    .addArgument(collectionArgument())
+    .option('--in-parts', 'Write key by key if the changes exceed one atomic write: 10,000 changes or 16 MiB', false)
+    .action(run)
+    .addHelpText('after', `
+Examples:
+  changewell import config acme/web --dry-run
+  changewell import config acme/web --delete --yes -m 'Release 42'
+  changewell import .env acme/web`)
+}
+
+async function run (path: string, target: Target, options: ApplyOptions & FileOptions & WaitOptions): Promise<void> {
+  if (options.inParts && options.revertOnFailure) throw new ExplainedError('--revert-on-failure needs one atomic write. Remove --in-parts.', 2)
+  try {
+    const { source, warnings, hidden, others } = await openFiles(path, target, options)
+    for (const warning of warnings) printWarning(warning)
+    if (options.delete) await checkComplete(path, source, others)
+    const ignored = [...others, ...hidden]
+    if (ignored.length > 0) {
+      stderr.write(`changewell: ignored ${ignored.length} hidden files and other formats, such as ${ignored[0]}\n`)
+    }
+    if (others.length > 0) stderr.write('changewell: to import the other formats and text files, add --all-files\n')
+    await assertCanWait(options, target.tenant)
+    const written = await apply(source, options)
+    await waitForConsumers(options, { ...target, ...written })
+  } catch (error) {
+    throw explainPathFailure(error, (error as NodeJS.ErrnoException).path ?? path)
+  }
+}
+
+/** Rejects a source that is probably incomplete, because --delete would delete keys by mistake. */
+async function checkComplete (path: string, source: Source, others: string[]): Promise<void> {
+  if (others.length > 0) {
+    const faults = new FaultList()
+    for (const file of others) faults.add(file)
+    throw new ExplainedError('--delete requires that all files are .json, .yaml or .env files. ' +
+      `Add --all-files, or rename, remove or hide these files (a hidden file starts with a dot):\n${faults.text}`)
+  }
+  for await (const { value } of source()) if (value !== undefined) return
+  throw new ExplainedError(`${path} contains no values, so --delete would delete all keys of the collection. Check the path.`)
+}

@@ -1,0 +1,118 @@
+import { stdout } from 'node:process'
+import { json as jsonOf } from 'node:stream/consumers'
+import type { Command } from 'commander'
+import { ExplainedError } from '../../../../model/explained-error.ts'
+import { validateMessage } from '../../../../model/names.ts'
+import { count } from '../../../error-words.ts'
+import { explainOldNode } from '../../api/old-node.ts'
+import { confirm } from '../../terminal/confirm.ts'
+import { printRevision } from '../../terminal/print-revision.ts'
+import { printRows } from '../../terminal/print-rows.ts'
+import type { Target } from '../../files/read-files.ts'
+import { inheriting, ownOption } from '../../api/inheritance.ts'
+import { readJson, readList } from '../../api/raw-json.ts'
+import { describeReach, readReach } from '../../api/reach.ts'
+import { collectionArgument, messageOption } from '../../options/arguments.ts'
+import { addNodeCommand, openCall, openStreamCall } from '../../api/call.ts'
+import { collectionPath, tenantPath } from '../../api/paths.ts'
+
+interface Options {
+  url: string
+  own?: true
+  message?: string
+  dryRun?: true
+  json?: true
+}
+
+interface Collection {
+  id: string
+  name: string
+  tenant: string
+  revision: number
+  shared?: true
+  /** Set if the tenant only inherits the collection. */
+  from?: string
+}
+
+interface Usage {
+  tenants: Array<{ collections: Array<{ name: string, keys: number }> }>
+}
+
+export default function collections (command: Command): void {
+  command
+    .usage('<tenant> [options]')
+    .description('Lists and changes the collections of a tenant. Without a subcommand, lists the collections.')
+    .addHelpText('afterAll', `
+Examples:
+  changewell collections acme/web
+  changewell collections create acme/web/config
+  changewell collections share acme/config
+  changewell collections delete acme/web/config --yes`)
+
+  addNodeCommand(command, 'list', 'List the own and the inherited collections of a tenant', true).argument('<tenant>', 'Name or id of the tenant')
+    .addOption(ownOption())
+    .action(list)
+  addNodeCommand(command, 'create', 'Create a collection').addArgument(collectionArgument())
+    .action(async ({ tenant, collection: name }: Target, { url, json }: Options) => {
+      printRevision((await (await openCall(url))('POST', `${tenantPath(tenant)}/collections`, { name })).body, json)
+    })
+  addNodeCommand(command, 'share', 'Let all descendants of the tenant read and inherit the keys of a collection')
+    .addArgument(collectionArgument()).addOption(messageOption())
+    .action((target: Target, options: Options) => setSharing('PUT', target, options))
+  addNodeCommand(command, 'unshare', 'Stop sharing a collection. Descendants keep only their own keys.')
+    .addArgument(collectionArgument()).addOption(messageOption())
+    .option('-n, --dry-run', 'Only print the tenants that would lose each key')
+    .action((target: Target, options: Options) => options.dryRun ? previewUnshare(target, options) : setSharing('DELETE', target, options))
+  addNodeCommand(command, 'delete', 'Delete a collection with all its keys').addArgument(collectionArgument())
+    .option('--yes', 'Do not ask for confirmation')
+    .action(remove)
+}
+
+async function list (tenant: string, { url, own, json }: Options): Promise<void> {
+  const all: Collection[] = []
+  const send = inheriting(await openStreamCall(url), own)
+  for await (const found of readList<Collection>(send, `${tenantPath(tenant)}/collections`)) all.push(found)
+  if (json) stdout.write(`${JSON.stringify({ collections: all })}\n`)
+  else if (stdout.isTTY) printTable(all)
+  else for (const { name } of all) stdout.write(`${name}\n`)
+}
+
+function printTable (all: Collection[]): void {
+  const rows = all.map(({ name, id, shared, from }) => [name, id, from !== undefined ? `inherited from ${from}` : shared ? 'shared' : ''])
+  const columns = rows.some(([,, sharing]) => sharing !== '') ? 3 : 2
+  printRows(['COLLECTION', 'ID', 'SHARING'].slice(0, columns), rows.map((row) => row.slice(0, columns)))
+}
+
+async function setSharing (method: 'PUT' | 'DELETE', target: Target, { url, message, json }: Options): Promise<void> {
+  const fault = message === undefined ? null : validateMessage(message)
+  if (fault !== null) throw new ExplainedError(`--message ${fault}`, 2)
+  // Node.js sends headers as Latin-1, and the node reads their bytes as UTF-8.
+  const headers = message === undefined ? {} : { 'changewell-message': Buffer.from(message).toString('latin1') }
+  const send = await openStreamCall(url)
+  const { body } = await send(method, `${collectionPath(target)}/sharing`, headers).catch(explainOldNode('shared collections'))
+  printRevision(await jsonOf(body), json)
+}
+
+async function previewUnshare (target: Target, { url, json }: Options): Promise<void> {
+  const keys: Array<Target & { key: string }> = []
+  const listed = readList<{ key: string }>(await openStreamCall(url), `${collectionPath(target)}/keys`)
+  for await (const { key } of listed) keys.push({ ...target, key })
+  const reach = await readReach(url, keys)
+  stdout.write(json ? `${JSON.stringify({ reach: reach.keys })}\n` : `${describeReach(reach)}Nothing was written.\n`)
+}
+
+async function remove (target: Target, { url, json, yes }: Options & { yes?: true }): Promise<void> {
+  const call = await openCall(url)
+  const { tenant, collection } = target
+  // A caller can have the right to delete without the right to read.
+  const send = inheriting(await openStreamCall(url))
+  const { shared, from } = await readJson<Partial<Collection>>(send, collectionPath(target))
+    .catch((): Partial<Collection> => ({}))
+  if (from !== undefined) throw new ExplainedError(`${tenant} only inherits the collection ${collection} from ${from}, and cannot delete it.`)
+  if (!yes) {
+    const { tenants } = (await call('GET', `/usage?tenant=${encodeURIComponent(tenant)}&limit=1`)).body as Usage
+    const keys = tenants[0]!.collections.find(({ name }) => name === collection)?.keys ?? 0
+    await confirm(`Delete the ${shared ? 'shared ' : ''}collection ${tenant}/${collection} with ${count(keys, 'key')}?`, 'the deletion')
+  }
+  printRevision((await call('DELETE', `${collectionPath(target)}?recursive=true`)).body, json)
+}

@@ -1,0 +1,78 @@
+import type { Command } from 'commander'
+import { addNodeOptions, openCall, type Call } from '../../api/call.ts'
+import { amount } from '../../terminal/progress.ts'
+import { table } from '../../terminal/table.ts'
+
+interface Usage {
+  keys: number
+  bytes: number
+  historyChanges: number
+  historyBytes: number
+}
+
+interface Tenant extends Usage {
+  name: string
+  collections: Array<Usage & { name: string }>
+}
+
+interface Page {
+  /** Absent if the caller has no permission to read all data. */
+  total?: Usage
+  tenants: Tenant[]
+  next: string | null
+}
+
+export default function du (command: Command): void {
+  addNodeOptions(command)
+    .description('Shows the size of tenants and collections, largest first. The size of a tenant includes its child tenants.')
+    .argument('[tenant]', 'Name or id of a tenant (default: all tenants)')
+    .option('--json', 'Print JSON, with sizes in bytes')
+    .action(show)
+    .addHelpText('after', `
+Examples:
+  changewell du | head
+  changewell du acme
+  changewell du acme --json`)
+}
+
+async function show (tenant: string | undefined, { url, json }: { url: string, json?: true }): Promise<void> {
+  const { total, tenants } = await readAll(await openCall(url), tenant)
+  tenants.sort(bySize)
+  for (const { collections } of tenants) collections.sort(bySize)
+  if (json) {
+    process.stdout.write(`${JSON.stringify({ total, tenants })}\n`)
+    return
+  }
+  const places = tenants.flatMap(({ name, collections, ...usage }) => [
+    { ...usage, tenant: name, collection: '' },
+    ...collections.map(({ name: collection, ...part }) => ({ ...part, tenant: name, collection })),
+  ])
+  const rows = places.sort(bySize).map((usage) => [...cellsOf(usage), usage.tenant, usage.collection])
+  if (total !== undefined) rows.push([...cellsOf(total), 'total', ''])
+  process.stdout.write(table([['SIZE', 'VALUES', 'HISTORY', 'KEYS', 'CHANGES', 'TENANT', 'COLLECTION'], ...rows]))
+}
+
+/** Reads the usage of a tenant and its child tenants, or of all tenants. */
+async function readAll (call: Call, tenant: string | undefined): Promise<Omit<Page, 'next'>> {
+  const query = new URLSearchParams(tenant === undefined ? {} : { tenant })
+  const tenants: Tenant[] = []
+  for (;;) {
+    const { total, tenants: found, next } = (await call('GET', `/usage?${query}`)).body as Page
+    for (const one of found) tenants.push(one)
+    if (next === null) return { ...(total === undefined ? {} : { total }), tenants }
+    query.set('after', next)
+  }
+}
+
+function sizeOf ({ bytes, historyBytes }: Usage): number {
+  return bytes + historyBytes
+}
+
+function bySize (a: Usage, b: Usage): number {
+  return sizeOf(b) - sizeOf(a)
+}
+
+function cellsOf (usage: Usage): string[] {
+  const { bytes, historyBytes, keys, historyChanges } = usage
+  return [...[sizeOf(usage), bytes, historyBytes].map((size) => amount(size, 'bytes')), amount(keys, 'keys'), amount(historyChanges, 'changes')]
+}

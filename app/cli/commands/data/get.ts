@@ -1,0 +1,58 @@
+import { stderr, stdout } from 'node:process'
+import { Option, type Command } from 'commander'
+import { textOfValue } from '../../../../model/json/text-value.ts'
+import { ExplainedError } from '../../../../model/explained-error.ts'
+import type { Target } from '../../files/read-files.ts'
+import { inheriting, originFilter, ownOption, type EffectiveValue } from '../../api/inheritance.ts'
+import { readJson, toJsonText } from '../../api/raw-json.ts'
+import { collectionArgument } from '../../options/arguments.ts'
+import { addNodeOptions, openStreamCall } from '../../api/call.ts'
+import { momentOption, type Moment } from '../../options/moment.ts'
+import { keyPath } from '../../api/paths.ts'
+import { endText, isTemporary } from '../../writes/expiry.ts'
+
+interface Options {
+  url: string
+  at?: Moment
+  consistency?: string
+  json?: true
+  raw?: true
+  own?: true
+}
+
+export default function get (command: Command): void {
+  addNodeOptions(command)
+    .description('Prints the value of a key exactly as it is stored, as JSON on one line. The value can be inherited.')
+    .addArgument(collectionArgument())
+    .argument('<key>', 'Name of the key')
+    .addOption(momentOption('--at <time>', 'Print the value at an earlier revision or time'))
+    .addOption(new Option('--consistency <level>', 'With local, read the copy on the node, which needs no leader but may be stale')
+      .choices(['linearizable', 'local']))
+    .addOption(new Option('--raw', 'Print a text value byte for byte, without quotes, escapes or an added line end').conflicts('json'))
+    .addOption(ownOption())
+    .option('--json', 'Also print the revision and the time of the last change, the expiry, and the source of an inherited or overriding value')
+    .action(run)
+    .addHelpText('after', `
+Examples:
+  changewell get acme/web/config http
+  changewell get acme/web/config http | jq .timeoutMs
+  changewell get acme/web/config http --at yesterday
+  changewell get acme/web/config http --json
+  changewell get acme/web/config nginx.conf --raw > nginx.conf`)
+}
+
+async function run (target: Target, key: string, { url, at, consistency, json, raw, own }: Options): Promise<void> {
+  const send = await openStreamCall(url)
+  const query = new URLSearchParams({ ...at, ...(consistency === undefined ? {} : { consistency }) })
+  const path = `${keyPath(target, key)}?${query}`
+  const answer = await readJson<EffectiveValue>(inheriting(send, own), path).catch((error: unknown) => {
+    if (error instanceof ExplainedError) error.message = error.message.replace('consistency=local', '--consistency local')
+    throw error
+  })
+  if (stdout.isTTY && !json && at === undefined && isTemporary(answer)) stderr.write(`This value expires ${endText(answer)}.\n`)
+  const value = json ? Buffer.from(toJsonText((await originFilter(send, target.tenant))(answer))) : answer.data.bytes
+  if (!raw) return void stdout.write(Buffer.concat([value, Buffer.from('\n')]))
+  const text = textOfValue(value)
+  if (text === null) throw new ExplainedError('the value is not a text. To print it as JSON, omit --raw.')
+  stdout.write(text)
+}

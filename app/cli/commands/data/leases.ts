@@ -1,0 +1,88 @@
+import { stdout } from 'node:process'
+import type { Command } from 'commander'
+import type { ListedLease } from '../../../../model/expiry.ts'
+import { explainOldNode } from '../../api/old-node.ts'
+import { printRows } from '../../terminal/print-rows.ts'
+import { shortList } from '../../terminal/short-list.ts'
+import { durationText } from '../../terminal/time.ts'
+import { nameOf } from '../../api/item.ts'
+import { addNodeCommand, openCall } from '../../api/call.ts'
+import { durationOption } from '../../options/duration.ts'
+import { parseLeaseId } from '../../writes/expiry.ts'
+
+interface Options {
+  url: string
+  json?: true
+}
+
+export default function leases (command: Command): void {
+  command
+    .description('Lists, grants, renews and revokes leases. The keys of a lease are deleted together when it ends.')
+    .addHelpText('afterAll', `
+Examples:
+  changewell leases
+  lease=$(changewell leases grant --ttl 1m --description 'web-1')
+  changewell put acme/presence web-1 '{"port":8080}' --lease "$lease"
+  changewell leases renew "$lease"
+  changewell leases revoke "$lease"`)
+
+  addNodeCommand(command, 'list', 'List your leases with their time left and their keys. An administrator sees all leases.', true)
+    .action(list)
+  addNodeCommand(command, 'show', 'List all keys of a lease').argument('<id>', 'Id of the lease', parseLeaseId)
+    .action(async (id: string, { url, json }: Options) => {
+      const lease = await request<ListedLease>(url, 'GET', pathOf(id))
+      if (json) printJson(lease)
+      else printRows(['TENANT', 'COLLECTION', 'KEY'], lease.keys.map(({ tenant, collection, key }) => [tenant, collection, key]))
+    })
+  addNodeCommand(command, 'grant', 'Create a lease, and print its id')
+    .addOption(durationOption('--ttl <duration>', 'The lease ends after this time without a renewal').makeOptionMandatory())
+    .option('--description <text>', 'Tells other people what the lease is for')
+    .action(async ({ url, json, ttl, description }: Options & { ttl: number, description?: string }) => {
+      const lease = await request<ListedLease>(url, 'POST', '/leases', { ttlSeconds: ttl, description })
+      if (json) printJson(lease)
+      else stdout.write(`${lease.id}\n`)
+    })
+  addNodeCommand(command, 'renew', 'Give a lease its full time again, once').argument('<id>', 'Id of the lease', parseLeaseId)
+    .action(async (id: string, { url, json }: Options) => {
+      const lease = await request<ListedLease>(url, 'POST', `${pathOf(id)}/renew`)
+      if (json) printJson(lease)
+      else stdout.write(`renewed ${lease.id} for ${durationText(lease.ttlSeconds)}\n`)
+    })
+  addNodeCommand(command, 'revoke', 'End a lease, and delete its keys').argument('<id>', 'Id of the lease', parseLeaseId)
+    .action(async (id: string, { url, json }: Options) => {
+      const result = await request<{ deleted: number }>(url, 'DELETE', pathOf(id))
+      if (json) printJson(result)
+      else stdout.write(`revoked ${id}, deleted ${result.deleted} ${result.deleted === 1 ? 'key' : 'keys'}\n`)
+    })
+}
+
+async function list ({ url, json }: Options): Promise<void> {
+  const all: ListedLease[] = []
+  for (let query: string | null = ''; query !== null;) {
+    const page: { leases: ListedLease[], next?: string | null } = await request(url, 'GET', `/leases${query}`)
+    all.push(...page.leases)
+    query = typeof page.next === 'string' ? `?after=${page.next}` : null
+  }
+  if (json) return printJson({ leases: all })
+  printRows(['ID', 'HOLDER', 'LEFT', 'TTL', 'DESCRIPTION', 'KEYS'], all.map((lease) => [
+    lease.id, lease.holder ?? '', durationText(Math.floor(lease.secondsLeft)), durationText(lease.ttlSeconds),
+    lease.description ?? '', keysText(lease),
+  ]))
+}
+
+function keysText ({ keys, keyCount }: ListedLease): string {
+  return shortList(keys.map(({ tenant, collection, key }) => nameOf(tenant, collection, key)), keyCount)
+}
+
+async function request<Body> (url: string, method: 'GET' | 'POST' | 'DELETE', path: string, body?: object): Promise<Body> {
+  const call = await openCall(url)
+  return (await call(method, path, body).catch(explainOldNode('leases'))).body as Body
+}
+
+function pathOf (id: string): string {
+  return `/leases/${id}`
+}
+
+function printJson (body: unknown): void {
+  stdout.write(`${JSON.stringify(body)}\n`)
+}

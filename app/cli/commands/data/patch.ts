@@ -1,0 +1,88 @@
+import { json as jsonOf } from 'node:stream/consumers'
+import type { Command } from 'commander'
+import { ExplainedError } from '../../../../model/explained-error.ts'
+import { readPatch, type PatchType } from '../../../../model/json/patch/index.ts'
+import { Problem } from '../../../../model/problem.ts'
+import { addWaitOptions, assertCanWait } from '../../writes/wait.ts'
+import type { Target } from '../../files/read-files.ts'
+import { inheriting, readEffective } from '../../api/inheritance.ts'
+import { collectionArgument, integerOption, messageOption, tagOption } from '../../options/arguments.ts'
+import { addNodeOptions, openStreamCall, RejectedError } from '../../api/call.ts'
+import { keyPath } from '../../api/paths.ts'
+import { ttlOption } from '../../writes/expiry.ts'
+import { dryRunOption, finishWrite, putValue, warnAboutPermanentValue, type WriteOptions } from '../../writes/key-writes.ts'
+import { readJson } from '../../files/value-input.ts'
+
+/** The media type for the first character of a patch. */
+const types: Record<string, PatchType> = { '{': 'application/merge-patch+json', '[': 'application/json-patch+json' }
+
+export default function patch (command: Command): void {
+  addWaitOptions(addNodeOptions(command))
+    .description('Changes a part of a value, atomically. An object is a JSON Merge Patch (RFC 7396): it sets its fields, and null ' +
+      'removes a field. A list is a JSON Patch (RFC 6902). The result of patching an inherited value overrides the whole value.')
+    .addArgument(collectionArgument())
+    .argument('<key>', 'Name of the key')
+    .argument('[patch]', 'Patch as JSON, or - for standard input')
+    .option('-f, --file <file>', 'Read the patch from this JSON or YAML file')
+    .addOption(integerOption('--if-revision <revision>', 1, Number.MAX_SAFE_INTEGER, 'Write only if the key is still at this revision'))
+    .addOption(ttlOption('Delete the whole key after this time, such as 30m. Otherwise, the key keeps its time or lease.'))
+    .addOption(tagOption())
+    .addOption(messageOption())
+    .addOption(dryRunOption())
+    .option('--json', 'Print JSON')
+    .action(run)
+    .addHelpText('after', `
+Examples:
+  changewell patch acme/web/config http '{"timeoutMs":500,"legacy":null}'
+  changewell patch acme/web/config http '[{"op":"add","path":"/hosts/-","value":"c"}]'
+  changewell patch acme/web/config http -f overrides.yaml -m 'Raise the timeout'`)
+}
+
+async function run (
+  target: Target, key: string, argument: string | undefined, options: WriteOptions & { file?: string }, command: Command
+): Promise<void> {
+  const { url, file } = options
+  if (argument === undefined && file === undefined) command.error('missing patch. Add it as JSON, or use --file.')
+  if (argument !== undefined && file !== undefined) command.error('set either a patch or --file')
+  const text = (await readJson({ argument, file }, 'patch')).toString()
+  const type = types[text[0]!]
+  if (type === undefined) throw new ExplainedError('the patch must be an object or a list. To replace the whole value, run: changewell put', 2)
+  if (!options.dryRun) return await patchValue(target, key, type, text, options)
+  const stored = await readEffective(await openStreamCall(url), target, key)
+  const data = await applyPatch(type, text, stored.data.bytes)
+  await putValue(target, key, data, { ifRevision: stored.revision, ...options })
+}
+
+/** Sends a patch, and prints the revision. */
+export async function patchValue (
+  target: Target, key: string, type: PatchType, text: string, options: WriteOptions
+): Promise<void> {
+  const { url, ifRevision, ttl, tag = [], message } = options
+  const query = new URLSearchParams(tag.map((each): [string, string] => ['tag', each]))
+  if (message !== undefined) query.set('message', message)
+  if (ttl !== undefined) query.set('ttlSeconds', String(ttl))
+  const headers = { 'content-type': type, ...(ifRevision === undefined ? {} : { 'if-match': `"${ifRevision}"` }) }
+  const send = await openStreamCall(url)
+  await warnAboutPermanentValue(target, key, options)
+  await assertCanWait(options, target.tenant)
+  const { body } = await inheriting(send)('PATCH', `${keyPath(target, key)}?${query}`, headers, text).catch((error: unknown) => {
+    if (!(error instanceof RejectedError) || error.code !== 'METHOD_NOT_ALLOWED') throw error
+    throw new ExplainedError('the node runs a release without patches. Upgrade it, or run: changewell edit')
+  })
+  await finishWrite(target, await jsonOf(body), options)
+}
+
+/** The highest settings of a node. The node checks its own limits when it gets the result. */
+const limits = { bytesMax: 256 * 1024 * 1024, depthMax: 10_000, operationsMax: Infinity }
+
+/** Only for dry runs, which the route for patches does not offer. */
+async function applyPatch (type: PatchType, text: string, value: Buffer): Promise<Buffer> {
+  try {
+    return await (await readPatch(type, Buffer.from(text), limits)).apply(value)
+  } catch (error) {
+    if (!(error instanceof Problem)) throw error
+    const { field, reason, limit } = error.params as Record<string, string | undefined>
+    const cause = reason === undefined ? `the result exceeds ${limit}` : `${field ?? ''} ${reason}`.trimStart()
+    throw new ExplainedError(`the patch cannot be applied: ${cause}. Nothing was written.`)
+  }
+}

@@ -1,0 +1,163 @@
+import { stderr, stdout } from 'node:process'
+import { buffer } from 'node:stream/consumers'
+import type { Command } from 'commander'
+import { ExplainedError } from '../../../../model/explained-error.ts'
+import { count } from '../../../error-words.ts'
+import { addWaitOptions, assertCanWait, waitForConsumers, type WaitOptions } from '../../writes/wait.ts'
+import { explainOldNode } from '../../api/old-node.ts'
+import { confirm } from '../../terminal/confirm.ts'
+import { inLine } from '../../terminal/guard.ts'
+import { shortList } from '../../terminal/short-list.ts'
+import { inheriting } from '../../api/inheritance.ts'
+import { nameOf } from '../../api/item.ts'
+import { findCurrentPlace, findTenant, meaningsOf, throwMissing, type Place } from '../../api/place.ts'
+import { describeReach, readReach, withReach } from '../../api/reach.ts'
+import { messageOption } from '../../options/arguments.ts'
+import { addNodeOptions, callOf, openStreamCall, RejectedError, type Call, type StreamCall } from '../../api/call.ts'
+import { describeChange, parseWithChanges, undoHint, type ListedChange } from '../../writes/listed-changes.ts'
+import { shellWord } from '../../files/value-input.ts'
+
+interface Options extends WaitOptions {
+  dryRun?: true
+  plan?: string
+  delete?: true
+  yes?: true
+  message?: string
+  json?: true
+}
+
+interface Promotion {
+  /** The response as JSON. */
+  text: string
+  previous: number
+  revision: number
+  plan: string
+  unchanged: number
+  keptCount: number
+  kept: Array<{ collection: string, key: string }>
+  skippedCount: number
+  skipped: Promotion['kept']
+  changes: ListedChange[]
+}
+
+/** The output names this many child tenants. */
+const namesMax = 10
+
+export default function promote (command: Command): void {
+  addWaitOptions(addNodeOptions(command))
+    .description('Copies the own values of a tenant, a collection or chosen keys to another tenant, in one atomic write. ' +
+      'Creates missing collections. Does not copy inherited values, keys that expire, child tenants, sharing or schemas.')
+    .argument('<source>', 'A tenant, such as acme/staging, or a collection, such as acme/staging/config')
+    .argument('<target>', 'An existing tenant, such as acme/production, or its collection with the same name')
+    .argument('[keys...]', 'Promote only these keys of the collection')
+    .option('-n, --dry-run', 'Print the changes and their plan, and check that the cluster would accept them')
+    .option('--plan <plan>', 'Make exactly the changes of an earlier dry run, or fail. Does not ask for confirmation.')
+    .option('--delete', 'Also delete the keys that only the target has')
+    .option('--yes', 'Do not ask for confirmation')
+    .addOption(messageOption())
+    .option('--json', 'Print JSON, with the whole values')
+    .action(run)
+    .addHelpText('after', `
+Output: + added, ~ changed, - deleted
+
+Examples:
+  changewell promote acme/staging acme/production --dry-run
+  changewell promote acme/staging acme/production -m 'Release 42' --yes
+  changewell promote acme/staging/config acme/production http db
+  changewell promote acme/production/canary acme/production
+  plan=$(changewell promote acme/staging acme/production --dry-run --json | jq -r .plan)
+  changewell promote acme/staging acme/production --plan "$plan"`)
+}
+
+async function run (sourceName: string, targetName: string, keys: string[], options: Options): Promise<void> {
+  const { url, dryRun, message, json } = options
+  const send = await openStreamCall(url)
+  const call = callOf(send)
+  const collections = callOf(inheriting(send))
+  const source = await findCurrentPlace(call, sourceName, { collections, isCollection: keys.length > 0 })
+  if (source === null && keys.length === 0) throwMissing(sourceName)
+  if (source === null) throw new ExplainedError(`there is no collection ${sourceName}. To promote keys, name their collection, such as acme/staging/config.`)
+  const target = await findTarget(call, source, targetName)
+  const request = {
+    from: source.tenant,
+    to: target.tenant,
+    collection: source.collection,
+    keys: keys.length > 0 ? keys : undefined,
+    delete: options.delete,
+    message,
+  }
+  await assertCanWait(options, target.tenant)
+  const children = await describeChildren(call, source, target)
+  const asks = !dryRun && !options.yes && options.plan === undefined
+  let promotion = await post(send, { ...request, plan: options.plan, dryRun: dryRun ?? asks })
+  const reach = await readReach(url, dryRun ?? asks ? promotion.changes : [])
+  const total = count(promotion.changes.length, 'change')
+  const summary = promotion.changes.map((change) => describeChange(change)).join('') +
+    describeReach(reach) + describeKept(promotion, target) + children
+  if (!json) stdout.write(summary)
+  if (asks && promotion.changes.length > 0) {
+    if (json) stderr.write(summary)
+    await confirm(`Make ${total} in ${target.tenant}?`, 'the promotion')
+    promotion = await post(send, { ...request, plan: promotion.plan })
+  }
+  const { text, changes, plan, unchanged } = promotion
+  if (json) stdout.write(`${withReach(text, reach)}\n`)
+  else if (changes.length === 0) stdout.write(`Nothing to do: ${target.tenant} already has the own values of ${sourceName} (${count(unchanged, 'key')}).\n`)
+  else if (dryRun) stdout.write(`Nothing was written. To make exactly ${changes.length === 1 ? 'this change' : `these ${total}`}, replace --dry-run with: --plan ${plan}\n`)
+  else stdout.write(`Promoted ${total} to ${target.tenant}. ${undoHint(promotion.revision)}\n`)
+  const { previous, revision } = promotion
+  await waitForConsumers(options, { tenant: target.tenant, collection: source.collection, previous, revision })
+}
+
+/** Returns the target tenant. The collection of the source need not exist in it. */
+async function findTarget (call: Call, source: Place, name: string): Promise<Place> {
+  const [, { tenant: parent, collection } = { tenant: '' }] = meaningsOf(name)
+  const namesCollection = collection !== undefined && collection === source.collection
+  const target = (namesCollection ? await findTenant(call, parent) : null) ?? await findTenant(call, name)
+  if (target?.tenantId === source.tenantId) throw new ExplainedError('the source and the target are the same tenant. Choose another target.', 2)
+  if (target !== null) return target
+  const missing = namesCollection ? parent : name
+  const hint = namesCollection ? '' : ' The target is a tenant, or a collection with the same name as the source.'
+  throw new ExplainedError(`the tenant ${missing} does not exist.${hint} To create the tenant, run: changewell tenants create ${shellWord(missing)}`)
+}
+
+async function post (send: StreamCall, request: object): Promise<Promotion> {
+  const { body } = await send('POST', '/promotions', { 'content-type': 'application/json' }, JSON.stringify(request))
+    .catch(explainOldNode('promotions'))
+    .catch((error: unknown) => { throw error instanceof RejectedError ? explain(error) : error })
+  const text = await buffer(body)
+  return { ...parseWithChanges<Promotion>(text), text: text.toString() }
+}
+
+function explain (error: RejectedError): Error {
+  const { code, field, tenant, collection, key } = error.problem
+  switch (code) {
+    case 'PLAN_OUTDATED':
+      return new ExplainedError('the promotion would now make other changes than in the preview, so nothing was written. ' +
+        'The data or the arguments have changed. Preview it again.')
+    case 'KEY_NOT_FOUND':
+      return new ExplainedError(`${nameOf(tenant!, collection)} has no own value for the key ${key}. Inherited values are not promoted. Nothing was written.`)
+    default:
+      return field === '/delete' ? new ExplainedError(error.message.replace(/^.*?\/delete/, '--delete'), 2) : error
+  }
+}
+
+function describeKept ({ kept, keptCount, skipped, skippedCount }: Promotion, { tenant }: Place): string {
+  const line = (title: string, keys: Promotion['kept'], total: number): string => (
+    total === 0 ? '' : `${inLine(`${title}: ${shortList(keys.map(({ collection, key }) => `${collection}/${key}`), total)}`)}\n`)
+  return line(`Only in ${tenant}, and kept without --delete`, kept, keptCount) +
+    line('Not promoted, because they expire or have a lease', skipped, skippedCount)
+}
+
+/** Other commands include the child tenants, so the output says that they are left out. */
+async function describeChildren (call: Call, source: Place, target: Place): Promise<string> {
+  if (source.collection !== undefined || target.tenant.startsWith(`${source.tenant}/`)) return ''
+  const { names, hasMore } = await descendantsOf(call, source)
+  return names.length === 0 ? '' : `${inLine(`Child tenants are not promoted: ${names.join(', ')}${hasMore ? ' and more' : ''}`)}\n`
+}
+
+async function descendantsOf (call: Call, { tenantId }: Place): Promise<{ names: string[], hasMore: boolean }> {
+  const { body } = await call('GET', `/tenants?parent=${tenantId}&limit=${namesMax}`)
+  const { tenants, next } = body as { tenants: Array<{ name: string }>, next: string | null }
+  return { names: tenants.map(({ name }) => name), hasMore: next !== null }
+}

@@ -1,0 +1,56 @@
+import { existsSync } from 'node:fs'
+import { Option, type Command } from 'commander'
+import { addWaitOptions } from '../../writes/wait.ts'
+import { ifLockOption } from '../../writes/if-lock.ts'
+import { printWarning } from '../../files/format.ts'
+import type { Target } from '../../files/read-files.ts'
+import { collectionArgument, integerOption, messageOption, tagOption } from '../../options/arguments.ts'
+import { addNodeOptions } from '../../api/call.ts'
+import { parseLeaseId, ttlOption } from '../../writes/expiry.ts'
+import { dryRunOption, putValue, warnAboutTemporaryValue, type WriteOptions } from '../../writes/key-writes.ts'
+import { readJson, readText } from '../../files/value-input.ts'
+
+export default function put (command: Command): void {
+  addWaitOptions(addNodeOptions(command))
+    .description('Writes a key. The value is JSON. Enclose it in single quotes, so that the shell does not change it. ' +
+      'The value overrides an inherited one.')
+    .addArgument(collectionArgument())
+    .argument('<key>', 'Name of the key')
+    .argument('[value]', 'Value as JSON, or - for standard input')
+    .option('-f, --file <file>', 'Read the value from this JSON, YAML, TOML, .properties or .env file')
+    .option('--text', 'Store the value or the file as a text, byte for byte')
+    .addOption(integerOption('--if-revision <revision>', 0, Number.MAX_SAFE_INTEGER,
+      'Write only if the key is still at this revision. 0 writes only if the key does not exist.'))
+    .addOption(ifLockOption())
+    .addOption(ttlOption('Delete the key after this time, such as 30m. A later put without a time makes the key permanent.'))
+    .addOption(new Option('--lease <id>', 'Delete the key when this lease ends').argParser(parseLeaseId).conflicts('ttl'))
+    .addOption(tagOption())
+    .addOption(messageOption())
+    .addOption(dryRunOption())
+    .option('--json', 'Print JSON')
+    .action(run)
+    .addHelpText('after', `
+Examples:
+  changewell put acme/web/config http '{"timeoutMs":250}'
+  changewell put acme/web/config greeting --text hello --tag release
+  changewell put acme/web/config nginx.conf --text -f nginx.conf
+  changewell put acme/web/config http -f http.yaml --if-revision 6 -m 'Fix the timeout'
+  changewell put acme/web/config logLevel '"debug"' --ttl 30m
+  changewell put acme/config http '{"timeoutMs":300}' --dry-run
+  jq .http settings.json | changewell put acme/web/config http -`)
+}
+
+async function run (
+  target: Target, key: string, argument: string | undefined, options: WriteOptions & { file?: string, text?: true },
+  command: Command
+): Promise<void> {
+  const { file, text } = options
+  if (argument === undefined && file === undefined) command.error(`missing value. Add it as ${text ? 'text' : 'JSON'}, or use --file.`)
+  if (argument !== undefined && file !== undefined) command.error('set either a value or --file')
+  if (text && argument !== undefined && existsSync(argument)) {
+    printWarning(`the value is the text ${JSON.stringify(argument)}. To store the file with this name, add --file.`)
+  }
+  const data = text ? await readText({ argument, file }) : await readJson({ argument, file }, 'value')
+  if (options.dryRun) await warnAboutTemporaryValue(target, key, options)
+  await putValue(target, key, data, options)
+}

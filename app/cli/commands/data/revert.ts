@@ -1,0 +1,174 @@
+import { stdin, stdout } from 'node:process'
+import { buffer } from 'node:stream/consumers'
+import type { Command } from 'commander'
+import { isDecimal } from '../../../../model/names.ts'
+import type { PlanNotes } from '../../../../model/plan-note.ts'
+import { count } from '../../../error-words.ts'
+import { ExplainedError } from '../../../../model/explained-error.ts'
+import { addWaitOptions, assertCanWait, waitForConsumers, type WaitOptions } from '../../writes/wait.ts'
+import { confirm } from '../../terminal/confirm.ts'
+import { findPastPlace, findRenamed, findTenant, meaningsOf, unlessMissing, type PlaceName } from '../../api/place.ts'
+import { describeReach, readReach, withReach } from '../../api/reach.ts'
+import { messageOption } from '../../options/arguments.ts'
+import { addNodeOptions, openCall, openStreamCall, RejectedError, type Call, type StreamCall } from '../../api/call.ts'
+import { momentOption, type Moment } from '../../options/moment.ts'
+import { tenantPath } from '../../api/paths.ts'
+import {
+  createsPlace, describeChange, parseWithChanges, printNotes, undoHint, type ListedChange,
+} from '../../writes/listed-changes.ts'
+
+interface Options extends WaitOptions {
+  at: Moment
+  /** False leaves the child tenants as they are. */
+  children: boolean
+  dryRun?: true
+  yes?: true
+  message?: string
+  json?: true
+}
+
+interface Result {
+  place: PlaceName
+  /** The response as JSON. */
+  text: Buffer
+  answer: Partial<PlanNotes> & {
+    from: number
+    /** The revision before the revert. */
+    previous: number
+    revision: number
+    plan: string
+    changes: ListedChange[]
+  }
+  /** True if the changes were printed before the revert. */
+  isShown?: boolean
+}
+
+export default function revert (command: Command): void {
+  addWaitOptions(addNodeOptions(command))
+    .description('Reverts a tenant, a collection or a key to an earlier revision, in one atomic write. Restores deleted data, and deletes keys, collections and child tenants that were created since. To take back only one write, use undo.')
+    .argument('<place>', 'A tenant with its child tenants, such as acme/web, or a collection, such as acme/web/config')
+    .argument('[key]', 'Revert only this key of the collection')
+    .addOption(momentOption('--at <time>', 'Revision or time to revert to').makeOptionMandatory())
+    .option('--no-children', 'Do not revert the child tenants')
+    .option('-n, --dry-run', 'Only print the changes, and the tenants that inherit them')
+    .option('--yes', 'Do not ask for confirmation. Only a revert that deletes data asks, and only on a terminal.')
+    .addOption(messageOption())
+    .option('--json', 'Print JSON, with the whole values')
+    .action(run)
+    .addHelpText('after', `
+Output: + created again or restored, - deleted, ~ changed back
+
+Examples:
+  changewell revert acme/web --at 14:00 --dry-run
+  changewell revert acme/web --at 14:00 -m 'Undo the release'
+  changewell revert acme/web/config http --at 1042`)
+}
+
+/** Attempts on a terminal if other clients change the data between the dry run and the revert. */
+const attemptsMax = 5
+
+async function run (name: string, key: string | undefined, options: Options): Promise<void> {
+  const { url, at, children, dryRun, message, yes } = options
+  const [call, send] = [await openCall(url), await openStreamCall(url)]
+  const request = { ...'revision' in at ? { revision: Number(at.revision) } : at, key, message, ...!children && { descendants: false } }
+  const meanings = meaningsOf(name).filter(({ collection }) => key === undefined || collection !== undefined)
+  const post = (fields: object): Promise<Result | null> => revertPlace(send, meanings, { ...request, ...fields })
+  if (meanings[0] !== undefined) await assertCanWait(options, meanings[0].tenant)
+  const asks = stdin.isTTY && stdout.isTTY && !yes && !dryRun
+  const result = asks ? await revertAfterQuestion(url, post) : await post({ dryRun })
+  if (result === null) throw new ExplainedError(await explainMissing(call, send, name, meanings, at))
+  await print(call, name, key, result, options)
+  const { place, answer: { previous, revision } } = result
+  await waitForConsumers(options, { ...place, previous, revision })
+}
+
+async function print (
+  call: Call, name: string, key: string | undefined, result: Result, options: Options
+): Promise<void> {
+  const { url, dryRun, json } = options
+  const { text, answer, isShown } = result
+  const { changes, from, notes = [] } = answer
+  const reach = await readReach(url, dryRun ? changes : [])
+  if (json) {
+    stdout.write(`${withReach(text.toString(), reach)}\n`)
+    return
+  }
+  if (!isShown) for (const change of changes) stdout.write(describeChange(change))
+  stdout.write(describeReach(reach))
+  if (!isShown) printNotes(answer)
+  const total = `${changes.length} ${changes.length === 1 ? 'change' : 'changes'}`
+  if (changes.length === 0 && notes.length > 0) stdout.write(`Nothing was written, but the data may still differ from revision ${from}.\n`)
+  else if (changes.length === 0) stdout.write(`Nothing to do: the data is the same as at revision ${from}.\n`)
+  else if (dryRun) stdout.write(`Nothing was written. Without --dry-run, this command makes ${total}.\n`)
+  else stdout.write(`Reverted to revision ${from} with ${total}. ${await hintOf(call, name, key, result)}\n`)
+}
+
+/** Tries each meaning of the name, because a deleted place cannot be looked up first. Returns null if none existed. */
+async function revertPlace (send: StreamCall, meanings: PlaceName[], request: object): Promise<Result | null> {
+  for (const place of meanings) {
+    const content = JSON.stringify({ ...request, collection: place.collection })
+    const response = await unlessMissing(send('POST', `${tenantPath(place.tenant)}/revert`, { 'content-type': 'application/json' }, content))
+    if (response === null) continue
+    const text = await buffer(response.body)
+    return { place, text, answer: parseWithChanges(text) }
+  }
+  return null
+}
+
+/** Asks if the revert deletes data. Makes only the changes of the dry run. */
+async function revertAfterQuestion (
+  url: string, post: (fields: object) => Promise<Result | null>
+): Promise<Result | null> {
+  for (let attempt = 1; ; attempt++) {
+    const preview = await post({ dryRun: true })
+    if (preview === null) return null
+    const { changes, from, plan } = preview.answer
+    const deletions = changes.filter(({ type }) => type.endsWith('delete'))
+    const isShown = deletions.length > 0
+    if (isShown) {
+      for (const change of changes) stdout.write(describeChange(change))
+      stdout.write(describeReach(await readReach(url, changes)))
+      printNotes(preview.answer)
+      await confirm(`This deletes ${describeDeletions(deletions)}. Continue?`, 'the revert')
+    }
+    try {
+      const result = await post({ at: undefined, revision: from, plan })
+      return result === null ? null : { ...result, isShown }
+    } catch (error) {
+      if (!(error instanceof RejectedError) || error.code !== 'PLAN_OUTDATED') throw error
+      if (isShown || attempt === attemptsMax) {
+        throw new ExplainedError('the data has changed in the meantime, so nothing was written. Run the command again.')
+      }
+    }
+  }
+}
+
+function describeDeletions (deletions: ListedChange[]): string {
+  const kinds = [['tenant-delete', 'tenant', ' with all data'], ['collection-delete', 'collection', ' with all keys'], ['delete', 'key', '']] as const
+  return kinds.flatMap(([kind, noun, content]) => {
+    const { length } = deletions.filter(({ type }) => type === kind)
+    return length === 0 ? [] : [count(length, noun) + content]
+  }).join(', ')
+}
+
+async function explainMissing (
+  call: Call, send: StreamCall, name: string, meanings: PlaceName[], at: Moment
+): Promise<string> {
+  const past = await findPastPlace(send, meanings, at)
+  if (past === null) return `at that time, there was no ${meanings.some(({ collection }) => collection === undefined) ? 'tenant or ' : ''}collection ${name}.`
+  const renamed = await findRenamed(call, past)
+  if (renamed !== null) return `the tenant ${past.tenant} was renamed to ${renamed}. Use its current name.`
+  return `the tenant that contained ${name} no longer exists under this name. Revert that tenant first.`
+}
+
+/** Programs can read the revision from the sentence with --at, so a pipe gets this sentence wherever it is true. */
+async function hintOf (call: Call, name: string, key: string | undefined, { place, answer }: Result): Promise<string> {
+  const first = answer.changes[0]!
+  // An id has no depth. A tenant that is created again gets a new id.
+  const isNew = createsPlace(first, place) || (first.type === 'tenant-create' && isDecimal(place.tenant))
+  if (stdout.isTTY || isNew) return undoHint(answer.revision)
+  // At the previous revision, the name can refer to a newer tenant instead of the collection.
+  const isAmbiguous = place.collection !== undefined && key === undefined &&
+    await findTenant(call, name).catch(() => null) !== null
+  return isAmbiguous ? undoHint(answer.revision) : `To undo this, run the command with --at ${answer.previous}`
+}

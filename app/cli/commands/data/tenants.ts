@@ -1,0 +1,72 @@
+import { stdout } from 'node:process'
+import type { Command } from 'commander'
+import { count } from '../../../error-words.ts'
+import { confirm } from '../../terminal/confirm.ts'
+import { printRevision } from '../../terminal/print-revision.ts'
+import { printRows } from '../../terminal/print-rows.ts'
+import { readList } from '../../api/raw-json.ts'
+import { addNodeCommand, openCall, openStreamCall } from '../../api/call.ts'
+import { tenantPath } from '../../api/paths.ts'
+
+interface Options {
+  url: string
+  json?: true
+}
+
+interface Tenant {
+  id: string
+  name: string
+  revision: number
+}
+
+interface Usage {
+  total: { keys: number }
+  tenants: unknown[]
+}
+
+export default function tenants (command: Command): void {
+  command
+    .usage('[parent] [options]')
+    .description('Lists and changes tenants. Without a subcommand, lists the tenants.')
+    .addHelpText('afterAll', `
+Examples:
+  changewell tenants
+  changewell tenants acme
+  changewell tenants create acme/web
+  changewell tenants rename acme/web acme/website
+  changewell tenants delete acme/website --yes`)
+
+  addNodeCommand(command, 'list', 'List tenants', true).argument('[parent]', 'List only the tenants below this tenant').action(list)
+  addNodeCommand(command, 'create', 'Create a tenant').argument('<name>', 'Name, such as acme/web. The parent must exist.')
+    .action(async (name: string, { url, json }: Options) => {
+      printRevision((await (await openCall(url))('POST', '/tenants', { name })).body, json)
+    })
+  addNodeCommand(command, 'rename', 'Rename a tenant. Its child tenants are renamed too.')
+    .argument('<name>', 'Current name').argument('<new-name>', 'New name with the same parent, such as acme/website')
+    .action(async (name: string, newName: string, { url, json }: Options) => {
+      printRevision((await (await openCall(url))('PUT', tenantPath(name), { name: newName })).body, json)
+    })
+  addNodeCommand(command, 'delete', 'Delete a tenant with all its child tenants, collections and keys')
+    .argument('<name>', 'Name of the tenant')
+    .option('--yes', 'Do not ask for confirmation')
+    .action(remove)
+}
+
+async function list (parent: string | undefined, { url, json }: Options): Promise<void> {
+  const all: Tenant[] = []
+  const send = await openStreamCall(url)
+  for await (const tenant of readList<Tenant>(send, '/tenants', parent === undefined ? {} : { parent })) all.push(tenant)
+  if (json) stdout.write(`${JSON.stringify({ tenants: all })}\n`)
+  else if (stdout.isTTY) printRows(['TENANT', 'ID'], all.map(({ name, id }) => [name, id]))
+  else for (const { name } of all) stdout.write(`${name}\n`)
+}
+
+async function remove (name: string, { url, json, yes }: Options & { yes?: true }): Promise<void> {
+  const call = await openCall(url)
+  if (!yes) {
+    const { total, tenants } = (await call('GET', `/usage?tenant=${encodeURIComponent(name)}`)).body as Usage
+    const content = `${count(tenants.length - 1, 'child tenant')} and ${count(total.keys, 'key')}`
+    await confirm(`Delete the tenant ${name} with ${content}?`, 'the deletion')
+  }
+  printRevision((await call('DELETE', `${tenantPath(name)}?recursive=true`)).body, json)
+}

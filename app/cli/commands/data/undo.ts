@@ -1,0 +1,99 @@
+import { stderr, stdin, stdout } from 'node:process'
+import { buffer } from 'node:stream/consumers'
+import { InvalidArgumentError, type Command } from 'commander'
+import { ExplainedError } from '../../../../model/explained-error.ts'
+import type { PlanNotes } from '../../../../model/plan-note.ts'
+import type { Violations } from '../../../../model/schema-violation.ts'
+import { count } from '../../../error-words.ts'
+import { warningsOf } from '../../writes/undo-write.ts'
+import { addWaitOptions, assertCanWait, waitForConsumers, type WaitOptions } from '../../writes/wait.ts'
+import { explainOldNode } from '../../api/old-node.ts'
+import { confirm } from '../../terminal/confirm.ts'
+import { printWarning } from '../../files/format.ts'
+import { describeReach, readReach, withReach } from '../../api/reach.ts'
+import { messageOption } from '../../options/arguments.ts'
+import { addNodeOptions, openStreamCall, RejectedError, type StreamCall } from '../../api/call.ts'
+import { describeChange, parseWithChanges, undoHint, type ListedChange } from '../../writes/listed-changes.ts'
+
+interface Options extends WaitOptions {
+  dryRun?: true
+  yes?: true
+  message?: string
+  json?: true
+}
+
+interface Undo extends PlanNotes, Violations {
+  /** The response as JSON. */
+  text: string
+  undone: { revision: number, events: number, tenants: string[] }
+  previous: number
+  revision: number
+  plan: string
+  changes: ListedChange[]
+}
+
+export default function undo (command: Command): void {
+  addWaitOptions(addNodeOptions(command))
+    .description('Takes back the atomic write that contains a revision, and leaves all other data as it is. ' +
+      'Writes nothing if a later write has changed the same data.')
+    .argument('<revision>', 'Any revision of the write, as printed by the write or by changewell history', parseRevision)
+    .option('-n, --dry-run', 'Print the changes and the tenants that inherit them, and check that the cluster would accept them')
+    .option('--yes', 'Do not ask for confirmation. The command asks only on a terminal.')
+    .addOption(messageOption())
+    .option('--json', 'Print JSON, with the whole values')
+    .action(run)
+    .addHelpText('after', `
+Output: + created again or restored, - deleted, ~ changed back
+
+Examples:
+  changewell undo 1042 --dry-run
+  changewell undo 1042 --yes -m 'The new limit is too low'
+  changewell undo 1042 --yes --wait 30s`)
+}
+
+function parseRevision (text: string): number {
+  const revision = /^[1-9]\d*$/.test(text) ? Number(text) : NaN
+  if (Number.isSafeInteger(revision)) return revision
+  throw new InvalidArgumentError('A revision is a number from 1 on, such as 1042. To list the writes, run: changewell history TENANT')
+}
+
+async function run (revision: number, options: Options): Promise<void> {
+  const { url, dryRun = false, yes, message, json, wait } = options
+  const send = await openStreamCall(url)
+  const asks = stdin.isTTY && stdout.isTTY && !yes && !dryRun
+  const hasPreview = dryRun || asks || wait !== undefined
+  let result = await post(send, revision, { message, dryRun: hasPreview })
+  const reach = await readReach(url, dryRun || asks ? result.changes : [])
+  const print = (to: NodeJS.WriteStream): void => {
+    to.write(result.changes.map((change) => describeChange(change)).join('') + describeReach(reach))
+    for (const warning of warningsOf(result)) printWarning(warning)
+  }
+  if (asks || !json) print(json ? stderr : stdout)
+  if (hasPreview && !dryRun && result.changes.length > 0) {
+    for (const tenant of result.undone.tenants) await assertCanWait(options, tenant)
+    if (asks) await confirm(`Undo the write with ${count(result.changes.length, 'change')}?`, 'the undo')
+    result = await post(send, revision, { message, plan: result.plan })
+  }
+  stdout.write(`${json ? withReach(result.text, reach) : describeResult(result, dryRun)}\n`)
+  const { tenants } = result.undone
+  const written = { tenant: tenants[0]!, tenants, previous: result.previous, revision: result.revision }
+  await waitForConsumers(options, written)
+}
+
+async function post (send: StreamCall, revision: number, request: object): Promise<Undo> {
+  const { body } = await send('POST', `/changes/${revision}/undo`, { 'content-type': 'application/json' }, JSON.stringify(request))
+    .catch(explainOldNode('undo'))
+    .catch((error: unknown) => {
+      if (!(error instanceof RejectedError) || error.code !== 'PLAN_OUTDATED') throw error
+      throw new ExplainedError('the data has changed in the meantime, so nothing was written. Run the command again.')
+    })
+  const text = await buffer(body)
+  return { ...parseWithChanges<Undo>(text), text: text.toString() }
+}
+
+function describeResult ({ undone, revision, changes }: Undo, isDryRun: boolean): string {
+  const total = count(changes.length, 'change')
+  if (changes.length === 0) return `Nothing to do: an undo of the write at revision ${undone.revision} would change nothing.`
+  if (isDryRun) return `Nothing was written. Without --dry-run, this command makes ${total}.`
+  return `The write was undone at revision ${revision} with ${total}. ${undoHint(revision)}`
+}

@@ -1,0 +1,80 @@
+import { stderr, stdout } from 'node:process'
+import { Option, type Command } from 'commander'
+import { splitMembers } from '../../../../model/json/envelope.ts'
+import { ExplainedError } from '../../../../model/explained-error.ts'
+import { timeText } from '../../terminal/time.ts'
+import { follow } from '../../api/follow.ts'
+import { ownOption } from '../../api/inheritance.ts'
+import { nameOf } from '../../api/item.ts'
+import { readPosition, savePosition } from '../../files/position-file.ts'
+import { runUntilSuccess } from '../../processes/run-script.ts'
+import { placeArgument } from '../../options/arguments.ts'
+import { addWithholdOption } from '../../processes/withhold-credentials.ts'
+import { addNodeOptions, RejectedError } from '../../api/call.ts'
+import { expiryNote, type Expiry } from '../../writes/expiry.ts'
+
+interface Options {
+  url: string
+  exec?: string
+  position?: string
+  inherit?: true
+  own?: true
+  json?: true
+}
+
+/** While no change matches, the position file is updated at most once in this interval. */
+const saveMs = 10_000
+
+export default function watch (command: Command): void {
+  addWithholdOption(addNodeOptions(command))
+    .description('Prints each new change of a tenant or collection, or runs a script for it. Reconnects after errors. ' +
+      'The changes of a collection include those of inherited values.')
+    .addArgument(placeArgument())
+    .option('--exec <script>', 'Run this shell command for each change, with the change as JSON on standard input. ' +
+      'If the command fails, it is repeated until it succeeds.')
+    .option('--position <file>', 'Save the position in this file after each change, and continue there after a restart')
+    .addOption(new Option('--inherit', 'For a tenant, include the changes of inherited values instead of those of child tenants').conflicts('own'))
+    .addOption(ownOption())
+    .option('--json', 'Print each change as a line of JSON')
+    .action(run)
+    .addHelpText('after', `
+Examples:
+  changewell watch acme/web
+  changewell watch acme/web/config --json | jq --unbuffered .key
+  changewell watch acme/production --inherit
+  changewell watch acme/web --exec ./reload.sh --position reload.position`)
+}
+
+async function run (name: string, { url, exec, position: path, inherit, own, json }: Options): Promise<void> {
+  const saved = path === undefined ? null : await readPosition(path, name)
+  let savedAt = -Infinity
+  let isStarted = false
+  try {
+    for await (const { change, ...position } of follow(url, name, saved, own ? false : inherit)) {
+      if (!isStarted) {
+        const { revision } = saved ?? position
+        stderr.write(`Watching ${name} after revision ${revision}. Press Ctrl-C to stop.\n`)
+        isStarted = true
+      }
+      if (change !== null && exec !== undefined) await runUntilSuccess(exec, Buffer.concat([change, Buffer.from('\n')]))
+      else if (change !== null) stdout.write(json ? `${change.toString()}\n` : describe(change))
+      if (path === undefined || (change === null && performance.now() - savedAt < saveMs)) continue
+      await savePosition(path, name, position)
+      savedAt = performance.now()
+    }
+  } catch (error) {
+    const status = error instanceof RejectedError ? error.problem.status : undefined
+    if (status === 404) throw new ExplainedError(`${name} was deleted.`)
+    if (status !== 410 || path === undefined) throw error
+    throw new ExplainedError(`${(error as Error).message} To continue with new changes, delete ${path}.`)
+  }
+}
+
+/** Returns a line such as `2026-12-16 18:23:03.120  put  acme/web/config/http  {"timeoutMs":250}`. */
+function describe (change: Buffer): string {
+  const fields = JSON.parse(change.toString()) as Record<string, string> & Expiry
+  const { timestamp, type, tenant = '', collection, key, from } = fields
+  const notes = [from === undefined ? undefined : `from ${from}`, expiryNote(fields, type === 'delete')].filter((note) => note !== undefined)
+  const data = splitMembers(change)!.get('data')?.toString() ?? ''
+  return `${[timeText(timestamp!), type, nameOf(tenant, collection, key), data, ...notes].join(stdout.isTTY ? '  ' : '\t').trimEnd()}\n`
+}

@@ -1,0 +1,59 @@
+import { stderr, stdout } from 'node:process'
+import type { Command } from 'commander'
+import { gapsOf, type Consumer, type ConsumerList } from '../../../../model/consumer.ts'
+import { ExplainedError } from '../../../../model/explained-error.ts'
+import { escapeLine } from '../../../../model/escape-controls.ts'
+import { addNodeOptions, openCall, RejectedError, type Call } from '../../api/call.ts'
+import { tenantPath } from '../../api/paths.ts'
+import { printRows } from '../../terminal/print-rows.ts'
+import { ageText } from '../../terminal/time.ts'
+
+export default function consumers (command: Command): void {
+  addNodeOptions(command)
+    .description('Lists the programs that read a tenant or its child tenants, with the revision that each one has applied. ' +
+      'The lag is the number of changes that concern a program, and that it has not applied.')
+    .argument('[tenant]', 'Name of the tenant (default: all tenants that you can read)')
+    .option('--json', 'Print JSON')
+    .action(run)
+    .addHelpText('after', `
+States: current, late, rejected, failed for a program that has ended with an error, and silent for one that has stopped reporting
+
+Examples:
+  changewell consumers acme/production
+  changewell consumers acme --json | jq .counts`)
+}
+
+async function run (tenant: string | undefined, { url, json }: { url: string, json?: true }): Promise<void> {
+  const list = await listConsumers(await openCall(url), tenant, 'limit=100000')
+  if (json) {
+    stdout.write(`${JSON.stringify(list)}\n`)
+    return
+  }
+  if (list.consumers.length === 0) stderr.write(`No program has reported${tenant === undefined ? '' : ' for this tenant'}. Replicas, sync and run report by default.\n`)
+  else {
+    printRows(['TENANT', 'NAME', 'INSTANCE', 'STATE', 'REVISION', 'LAG', 'LAST REPORT', 'REJECTED'], list.consumers.map((consumer) => {
+      const { name, instance, state, revision, lag, reportedAt } = consumer
+      const progress = [state, String(revision), String(lag), ageText(reportedAt)]
+      return [consumer.tenant, name, instance, ...progress, rejectionOf(consumer)]
+    }))
+  }
+  const gaps = gapsOf(list)
+  if (gaps.length > 0) stderr.write(`Warning: consumers can be missing. ${gaps.join(' ')}\n`)
+}
+
+function rejectionOf ({ rejected, revoked }: Consumer): string {
+  if (revoked) return 'its credentials can no longer read the tenant'
+  return rejected === undefined ? '' : `${rejected.revision}: ${escapeLine(rejected.reason)}`
+}
+
+/** Returns the consumers of a tenant and its descendants, or of all tenants. */
+export async function listConsumers (call: Call, tenant: string | undefined, query: string): Promise<ConsumerList> {
+  const path = tenant === undefined ? `/consumers?${query}` : `${tenantPath(tenant)}/consumers?descendants=true&${query}`
+  try {
+    return (await call('GET', path)).body as ConsumerList
+  } catch (error) {
+    if (!(error instanceof RejectedError) || error.code !== 'ROUTE_NOT_FOUND') throw error
+    if (tenant === undefined) throw new ExplainedError('the node runs a release that lists only the consumers of one tenant. Name a tenant.')
+    throw new ExplainedError('the node runs a release that does not know consumers. Upgrade the cluster.')
+  }
+}

@@ -1,0 +1,105 @@
+import { constants } from 'node:os'
+import { basename } from 'node:path'
+import { InvalidArgumentError, Option, type Command } from 'commander'
+import { environmentWith } from '../../../config.ts'
+import { collectionArgument } from '../../options/arguments.ts'
+import { addNodeOptions } from '../../api/call.ts'
+import { durationOption } from '../../options/duration.ts'
+import { exitWith, stopSignals } from '../../processes/process-group.ts'
+import type { Target } from '../../files/read-files.ts'
+import { addWithholdOption } from '../../processes/withhold-credentials.ts'
+import { FailedInstances } from './failed-instances.ts'
+import { Fallback } from './fallback.ts'
+import { forwardSignals } from '../../processes/forward-signals.ts'
+import { exitLike, Program, type Exit } from '../../processes/program.ts'
+import { addSubscriptionOptions, Subscription, type SubscriptionOptions } from './subscription.ts'
+import { Supervisor, type SupervisorOptions } from './supervisor.ts'
+import { variablesOf } from './variables.ts'
+
+interface Options extends SubscriptionOptions, SupervisorOptions {
+  /** In seconds. */
+  trialTime: number
+}
+
+export default function runCommand (command: Command): void {
+  addNodeOptions(command)
+    .description('Runs a program with the effective values of a collection as environment variables, and restarts it after a change. ' +
+      'Passes on signals and the exit code. While no node responds, the command starts from its copy.')
+    .usage('[options] <collection> -- <program> [arguments...]')
+    .addArgument(collectionArgument())
+    .argument('<program...>', 'The program and its arguments')
+    .addOption(new Option('--signal <name>', 'After a change, send this signal, such as HUP, instead of a restart. The variables stay the same, so the change is not confirmed.')
+      .argParser(parseSignal).conflicts('once'))
+    .option('--once', 'Ignore later changes')
+    .addOption(new Option('--allow <name>', 'Accept a key that could take over the program, such as PATH. Repeat the option for several keys.')
+      .argParser((name, names: string[] = []) => [...names, name]))
+    .addOption(durationOption('--start-time <duration>', 'Values are confirmed when the program has run this long. If it fails sooner, it returns to the previous values.').default(1, '1s'))
+    .addOption(durationOption('--trial-time <duration>', 'If the program fails this soon with new values, its next start gets the previous values').default(600, '10m'))
+    .addOption(durationOption('--stop-timeout <duration>', 'Time between SIGTERM and SIGKILL in a restart').default(10, '10s'))
+  addWithholdOption(command)
+  addSubscriptionOptions(command, 'the name of the program')
+    .action(run)
+    .addHelpText('after', `
+A string becomes its text, and another value its JSON. Keys replace variables with the same name.
+
+Examples:
+  changewell run acme/production/env --withhold-credentials -- python app.py
+  changewell run acme/production/env --once -- ./migrate.sh`)
+}
+
+function parseSignal (text: string): NodeJS.Signals {
+  const name = text.toUpperCase().replace(/^(SIG)?/, 'SIG')
+  if (name in constants.signals) return name as NodeJS.Signals
+  throw new InvalidArgumentError('Write the name of a signal, such as HUP or USR1.')
+}
+
+async function run (target: Target, words: string[], options: Options): Promise<void> {
+  const name = basename(words[0]!).replace(/\p{Cc}/gu, '?').slice(0, 128) || 'run'
+  exitLike(await (options.once ? runOnce : supervise)(target, words, { ...options, name: options.name ?? name }))
+}
+
+/** Never uses earlier values: a job must not run twice, and no list of consumers would show it. */
+async function runOnce (target: Target, words: string[], options: Options & { name: string }): Promise<Exit> {
+  const subscription = await exitOnSignal(Subscription.open(target, options, { name: options.name }))
+  const { values } = subscription.read()
+  await subscription.close()
+  const environment = environmentWith(variablesOf(values!, options.allow ?? []))
+  let program: Program | undefined
+  forwardSignals(() => program)
+  return await (program = await Program.start(words, environment, { sharesTerminal: true })).ended
+}
+
+async function supervise (target: Target, words: string[], options: Options & { name: string }): Promise<Exit> {
+  const failedInstances = new FailedInstances(options, target)
+  const instance = await failedInstances.take()
+  let subscription: Subscription
+  try {
+    const consumer = { name: options.name, ...instance && { instance } }
+    subscription = await exitOnSignal(Subscription.open(target, options, consumer))
+  } catch (error) {
+    if (instance !== undefined) await failedInstances.add(instance)
+    throw error
+  }
+  try {
+    const fallback = await Fallback.open(subscription.folder, [target, words], options.trialTime)
+    const { exit, failure } = await new Supervisor(subscription, fallback, words, options).run()
+    if (failure !== undefined) {
+      await subscription.fail(failure.revision, failure.reason, fallback.lastGood?.revision)
+      await failedInstances.add(subscription.instance)
+    }
+    if (exit instanceof Error) throw exit
+    return exit
+  } finally {
+    await subscription.close()
+  }
+}
+
+/** The first process of a container would ignore the signals while it waits. */
+async function exitOnSignal<Result> (waiting: Promise<Result>): Promise<Result> {
+  for (const signal of stopSignals) process.on(signal, exitWith)
+  try {
+    return await waiting
+  } finally {
+    for (const signal of stopSignals) process.off(signal, exitWith)
+  }
+}

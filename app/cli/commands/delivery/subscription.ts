@@ -1,0 +1,189 @@
+import { hash } from 'node:crypto'
+import { join } from 'node:path'
+import { stderr } from 'node:process'
+import { InvalidArgumentError, Option, type Command } from 'commander'
+import { newInstance } from '../../../../clients/node/src/consumer.ts'
+import { ChangewellError, isRejection } from '../../../../clients/node/src/error.ts'
+import { Replica, type ReplicaOptions } from '../../../../clients/node/src/replica.ts'
+import type { Status } from '../../../../clients/node/src/status.ts'
+import { ExplainedError } from '../../../../model/explained-error.ts'
+import { cacheDirectory } from '../../../config.ts'
+import { clientOptionsOf } from '../../api/client-options.ts'
+import type { Target } from '../../files/read-files.ts'
+import type { KeyValue } from './destination.ts'
+
+export interface SubscriptionOptions {
+  url: string
+  name?: string
+  cache?: string | false
+  once?: true
+}
+
+/** The effective values of a collection after a complete write. */
+export interface State {
+  revision: number
+  /** Null if the collection does not exist. */
+  values: KeyValue[] | null
+}
+
+/** With a copy on disk, the command waits this long for a node before it uses the copy. */
+const currentMs = 3000
+
+/** Without a copy, `--once` waits this long for the data. */
+const onceMs = 30_000
+
+/** Adds the options that `sync` and `run` have in common. */
+export function addSubscriptionOptions (command: Command, defaultName: string): Command {
+  return command
+    .addOption(new Option('--name <name>', `Name in the list of consumers (default: ${defaultName})`).argParser((name) => {
+      if (/^\P{Cc}{1,128}$/u.test(name)) return name
+      throw new InvalidArgumentError('Write 1 to 128 characters without control characters.')
+    }))
+    .option('--cache <folder>', 'Folder for the copy that is used while no node responds (default: ~/.cache/changewell)')
+    .option('--no-cache', 'Keep no copy on disk')
+}
+
+/** Follows the effective values of a collection with a replica, and reports the results as a consumer. */
+export class Subscription {
+  /** The folder of the copy on disk. */
+  readonly folder: string | undefined
+  /** The instance in the list of consumers. */
+  readonly instance: string
+  readonly #replica: Replica
+  readonly #target: Target
+  readonly #steps: AsyncIterator<unknown>
+  #next: Promise<void>
+  #readRevision = 0
+
+  private constructor (replica: Replica, target: Target, folder: string | undefined, instance: string) {
+    this.folder = folder
+    this.instance = instance
+    this.#replica = replica
+    this.#target = target
+    this.#steps = replica.changes({ collection: target.collection })
+    this.#next = this.#nextWrite()
+  }
+
+  /** @throws ExplainedError if there is neither a usable node nor a copy, or no such collection */
+  static async open (
+    target: Target, options: SubscriptionOptions, consumer: { name: string, instance?: string }
+  ): Promise<Subscription> {
+    const folder = folderOf(options)
+    const { instance = newInstance() } = consumer
+    const replica = await openReplica({
+      ...await clientOptionsOf(options.url),
+      tenant: target.tenant,
+      folder,
+      waitForCurrentMs: currentMs,
+      signal: options.once ? AbortSignal.timeout(onceMs) : undefined,
+      // A command that ignores later changes must not delay writers that wait for consumers.
+      consumer: options.once
+        ? false
+        : { instance, name: options.name ?? consumer.name, collections: [target.collection], manual: true },
+    })
+    const subscription = new Subscription(replica, target, folder, instance)
+    if (subscription.read().values === null) {
+      await replica.close()
+      throw new ExplainedError(`the tenant ${target.tenant} has no collection ${target.collection}. Check the name, or create it.`)
+    }
+    logStatus(replica)
+    return subscription
+  }
+
+  read (): State {
+    const { revision, collections } = this.#replica.view()
+    const found = collections.get(this.#target.collection)
+    this.#readRevision = revision
+    if (found === undefined) return { revision, values: null }
+    return { revision, values: [...found.keys()].map((key) => ({ key, data: found.entry(key)!.text })) }
+  }
+
+  /** Resolves when the collection has changed since the last `read`. Keeps the process running. */
+  get changed (): Promise<void> {
+    return this.#next
+  }
+
+  /** Waits for `changed`, and returns the newest state. Several writes can arrive as one. */
+  async next (): Promise<State> {
+    await this.#next
+    const state = this.read()
+    this.#next = this.#nextWrite()
+    return state
+  }
+
+  confirm (revision: number): void {
+    this.#replica.confirm(revision)
+  }
+
+  /** Prints and reports why the program does not use a revision. */
+  reject (revision: number, reason: string): void {
+    stderr.write(`changewell: rejected revision ${revision}: ${reason}\n`)
+    this.#replica.reject(revision, reason)
+  }
+
+  /**
+   * Closes the subscription, and reports that the program has failed with the values of a revision.
+   *
+   * @param lastGood the revision of the last values with which it has run well. Each write since then can be the cause.
+   */
+  fail (revision: number, reason: string, lastGood = revision): Promise<void> {
+    // Withdraws the confirmations after that revision.
+    if (lastGood < revision) this.#replica.reject(lastGood + 1, reason)
+    return this.#replica.fail(revision, reason)
+  }
+
+  close (): Promise<void> {
+    return this.#replica.close()
+  }
+
+  async #nextWrite (): Promise<void> {
+    for (;;) {
+      const { done, value } = await this.#steps.next() as IteratorResult<{ revision: number }>
+      if (done === true) return await new Promise(() => {})
+      // The last `read` can already contain the step.
+      if (value.revision !== this.#readRevision) return
+    }
+  }
+}
+
+async function openReplica (options: ReplicaOptions, inherit = true): Promise<Replica> {
+  try {
+    const replica = await Replica.open({ ...options, inherit })
+    const { problem } = replica.status
+    // The copy is for outages. It must not hide a wrong token or a deleted tenant.
+    if (problem === null || !refusals.includes(problem.code)) return replica
+    await replica.close()
+    throw new ChangewellError({ ...problem, status: 400 })
+  } catch (error) {
+    if (!(error instanceof ChangewellError)) throw error
+    // A node of an older release has no shared collections.
+    if (error.code === 'INHERITANCE_UNSUPPORTED') return await openReplica(options, false)
+    throw new ExplainedError(isRejection(error) ? error.message : `${error.message} There is no copy on disk yet. Check --url.`)
+  }
+}
+
+const refusals = ['UNAUTHENTICATED', 'FORBIDDEN', 'TENANT_NOT_FOUND', 'INHERITANCE_UNSUPPORTED']
+
+/** Each cluster has its own default folder, because clusters can have tenants with the same name. */
+function folderOf ({ url, cache }: SubscriptionOptions): string | undefined {
+  if (cache !== undefined) return cache === false ? undefined : cache
+  const directory = cacheDirectory()
+  if (directory !== null) return join(directory, hash('sha256', url.split(',').sort().join()).slice(0, 16))
+  stderr.write('changewell: warning: HOME is not set, so there is no copy for a start during an outage. Set --cache.\n')
+  return undefined
+}
+
+/** Prints the start and the end of an outage. */
+function logStatus (replica: Replica): void {
+  let last = { state: 'current', storageProblem: null as string | null }
+  function log ({ state, revision, problem, storageProblem }: Status): void {
+    if (storageProblem !== null && storageProblem !== last.storageProblem) stderr.write(`changewell: warning: ${storageProblem}\n`)
+    if (state !== last.state && state === 'current') stderr.write('changewell: connected again\n')
+    if (state !== last.state && state === 'stale') {
+      stderr.write(`changewell: warning: using the copy of revision ${revision}. ${problem?.message ?? 'No node has responded.'}\n`)
+    }
+    last = { state, storageProblem }
+  }
+  log(replica.status)
+  replica.on('status', log)
+}

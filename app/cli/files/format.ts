@@ -1,0 +1,73 @@
+import { stderr } from 'node:process'
+import { compactJson, splitMembers } from '../../../model/json/envelope.ts'
+import { Problem } from '../../../model/problem.ts'
+import { ExplainedError } from '../../../model/explained-error.ts'
+import { bytesMax, convert } from '../../../model/files/parse/convert.ts'
+import type { Selection } from '../../../model/files/parse/documents.ts'
+import type { Format } from '../../../model/files/parse/format.ts'
+
+export { extensions, formatOf } from '../../../model/files/parse/format.ts'
+
+export interface ParseOptions {
+  /** The documents to read, if the file has several. */
+  documents?: Selection | undefined
+  /** Receives each warning. The default is `printWarning`. */
+  warn?: (warning: string) => void
+}
+
+/**
+ * Converts the content of a file to JSON text without white space. Numbers keep all digits.
+ *
+ * @param path the file, for messages
+ * @throws ExplainedError
+ */
+export function toJson (content: Buffer, format: Format, path: string, options: ParseOptions = {}): Promise<Buffer> {
+  return parse(content, format, path, options, compactJson)
+}
+
+/**
+ * Converts the content of a file to the names and the JSON texts of its members. Returns null if the file does not
+ * contain an object. Parameters and errors are as for `toJson`.
+ */
+export function toMembers (
+  content: Buffer, format: Format, path: string, options: ParseOptions
+): Promise<Map<string, Buffer> | null> {
+  return parse(content, format, path, options, splitMembers)
+}
+
+/** Prints a warning on standard error. */
+export function printWarning (warning: string): void {
+  stderr.write(`changewell: warning: ${warning}\n`)
+}
+
+async function parse<Result> (
+  content: Buffer, format: Format, path: string, { documents, warn = printWarning }: ParseOptions,
+  scan: (json: Buffer) => Result
+): Promise<Result> {
+  if (format === 'json') {
+    // Plain JSON needs no conversion, and so has no size limit. For other content, `scan` fails or finds no object.
+    try {
+      const result = scan(content)
+      if (result !== null) return result
+    } catch (error) {
+      if (!(error instanceof Problem) || content.length > bytesMax.json) throw explained(error, content, format, path)
+    }
+  }
+  const { json, warnings } = await convert(content, format, path, documents)
+  for (const warning of warnings) warn(warning)
+  const bytes = Buffer.from(json)
+  try {
+    return scan(bytes)
+  } catch (error) {
+    throw explained(error, bytes, format, path)
+  }
+}
+
+/** Adds the file and the line to an error of the JSON scanner. */
+function explained (error: unknown, json: Buffer, format: Format, path: string): unknown {
+  if (!(error instanceof Problem)) return error
+  const { reason, offset = 0 } = (error as Problem<'INVALID_JSON'>).params
+  if (format !== 'json') return new ExplainedError(`${path}: ${reason}`)
+  const line = json.toString('latin1', 0, offset).split('\n').length
+  return new ExplainedError(`${path}:${line}: invalid JSON: ${reason.replace('the body', 'the file')}`)
+}

@@ -1,0 +1,54 @@
+import { readFile } from 'node:fs/promises'
+import { Readable } from 'node:stream'
+import { buffer } from 'node:stream/consumers'
+import { replaceFile } from '../../../model/disk/draft.ts'
+import { ExplainedError } from '../../../model/explained-error.ts'
+import { explainPathFailure } from '../failures/path-failure.ts'
+
+export interface Position {
+  clusterId: string
+  /** All changes up to this revision have been processed. */
+  revision: number
+  /** Number of descendants at this revision. A tenant whose deletion has left the history shows only here. */
+  children?: number | undefined
+}
+
+/**
+ * Reads the position of `changewell watch`. Returns null if the file does not exist.
+ *
+ * @param place name of the tenant or collection that is followed
+ */
+export async function readPosition (path: string, place: string): Promise<Position | null> {
+  let text: string
+  try {
+    text = await readFile(path, 'utf8')
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return null
+    throw explainPathFailure(error, path)
+  }
+  const { place: savedPlace, clusterId, revision, children } = parse(text)
+  if (typeof clusterId !== 'string' || !Number.isSafeInteger(revision)) {
+    throw new ExplainedError(`${path} contains no position. Choose another file.`, 2)
+  }
+  if (savedPlace !== place) throw new ExplainedError(`${path} contains a position in ${savedPlace}, not in ${place}. Choose another file.`, 2)
+  return { clusterId, revision: revision!, children }
+}
+
+function parse (text: string): Partial<Position & { place: string }> {
+  try {
+    return JSON.parse(text) as object | null ?? {}
+  } catch {
+    return {}
+  }
+}
+
+/** Saves the position. After a crash, the file contains the previous position or the new one. */
+export async function savePosition (path: string, place: string, position: Position): Promise<void> {
+  const { clusterId, revision, children } = position
+  const line = Buffer.from(`${JSON.stringify({ place, clusterId, revision, children })}\n`)
+  try {
+    await replaceFile(path, Readable.from([line]), async (written) => buffer(written))
+  } catch (error) {
+    throw explainPathFailure(error, path)
+  }
+}

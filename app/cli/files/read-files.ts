@@ -1,0 +1,114 @@
+import { readFile, stat } from 'node:fs/promises'
+import { join, sep } from 'node:path'
+import { InvalidArgumentError, type Command } from 'commander'
+import { ExplainedError } from '../../../model/explained-error.ts'
+import type { Item, Source, Value } from '../api/item.ts'
+import { isTextFile, keyOfPath } from '../../../model/files/file-names.ts'
+import { extensions, formatOf, toJson, toMembers, type ParseOptions } from './format.ts'
+import { listFolder } from './list-folder.ts'
+import { checkSize } from '../../../model/files/parse/convert.ts'
+import { decodeText, encodingOf } from '../../../model/files/parse/decode-text.ts'
+import type { Selection } from '../../../model/files/parse/documents.ts'
+import { flatten } from '../../../model/files/parse/dotted-keys.ts'
+import { jsonOf, treeOf } from '../../../model/files/parse/tree.ts'
+
+export interface Target {
+  tenant: string
+  collection: string
+}
+
+export interface FileOptions {
+  allFiles?: true
+  documents?: Selection
+  flatten?: true
+}
+
+export interface Files {
+  source: Source
+  /** Places that other programs read differently. Each warning starts with the file. */
+  warnings: string[]
+  /** Hidden files and folders, which are ignored. */
+  hidden: string[]
+  /** Files that are ignored without `allFiles`. */
+  others: string[]
+}
+
+/** Adds the options of `openFiles` to a command. */
+export function addFileOptions (command: Command): Command {
+  return command
+    .option('--all-files', 'In a folder, also read .jsonc, .toml and .properties files, and read all other files as text')
+    .option('--documents <numbers>', 'Documents to merge if a file has several, such as 2 or 1,3 or all. Later documents win.', parseSelection)
+    .option('--flatten', 'Make a dotted key, such as db.port, from each nested field of a single file')
+}
+
+function parseSelection (text: string): Selection {
+  if (text === 'all') return text
+  if (!/^[1-9]\d*(,[1-9]\d*)*$/.test(text)) throw new InvalidArgumentError('Write numbers from 1, such as 2 or 1,3, or write all.')
+  return text.split(',').map(Number)
+}
+
+/**
+ * Reads a folder or a file as the values of a collection. In a folder, each file is a value. In a single file, each
+ * top-level field is a value. Each file is read once, so that a later change of the file has no effect.
+ *
+ * @throws ExplainedError; any error of the file system
+ */
+export async function openFiles (path: string, target: Target, options: FileOptions = {}): Promise<Files> {
+  const warnings: string[] = []
+  const parsing = { documents: options.documents, warn: (warning: string) => { warnings.push(warning) } }
+  const items: Item[] = [{ place: path, ...target }]
+  const files: Files = { async * source () { yield * items }, warnings, hidden: [], others: [] }
+  if (!(await stat(path)).isDirectory()) {
+    const values = await readMembers(path, parsing)
+    for (const value of options.flatten ? flattened(values, path) : values) {
+      items.push({ place: path, ...target, value })
+    }
+    return files
+  }
+  if (options.flatten) throw new ExplainedError(`${path} is a folder, but --flatten needs a single file.`, 2)
+  const found = await listFolder(path)
+  for (const file of found.files) {
+    if (options.allFiles || /\.(json|ya?ml|env)$/i.test(file)) {
+      const key = keyOfPath(file.slice(join(path, '/').length).replaceAll(sep, '/'))
+      items.push({ place: file, ...target, value: { key, data: await readValue(file, parsing) } })
+    } else {
+      files.others.push(file)
+    }
+  }
+  return { ...files, hidden: found.hidden }
+}
+
+async function readValue (path: string, options: Required<ParseOptions>): Promise<Buffer> {
+  // A pipe would block the command.
+  if (!(await stat(path)).isFile() && isTextFile(path)) throw new ExplainedError(`${path} is not a regular file. Remove or hide it.`)
+  const content = await readContent(path)
+  if (!isTextFile(path)) return toJson(content, formatOf(path)!, path, options)
+  checkSize(content, 'text', path)
+  const text = decodeText(content, path, 'keep')
+  if (text.includes('\0')) throw new ExplainedError(`${path} is a binary file. Remove or hide it.`)
+  if (encodingOf(content) !== 'utf-8') options.warn(`${path}: the text is converted from UTF-16, and an export writes it as UTF-8.`)
+  return Buffer.from(JSON.stringify(text))
+}
+
+async function readMembers (path: string, options: ParseOptions): Promise<Value[]> {
+  const format = formatOf(path)
+  if (format === null) throw new ExplainedError(`${path} has an unknown format. Choose a ${extensions} file, or a folder.`, 2)
+  const members = await toMembers(await readContent(path), format, path, options)
+  if (members === null) throw new ExplainedError(`${path} must contain an object, because each field becomes a key.`)
+  return [...members].map(([key, data]) => ({ key, data }))
+}
+
+function readContent (path: string): Promise<Buffer> {
+  return readFile(path).catch((error: NodeJS.ErrnoException) => {
+    throw error.code === 'ERR_FS_FILE_TOO_LARGE' ? new ExplainedError(`${path} is larger than 2 GiB. Split the file.`) : error
+  })
+}
+
+function flattened (values: Value[], path: string): Value[] {
+  try {
+    const flat = flatten(new Map(values.map(({ key, data }) => [key, treeOf(data.toString())])))
+    return [...flat].map(([key, tree]) => ({ key, data: Buffer.from(jsonOf(tree)) }))
+  } catch (error) {
+    throw new ExplainedError(error instanceof RangeError ? `${path} has too many nested levels.` : `${path}: ${(error as Error).message}`)
+  }
+}

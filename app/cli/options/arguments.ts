@@ -1,0 +1,37 @@
+import { Argument, InvalidArgumentError, Option } from 'commander'
+import type { Target } from '../files/read-files.ts'
+
+/** An argument that names a collection, such as `acme/web`. The last part is the collection. */
+export function collectionArgument (): Argument {
+  return new Argument('<collection>', 'Tenant and collection, such as acme/web. Write a slash in the name of a collection as %2F.')
+    .argParser((text): Target => {
+      const [, tenant, name] = /^(.+)\/([^/]+)$/.exec(text) ?? []
+      if (tenant === undefined || name === undefined) throw new InvalidArgumentError('Write the tenant and the collection, such as acme/web.')
+      return { tenant, collection: name.replaceAll('%2F', '/') }
+    })
+}
+
+/** An argument for `findPlace`. */
+export function placeArgument (name = 'place'): Argument {
+  return new Argument(`<${name}>`, 'A tenant with its child tenants, such as acme/web, or a collection, such as acme/web/config')
+}
+
+/** @param flags the option and its value, such as `--days <number>` */
+export function integerOption (flags: string, min: number, max: number, description: string): Option {
+  return new Option(flags, description).argParser((text) => {
+    const value = /^\d{1,16}$/.test(text) ? Number(text) : NaN
+    if (value >= min && value <= max) return value
+    throw new InvalidArgumentError(`${flags.split(' ')[0]} requires a number from ${min} to ${max}.`)
+  })
+}
+
+/** The option `--message`, which explains a change to people. */
+export function messageOption (): Option {
+  return new Option('-m, --message <text>', 'Explain the change to people who read the history')
+}
+
+/** The option `--tag`, which can be repeated. */
+export function tagOption (): Option {
+  return new Option('--tag <tag>', 'Label for filtering the feed. Repeat the option for several tags.')
+    .argParser((tag, tags: string[] = []) => [...tags, tag])
+}

@@ -1,0 +1,121 @@
+import { stdout } from 'node:process'
+import { json as jsonOf } from 'node:stream/consumers'
+import { Option } from 'commander'
+import { ExplainedError } from '../../../model/explained-error.ts'
+import { RawJson } from '../../../model/json/raw-json.ts'
+import { assertCanWait, waitForConsumers, type WaitOptions } from './wait.ts'
+import { explainOldNode } from '../api/old-node.ts'
+import { writeIfLocked } from './if-lock.ts'
+import { printRevision } from '../terminal/print-revision.ts'
+import { timeText } from '../terminal/time.ts'
+import { renderChange, type Change } from '../transfer/changes.ts'
+import { printWarning } from '../files/format.ts'
+import type { Target } from '../files/read-files.ts'
+import { findEffective, inheritedFrom, type EffectiveValue } from '../api/inheritance.ts'
+import { toJsonText } from '../api/raw-json.ts'
+import { describeReach, readReach, withReach } from '../api/reach.ts'
+import { openStreamCall, RejectedError } from '../api/call.ts'
+import { keyPath } from '../api/paths.ts'
+import { endText, isTemporary } from './expiry.ts'
+import { describeChange, type ListedChange } from './listed-changes.ts'
+
+/* The writes of put, patch, edit and rm, and their dry runs. */
+
+export interface WriteOptions extends WaitOptions {
+  ifRevision?: number
+  ifLock?: true
+  /** In seconds. */
+  ttl?: number | undefined
+  lease?: string | undefined
+  tag?: string[]
+  message?: string
+  dryRun?: true
+  json?: true
+}
+
+export function dryRunOption (): Option {
+  return new Option('-n, --dry-run', 'Print the change and the tenants that inherit it, and check that the cluster would accept it')
+}
+
+/** Writes JSON text to a key, and prints the revision. */
+export async function putValue (target: Target, key: string, data: Buffer, options: WriteOptions): Promise<void> {
+  const { url, ifRevision, ttl: ttlSeconds, lease, tag, message, dryRun } = options
+  await warnAboutPermanentValue(target, key, options)
+  const change: Change = { type: 'put', ...target, key, ...ifRevision !== undefined && { ifRevision }, ttlSeconds, lease, data }
+  if (dryRun) return await previewChanges([change], options)
+  const notes = JSON.stringify({ tags: tag, message, ttlSeconds, lease }).slice(1)
+  const send = await openStreamCall(url)
+  const headers = { 'content-type': 'application/json', ...conditionOf(ifRevision) }
+  await assertCanWait(options, target.tenant)
+  if (options.ifLock) {
+    const [written] = await writeIfLocked(send, [change], { tags: tag, message })
+    return await finishWrite(target, written, options)
+  }
+  const { body } = await send('PUT', keyPath(target, key), headers, `{"data":${data.toString()}${notes === '}' ? '' : ','}${notes}`)
+    .catch(explainUnknownExpiry)
+  await finishWrite(target, await jsonOf(body), options)
+}
+
+/** People can expect that the replaced value returns after the expiry. */
+export async function warnAboutPermanentValue (
+  target: Target, key: string, { url, ttl, lease }: WriteOptions
+): Promise<void> {
+  if (ttl === undefined && lease === undefined) return
+  const current = await findEffective(await openStreamCall(url), target, key)
+  if (current === null || isTemporary(current) || inheritedFrom(current) !== undefined) return
+  printWarning('this replaces a permanent value, which does not return when the key expires. To restore it, run changewell undo with the revision of this write.')
+}
+
+/** The difference of the values does not show that a put removes the time or the lease. */
+export async function warnAboutTemporaryValue (
+  target: Target, key: string, { url, ttl, lease }: WriteOptions
+): Promise<void> {
+  if (ttl !== undefined || lease !== undefined) return
+  const current = await findEffective(await openStreamCall(url), target, key)
+  if (current === null || !isTemporary(current) || inheritedFrom(current) !== undefined) return
+  printWarning(`this makes the key permanent. Its current value ends ${endText(current)}.`)
+}
+
+/** A node of an earlier release does not know the fields. */
+export function explainUnknownExpiry (error: unknown): never {
+  if (!(error instanceof RejectedError) || !/^\/?(ttlSeconds|lease)$/.test(error.problem.field ?? '') || !error.message.includes('is not a known')) throw error
+  throw new ExplainedError('the node runs a release without keys that expire. Nothing was written. Upgrade all members, then retry.')
+}
+
+/** Prints the response to the write of one key, and waits for the consumers if the options ask for it. */
+export async function finishWrite (target: Target, response: unknown, options: WriteOptions): Promise<void> {
+  const { revision, expiresAt } = response as { revision: number, expiresAt?: string }
+  printRevision(response, options.json)
+  if (expiresAt !== undefined && stdout.isTTY && !options.json) stdout.write(`expires at ${timeText(expiresAt)}\n`)
+  await waitForConsumers(options, { ...target, previous: revision - 1, revision })
+}
+
+function conditionOf (revision: number | undefined): Record<string, string> {
+  if (revision === undefined) return {}
+  return revision === 0 ? { 'if-none-match': '*' } : { 'if-match': `"${revision}"` }
+}
+
+/** Checks that the cluster would accept the changes, and prints them with the tenants that they reach. */
+export async function previewChanges (changes: Change[], options: WriteOptions): Promise<void> {
+  const { url, tag, message, json } = options
+  const send = await openStreamCall(url)
+  const content = `${JSON.stringify({ dryRun: true, tags: tag, message }).slice(0, -1)},"changes":[${changes.map(renderChange).join()}]}`
+  const { body } = await send('POST', '/imports', { 'content-type': 'application/json' }, content).catch(explainOldNode('dry runs'))
+  await jsonOf(body)
+  const listed: ListedChange[] = []
+  for (const { ifRevision, data, ...change } of changes) {
+    const { tenant, collection, key } = change
+    const current = await findEffective(send, { tenant, collection: collection! }, key!)
+    listed.push({ ...change, ...currentFields(current, change.type), ...data && { data: new RawJson(data) } })
+  }
+  const reach = await readReach(url, changes)
+  if (json) stdout.write(`${withReach(`{"changes":[${listed.map(toJsonText).join()}]}`, reach)}\n`)
+  else stdout.write(`${listed.map((change) => describeChange(change)).join('')}${describeReach(reach)}Nothing was written.\n`)
+}
+
+function currentFields (current: EffectiveValue | null, type: Change['type']): Partial<ListedChange> {
+  if (current === null) return {}
+  const from = inheritedFrom(current)
+  if (from !== undefined) return { inheritedFrom: from, inherited: current.data }
+  return { ...type === 'delete' && current.overrides !== undefined && { inheritedFrom: current.overrides }, before: current.data }
+}

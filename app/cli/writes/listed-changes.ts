@@ -1,0 +1,103 @@
+import { decodeCollectionUpdate } from '../../../model/collection-update.ts'
+import { splitMembers } from '../../../model/json/envelope.ts'
+import { OpaqueReader } from '../../../model/json/opaque-reader.ts'
+import { RawJson } from '../../../model/json/raw-json.ts'
+import { closeBracket, Scanner } from '../../../model/json/scanner.ts'
+import { describeNotes, type PlanNotes } from '../../../model/plan-note.ts'
+import type { PromotionSource } from '../../../model/types.ts'
+import { describeDifference, describeValues } from '../terminal/difference.ts'
+import { inLine } from '../terminal/guard.ts'
+import { printWarning } from '../files/format.ts'
+import { nameOf } from '../api/item.ts'
+import type { PlaceName } from '../api/place.ts'
+import { expiryNote, withNote, type Expiry } from './expiry.ts'
+
+/** A change in the response to a revert, an undo or a promotion, or in the history of a tenant. */
+export interface ListedChange extends Expiry {
+  type: string
+  tenant: string
+  collection?: string
+  key?: string
+  /** The name that an undo gives back to a tenant. */
+  name?: string
+  /** Undefined if the key did not exist. */
+  before?: RawJson
+  data?: RawJson
+  /** The tenant whose shared value a new key overrides, or whose value applies again after a deletion. */
+  inheritedFrom?: string
+  inherited?: RawJson
+}
+
+/** Parses a response with the member `changes`. Keeps the text of their values, because numbers would lose digits. */
+export function parseWithChanges<Body extends { changes: ListedChange[] }> (text: Buffer): Body {
+  return parseMembers(text, (name, value) => name === 'changes' ? elementsOf(value).map(parseChange) : undefined) as Body
+}
+
+function parseChange (text: Buffer): object {
+  return parseMembers(text, (name, value) => ['data', 'before', 'inherited'].includes(name) ? new RawJson(value) : undefined)
+}
+
+/** @param parse returns undefined for an ordinary member */
+function parseMembers (text: Buffer, parse: (name: string, value: Buffer) => unknown): object {
+  return Object.fromEntries([...splitMembers(text)!].map(([name, value]) => (
+    [name, parse(name, value) ?? JSON.parse(value.toString())])))
+}
+
+function elementsOf (array: Buffer): Buffer[] {
+  const scanner = new Scanner(array)
+  const reader = new OpaqueReader(scanner, Infinity)
+  const elements: Buffer[] = []
+  scanner.next()
+  for (let isOpen = scanner.enter(closeBracket); isOpen; isOpen = scanner.more(closeBracket)) {
+    elements.push(reader.read(array.length)!.bytes)
+  }
+  return elements
+}
+
+/** @param comparesLines see `describeDifference` */
+export function describeChange (change: ListedChange, comparesLines?: boolean): string {
+  const { type, tenant, collection, key, before, data, inheritedFrom, inherited } = change
+  const name = withNote(nameOf(tenant, collection, key), expiryNote(change, type === 'delete'))
+  if (type.endsWith('-create')) return describeDifference({ name: `${name}/`, type: 'added' })
+  if (type.endsWith('-delete')) return describeDifference({ name: `${name}/`, type: 'removed' })
+  if (change.name !== undefined) return `~ ${name}/ → ${change.name}/\n`
+  if (type === 'tenant-rename') return `~ ${(JSON.parse(data!.bytes.toString()) as { previous: string }).previous}/ → ${name}/\n`
+  if (type === 'collection-update') return `~ ${inLine(`${name}/: ${describeUpdate(data!)}`)}\n`
+  if (inheritedFrom !== undefined) {
+    const isDeleted = type === 'delete'
+    const head = `${name} (${isDeleted ? 'inherits again from' : 'overrides'} ${inheritedFrom})`
+    const [old, after] = isDeleted ? [before, inherited] : [inherited, data]
+    return describeDifference({ name: head, type: isDeleted ? 'removed' : 'added' }) +
+      (after === undefined ? '' : describeValues(old!, after, comparesLines))
+  }
+  if (type === 'delete') return describeDifference({ name, type: 'removed' })
+  if (before === undefined) return describeDifference({ name: key === undefined ? `${name}/ (event)` : name, type: 'added', after: data })
+  return describeDifference({ name, type: 'changed', before, after: data }, comparesLines)
+}
+
+function describeUpdate (data: RawJson): string {
+  const update = decodeCollectionUpdate(data.bytes)
+  if ('shared' in update) return update.shared ? 'shared' : 'no longer shared'
+  return `schema for ${update.pattern} ${update.schema === null ? 'removed' : 'set'}`
+}
+
+export function describePromotion ({ tenant, revision }: PromotionSource): string {
+  return `promoted from ${tenant} at ${revision}`
+}
+
+/** Returns the end of a sentence that reports a write. */
+export function undoHint (revision: number): string {
+  return `To undo this, run: changewell undo ${revision}`
+}
+
+/** Prints the notes of a revert or an undo as warnings. */
+export function printNotes (notes: Partial<PlanNotes>): void {
+  for (const sentence of describeNotes(notes)) printWarning(inLine(sentence))
+}
+
+/** Returns true if the change creates the place itself. No revert can undo that. */
+export function createsPlace ({ type, tenant }: ListedChange, place: PlaceName): boolean {
+  if (place.collection !== undefined) return type === 'collection-create'
+  // A tenant can get another name, but not another parent.
+  return type === 'tenant-create' && tenant.split('/').length === place.tenant.split('/').length
+}
