@@ -17,10 +17,6 @@ export function partNamed (field: string): string {
   return field === 'body' || field === 'path' ? `request ${field}` : `parameter ${field}`
 }
 
-export function count (number: number, singular: string): string {
-  return `${number} ${singular}${number === 1 ? '' : 's'}`
-}
-
 export function retryAfter (seconds: number): Record<string, string> {
   return { 'retry-after': String(seconds) }
 }

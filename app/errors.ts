@@ -3,7 +3,10 @@ import { describeViolation } from '../model/schema-violation.ts'
 import { describeRole } from '../plugins/auth/rights.ts'
 import { referenceTo } from '../plugins/http/references.ts'
 import type { ErrorTable } from '../plugins/http/problems/render.ts'
-import { count, howToFollowUp, partNamed, quoted, receiptLocation, retryAfter, sentence, unnamedCertificate } from './error-words.ts'
+import {
+  howToFollowUp, partNamed, quoted, receiptLocation, retryAfter, sentence, unnamedCertificate,
+} from './error-words.ts'
+import { count } from '../model/api/amounts.ts'
 
 const exampleReceipt = 'Aqs0k3yhRkL0Yh1cBxwAAAGVxW3fbAAAAZXFpM9sAAAAAAAAAC9tGm0b'
 

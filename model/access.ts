@@ -112,3 +112,6 @@ export function tokenIdentity (name: string): string {
 export function tokenNameOf (identity: string): string | null {
   return identity.startsWith('token:') ? identity.slice('token:'.length) : null
 }
+
+/** The start of a token that replaces a password on the disk of a user. */
+export const loginPrefix = 'cwl_'

@@ -423,3 +423,12 @@ export type Proposal = WithoutTimestamp<SingleCommand>
 export type WriteProposal = WithoutTimestamp<WriteCommand>
 
 export type PartProposal = WithoutExpiry<WritePart>
+
+/**
+ * The revisions after `after` and before `until`. The previous cluster may have assigned these revisions to changes
+ * that are not in this database.
+ */
+export interface LostRange {
+  after: number
+  until: number
+}

@@ -1,7 +1,7 @@
 import { createReadStream } from 'node:fs'
 import { open, rm, stat, type FileHandle } from 'node:fs/promises'
 import { followLinks, isOnlyDraft, newDraft, replaceFile, writeDraft } from '../disk/draft.ts'
-import type { BackupEnd, BackupHeader } from '../../storage/backup/lines.ts'
+import type { BackupEnd, BackupHeader } from './header.ts'
 import { BackupError, isEnd, readLastMember } from './members.ts'
 import { decodeEnd, readBackup, verifyBackup, type BackupSummary } from './read.ts'
 

@@ -1,4 +1,4 @@
-import { backupVersion, type BackupEnd, type BackupHeader } from '../../storage/backup/lines.ts'
+import { backupVersion, type BackupEnd, type BackupHeader } from './header.ts'
 import { BackupError, isEnd, readMembers, truncated } from './members.ts'
 
 /** A part consists of a header, blocks of lines, and an end. `offset` is the first byte after the part. */

@@ -1,11 +1,10 @@
 import { createHmac, timingSafeEqual } from 'node:crypto'
+import { loginPrefix } from '../../model/access.ts'
 
 /*
  * A login token replaces a password on the disk of a user (docs/decisions/0110). Its signature covers the hash of the
  * password, so a new password ends the token. The key of the cluster prevents tokens from a stolen password file.
  */
-
-export const loginPrefix = 'cwl_'
 
 export interface Login {
   user: string

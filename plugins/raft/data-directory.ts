@@ -1,9 +1,10 @@
 import { randomBytes } from 'node:crypto'
 import { access, open, readFile, rename } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
+import { ExplainedError } from '../../model/explained-error.ts'
 
 /** Parts of the data directory are missing, damaged or do not match. The message says how to fix the problem. */
-export class DataDirectoryError extends Error {
+export class DataDirectoryError extends ExplainedError {
   readonly code: 'NODE_ID_DAMAGED' | 'NODE_ID_LOST' | 'LOG_LOST' | 'DATABASE_LOST' | 'DATA_LOST' | 'JOINED_DAMAGED' |
     'DATA_EXISTS' | 'RESTORE_INCOMPLETE' | 'RECOVERY_INTERRUPTED' | 'NOT_RECOVERABLE' | 'FORMAT_VERSION'
 

@@ -1,6 +1,7 @@
 import type { Socket } from 'node:net'
 import type { Server, TLSSocket } from 'node:tls'
 import type { FastifyBaseLogger } from 'fastify'
+import { opensslReason } from '../../model/openssl-reason.ts'
 
 /** Explains the error codes that Node.js and OpenSSL use for an invalid peer certificate. */
 const certificateFaults: Record<string, string> = {
@@ -11,11 +12,6 @@ const certificateFaults: Record<string, string> = {
 }
 
 const untrustedPattern = /^(UNABLE_TO_|SELF_SIGNED_|CERT_SIGNATURE_FAILURE$|INVALID_CA$|CERT_UNTRUSTED$)/
-
-/** Returns the reason of a handshake failure from an OpenSSL error or a TLS alert. Null for other errors. */
-export function opensslReason (message: string): string | null {
-  return /SSL routines:[^:]*:([^:]+):/.exec(message)?.[1] ?? null
-}
 
 /** Describes why the TLS connection to a peer failed. Null for errors outside TLS. */
 export function peerHandshakeFailure ({ code = '', message }: NodeJS.ErrnoException): string | null {

@@ -3,14 +3,14 @@ import type { AccessRecords } from '../rows/access-records.ts'
 import { accessKey, auditKey, encodeAccessItem } from '../rows/access.ts'
 import { accessEffects, useEffects, type AccessEffects } from './access.ts'
 import { boundedDetails, memberEvent, settingsEvents, type AuditEvent } from './audit.ts'
-import { type AppliedConfiguration, encodeConfiguration, formatOf, type LostRange } from '../rows/meta.ts'
+import { type AppliedConfiguration, encodeConfiguration, formatOf } from '../rows/meta.ts'
 import { metaKeys, nodeRowKey } from '../rows/keys.ts'
 import { reconfiguredNodes, leavingNode, updatedNode, type NodeRecord } from './nodes.ts'
 import { firstClusterVersion } from '../../model/cluster-version.ts'
 import { Problem } from '../../model/problem.ts'
 import type { Staging } from './staging.ts'
 import type {
-  AccessCommand, Audited, BootstrapCommand, ClusterVersionCommand, NodeCommand, NodeRemoveCommand, Settings,
+  AccessCommand, Audited, BootstrapCommand, ClusterVersionCommand, LostRange, NodeCommand, NodeRemoveCommand, Settings,
   SettingsCommand, TokensUsedCommand,
 } from '../../model/types.ts'
 

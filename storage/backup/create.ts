@@ -18,9 +18,8 @@ import { decodeTenantList, tenantListRange } from '../rows/tenant-lists.ts'
 import { accessLines } from './access-lines.ts'
 import { earlierStates } from './earlier-states.ts'
 import { leaseLines } from './lease-lines.ts'
-import {
-  backupVersion, encodeChangeLine, encodeLine, type BackupEnd, type BackupHeader,
-} from './lines.ts'
+import { encodeChangeLine, encodeLine } from './lines.ts'
+import { backupVersion, type BackupEnd, type BackupHeader } from '../../model/backup/header.ts'
 import { writeMembers } from '../../model/backup/members.ts'
 import { RevisionSet } from './revision-set.ts'
 

@@ -12,9 +12,9 @@ import { encodePackedRequest } from '../rows/outcomes.ts'
 import { encodeTrimmedVersion } from '../rows/versions.ts'
 import type { RestoredAccess } from './access-lines.ts'
 import {
-  decodeLines, positionOf, type BackupChange, type BackupCollection, type BackupHeader, type BackupRequest,
-  type BackupTenant,
+  decodeLines, positionOf, type BackupChange, type BackupCollection, type BackupRequest, type BackupTenant,
 } from './lines.ts'
+import type { BackupHeader } from '../../model/backup/header.ts'
 
 const emptyValue = Buffer.alloc(0)
 

@@ -4,9 +4,8 @@ import type { AccessRecords } from '../rows/access-records.ts'
 import type { Catalog } from '../rows/catalog.ts'
 import { StoredChange } from '../rows/change.ts'
 import { Cluster } from '../apply/cluster.ts'
-import {
-  advanceClocks, type AppliedConfiguration, checkFormat, checksumText, encodePosition, type Position,
-} from '../rows/meta.ts'
+import { advanceClocks, type AppliedConfiguration, checkFormat, encodePosition, type Position } from '../rows/meta.ts'
+import { checksumText } from '../../model/crc32c.ts'
 import { writeCatalogCache } from './catalog-cache.ts'
 import { readState, incompleteState, type DatabaseState } from './state.ts'
 import { GatedStore } from '../engine/gated-store.ts'

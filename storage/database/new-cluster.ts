@@ -3,7 +3,8 @@ import { readLeases } from '../read/expiry.ts'
 import { encodeLease, leaseRowKey } from '../rows/leases.ts'
 import type { Batch, Store } from '../rows/store.ts'
 import { chunkRange, metaKeys, nodeRows } from '../rows/keys.ts'
-import { encodePosition, type LostRange, type Position } from '../rows/meta.ts'
+import { encodePosition, type Position } from '../rows/meta.ts'
+import type { LostRange } from '../../model/types.ts'
 
 /**
  * The database of a new cluster starts as if it had already applied this log entry. The Raft log starts after this

@@ -9,15 +9,17 @@ import { InfoLog } from './info-log.ts'
 import { lockHolder } from './lock-holder.ts'
 import { explainNativeFailure } from '../../model/native-failure.ts'
 import { families, type Family } from '../rows/store.ts'
+import { ExplainedError } from '../../model/explained-error.ts'
 
 /** `NativeOperations` depends on internals of exactly this version. */
 export const pinnedVersion = '3.18.1'
 
 /** Thrown if the store cannot be opened. The message says what to do. */
-export class StorageOpenError extends Error {
+export class StorageOpenError extends ExplainedError {
   readonly code: 'DATA_DIR_LOCKED' | 'DATA_DIR_UNUSABLE' | 'NATIVE_MODULE'
   constructor (code: StorageOpenError['code'], message: string, cause?: unknown) {
-    super(message, { cause })
+    super(message)
+    this.cause = cause
     this.name = 'StorageOpenError'
     this.code = code
   }

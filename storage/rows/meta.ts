@@ -3,6 +3,7 @@ import { firstClusterVersion, supportedClusterVersion } from '../../model/cluste
 import type { Store, View } from './store.ts'
 import { metaKeys } from './keys.ts'
 import { upgradeChunks } from './outcomes.ts'
+import type { LostRange } from '../../model/types.ts'
 
 /** The position of the database, stored in one row. Each batch updates this row. */
 export interface Position {
@@ -89,11 +90,6 @@ export function advanceClocks (position: Pick<Position, 'timestamp' | 'retention
   position.timestamp = timestamp
 }
 
-/** Formats a checksum as 8 hex digits. */
-export function checksumText (checksum: number): string {
-  return checksum.toString(16).padStart(8, '0')
-}
-
 /**
  * An applied Raft configuration: the encoded form, which the database does not interpret, and the ids of its members.
  */
@@ -121,15 +117,6 @@ export function decodeConfiguration (row: Buffer): AppliedConfiguration {
   const voters = ids()
   const learners = ids()
   return { bytes: from.bytes(), voters, learners }
-}
-
-/**
- * The revisions after `after` and before `until`. The previous cluster may have assigned these revisions to changes
- * that are not in this database.
- */
-export interface LostRange {
-  after: number
-  until: number
 }
 
 export function decodeLostRanges (row: Buffer | null): LostRange[] {

@@ -7,7 +7,8 @@ import type { ReadableDatabase } from '../read/readable-database.ts'
 import { currentValues } from '../read/values.ts'
 import { decodeChange, expiryMembers, timestampOf } from '../rows/change.ts'
 import { changeRange, metaKeys } from '../rows/keys.ts'
-import { checksumText, decodePosition } from '../rows/meta.ts'
+import { decodePosition } from '../rows/meta.ts'
+import { checksumText } from '../../model/crc32c.ts'
 import { describeCollection, effectiveCollections, sourcesOf, type Source } from '../rows/sources.ts'
 import { escapeLineSeparators } from '../../model/json/raw-json.ts'
 import { Problem } from '../../model/problem.ts'
@@ -15,9 +16,7 @@ import { Slices } from '../../model/slices.ts'
 import type { CollectionIds, StoredValue } from '../../model/types.ts'
 import { firstRow, type View } from '../rows/store.ts'
 import { readDumpCatalog } from './dump-catalog.ts'
-
-/** Version of the dump format. A release reads only its own version. */
-export const dumpVersion = 1
+import { dumpVersion } from '../../model/backup/header.ts'
 
 export interface Dump {
   /** Revision of the dump. Changes after this revision bring the data up to date. */

@@ -2,14 +2,40 @@
 import { existsSync, readFileSync } from 'node:fs'
 import { posix, relative, sep } from 'node:path'
 
+const server = ['app/', 'plugins/', 'discovery/', 'storage/']
+
+/** Returns the layers that a part of the command line may import: the named parts, and none of the server. */
+function cli (...parts) {
+  const shared = ['app/config.ts', 'app/read-settings.ts', 'app/version.ts', 'clients/node/src/', 'model/']
+  return [...parts.map((part) => `app/cli/${part}/`), ...shared]
+}
+
+const forCommands = cli('transfer', 'writes', 'files', 'options', 'api', 'processes', 'certificates', 'failures', 'terminal')
+
 /**
  * Maps each layer to the other layers that it may import. A file belongs to the longest path that it starts with. In
  * the lists, a path also stands for the layers in its subfolders, and `!` excludes a layer.
  */
 const layers = {
-  'app/main.ts': ['app/', 'storage/', 'model/'],
-  'app/cli/': ['app/', '!app/main.ts', 'plugins/', 'discovery/', 'storage/', 'clients/node/src/', 'model/'],
-  'app/': ['plugins/', 'discovery/', 'storage/', 'model/'],
+  'app/main.ts': cli('commands', 'options', 'terminal'),
+  'app/cli/commands/node/': [...forCommands, ...server],
+  'app/cli/commands/backup/': [...forCommands, ...server],
+  'app/cli/commands/': forCommands,
+  // Restores a backup to a temporary database. `load` imports this file only if it gets a backup.
+  'app/cli/transfer/backup-source.ts': [...forCommands, 'storage/'],
+  'app/cli/transfer/': cli('transfer', 'files', 'options', 'api', 'failures', 'terminal'),
+  'app/cli/writes/': cli('options', 'api', 'failures', 'terminal'),
+  'app/cli/files/': cli('api', 'failures', 'terminal'),
+  'app/cli/options/': cli('api'),
+  'app/cli/api/': cli('failures', 'terminal'),
+  'app/cli/processes/': cli(),
+  'app/cli/certificates/': cli(),
+  'app/cli/failures/': cli(),
+  'app/cli/terminal/': cli(),
+  'app/config.ts': ['app/read-settings.ts', 'model/'],
+  'app/read-settings.ts': ['model/'],
+  'app/version.ts': [],
+  'app/': ['app/config.ts', 'app/read-settings.ts', 'app/version.ts', 'plugins/', 'discovery/', 'storage/', 'model/'],
   'plugins/api/': ['plugins/', '!plugins/console/', 'discovery/', 'storage/', 'model/'],
   'plugins/console/': ['model/'],
   'plugins/': ['plugins/http/', 'plugins/raft/core/', 'discovery/', 'storage/', 'model/'],
@@ -40,7 +66,19 @@ function layerOf (file) {
 
 function isAllowed (from, file) {
   const to = layerOf(file) ?? file
-  return to === from || (layers[from].some((path) => to.startsWith(path)) && !layers[from].includes(`!${to}`))
+  // `app/` is a layer of its own, and does not stand for the command line.
+  const includesTarget = (path) => path === 'app/' ? to === path : to.startsWith(path)
+  return to === from || (layers[from].some(includesTarget) && !layers[from].includes(`!${to}`))
+}
+
+/** The commands are the files that `app/main.ts` registers. */
+function isCommand (file) {
+  return file.startsWith('app/cli/commands/') && importsOf('app/main.ts').includes(file)
+}
+
+/** Returns the folder of a group of commands, such as `app/cli/commands/data/`, or undefined. */
+function groupOf (file) {
+  return /^app\/cli\/commands\/[^/]+\//.exec(file)?.[0]
 }
 
 /** Maps each file to the files that it imports, also for types. */
@@ -79,6 +117,8 @@ export default {
       if (!name.startsWith('.')) return null
       const imported = posix.join(file, '..', name)
       if (!isAllowed(layer, imported)) return `${layer} must not import ${imported}. Move the shared code to a lower layer.`
+      const isForeign = isCommand(imported) || (groupOf(imported) !== undefined && groupOf(imported) !== groupOf(file))
+      if (isForeign && file !== 'app/main.ts') return `A command must not import ${imported}. Move the shared code to a lower layer.`
       const cycle = pathTo(file, imported)
       return cycle === null ? null : `Import cycle: ${[file, ...cycle].join(' -> ')}.`
     }

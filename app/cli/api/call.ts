@@ -1,58 +1,13 @@
 import type { IncomingHttpHeaders, IncomingMessage, OutgoingHttpHeaders } from 'node:http'
 import { PassThrough, pipeline, type Readable } from 'node:stream'
-import { Option, type Command } from 'commander'
 import { parseAddress } from '../../../clients/node/src/address.ts'
 import { ChangewellError, dependsOnNode, isUncertain } from '../../../clients/node/src/error.ts'
 import { bodyOf, errorOf, Http, type RequestOptions } from '../../../clients/node/src/http.ts'
 import { keepAlive } from '../../../clients/node/src/wait.ts'
-import { clientSettings } from '../../config.ts'
 import { ExplainedError } from '../../../model/explained-error.ts'
-import { variableName } from '../../read-settings.ts'
 import { explainCallFailure } from '../failures/call-failure.ts'
 import { explainRejection, type ProblemBody } from '../failures/rejection.ts'
-import { connect, targetOf, type Target } from './connection.ts'
-import { profileOption } from './profile.ts'
-
-/** The options of `addNodeOptions`, except `--profile`. Each one replaces an environment variable. */
-const connectionFlags = {
-  url: '--url <url>',
-  token: '--token <token>',
-  tokenFile: '--token-file <file>',
-  user: '--user <name:password>',
-  callCa: '--ca <file>',
-  callCert: '--cert <file>',
-  callKey: '--key <file>',
-}
-
-/**
- * Prepares a command that calls a node. Adds options for the URL, the credentials and the certificates. The action gets
- * the URL in its option `url`, even if it comes from the environment or a profile.
- */
-export function addNodeOptions (command: Command): Command {
-  const options = [
-    ...Object.entries(connectionFlags).map(([name, flags]) => (
-      new Option(flags, `${clientSettings[name as keyof typeof clientSettings].description} (env: ${variableName(name)})`))),
-    profileOption('Use this profile, and ignore the environment variables. To create a profile, run: changewell login'),
-  ]
-  // The help lists these options separately, after the options that are specific to the command.
-  for (const option of options) command.addOption(option.hideHelp())
-  return command
-    .hook('preAction', async () => { command.setOptionValue('url', await connect(command.opts())) })
-    .addHelpText('after', () => {
-      const help = command.createHelp()
-      const width = Math.max(...options.map(({ flags }) => flags.length))
-      return `\nConnection:\n${options.map(({ flags, description }) => help.formatItem(flags, width, description, help)).join('\n')}`
-    })
-}
-
-/**
- * Adds a subcommand that calls a node and can print JSON.
- *
- * @param isDefault true to run the subcommand if the arguments contain no subcommand
- */
-export function addNodeCommand (command: Command, name: string, description: string, isDefault = false): Command {
-  return addNodeOptions(command.command(name, { isDefault }).description(description)).option('--json', 'Print JSON')
-}
+import { endpointOf, type Endpoint } from './connection.ts'
 
 export interface CallAnswer {
   status: number
@@ -109,17 +64,22 @@ const loginTimeoutMs = 20_000
 /** Of several URLs, the one that has answered last. Later requests of this process start with it. */
 let preferredUrl = ''
 
+export interface CallOptions {
+  /** Maximum time until the response starts. By default, a call waits as long as the node is alive. */
+  timeoutMs?: number
+  /** True to send no token and no password. */
+  isAnonymous?: boolean
+}
+
 /**
  * Returns a function that calls a node with the credentials and certificates from `connect`.
  *
  * @param urls one URL, or several URLs with commas: a request goes to the first node that can serve it
- * @param timeoutMs maximum time until the response starts. 0 waits as long as the node is alive.
- * @param isAnonymous true to send no token and no password
  * @throws {SettingsError}
  * @throws {ExplainedError} when a certificate or key file is unreadable or invalid
  */
-export async function openCall (urls: string, timeoutMs = 0, isAnonymous = false): Promise<Call> {
-  return callOf(await openStreamCall(urls, timeoutMs, isAnonymous))
+export async function openCall (urls: string, options: CallOptions = {}): Promise<Call> {
+  return callOf(await openStreamCall(urls, options))
 }
 
 export function callOf (send: StreamCall): Call {
@@ -133,26 +93,27 @@ export function callOf (send: StreamCall): Call {
 }
 
 /** Like `openCall`, but for requests and responses that are too large to keep in memory. */
-export async function openStreamCall (urls: string, timeoutMs = 0, isAnonymous = false): Promise<StreamCall> {
-  const targets = await Promise.all(parseUrls(urls).map((url) => targetOf(url, isAnonymous)))
-  let checked: Target | undefined
+export async function openStreamCall (urls: string, options: CallOptions = {}): Promise<StreamCall> {
+  const { timeoutMs = 0, isAnonymous = false } = options
+  const endpoints = await Promise.all(parseUrls(urls).map((url) => endpointOf(url, isAnonymous)))
+  let checked: Endpoint | undefined
   return async (method, path, headers = {}, body = '') => {
-    const start = Math.max(0, targets.findIndex(({ url }) => url === preferredUrl))
-    const order = [...targets.slice(start), ...targets.slice(0, start)]
+    const start = Math.max(0, endpoints.findIndex(({ url }) => url === preferredUrl))
+    const order = [...endpoints.slice(start), ...endpoints.slice(0, start)]
     let failure: unknown
-    for (const target of order) {
+    for (const endpoint of order) {
       // A frozen node accepts a write, which then cannot go to another node. The last node reports its own error.
-      const isUsable = target === checked || target === order.at(-1) ||
-        await liveness(target, nodeTimeoutMs).then((status) => status < 300, () => false)
+      const isUsable = endpoint === checked || endpoint === order.at(-1) ||
+        await liveness(endpoint, nodeTimeoutMs).then((status) => status < 300, () => false)
       if (!isUsable) continue
-      const token = await target.token?.(postAnonymously)
+      const token = await endpoint.token?.(postAnonymously)
       let isSent = false
       try {
         const answer = await send(
-          token === undefined ? target : { ...target, authorization: `Bearer ${token}` },
+          token === undefined ? endpoint : { ...endpoint, authorization: `Bearer ${token}` },
           path, { method, headers, onSend: () => { isSent = true } }, body, timeoutMs)
-        checked = target
-        if (targets.length > 1) preferredUrl = target.url
+        checked = endpoint
+        if (endpoints.length > 1) preferredUrl = endpoint.url
         return answer
       } catch (error) {
         const { cause } = error as Error
@@ -171,13 +132,14 @@ export async function openStreamCall (urls: string, timeoutMs = 0, isAnonymous =
  * The function fits the option `token` of the client library.
  */
 export async function changingToken (urls: string): Promise<(() => Promise<string>) | undefined> {
-  const { token } = await targetOf(parseUrls(urls)[0]!, false)
+  const { token } = await endpointOf(parseUrls(urls)[0]!, false)
   return token && (() => token(postAnonymously))
 }
 
 /** Renews or ends a login. */
 export async function postAnonymously (urls: string, path: string, body: object): Promise<unknown> {
-  return (await (await openCall(urls, loginTimeoutMs, true))('POST', path, body)).body
+  const call = await openCall(urls, { timeoutMs: loginTimeoutMs, isAnonymous: true })
+  return (await call('POST', path, body)).body
 }
 
 function parseUrls (urls: string): string[] {
@@ -191,9 +153,10 @@ function parseUrls (urls: string): string[] {
 
 /** Sends one request to one node. The cause of a failed connection or a rejection is a ChangewellError. */
 async function send (
-  target: Target, path: string, options: RequestOptions & { method: string }, body: string | Readable, timeoutMs: number
+  endpoint: Endpoint, path: string, options: RequestOptions & { method: string }, body: string | Readable,
+  timeoutMs: number
 ): Promise<StreamAnswer> {
-  const { url } = target
+  const { url } = endpoint
   let sourceError: Error | null = null
   async function * sourceOf (content: Readable): AsyncGenerator<unknown> {
     try {
@@ -208,20 +171,21 @@ async function send (
   async function isAlive (): Promise<boolean> {
     // A node that shuts down or has too many connections refuses new ones, but completes its requests.
     const refusals = ['ECONNREFUSED', 'ECONNRESET']
-    isFrozen = await liveness(target, frozenMs).then(() => false, ({ cause }) => !refusals.includes(cause?.code))
+    isFrozen = await liveness(endpoint, frozenMs).then(() => false, ({ cause }) => !refusals.includes(cause?.code))
     return !isFrozen
   }
   let response: IncomingMessage
   let rejection: ChangewellError | null = null
   try {
     const content = typeof body === 'string' ? body : sourceOf(body)
-    response = await exchange(target, path, { ...options, body: content, ...timeoutMs === 0 && { isAlive } }, timeoutMs)
+    const request = { ...options, body: content, ...timeoutMs === 0 && { isAlive } }
+    response = await exchange(endpoint, path, request, timeoutMs)
     if (response.statusCode! >= 400) rejection = await errorOf(response)
   } catch (error) {
     const cause = ChangewellError.from(error)
     const message = isFrozen && options.method !== 'GET'
       ? `${url} has stopped responding. It may still apply the write. Read the data before you run the command again.`
-      : explainCallFailure((cause.cause ?? cause) as NodeJS.ErrnoException, target)
+      : explainCallFailure((cause.cause ?? cause) as NodeJS.ErrnoException, endpoint)
     throw sourceError ?? Object.assign(new ExplainedError(message), { cause })
   }
   const { statusCode: status = 0, headers } = response
@@ -242,13 +206,13 @@ async function send (
 }
 
 /** Returns the status of `GET /livez`. Rejects if the node does not respond. */
-async function liveness (target: Target, timeoutMs: number): Promise<number> {
-  return (await exchange(target, '/livez', {}, timeoutMs)).resume().statusCode!
+async function liveness (endpoint: Endpoint, timeoutMs: number): Promise<number> {
+  return (await exchange(endpoint, '/livez', {}, timeoutMs)).resume().statusCode!
 }
 
 /** Sends a request with the client library. Unlike the library, keeps the process running until the response ends. */
 async function exchange (
-  { url, authorization, certificates }: Target, path: string, options: RequestOptions, timeoutMs: number
+  { url, authorization, certificates }: Endpoint, path: string, options: RequestOptions, timeoutMs: number
 ): Promise<IncomingMessage> {
   const http = new Http({ url })
   const node = { ...http.nodes.current, authorization }

@@ -1,12 +1,12 @@
 import type { ConnectionOptions } from '../../../clients/node/src/http.ts'
 import { changingToken } from './call.ts'
-import { targetOf } from './connection.ts'
+import { endpointOf } from './connection.ts'
 
 /** Returns the URLs and the credentials of this command as options for the client library. */
 export async function clientOptionsOf (urls: string): Promise<ConnectionOptions> {
   const changing = await changingToken(urls)
   const all = urls.split(',').map((url) => new URL(url.trim()))
-  const { authorization = '', certificates: { ca, cert, key } } = await targetOf(urls.split(',')[0]!.trim(), false)
+  const { authorization = '', certificates: { ca, cert, key } } = await endpointOf(urls.split(',')[0]!.trim(), false)
   const [scheme, secret = ''] = authorization.split(' ')
   // The client library takes a password only as a part of the URL.
   const [, user = '', password = ''] = /^(.*?):(.*)$/s.exec(scheme === 'Basic' ? Buffer.from(secret, 'base64').toString() : '') ?? []

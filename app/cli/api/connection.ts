@@ -51,7 +51,7 @@ export function connectWith (settings: PartialSettings): void {
 }
 
 /** A URL with its credentials. */
-export interface Target extends CallTarget {
+export interface Endpoint extends CallTarget {
   /** The header for a password or a fixed token. */
   authorization: string | undefined
   /** Returns the current token. Set for a token file, and for a token of the profile that expires. */
@@ -64,7 +64,7 @@ export interface Target extends CallTarget {
  *
  * @throws SettingsError; ExplainedError if a certificate or key file is unreadable or invalid
  */
-export async function targetOf (url: string, isAnonymous: boolean): Promise<Target> {
+export async function endpointOf (url: string, isAnonymous: boolean): Promise<Endpoint> {
   // `changewell status` also calls nodes whose addresses come from another node. They do not get stored credentials.
   const stored = profile === null || isStored(url) ? profile : { ca: profile.ca }
   const { token, tokenFile, user, ca, cert, key } = merge([...given, stored ?? {}])
@@ -77,11 +77,11 @@ export async function targetOf (url: string, isAnonymous: boolean): Promise<Targ
   const certificates = { ca: await readPem('ca', ca), cert: await readPem('cert', cert), key: await readPem('key', key) }
   // If the CA file contains no certificates, Node.js reports no error, but trusts no server.
   if (certificates.ca?.includes('-----BEGIN') === false) throw new ExplainedError(`${ca} contains no PEM certificate. Correct --ca.`)
-  const target = { url, cert, key, certificates, authorization: undefined }
-  if (isAnonymous || token + tokenFile + user === '') return target
-  if (tokenFile !== '') return { ...target, token: readerOf(tokenFile) }
-  if (session !== null && merge(given).token + user === '') return { ...target, token: session.token.bind(session) }
-  return { ...target, authorization: token === '' ? `Basic ${Buffer.from(user).toString('base64')}` : `Bearer ${token}` }
+  const endpoint = { url, cert, key, certificates, authorization: undefined }
+  if (isAnonymous || token + tokenFile + user === '') return endpoint
+  if (tokenFile !== '') return { ...endpoint, token: readerOf(tokenFile) }
+  if (session !== null && merge(given).token + user === '') return { ...endpoint, token: session.token.bind(session) }
+  return { ...endpoint, authorization: token === '' ? `Basic ${Buffer.from(user).toString('base64')}` : `Bearer ${token}` }
 }
 
 function readerOf (path: string): () => Promise<string> {

@@ -11,7 +11,14 @@ import { countChildren, isEmptyGap, queryOf, type Scope } from './history-gap.ts
 import { inheriting, seemsToInherit } from './inheritance.ts'
 import { SignedOutError } from './session.ts'
 import { findPlace } from './place.ts'
-import type { Position } from '../files/position-file.ts'
+
+export interface Position {
+  clusterId: string
+  /** All changes up to this revision have been processed. */
+  revision: number
+  /** Number of descendants at this revision. A tenant whose deletion has left the history shows only here. */
+  children?: number | undefined
+}
 
 export interface Step extends Position {
   /** The change as JSON text. Null if no change up to `revision` matches the query. */
@@ -64,7 +71,7 @@ export async function * follow (
         warn(`this is now cluster ${foundId} instead of ${clusterId}, for example after a restore. Changes may have been missed.`)
         ;[scope, clusterId, isForeign, children] = [found, foundId, true, undefined]
       }
-      const send = await openStreamCall(urls, responseTimeoutMs)
+      const send = await openStreamCall(urls, { timeoutMs: responseTimeoutMs })
       if (gap !== null && since !== 'now') {
         const { error, until }: UnexaminedGap = gap
         const isEmpty = await isEmptyGap(send, scope, { since, until, children })

@@ -3,7 +3,7 @@ import { isDecimal } from '../../../model/names.ts'
 import type { RawJson } from '../../../model/json/raw-json.ts'
 import { RejectedError, type StreamCall } from './call.ts'
 import { collectionPath, keyPath, tenantPath } from './paths.ts'
-import type { Target } from '../files/read-files.ts'
+import type { Target } from './target.ts'
 import { readJson } from './raw-json.ts'
 
 /** The fields that `inherit=true` adds to a value. */

@@ -1,5 +1,5 @@
 import { ExplainedError } from '../../../model/explained-error.ts'
-import type { Target } from '../files/read-files.ts'
+import type { Target } from './target.ts'
 
 /** Paths of the HTTP API, with encoded names. */
 

@@ -2,7 +2,6 @@ import type { Readable } from 'node:stream'
 import { RejectedError, type Call, type StreamCall } from './call.ts'
 import { collectionPath, tenantPath } from './paths.ts'
 import { ExplainedError } from '../../../model/explained-error.ts'
-import type { Moment } from '../options/moment.ts'
 import type { Item } from './item.ts'
 import { readJson } from './raw-json.ts'
 import { readDump, readDumpLines } from './read-dump.ts'
@@ -157,3 +156,6 @@ export async function * readPlace (
     body.destroy()
   }
 }
+
+/** Selects an earlier state in the query or the body of a request: a revision, or a time (ISO 8601). */
+export type Moment = { revision: string } | { at: string }

@@ -1,9 +1,9 @@
-import { count } from '../../error-words.ts'
+import { count } from '../../../model/api/amounts.ts'
 import { openCall, RejectedError } from './call.ts'
 import { collectionPath } from './paths.ts'
 import { inLine } from '../terminal/guard.ts'
 import { shortList } from '../terminal/short-list.ts'
-import type { Target } from '../files/read-files.ts'
+import type { Target } from './target.ts'
 import { nameOf } from './item.ts'
 
 /** The tenants that a change of a shared key affects. */

@@ -1,11 +1,10 @@
-import { crc32c } from '@node-rs/crc32'
 import type { CollectionUpdate } from '../../../model/collection-update.ts'
 import { parseEnvelope, splitMembers } from '../../../model/json/envelope.ts'
 import { LineSplitter } from '../../../model/line-splitter.ts'
 import type { RawJson } from '../../../model/json/raw-json.ts'
 import { Problem } from '../../../model/problem.ts'
-import { dumpVersion } from '../../../storage/snapshots/dump.ts'
-import { checksumText } from '../../../storage/rows/meta.ts'
+import { dumpVersion } from '../../../model/backup/header.ts'
+import { checksumText, crc32c } from '../../../model/crc32c.ts'
 import { ExplainedError } from '../../../model/explained-error.ts'
 import type { Item, Value } from './item.ts'
 

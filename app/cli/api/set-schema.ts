@@ -2,7 +2,7 @@ import { json as jsonOf } from 'node:stream/consumers'
 import type { Violations } from '../../../model/schema-violation.ts'
 import type { StreamCall } from './call.ts'
 import { collectionPath } from './paths.ts'
-import type { Target } from '../files/read-files.ts'
+import type { Target } from './target.ts'
 
 export function schemaPath (target: Target, pattern: string): string {
   return `${collectionPath(target)}/schemas/${encodeURIComponent(pattern)}`

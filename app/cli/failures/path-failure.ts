@@ -1,8 +1,6 @@
 import { existsSync } from 'node:fs'
 import { dirname } from 'node:path'
-import { DataDirectoryError } from '../../../plugins/raft/data-directory.ts'
 import { BackupError } from '../../../model/backup/members.ts'
-import { StorageOpenError } from '../../../storage/engine/native-database.ts'
 import { ExplainedError } from '../../../model/explained-error.ts'
 
 /**
@@ -17,7 +15,6 @@ export function explainPathFailure (error: unknown, path: string): unknown {
   if (['ENOSPC', 'EDQUOT', 'EFBIG'].includes(code) || /no space left/i.test(message)) {
     return new ExplainedError(`no disk space left for ${path}. Free some space, or choose another disk.`)
   }
-  if (error instanceof DataDirectoryError || error instanceof StorageOpenError) return new ExplainedError(message)
   switch (code) {
     case 'ENOENT': return new ExplainedError(`${existsSync(dirname(path)) ? path : dirname(path)} does not exist. Check the path.`)
     case 'EISDIR': return new ExplainedError(`${path} is a directory. Choose a file.`)

@@ -1,10 +1,10 @@
-import { stderr } from 'node:process'
 import { compactJson, splitMembers } from '../../../model/json/envelope.ts'
 import { Problem } from '../../../model/problem.ts'
 import { ExplainedError } from '../../../model/explained-error.ts'
 import { bytesMax, convert } from '../../../model/files/parse/convert.ts'
 import type { Selection } from '../../../model/files/parse/documents.ts'
 import type { Format } from '../../../model/files/parse/format.ts'
+import { printWarning } from '../terminal/print-warning.ts'
 
 export { extensions, formatOf } from '../../../model/files/parse/format.ts'
 
@@ -33,11 +33,6 @@ export function toMembers (
   content: Buffer, format: Format, path: string, options: ParseOptions
 ): Promise<Map<string, Buffer> | null> {
   return parse(content, format, path, options, splitMembers)
-}
-
-/** Prints a warning on standard error. */
-export function printWarning (warning: string): void {
-  stderr.write(`changewell: warning: ${warning}\n`)
 }
 
 async function parse<Result> (

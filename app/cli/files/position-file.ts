@@ -4,14 +4,7 @@ import { buffer } from 'node:stream/consumers'
 import { replaceFile } from '../../../model/disk/draft.ts'
 import { ExplainedError } from '../../../model/explained-error.ts'
 import { explainPathFailure } from '../failures/path-failure.ts'
-
-export interface Position {
-  clusterId: string
-  /** All changes up to this revision have been processed. */
-  revision: number
-  /** Number of descendants at this revision. A tenant whose deletion has left the history shows only here. */
-  children?: number | undefined
-}
+import type { Position } from '../api/follow.ts'
 
 /**
  * Reads the position of `changewell watch`. Returns null if the file does not exist.

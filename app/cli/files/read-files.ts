@@ -11,11 +11,7 @@ import { decodeText, encodingOf } from '../../../model/files/parse/decode-text.t
 import type { Selection } from '../../../model/files/parse/documents.ts'
 import { flatten } from '../../../model/files/parse/dotted-keys.ts'
 import { jsonOf, treeOf } from '../../../model/files/parse/tree.ts'
-
-export interface Target {
-  tenant: string
-  collection: string
-}
+import type { Target } from '../api/target.ts'
 
 export interface FileOptions {
   allFiles?: true

@@ -10,7 +10,7 @@ import { Problem } from '../../../model/problem.ts'
 import { ExplainedError } from '../../../model/explained-error.ts'
 import { explainPathFailure } from '../failures/path-failure.ts'
 import { formatOf, toJson } from './format.ts'
-import type { Target } from './read-files.ts'
+import { shellWord } from '../terminal/shell-word.ts'
 
 /** Where a command reads a value. Exactly one of `argument` and `file` is set. `-` means standard input. */
 export interface ValueInput {
@@ -73,14 +73,4 @@ function parseArgument (text: string, noun: string): Buffer {
       : `If the value is a text, add --text, or write it in double quotes: ${shellWord(JSON.stringify(text))}`
     throw new ExplainedError(`the ${noun} is not valid JSON: ${reason}. ${fix}`, 2)
   }
-}
-
-/** Quotes a word for a command that the user can copy. */
-export function shellWord (word: string): string {
-  return /^[\w./%:@+=,-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`
-}
-
-/** Returns the arguments that name a key, for a command that the user can copy. */
-export function keyWords ({ tenant, collection }: Target, key: string): string {
-  return [`${tenant}/${collection.replaceAll('/', '%2F')}`, key].map(shellWord).join(' ')
 }

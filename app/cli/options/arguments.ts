@@ -1,5 +1,5 @@
 import { Argument, InvalidArgumentError, Option } from 'commander'
-import type { Target } from '../files/read-files.ts'
+import type { Target } from '../api/target.ts'
 
 /** An argument that names a collection, such as `acme/web`. The last part is the collection. */
 export function collectionArgument (): Argument {
@@ -34,4 +34,9 @@ export function messageOption (): Option {
 export function tagOption (): Option {
   return new Option('--tag <tag>', 'Label for filtering the feed. Repeat the option for several tags.')
     .argParser((tag, tags: string[] = []) => [...tags, tag])
+}
+
+export function parseLeaseId (text: string): string {
+  if (/^[0-9a-f]{16}$/.test(text)) return text
+  throw new InvalidArgumentError('The id of a lease has 16 hexadecimal digits. To list the ids, run: changewell leases')
 }

@@ -14,3 +14,7 @@ export function durationOption (
     throw new InvalidArgumentError(`Write a duration from ${secondsMin}s to ${daysMax}d with its unit, such as ${examples}.`)
   })
 }
+
+export function ttlOption (description: string): Option {
+  return durationOption('--ttl <duration>', description, [1, 365])
+}

@@ -2,11 +2,9 @@ import { createRequire } from 'node:module'
 import type { ParsedComponents } from 'chrono-node'
 import { InvalidArgumentError, Option } from 'commander'
 import { instantsOf } from '../../../model/local-time.ts'
+import type { Moment } from '../api/place.ts'
 
 const require = createRequire(import.meta.url)
-
-/** Selects an earlier state in the query or the body of a request: a revision, or a time (ISO 8601). */
-export type Moment = { revision: string } | { at: string }
 
 /** The times that commands print. */
 const exactTime = /^\d{4}-\d\d-\d\d[T ]\d\d:\d\d:\d\d\.\d{3}/

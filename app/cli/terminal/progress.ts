@@ -1,5 +1,6 @@
 import { stderr } from 'node:process'
 import { control } from './guard.ts'
+import { amount } from '../../../model/api/amounts.ts'
 
 /** Minimum interval between updates of the terminal. */
 const drawMs = 100
@@ -55,13 +56,6 @@ function describe ({ label, unit, total }: Task, done: number, seconds: number):
   const bar = '█'.repeat(filled) + '░'.repeat(barWidth - filled)
   const left = done === 0 || share === 1 ? '' : `, ${duration((total - done) / perSecond)} left`
   return `${start}${bar} ${Math.floor(share * 100)} %  ${amount(done, unit)} of ${amount(total, unit)}${items}, ${rate}${left}`
-}
-
-/** Formats a number for people: `1.5 MiB` if the unit is `bytes`, otherwise `1,500`. */
-export function amount (value: number, unit: string): string {
-  if (unit !== 'bytes') return Math.round(value).toLocaleString('en-GB')
-  const power = Math.min(Math.floor(Math.log2(Math.max(value, 1)) / 10), 4)
-  return `${(value / 1024 ** power).toFixed(power === 0 ? 0 : 1)} ${['bytes', 'KiB', 'MiB', 'GiB', 'TiB'][power]}`
 }
 
 /** Formats a duration, such as `1:05` or `2:01:05`. */

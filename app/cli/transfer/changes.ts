@@ -2,19 +2,7 @@ import { explainViolations } from '../failures/violations.ts'
 import type { ProblemBody } from '../failures/rejection.ts'
 import type { Comparison } from './comparison.ts'
 import { nameOf, type Source } from '../api/item.ts'
-
-/** A change that makes a cluster equal to a source. The fields are those of `POST /imports`. */
-export interface Change {
-  type: 'put' | 'delete' | 'tenant-create' | 'collection-create'
-  tenant: string
-  collection?: string
-  key?: string
-  /** The revision that the comparison has found, so that a newer value is not overwritten. */
-  ifRevision?: number
-  ttlSeconds?: number | undefined
-  lease?: string | undefined
-  data?: Buffer
-}
+import type { Change } from '../api/change.ts'
 
 export function creationsOf (comparison: Comparison): Change[] {
   return [
@@ -41,12 +29,6 @@ export function deletesOf ({ removals }: Comparison): Change[] {
 /** Returns the full name of the tenant, collection or key that a change affects. */
 export function targetOf ({ tenant, collection, key }: Pick<Change, 'tenant' | 'collection' | 'key'>): string {
   return nameOf(tenant, collection, key)
-}
-
-/** Returns a change as JSON, with all digits of its data. */
-export function renderChange ({ data, ...fields }: Change & { message?: string | undefined }): string {
-  const text = JSON.stringify(fields)
-  return data === undefined ? text : `${text.slice(0, -1)},"data":${data.toString()}}`
 }
 
 /** Returns why a node has rejected a change, without the advice for HTTP clients. */

@@ -6,7 +6,7 @@ import { collectionPath } from '../api/paths.ts'
 import { setSchema } from '../api/set-schema.ts'
 import { inLine } from '../terminal/guard.ts'
 import type { MissingUpdate } from './comparison.ts'
-import { printWarning } from '../files/format.ts'
+import { printWarning } from '../terminal/print-warning.ts'
 import { nameOf } from '../api/item.ts'
 
 /** Describes each update on one line. */

@@ -1,6 +1,7 @@
 import { RawJson } from '../../../model/json/raw-json.ts'
 import { describeDifference } from '../terminal/difference.ts'
-import { creationsOf, targetOf, type Change } from './changes.ts'
+import { creationsOf, targetOf } from './changes.ts'
+import type { Change } from '../api/change.ts'
 import type { CurrentValues } from './compare-with-cluster.ts'
 import type { Comparison } from './comparison.ts'
 

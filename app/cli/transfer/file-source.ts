@@ -1,7 +1,6 @@
 import type { FileHandle } from 'node:fs/promises'
 import { isBackup } from '../../../model/backup/members.ts'
 import { ExplainedError } from '../../../model/explained-error.ts'
-import { useBackup } from './backup-source.ts'
 import { encodingOf } from '../../../model/files/parse/decode-text.ts'
 import type { Source } from '../api/item.ts'
 import { withoutLeased } from './leased.ts'
@@ -46,8 +45,13 @@ export async function useFileSource (
   const isDump = /^\s*\{\s*"(dump|tenant|collection|entry)"\s*:/.test(text)
   if (isDump || isBackup(start)) {
     const dump: Source = () => withoutLeased(readDump(chunks(), name))
-    if (into === undefined) return isDump ? use(dump) : useBackup(file, name, null, use)
-    throw new ExplainedError(`--into applies only to data of other systems. ${name} contains the names of its tenants.`, 2)
+    if (into !== undefined) {
+      throw new ExplainedError(`--into applies only to data of other systems. ${name} contains the names of its tenants.`, 2)
+    }
+    if (isDump) return use(dump)
+    // Only a backup needs RocksDB.
+    const { useBackup } = await import('./backup-source.ts')
+    return useBackup(file, name, null, use)
   }
   if (start.subarray(0, gzipMark.length).equals(gzipMark)) {
     throw new ExplainedError(`${name} is compressed, but not a backup. Decompress it first: zcat FILE | changewell load -`)

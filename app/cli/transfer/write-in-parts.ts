@@ -1,6 +1,7 @@
 import { openCall, openStreamCall } from '../api/call.ts'
 import { withProgress } from '../terminal/progress.ts'
-import { creationsOf, deletesOf, putsOf, renderChange, targetOf, type Change } from './changes.ts'
+import { creationsOf, deletesOf, putsOf, targetOf } from './changes.ts'
+import { renderChange, type Change } from '../api/change.ts'
 import type { Comparison } from './comparison.ts'
 import type { Source } from '../api/item.ts'
 import { sendWrites, type Write } from './send-writes.ts'

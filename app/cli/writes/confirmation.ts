@@ -1,5 +1,5 @@
 import { consumerName, consumerProblem, gapsOf, type Consumer, type ConsumerList } from '../../../model/consumer.ts'
-import { count } from '../../error-words.ts'
+import { count } from '../../../model/api/amounts.ts'
 import { escapeLine } from '../../../model/escape-controls.ts'
 
 export interface Expectation {

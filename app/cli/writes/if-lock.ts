@@ -6,7 +6,7 @@ import { findLoss, type LossPage } from '../../../clients/node/src/lock-loss.ts'
 import { ExplainedError } from '../../../model/explained-error.ts'
 import { loadLockSettings } from '../../config.ts'
 import { callOf, type StreamCall } from '../api/call.ts'
-import { renderChange, type Change } from '../transfer/changes.ts'
+import { renderChange, type Change } from '../api/change.ts'
 import { exitCodes } from './lock-exit-codes.ts'
 
 interface Comparison {

@@ -2,21 +2,22 @@ import { stdout } from 'node:process'
 import { json as jsonOf } from 'node:stream/consumers'
 import { Option } from 'commander'
 import { ExplainedError } from '../../../model/explained-error.ts'
+import type { PatchType } from '../../../model/json/patch/index.ts'
 import { RawJson } from '../../../model/json/raw-json.ts'
 import { assertCanWait, waitForConsumers, type WaitOptions } from './wait.ts'
 import { explainOldNode } from '../api/old-node.ts'
 import { writeIfLocked } from './if-lock.ts'
 import { printRevision } from '../terminal/print-revision.ts'
 import { timeText } from '../terminal/time.ts'
-import { renderChange, type Change } from '../transfer/changes.ts'
-import { printWarning } from '../files/format.ts'
-import type { Target } from '../files/read-files.ts'
-import { findEffective, inheritedFrom, type EffectiveValue } from '../api/inheritance.ts'
+import { renderChange, type Change } from '../api/change.ts'
+import { printWarning } from '../terminal/print-warning.ts'
+import type { Target } from '../api/target.ts'
+import { findEffective, inheritedFrom, inheriting, type EffectiveValue } from '../api/inheritance.ts'
 import { toJsonText } from '../api/raw-json.ts'
 import { describeReach, readReach, withReach } from '../api/reach.ts'
 import { openStreamCall, RejectedError } from '../api/call.ts'
 import { keyPath } from '../api/paths.ts'
-import { endText, isTemporary } from './expiry.ts'
+import { endText, isTemporary } from '../terminal/expiry.ts'
 import { describeChange, type ListedChange } from './listed-changes.ts'
 
 /* The writes of put, patch, edit and rm, and their dry runs. */
@@ -118,4 +119,23 @@ function currentFields (current: EffectiveValue | null, type: Change['type']): P
   const from = inheritedFrom(current)
   if (from !== undefined) return { inheritedFrom: from, inherited: current.data }
   return { ...type === 'delete' && current.overrides !== undefined && { inheritedFrom: current.overrides }, before: current.data }
+}
+
+/** Sends a patch, and prints the revision. */
+export async function patchValue (
+  target: Target, key: string, type: PatchType, text: string, options: WriteOptions
+): Promise<void> {
+  const { url, ifRevision, ttl, tag = [], message } = options
+  const query = new URLSearchParams(tag.map((each): [string, string] => ['tag', each]))
+  if (message !== undefined) query.set('message', message)
+  if (ttl !== undefined) query.set('ttlSeconds', String(ttl))
+  const headers = { 'content-type': type, ...(ifRevision === undefined ? {} : { 'if-match': `"${ifRevision}"` }) }
+  const send = await openStreamCall(url)
+  await warnAboutPermanentValue(target, key, options)
+  await assertCanWait(options, target.tenant)
+  const { body } = await inheriting(send)('PATCH', `${keyPath(target, key)}?${query}`, headers, text).catch((error: unknown) => {
+    if (!(error instanceof RejectedError) || error.code !== 'METHOD_NOT_ALLOWED') throw error
+    throw new ExplainedError('the node runs a release without patches. Upgrade it, or run: changewell edit')
+  })
+  await finishWrite(target, await jsonOf(body), options)
 }

@@ -7,10 +7,10 @@ import { describeNotes, type PlanNotes } from '../../../model/plan-note.ts'
 import type { PromotionSource } from '../../../model/types.ts'
 import { describeDifference, describeValues } from '../terminal/difference.ts'
 import { inLine } from '../terminal/guard.ts'
-import { printWarning } from '../files/format.ts'
+import { printWarning } from '../terminal/print-warning.ts'
 import { nameOf } from '../api/item.ts'
 import type { PlaceName } from '../api/place.ts'
-import { expiryNote, withNote, type Expiry } from './expiry.ts'
+import { expiryNote, withNote, type Expiry } from '../terminal/expiry.ts'
 
 /** A change in the response to a revert, an undo or a promotion, or in the history of a tenant. */
 export interface ListedChange extends Expiry {

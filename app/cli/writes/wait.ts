@@ -7,7 +7,7 @@ import { openCall, RejectedError, type Call } from '../api/call.ts'
 import { durationOption } from '../options/duration.ts'
 import { tenantPath } from '../api/paths.ts'
 import { Confirmation } from './confirmation.ts'
-import { listConsumers } from '../commands/delivery/consumers.ts'
+import { listConsumers } from '../api/consumers.ts'
 import { undoWrite, type Write } from './undo-write.ts'
 
 export interface WaitOptions {

@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Command } from 'commander'
-import { addNodeCommand, openCall, RejectedError } from '../../api/call.ts'
+import { openCall, RejectedError } from '../../api/call.ts'
+import { addNodeCommand } from '../../options/node-options.ts'
 import { ExplainedError } from '../../../../model/explained-error.ts'
 import { printIssuedToken } from './issued-token.ts'
 import type { Options } from './options.ts'

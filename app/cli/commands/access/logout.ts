@@ -1,7 +1,7 @@
 import { stderr, stdout } from 'node:process'
 import type { Command } from 'commander'
 import { ExplainedError } from '../../../../model/explained-error.ts'
-import { loginPrefix } from '../../../../plugins/auth/login-token.ts'
+import { loginPrefix } from '../../../../model/access.ts'
 import { postAnonymously } from '../../api/call.ts'
 import { connectWith } from '../../api/connection.ts'
 import { defaultProfile, deleteProfile, profileOption, readProfile, withProfileLock, type Profile } from '../../api/profile.ts'

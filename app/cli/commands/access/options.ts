@@ -1,6 +1,6 @@
 import { Option, type Command } from 'commander'
 import type { Grant } from '../../../../model/access.ts'
-import { printWarning } from '../../files/format.ts'
+import { printWarning } from '../../terminal/print-warning.ts'
 
 export interface Options {
   url: string

@@ -1,9 +1,10 @@
 import { stdout } from 'node:process'
 import type { Command } from 'commander'
 import type { Grant } from '../../../../model/access.ts'
-import { addNodeCommand, openCall, type Call } from '../../api/call.ts'
+import { openCall, type Call } from '../../api/call.ts'
+import { addNodeCommand } from '../../options/node-options.ts'
 import { printRows } from '../../terminal/print-rows.ts'
-import { printWarning } from '../../files/format.ts'
+import { printWarning } from '../../terminal/print-warning.ts'
 import { addRightsOptions, rightsOf, rightsText, type Options } from './options.ts'
 
 type Rule = Grant & { subject: string }

@@ -1,7 +1,8 @@
 import { stdout } from 'node:process'
 import type { Command } from 'commander'
 import { printRows } from '../../terminal/print-rows.ts'
-import { addNodeOptions, openCall } from '../../api/call.ts'
+import { openCall } from '../../api/call.ts'
+import { addNodeOptions } from '../../options/node-options.ts'
 
 interface Caller {
   identity: string | null

@@ -2,7 +2,7 @@ import type { Command } from 'commander'
 import { firstTokenName } from '../../../../model/access.ts'
 import { newSecret } from '../../../../plugins/auth/secret.ts'
 import type { TakenOver, TakeOverOptions } from '../../../../storage/database/take-over.ts'
-import { count } from '../../../error-words.ts'
+import { count } from '../../../../model/api/amounts.ts'
 
 export interface TakeOverFlags {
   withoutTokens?: true

@@ -9,7 +9,7 @@ import type { Health } from '../../../../model/cluster-faults.ts'
  */
 export async function healthAt (url: string, clusterId: string | null): Promise<Health | null> {
   try {
-    const call = await openCall(url, nodeTimeoutMs, true)
+    const call = await openCall(url, { timeoutMs: nodeTimeoutMs, isAnonymous: true })
     // The path does not exist. Error responses have the cluster id, except those of old releases.
     const reportedId = await call('GET', '/cluster-id').then(() => undefined, (error: unknown) => {
       if (error instanceof RejectedError) return error.headers['changewell-cluster-id']

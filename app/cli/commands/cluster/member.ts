@@ -1,6 +1,7 @@
 import { unescape } from 'node:querystring'
 import { Argument, InvalidArgumentError, Option, type Command } from 'commander'
-import { addNodeCommand, openCall } from '../../api/call.ts'
+import { openCall } from '../../api/call.ts'
+import { addNodeCommand } from '../../options/node-options.ts'
 import { integerOption } from '../../options/arguments.ts'
 import { table } from '../../terminal/table.ts'
 

@@ -1,7 +1,8 @@
 import { stderr, stdout } from 'node:process'
 import { InvalidArgumentError, type Command } from 'commander'
 import { printRows } from '../../terminal/print-rows.ts'
-import { addNodeCommand, openCall } from '../../api/call.ts'
+import { openCall } from '../../api/call.ts'
+import { addNodeCommand } from '../../options/node-options.ts'
 
 interface Options {
   url: string

@@ -4,7 +4,8 @@ import type { WritePhase } from '../../../../model/write-phases.ts'
 import { styled } from '../../terminal/guard.ts'
 import { printRows } from '../../terminal/print-rows.ts'
 import { timeText } from '../../terminal/time.ts'
-import { addNodeOptions, openCall } from '../../api/call.ts'
+import { openCall } from '../../api/call.ts'
+import { addNodeOptions } from '../../options/node-options.ts'
 
 export default function slow (command: Command): void {
   addNodeOptions(command)

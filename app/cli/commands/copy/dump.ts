@@ -2,9 +2,11 @@ import { stdout } from 'node:process'
 import type { Command } from 'commander'
 import { readDumpLines } from '../../api/read-dump.ts'
 import { isStandardOutput, saveOrPrint } from '../../files/standard-output.ts'
-import { addNodeOptions, openStreamCall } from '../../api/call.ts'
+import { openStreamCall } from '../../api/call.ts'
+import { addNodeOptions } from '../../options/node-options.ts'
 import { explainPathFailure } from '../../failures/path-failure.ts'
-import { momentOption, type Moment } from '../../options/moment.ts'
+import { momentOption } from '../../options/moment.ts'
+import type { Moment } from '../../api/place.ts'
 import { withProgress } from '../../terminal/progress.ts'
 
 interface Options {

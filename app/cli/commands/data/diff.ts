@@ -5,14 +5,15 @@ import { ExplainedError } from '../../../../model/explained-error.ts'
 import { describeDifference, type Difference } from '../../terminal/difference.ts'
 import { inheriting, isTopLevel, ownOption } from '../../api/inheritance.ts'
 import {
-  findCurrentPlace, findPastPlace, findRenamed, identify, meaningsOf, readPlace, throwMissing, type Place,
-  type PlaceName,
+  findCurrentPlace, findPastPlace, findRenamed, identify, meaningsOf, readPlace, throwMissing,
+  type Moment, type Place, type PlaceName,
 } from '../../api/place.ts'
 import { toJsonText } from '../../api/raw-json.ts'
 import { jsonPatch } from '../../terminal/value-differences.ts'
 import { placeArgument } from '../../options/arguments.ts'
-import { addNodeOptions, callOf, openStreamCall, RejectedError, type Call, type StreamCall } from '../../api/call.ts'
-import { momentOption, type Moment } from '../../options/moment.ts'
+import { callOf, openStreamCall, RejectedError, type Call, type StreamCall } from '../../api/call.ts'
+import { addNodeOptions } from '../../options/node-options.ts'
+import { momentOption } from '../../options/moment.ts'
 
 interface Options {
   url: string

@@ -1,6 +1,7 @@
 import type { Command } from 'commander'
-import { addNodeOptions, openCall, type Call } from '../../api/call.ts'
-import { amount } from '../../terminal/progress.ts'
+import { openCall, type Call } from '../../api/call.ts'
+import { addNodeOptions } from '../../options/node-options.ts'
+import { amount } from '../../../../model/api/amounts.ts'
 import { table } from '../../terminal/table.ts'
 
 interface Usage {

@@ -4,11 +4,12 @@ import { RawJson } from '../../../../model/json/raw-json.ts'
 import { ExplainedError } from '../../../../model/explained-error.ts'
 import { printRows } from '../../terminal/print-rows.ts'
 import { inheriting, isTopLevel, ownOption } from '../../api/inheritance.ts'
-import { findPastPlace, findPlace, meaningsOf, readPlace } from '../../api/place.ts'
+import { findPastPlace, findPlace, meaningsOf, readPlace, type Moment } from '../../api/place.ts'
 import { toJsonText } from '../../api/raw-json.ts'
 import { placeArgument } from '../../options/arguments.ts'
-import { addNodeOptions, callOf, openStreamCall } from '../../api/call.ts'
-import { momentOption, type Moment } from '../../options/moment.ts'
+import { callOf, openStreamCall } from '../../api/call.ts'
+import { addNodeOptions } from '../../options/node-options.ts'
+import { momentOption } from '../../options/moment.ts'
 
 export default function find (command: Command): void {
   addNodeOptions(command)

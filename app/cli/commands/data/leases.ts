@@ -6,9 +6,10 @@ import { printRows } from '../../terminal/print-rows.ts'
 import { shortList } from '../../terminal/short-list.ts'
 import { durationText } from '../../terminal/time.ts'
 import { nameOf } from '../../api/item.ts'
-import { addNodeCommand, openCall } from '../../api/call.ts'
+import { openCall } from '../../api/call.ts'
+import { addNodeCommand } from '../../options/node-options.ts'
 import { durationOption } from '../../options/duration.ts'
-import { parseLeaseId } from '../../writes/expiry.ts'
+import { parseLeaseId } from '../../options/arguments.ts'
 
 interface Options {
   url: string

@@ -1,16 +1,15 @@
-import { json as jsonOf } from 'node:stream/consumers'
 import type { Command } from 'commander'
 import { ExplainedError } from '../../../../model/explained-error.ts'
 import { readPatch, type PatchType } from '../../../../model/json/patch/index.ts'
 import { Problem } from '../../../../model/problem.ts'
-import { addWaitOptions, assertCanWait } from '../../writes/wait.ts'
-import type { Target } from '../../files/read-files.ts'
-import { inheriting, readEffective } from '../../api/inheritance.ts'
+import { addWaitOptions } from '../../writes/wait.ts'
+import type { Target } from '../../api/target.ts'
+import { readEffective } from '../../api/inheritance.ts'
 import { collectionArgument, integerOption, messageOption, tagOption } from '../../options/arguments.ts'
-import { addNodeOptions, openStreamCall, RejectedError } from '../../api/call.ts'
-import { keyPath } from '../../api/paths.ts'
-import { ttlOption } from '../../writes/expiry.ts'
-import { dryRunOption, finishWrite, putValue, warnAboutPermanentValue, type WriteOptions } from '../../writes/key-writes.ts'
+import { openStreamCall } from '../../api/call.ts'
+import { addNodeOptions } from '../../options/node-options.ts'
+import { ttlOption } from '../../options/duration.ts'
+import { dryRunOption, patchValue, putValue, type WriteOptions } from '../../writes/key-writes.ts'
 import { readJson } from '../../files/value-input.ts'
 
 /** The media type for the first character of a patch. */
@@ -51,25 +50,6 @@ async function run (
   const stored = await readEffective(await openStreamCall(url), target, key)
   const data = await applyPatch(type, text, stored.data.bytes)
   await putValue(target, key, data, { ifRevision: stored.revision, ...options })
-}
-
-/** Sends a patch, and prints the revision. */
-export async function patchValue (
-  target: Target, key: string, type: PatchType, text: string, options: WriteOptions
-): Promise<void> {
-  const { url, ifRevision, ttl, tag = [], message } = options
-  const query = new URLSearchParams(tag.map((each): [string, string] => ['tag', each]))
-  if (message !== undefined) query.set('message', message)
-  if (ttl !== undefined) query.set('ttlSeconds', String(ttl))
-  const headers = { 'content-type': type, ...(ifRevision === undefined ? {} : { 'if-match': `"${ifRevision}"` }) }
-  const send = await openStreamCall(url)
-  await warnAboutPermanentValue(target, key, options)
-  await assertCanWait(options, target.tenant)
-  const { body } = await inheriting(send)('PATCH', `${keyPath(target, key)}?${query}`, headers, text).catch((error: unknown) => {
-    if (!(error instanceof RejectedError) || error.code !== 'METHOD_NOT_ALLOWED') throw error
-    throw new ExplainedError('the node runs a release without patches. Upgrade it, or run: changewell edit')
-  })
-  await finishWrite(target, await jsonOf(body), options)
 }
 
 /** The highest settings of a node. The node checks its own limits when it gets the result. */

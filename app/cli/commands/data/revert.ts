@@ -3,15 +3,18 @@ import { buffer } from 'node:stream/consumers'
 import type { Command } from 'commander'
 import { isDecimal } from '../../../../model/names.ts'
 import type { PlanNotes } from '../../../../model/plan-note.ts'
-import { count } from '../../../error-words.ts'
+import { count } from '../../../../model/api/amounts.ts'
 import { ExplainedError } from '../../../../model/explained-error.ts'
 import { addWaitOptions, assertCanWait, waitForConsumers, type WaitOptions } from '../../writes/wait.ts'
 import { confirm } from '../../terminal/confirm.ts'
-import { findPastPlace, findRenamed, findTenant, meaningsOf, unlessMissing, type PlaceName } from '../../api/place.ts'
+import {
+  findPastPlace, findRenamed, findTenant, meaningsOf, unlessMissing, type Moment, type PlaceName,
+} from '../../api/place.ts'
 import { describeReach, readReach, withReach } from '../../api/reach.ts'
 import { messageOption } from '../../options/arguments.ts'
-import { addNodeOptions, openCall, openStreamCall, RejectedError, type Call, type StreamCall } from '../../api/call.ts'
-import { momentOption, type Moment } from '../../options/moment.ts'
+import { openCall, openStreamCall, RejectedError, type Call, type StreamCall } from '../../api/call.ts'
+import { addNodeOptions } from '../../options/node-options.ts'
+import { momentOption } from '../../options/moment.ts'
 import { tenantPath } from '../../api/paths.ts'
 import {
   createsPlace, describeChange, parseWithChanges, printNotes, undoHint, type ListedChange,

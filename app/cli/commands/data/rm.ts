@@ -4,12 +4,12 @@ import { ExplainedError } from '../../../../model/explained-error.ts'
 import { addWaitOptions, assertCanWait, waitForConsumers } from '../../writes/wait.ts'
 import { ifLockOption, writeIfLocked } from '../../writes/if-lock.ts'
 import { printRevision } from '../../terminal/print-revision.ts'
-import type { Target } from '../../files/read-files.ts'
+import { keyWords, type Target } from '../../api/target.ts'
 import { findSource } from '../../api/inheritance.ts'
 import { collectionArgument, messageOption, tagOption } from '../../options/arguments.ts'
-import { addNodeOptions, callOf, openStreamCall, RejectedError } from '../../api/call.ts'
+import { callOf, openStreamCall, RejectedError } from '../../api/call.ts'
+import { addNodeOptions } from '../../options/node-options.ts'
 import { dryRunOption, previewChanges, type WriteOptions } from '../../writes/key-writes.ts'
-import { keyWords } from '../../files/value-input.ts'
 
 /** After the deletion, the command looks up the inherited values of this many keys. */
 const lookupsMax = 20

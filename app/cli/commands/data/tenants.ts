@@ -1,11 +1,12 @@
 import { stdout } from 'node:process'
 import type { Command } from 'commander'
-import { count } from '../../../error-words.ts'
+import { count } from '../../../../model/api/amounts.ts'
 import { confirm } from '../../terminal/confirm.ts'
 import { printRevision } from '../../terminal/print-revision.ts'
 import { printRows } from '../../terminal/print-rows.ts'
 import { readList } from '../../api/raw-json.ts'
-import { addNodeCommand, openCall, openStreamCall } from '../../api/call.ts'
+import { openCall, openStreamCall } from '../../api/call.ts'
+import { addNodeCommand } from '../../options/node-options.ts'
 import { tenantPath } from '../../api/paths.ts'
 
 interface Options {

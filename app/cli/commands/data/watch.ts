@@ -10,8 +10,9 @@ import { readPosition, savePosition } from '../../files/position-file.ts'
 import { runUntilSuccess } from '../../processes/run-script.ts'
 import { placeArgument } from '../../options/arguments.ts'
 import { addWithholdOption } from '../../processes/withhold-credentials.ts'
-import { addNodeOptions, RejectedError } from '../../api/call.ts'
-import { expiryNote, type Expiry } from '../../writes/expiry.ts'
+import { RejectedError } from '../../api/call.ts'
+import { addNodeOptions } from '../../options/node-options.ts'
+import { expiryNote, type Expiry } from '../../terminal/expiry.ts'
 
 interface Options {
   url: string

@@ -1,12 +1,12 @@
 import { stderr, stdout } from 'node:process'
 import type { Command } from 'commander'
-import { gapsOf, type Consumer, type ConsumerList } from '../../../../model/consumer.ts'
-import { ExplainedError } from '../../../../model/explained-error.ts'
+import { gapsOf, type Consumer } from '../../../../model/consumer.ts'
 import { escapeLine } from '../../../../model/escape-controls.ts'
-import { addNodeOptions, openCall, RejectedError, type Call } from '../../api/call.ts'
-import { tenantPath } from '../../api/paths.ts'
+import { openCall } from '../../api/call.ts'
+import { addNodeOptions } from '../../options/node-options.ts'
 import { printRows } from '../../terminal/print-rows.ts'
 import { ageText } from '../../terminal/time.ts'
+import { listConsumers } from '../../api/consumers.ts'
 
 export default function consumers (command: Command): void {
   addNodeOptions(command)
@@ -44,16 +44,4 @@ async function run (tenant: string | undefined, { url, json }: { url: string, js
 function rejectionOf ({ rejected, revoked }: Consumer): string {
   if (revoked) return 'its credentials can no longer read the tenant'
   return rejected === undefined ? '' : `${rejected.revision}: ${escapeLine(rejected.reason)}`
-}
-
-/** Returns the consumers of a tenant and its descendants, or of all tenants. */
-export async function listConsumers (call: Call, tenant: string | undefined, query: string): Promise<ConsumerList> {
-  const path = tenant === undefined ? `/consumers?${query}` : `${tenantPath(tenant)}/consumers?descendants=true&${query}`
-  try {
-    return (await call('GET', path)).body as ConsumerList
-  } catch (error) {
-    if (!(error instanceof RejectedError) || error.code !== 'ROUTE_NOT_FOUND') throw error
-    if (tenant === undefined) throw new ExplainedError('the node runs a release that lists only the consumers of one tenant. Name a tenant.')
-    throw new ExplainedError('the node runs a release that does not know consumers. Upgrade the cluster.')
-  }
 }

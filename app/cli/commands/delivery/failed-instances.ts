@@ -3,8 +3,8 @@ import { mkdir, readdir, readFile, unlink, writeFile } from 'node:fs/promises'
 import { hostname } from 'node:os'
 import { join } from 'node:path'
 import { cacheDirectory } from '../../../config.ts'
-import { printWarning } from '../../files/format.ts'
-import type { Target } from '../../files/read-files.ts'
+import { printWarning } from '../../terminal/print-warning.ts'
+import type { Target } from '../../api/target.ts'
 import type { SubscriptionOptions } from './subscription.ts'
 
 /**

@@ -4,7 +4,7 @@ import { dirname, join } from 'node:path'
 import { Readable } from 'node:stream'
 import { text } from 'node:stream/consumers'
 import { replaceFile } from '../../../../model/disk/draft.ts'
-import { printWarning } from '../../files/format.ts'
+import { printWarning } from '../../terminal/print-warning.ts'
 import { fingerprintOf, type Variables } from './variables.ts'
 
 /** The variables of a program, and the revision that they come from. */

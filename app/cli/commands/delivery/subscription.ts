@@ -9,7 +9,7 @@ import type { Status } from '../../../../clients/node/src/status.ts'
 import { ExplainedError } from '../../../../model/explained-error.ts'
 import { cacheDirectory } from '../../../config.ts'
 import { clientOptionsOf } from '../../api/client-options.ts'
-import type { Target } from '../../files/read-files.ts'
+import type { Target } from '../../api/target.ts'
 import type { KeyValue } from './destination.ts'
 
 export interface SubscriptionOptions {

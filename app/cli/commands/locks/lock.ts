@@ -1,7 +1,7 @@
 import type { Command } from 'commander'
-import type { Target } from '../../files/read-files.ts'
+import type { Target } from '../../api/target.ts'
 import { collectionArgument } from '../../options/arguments.ts'
-import { addNodeOptions } from '../../api/call.ts'
+import { addNodeOptions } from '../../options/node-options.ts'
 import { addLockOptions, nameArgument, programWords, runLocked, type LockOptions } from './run-locked.ts'
 
 export default function lock (command: Command): void {

@@ -1,6 +1,4 @@
-import { InvalidArgumentError, type Option } from 'commander'
-import { durationOption } from '../options/duration.ts'
-import { durationText } from '../terminal/time.ts'
+import { durationText } from './time.ts'
 
 /** The fields of a value or a change that is not permanent. */
 export interface Expiry {
@@ -9,15 +7,6 @@ export interface Expiry {
   lease?: string | undefined
   /** Only for a change: an expiry has caused it. */
   expired?: boolean | undefined
-}
-
-export function ttlOption (description: string): Option {
-  return durationOption('--ttl <duration>', description, [1, 365])
-}
-
-export function parseLeaseId (text: string): string {
-  if (/^[0-9a-f]{16}$/.test(text)) return text
-  throw new InvalidArgumentError('The id of a lease has 16 hexadecimal digits. To list the ids, run: changewell leases')
 }
 
 export function isTemporary ({ ttlSeconds, lease }: Expiry): boolean {

@@ -1,0 +1,18 @@
+/** A change that a command sends. The fields are those of `POST /imports`. */
+export interface Change {
+  type: 'put' | 'delete' | 'tenant-create' | 'collection-create'
+  tenant: string
+  collection?: string
+  key?: string
+  /** The revision that the comparison has found, so that a newer value is not overwritten. */
+  ifRevision?: number
+  ttlSeconds?: number | undefined
+  lease?: string | undefined
+  data?: Buffer
+}
+
+/** Returns a change as JSON, with all digits of its data. */
+export function renderChange ({ data, ...fields }: Change & { message?: string | undefined }): string {
+  const text = JSON.stringify(fields)
+  return data === undefined ? text : `${text.slice(0, -1)},"data":${data.toString()}}`
+}
