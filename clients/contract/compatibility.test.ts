@@ -40,10 +40,11 @@ async function startEarlyServer (t: Test): Promise<string> {
 }
 
 t.test('lists exactly the tested servers in the compatibility table', async (t) => {
-  const rows = [...upgrades.matchAll(/^\| (\S+) \| (\S+) and later \|$/gm)]
+  const rows = [...upgrades.matchAll(/^\| (\S+) \| (.+) and later \|$/gm)]
     .map(([, library, server]) => [library, server])
-  const oldest = `\`${firstRollingRelease}\``
-  t.strictSame(rows, [[oldest, oldest], ['0.2', oldest], [version.replace(/\.\d+$/, ''), oldest]])
+  const [release, date] = upgrades.split('\n').find((line) => line.includes(firstRollingRelease))!.match(/[\d.-]+/g)!
+  const oldest = `${release} of ${date}`
+  t.strictSame(rows, [['0.1', oldest], ['0.2', oldest], [version.replace(/\.\d+$/, ''), oldest]])
 })
 
 t.test('reports errors with a server from before the libraries', { skip }, async (t) => {
