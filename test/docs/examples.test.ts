@@ -60,6 +60,7 @@ const pages: Array<{ path: string, tokens: string[], section?: string, setup?: s
   { path: 'docs/concepts/expiry.md', tokens: [], section: 'Keys with a time' },
   { path: 'docs/concepts/expiry.md', tokens: [], section: 'Leases' },
   { path: 'docs/concepts/inheritance.md', tokens: [] },
+  { path: 'docs/concepts/promotions.md', tokens: [] },
   { path: 'docs/concepts/schemas.md', tokens: [] },
   { path: 'docs/concepts/writes.md', tokens: [], section: 'Patches' },
   { path: 'docs/operating/access.md', tokens: [] },
@@ -70,6 +71,7 @@ const pages: Array<{ path: string, tokens: string[], section?: string, setup?: s
   { path: 'docs/start/roll-out.md', tokens: [] },
   { path: 'docs/start/getting-started.md', tokens: [] },
   { path: 'docs/start/locks.md', tokens: [] },
+  { path: 'docs/start/many-services.md', tokens: [] },
   { path: 'docs/start/undo.md', tokens: ['ann', 'bob'] },
 ]
 const policy = { identities: { ann: { read: ['*'], write: ['*'] }, bob: { read: ['acme'], write: ['acme'] } } }

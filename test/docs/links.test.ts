@@ -49,6 +49,8 @@ test('names only existing error codes', async (t) => {
     // Codes of OpenSSL and Node.js.
     'CERT_HAS_EXPIRED', 'INVALID_PURPOSE', 'UNABLE_TO_GET_ISSUER_CERT_LOCALLY', 'UNABLE_TO_VERIFY_LEAF_SIGNATURE',
     'NODE_EXTRA_CA_CERTS', 'NO_COLOR', 'NODE_OPTIONS', 'LD_PRELOAD',
+    // Names the folder of etcd's transcripts for the tests.
+    'RAFT_CONFORMANCE',
   ])
   // Matches words with underscores, and single upper-case words in backquotes such as `DRAINING`.
   const names = /(?<![A-Z_])(?!CHANGEWELL_)[A-Z]+(?:_[A-Z]+)+(?![A-Z_])|(?<=`)[A-Z]{7,}(?=`)/g
