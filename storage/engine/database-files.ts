@@ -3,10 +3,11 @@
  * complete, so a copy shares them with the original through hard links.
  */
 import { existsSync } from 'node:fs'
-import { copyFile, link, open, readdir, readFile, rename, rm, stat } from 'node:fs/promises'
+import { copyFile, link, open, readdir, rename, rm, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { runBackgroundJob } from '../../model/thread-pool.ts'
 import { makeDirectory, syncDirectory } from '../../model/disk/directory.ts'
+import { manifestName } from './record-files.ts'
 
 /** Returns true for a file that holds rows, or that says which files hold them. */
 export function isDatabaseFile (name: string): boolean {
@@ -101,7 +102,7 @@ async function syncFiles (directory: string): Promise<void> {
 
 /** Returns the name and the size of the manifest. RocksDB only appends to this file. */
 async function manifestState (directory: string): Promise<string> {
-  const name = (await readFile(join(directory, 'CURRENT'), 'utf8')).trim()
+  const name = await manifestName(directory)
   return `${name} ${await sizeOf(join(directory, name))}`
 }
 

@@ -8,6 +8,7 @@ import { makeDirectory } from '../../model/disk/directory.ts'
 import { InfoLog } from './info-log.ts'
 import { lockHolder } from './lock-holder.ts'
 import { explainNativeFailure } from '../../model/native-failure.ts'
+import { findManifestDamage } from './record-files.ts'
 import { families, type Family } from '../rows/store.ts'
 import { ExplainedError } from '../../model/explained-error.ts'
 
@@ -43,6 +44,9 @@ export async function openNative (directory: string, compactions = 1): Promise<O
   const holder = await lockHolder(join(directory, 'LOCK'))
   if (holder !== null && holder !== process.pid) throw lockedError(directory, holder)
   await finishReplacement(directory)
+  // RocksDB would open the database without the newest tables, and then delete them.
+  const damage = await findManifestDamage(directory)
+  if (damage !== null) throw openError(resolve(directory), new Error(damage))
   await InfoLog.keepOnlyLast(directory)
   const root = new Native(directory, {
     columnFamilies: families.map((name) => new Native.ColumnFamily(name, {

@@ -10,6 +10,7 @@ import {
 } from './native-database.ts'
 import { NativeOperations } from './native-operations.ts'
 import { assertOpen, nativeScan, OpenScans, type ScanSource } from './native-scan.ts'
+import { findManifestDamage, verifyRecords } from './record-files.ts'
 import { SpaceReclaimer } from './space-reclaimer.ts'
 import { WriteBatcher } from './write-batcher.ts'
 import { Problem } from '../../model/problem.ts'
@@ -37,10 +38,7 @@ export async function openRocksStore (directory: string): Promise<Store> {
 
 /** Opens a result of `Store.copyFiles` for reading, and deletes the tables that it does not use. */
 export async function openCopy (directory: string): Promise<Store> {
-  const Native = loadNative()
-  const root = new Native(directory, { columnFamilies: [...families], readOnly: true })
-  await runBackgroundJob(() => root.ready())
-    .catch((error: Error) => { throw new Error(errorReason(error), { cause: error }) })
+  const root = await openReadOnly(directory)
   try {
     const used = new Set<number>()
     for (const session of Object.values(openSessions(root))) {
@@ -56,6 +54,19 @@ export async function openCopy (directory: string): Promise<Store> {
   }
 }
 
+async function openReadOnly (directory: string): Promise<RocksDB> {
+  const Native = loadNative()
+  const root = new Native(directory, { columnFamilies: [...families], readOnly: true })
+  await runBackgroundJob(() => root.ready())
+    .catch((error: Error) => { throw new Error(errorReason(error), { cause: error }) })
+  return root
+}
+
+/** Returns the number of the oldest write-ahead log that is needed. The manifest lists tables for all earlier ones. */
+async function firstNeededLog (root: RocksDB): Promise<number> {
+  return Number(await root.getProperty('rocksdb.min-log-number-to-keep'))
+}
+
 /**
  * Opens a damaged RocksDB directory for reading. Changes no file. If files are missing or unreadable, the store lacks
  * the last writes, and some column families can be newer than others.
@@ -68,7 +79,7 @@ export async function openDamagedStore (directory: string): Promise<{ store: Sto
     throw new StorageOpenError('DATA_DIR_UNUSABLE', `the database ${resolve(directory)} does not exist. Check the path of the data directory.`)
   }
   const Native = loadNative()
-  let problem: string | null = null
+  let problem = await findManifestDamage(directory)
   for (const bestEffortsRecovery of [false, true]) {
     const root = new Native(directory, { columnFamilies: [...families], readOnly: true, bestEffortsRecovery })
     try {
@@ -255,7 +266,13 @@ class RocksStore implements Store {
   async copyFiles (directory: string): Promise<void> {
     // After a flush, the write-ahead log is short. Unlike tables, it must be copied.
     await this.flush()
+    const firstLog = await firstNeededLog(this.#root)
     await copyOpenDatabase(this.#directory, directory)
+    // A running database never reads its manifest, so it does not notice damage.
+    await verifyRecords(directory)
+    const copy = await openReadOnly(directory)
+    const copiedFirstLog = await firstNeededLog(copy).finally(() => copy.close())
+    if (copiedFirstLog < firstLog) throw new Error('corrupt manifest: the last records are missing')
   }
 
   async replaceFiles (directory: string): Promise<void> {

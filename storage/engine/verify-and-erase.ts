@@ -1,4 +1,5 @@
 import { errorReason, openNative, openSessions } from './native-database.ts'
+import { verifyRecords } from './record-files.ts'
 import { runBackgroundJob } from '../../model/thread-pool.ts'
 import { allKeys } from '../rows/keys.ts'
 
@@ -12,6 +13,7 @@ const compactions = 2
  * @returns the value that this row of the family `meta` had
  */
 export async function verifyAndErase (directory: string, metaKey: Buffer, signal: AbortSignal): Promise<Buffer | null> {
+  await verifyRecords(directory)
   const { root, infoLog } = await openNative(directory, compactions)
   try {
     const sessions = Object.values(openSessions(root))

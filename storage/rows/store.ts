@@ -128,7 +128,10 @@ export interface Store {
   view (): Promise<View>
   /** Makes everything written before the call durable, in all families. */
   flush (): Promise<void>
-  /** Copies the store to a new directory, with at least all earlier writes. Writes can continue meanwhile. */
+  /**
+   * Copies the store to a new directory, with at least all earlier writes. Writes can continue meanwhile. Fails if the
+   * copy would lack rows because of a damaged file.
+   */
   copyFiles (directory: string): Promise<void>
   /**
    * Replaces all rows with those of a copy, atomically and durably. Existing views and scans then fail with the problem

@@ -105,10 +105,15 @@ export async function verifyFiles (
   } catch (error) {
     signal.throwIfAborted()
     const { message } = error as Error
-    const code = /corrupt|checksum mismatch/i.test(message) ? 'IMAGE_SOURCE_DAMAGED' : 'IMAGE_DAMAGED'
+    const code = isDamage(error as Error) ? 'IMAGE_SOURCE_DAMAGED' : 'IMAGE_DAMAGED'
     throw new ImageError(code, `cannot read the files of the snapshot (${message}). If this error repeats, check the ` +
       'disks of this node and of the leader.')
   }
+}
+
+/** Returns true if an error of the store reports damaged files. */
+export function isDamage ({ message }: Error): boolean {
+  return /corrupt|checksum mismatch/i.test(message)
 }
 
 /**

@@ -7,6 +7,7 @@ import { decodeForwarded, encodeResult, methods } from '../proposals/forwarding.
 import type { LeaderQueries } from '../proposals/leader-queries.ts'
 import type { Router } from '../proposals/router.ts'
 import type { Replica } from '../replica/replica.ts'
+import { damageFix } from '../snapshot-transfer/create.ts'
 import type { SnapshotFetcher } from '../snapshot-transfer/fetch.ts'
 import type { Transport } from '../transport/index.ts'
 
@@ -32,9 +33,6 @@ const empty = Buffer.alloc(0)
 
 /** The body of `snapshotFailed` if the database of the leader is damaged. */
 const sourceDamaged = Buffer.from('damaged')
-
-const damageFix = 'Make another voter the leader with `changewell member lead`, then replace the damaged node. ' +
-  'Without another voter, restore a backup or run `changewell recover --salvage`'
 
 /** Passes the messages and requests of peers to the parts of this node that handle them. */
 export class PeerDispatcher {

@@ -22,6 +22,13 @@ const unusedMs = 10 * 60_000
 /** A follower that has begun to fetch an earlier snapshot can finish it, unless it pauses for this time. */
 const replacedUnusedMs = 60_000
 
+/** Pause after a failure. Raft asks for a snapshot with each heartbeat, and each attempt flushes the database. */
+const retryMs = 5000
+
+/** The advice if the database of the leader is damaged. */
+export const damageFix = 'Make another voter the leader with `changewell member lead`, then replace the damaged node. ' +
+  'Without another voter, restore a backup or run `changewell recover --salvage`'
+
 /** Creates snapshots for lagging followers on demand, and keeps them while they are used. */
 export class SnapshotCreator {
   readonly #options: SnapshotCreatorOptions
@@ -30,6 +37,7 @@ export class SnapshotCreator {
   #creating: Promise<void> | null = null
   /** The index of the snapshot that is being created; 0 until it is known. */
   #creatingIndex = 0
+  #retryAt = 0
   #closed = false
 
   constructor (options: SnapshotCreatorOptions) {
@@ -46,7 +54,8 @@ export class SnapshotCreator {
       latest.usedAt = performance.now()
       return latest.snapshot
     }
-    this.#creating ??= this.#create().catch(this.#options.onFailure).finally(() => { this.#creating = null })
+    if (performance.now() < this.#retryAt) return undefined
+    this.#creating ??= this.#create().catch((error: Error) => this.#fail(error)).finally(() => { this.#creating = null })
     return undefined
   }
 
@@ -106,21 +115,22 @@ export class SnapshotCreator {
     onCreated({ index: id.index, bytes, seconds: (performance.now() - startedAt) / 1000 })
   }
 
+  async #fail (error: Error): Promise<void> {
+    const { images, onFailure } = this.#options
+    await images.keepOnly(this.#kept.map(({ snapshot }) => snapshot)).catch(() => {})
+    this.#retryAt = performance.now() + retryMs
+    onFailure(error)
+  }
+
   async #copyFiles (): Promise<ImageHeader> {
     const { database, images } = this.#options
     const copyId = newCopyId()
     // The position of the copy is known only afterwards.
-    let directory = images.copyPath(database.applied, copyId)
-    try {
-      const { header, chunks } = await createFileImage(database, directory, copyId)
-      await rename(directory, images.copyPath(header, copyId))
-      directory = images.copyPath(header, copyId)
-      await writeFile(images.partPath(header), chunks, { mode: 0o600 })
-      return header
-    } catch (error) {
-      await images.remove(directory)
-      throw error
-    }
+    const directory = images.copyPath(database.applied, copyId)
+    const { header, chunks } = await createFileImage(database, directory, copyId)
+    await rename(directory, images.copyPath(header, copyId))
+    await writeFile(images.partPath(header), chunks, { mode: 0o600 })
+    return header
   }
 
   async #writeRows (): Promise<ImageHeader> {
@@ -135,12 +145,9 @@ export class SnapshotCreator {
     try {
       for await (const chunk of chunks) {
         if (this.#closed) throw new Error('the node is shutting down')
-        await runStorageJob(() => part.write(chunk))
+        // Unlike `write`, this call fails if the disk takes only a part of the chunk.
+        await runStorageJob(() => part.appendFile(chunk))
       }
-    } catch (error) {
-      // The next attempt uses another file name.
-      await images.remove(images.partPath(header))
-      throw error
     } finally {
       await part.close()
     }

@@ -1,10 +1,11 @@
 import { join } from 'node:path'
 import type { FastifyBaseLogger } from 'fastify'
 import type { Database } from '../../../storage/database/database.ts'
+import { isDamage } from '../../../storage/snapshots/file-image.ts'
 import type { NodeId } from '../core/index.ts'
 import type { WriteAheadLog } from '../log/index.ts'
 import { openPeer, type PeerClient } from '../peer-api/client.ts'
-import { SnapshotCreator } from './create.ts'
+import { damageFix, SnapshotCreator } from './create.ts'
 import { SnapshotFetcher, type SnapshotProgress } from './fetch.ts'
 import { ImageDirectory } from './image-directory.ts'
 
@@ -35,7 +36,7 @@ export async function openSnapshots (options: SnapshotsOptions): Promise<Snapsho
     database,
     images,
     onCreated: (event) => logger.info(event, 'created snapshot for a lagging follower'),
-    onFailure: (error) => logger.error({ err: error }, 'failed to create snapshot'),
+    onFailure: (error) => logger.error({ err: error, ...isDamage(error) && { fix: damageFix } }, 'failed to create snapshot'),
   })
   const fetcher = new SnapshotFetcher({
     database,
