@@ -55,7 +55,9 @@ export class SnapshotCreator {
       return latest.snapshot
     }
     if (performance.now() < this.#retryAt) return undefined
-    this.#creating ??= this.#create().catch((error: Error) => this.#fail(error)).finally(() => { this.#creating = null })
+    this.#creating ??= this.#create()
+      .catch((error: Error) => this.#fail(error))
+      .finally(() => { this.#creating = null })
     return undefined
   }
 

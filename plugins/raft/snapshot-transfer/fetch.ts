@@ -57,6 +57,10 @@ const attemptsMax = 10
 const writeBytes = 1024 * 1024
 /** Interval of progress events. */
 const progressMs = 2000
+/** A download leaves this much disk space for the verification, the installation and the votes of this node. */
+const reserveBytes = 8 * 1024 * 1024
+/** Interval between searches for snapshots that the log has made unnecessary. */
+const cleanUpMs = 10_000
 
 /** Fetches snapshots from the leader and installs them. An image is installed only when it is complete and verified. */
 export class SnapshotFetcher {
@@ -64,6 +68,11 @@ export class SnapshotFetcher {
   #current: { message: InstallSnapshot, abort: AbortController } | null = null
   /** Complete snapshots that the Raft core can still install. */
   #complete: EntryId[] = []
+  /** Resolves when the latest transfer has ended. */
+  #fetching: Promise<void> = Promise.resolve()
+  /** Stays true after a failed installation, because the next start needs the image. */
+  #isInstalling = false
+  #cleanUpTimer: NodeJS.Timeout | undefined
   #closed = false
 
   constructor (options: SnapshotFetcherOptions) {
@@ -73,7 +82,7 @@ export class SnapshotFetcher {
   /**
    * Fetches the snapshot that the message announces. When the image is complete and verified, resolves to the newest
    * message for this snapshot. Resolves to null if another snapshot replaces this one, or if this snapshot is already
-   * being fetched.
+   * being fetched from the same sender.
    *
    * @throws if the sender no longer has the snapshot or cannot be reached
    */
@@ -81,7 +90,7 @@ export class SnapshotFetcher {
     // The snapshot is already installed, but the sender does not know that. The Raft core responds to the message.
     if (this.#options.database.applied.index >= message.snapshot.index) return message
     const current = this.#current
-    if (current !== null && imageName(current.message.snapshot) === imageName(message.snapshot)) {
+    if (current !== null && isSameOffer(current.message, message)) {
       // The messages can have different terms. Keep the message with the highest term.
       if (message.term >= current.message.term) current.message = message
       return null
@@ -93,7 +102,11 @@ export class SnapshotFetcher {
     try {
       const { from, snapshot } = message
       const { signal } = transfer.abort
-      await this.#fetch({ from, snapshot, signal, doneBytes: 0, totalBytes: null, reportedAt: 0 })
+      // An aborted transfer could otherwise complete an image whose files this transfer deletes.
+      const fetching = this.#fetching.then(() => (
+        this.#fetch({ from, snapshot, signal, doneBytes: 0, totalBytes: null, reportedAt: 0 })))
+      this.#fetching = fetching.catch(() => {})
+      await fetching
       return this.#current === transfer ? transfer.message : null
     } catch (error) {
       if (transfer.abort.signal.aborted) return null
@@ -108,28 +121,47 @@ export class SnapshotFetcher {
     const { images, markerPath } = this.#options
     const file = await images.find(snapshot)
     if (file === null) throw new Error(`the image of snapshot ${imageName(snapshot)} is missing`)
+    this.#isInstalling = true
     await writeDurably(markerPath, JSON.stringify({ index: snapshot.index, term: snapshot.term }))
     await this.#install(file)
   }
 
-  /** Completes an installation that a crash interrupted. Call this before using the database or the log. */
-  async recover (): Promise<boolean> {
+  /**
+   * Completes an installation that a crash interrupted, and starts to delete unnecessary snapshots. Call this before
+   * using the database or the log.
+   */
+  async recover (): Promise<void> {
     const { images, markerPath } = this.#options
     const marker = await readFile(markerPath, 'utf8').catch((error: NodeJS.ErrnoException) => {
       if (error.code === 'ENOENT') return null
       throw error
     })
-    if (marker === null) return false
-    const id = JSON.parse(marker) as EntryId
-    const file = await images.find(id)
-    if (file === null) throw new Error(`the image of the partially installed snapshot ${imageName(id)} is missing`)
-    await this.#install(file)
-    return true
+    if (marker !== null) {
+      const id = JSON.parse(marker) as EntryId
+      const file = await images.find(id)
+      if (file === null) throw new Error(`the image of the partially installed snapshot ${imageName(id)} is missing`)
+      await this.#install(file)
+    }
+    await this.#cleanUp()
+    this.#cleanUpTimer = setInterval(() => { void this.#cleanUp() }, cleanUpMs).unref()
   }
 
   close (): void {
     this.#closed = true
     this.#current?.abort.abort()
+    clearInterval(this.#cleanUpTimer)
+  }
+
+  /**
+   * Deletes the snapshots that the database has reached. A download stays incomplete or unused if a new leader sends
+   * log entries instead. After a failure, the next call deletes the rest.
+   */
+  async #cleanUp (): Promise<void> {
+    if (this.#isInstalling) return
+    const { database, images } = this.#options
+    const { index } = database.applied
+    this.#complete = this.#complete.filter((id) => id.index > index)
+    await images.discardUntil(index, this.#current?.message.snapshot ?? null).catch(() => {})
   }
 
   async #install (file: ImageFile): Promise<void> {
@@ -146,16 +178,23 @@ export class SnapshotFetcher {
     if (log.termOf(index) !== term || log.lastIndex < index) await log.reset(index, term)
     await rm(markerPath, { force: true })
     await syncDirectory(dirname(markerPath))
-    await images.discard(file)
-    this.#complete = this.#complete.filter((id) => id.index > index)
+    this.#isInstalling = false
+    await this.#cleanUp()
     onProgress({ index, bytes, totalBytes: bytes, state: 'installed' })
   }
 
   async #fetch (transfer: Transfer): Promise<void> {
+    const { images } = this.#options
+    const { snapshot, signal } = transfer
+    signal.throwIfAborted()
+    await images.keepOnly([snapshot, ...this.#complete])
+    if (await images.find(snapshot) === null) await this.#fetchImage(transfer)
+    this.#complete.push({ index: snapshot.index, term: snapshot.term })
+  }
+
+  async #fetchImage (transfer: Transfer): Promise<void> {
     const { images, onProgress } = this.#options
     const { from, snapshot } = transfer
-    if (await images.find(snapshot) !== null) return
-    await images.keepOnly([snapshot, ...this.#complete])
     try {
       const path = images.partPath(snapshot)
       await this.#download(transfer, `/snapshots/${imageName(snapshot)}`, path)
@@ -167,7 +206,6 @@ export class SnapshotFetcher {
       throw error
     }
     const file = await images.complete(snapshot)
-    this.#complete.push({ index: snapshot.index, term: snapshot.term })
     const bytes = transfer.totalBytes ?? file.bytes
     onProgress({ from, index: snapshot.index, bytes, totalBytes: bytes, state: 'fetched' })
   }
@@ -240,8 +278,9 @@ export class SnapshotFetcher {
   }
 
   async #downloadFrom (offset: number, transfer: Transfer, url: string, path: string): Promise<void> {
-    const { onProgress, request } = this.#options
+    const { images, onProgress, request } = this.#options
     const { from, snapshot, signal, doneBytes } = transfer
+    const freeBytes = await images.freeBytes()
     const response = await request(from, url, offset, signal)
     const fileBytes = Number(response.headers['changewell-snapshot-bytes'])
     if (response.statusCode === 404) throw new SnapshotGoneError(imageName(snapshot))
@@ -249,6 +288,13 @@ export class SnapshotFetcher {
       throw new Error(`unexpected response with status ${response.statusCode} to a snapshot request`)
     }
     const totalBytes = transfer.totalBytes ?? fileBytes
+    const neededBytes = totalBytes - doneBytes - offset + reserveBytes
+    if (freeBytes < neededBytes) {
+      // The node could not even start on a full disk.
+      response.destroy()
+      throw new Error(`not enough disk space for the snapshot: ${neededBytes} bytes are needed, and ${freeBytes} are ` +
+        'free. Enlarge the volume, or delete other files.')
+    }
     const part = await open(path, 'a', 0o600)
     let bytes = offset
     let writtenBytes = offset
@@ -277,6 +323,14 @@ export class SnapshotFetcher {
     }
     if (bytes < fileBytes) throw new Error(`snapshot transfer interrupted after ${bytes} of ${fileBytes} bytes`)
   }
+}
+
+/**
+ * Two leaders can have a snapshot at the same position. A leader waits until it gets a report about its own offer, and
+ * the earlier leader may be gone.
+ */
+function isSameOffer (a: InstallSnapshot, b: InstallSnapshot): boolean {
+  return a.from === b.from && imageName(a.snapshot) === imageName(b.snapshot)
 }
 
 /** Reading an image to its end verifies the checksums. */

@@ -1,5 +1,5 @@
 import { createReadStream } from 'node:fs'
-import { mkdtemp, open, readdir, rename, rm, stat } from 'node:fs/promises'
+import { mkdtemp, open, readdir, rename, rm, stat, statfs } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Readable } from 'node:stream'
 import { runBackgroundJob } from '../../../model/thread-pool.ts'
@@ -95,6 +95,17 @@ export class ImageDirectory {
   keepOnly (ids: readonly EntryId[]): Promise<void> {
     const names = ids.map(imageName)
     return this.#removeImages((name) => !names.includes(name))
+  }
+
+  /** Deletes the images up to a log index, complete or not, except for one. */
+  discardUntil (index: number, except: EntryId | null): Promise<void> {
+    const kept = except === null ? null : imageName(except)
+    return this.#removeImages((name) => name !== kept && parseImageName(name)!.index <= index)
+  }
+
+  /** Returns Infinity on systems that cannot report free space. */
+  freeBytes (): Promise<number> {
+    return statfs(this.#path).then(({ bavail, bsize }) => bavail * bsize, () => Infinity)
   }
 
   /** Deletes an image with its files, complete or not. */

@@ -1,8 +1,10 @@
 import { once } from 'node:events'
+import { readdirSync } from 'node:fs'
 import { readdir, writeFile } from 'node:fs/promises'
 import { createServer, get, type IncomingMessage } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
+import { mock } from 'node:test'
 import t, { type Test } from 'tap'
 import { WriteAheadLog } from '../../../plugins/raft/log/index.ts'
 import { emptyConfiguration, type InstallSnapshot } from '../../../plugins/raft/core/index.ts'
@@ -10,7 +12,7 @@ import { SnapshotFetcher, SnapshotGoneError, type SnapshotProgress } from '../..
 import { ImageDirectory } from '../../../plugins/raft/snapshot-transfer/image-directory.ts'
 import { Database } from '../../../storage/database/database.ts'
 import { openRocksStore } from '../../../storage/engine/rocksdb.ts'
-import { applyAll, filled, imageChunks } from '../../support/database/filled-database.ts'
+import { applyAll, filled, imageChunks, someCommands } from '../../support/database/filled-database.ts'
 import { tempDir } from '../../support/temp-dir.ts'
 import { waitFor } from '../../support/wait-for.ts'
 
@@ -30,6 +32,8 @@ class Sender {
    */
   interruptions: number[] = []
   hasNoSnapshot = false
+  /** The nodes that got a request. */
+  readonly asked: string[] = []
   /** Responses wait for this promise. */
   pause: Promise<void> = Promise.resolve()
   #url = ''
@@ -54,7 +58,8 @@ class Sender {
     return this
   }
 
-  request = async (_from: string, path: string, offset: number, signal: AbortSignal): Promise<IncomingMessage> => {
+  request = async (from: string, path: string, offset: number, signal: AbortSignal): Promise<IncomingMessage> => {
+    this.asked.push(from)
     const [response] = await once(get(`${this.#url}${path}?offset=${offset}`, { signal, agent: false }), 'response')
     return response as IncomingMessage
   }
@@ -66,6 +71,8 @@ interface Setup {
   database: Database
   log: WriteAheadLog
   fetcher: SnapshotFetcher
+  /** Returns another fetcher for the same directory, as after a restart. */
+  restart: () => Promise<SnapshotFetcher>
   events: SnapshotProgress[]
   directory: string
   sender: Sender
@@ -73,8 +80,8 @@ interface Setup {
 }
 
 /** Creates a database with data, and an empty node that fetches a snapshot of this database. */
-async function setUp (t: Test): Promise<Setup> {
-  const source = await filled(await openRocksStore(tempDir(t)), 2000)
+async function setUp (t: Test, keys = 2000): Promise<Setup> {
+  const source = await filled(await openRocksStore(tempDir(t)), keys)
   const dataDir = tempDir(t)
   const database = await Database.open(await openRocksStore(join(dataDir, 'db')))
   const log = await WriteAheadLog.open({ directory: join(dataDir, 'log'), segmentBytes: 65_536 })
@@ -92,15 +99,19 @@ async function setUp (t: Test): Promise<Setup> {
   const sender = await new Sender().listen(t, () => bytes)
   const events: SnapshotProgress[] = []
   const directory = join(dataDir, 'fetched')
-  const fetcher = new SnapshotFetcher({
-    database,
-    log,
-    images: await ImageDirectory.open(directory),
-    markerPath: join(dataDir, 'installing'),
-    request: sender.request,
-    onProgress: (event) => { events.push(event) },
-  })
-  t.teardown(() => fetcher.close())
+  const restart = async (): Promise<SnapshotFetcher> => {
+    const fetcher = new SnapshotFetcher({
+      database,
+      log,
+      images: await ImageDirectory.open(directory),
+      markerPath: join(dataDir, 'installing'),
+      request: sender.request,
+      onProgress: (event) => { events.push(event) },
+    })
+    t.teardown(() => fetcher.close())
+    await fetcher.recover()
+    return fetcher
+  }
   const message = (term = 3): InstallSnapshot => ({
     type: 'snapshot',
     from: leader,
@@ -108,7 +119,7 @@ async function setUp (t: Test): Promise<Setup> {
     term,
     snapshot: { ...source.applied, configuration: { ...emptyConfiguration, voters: [leader] } },
   })
-  return { source, image, database, log, fetcher, events, directory, sender, message }
+  return { source, image, database, log, fetcher: await restart(), restart, events, directory, sender, message }
 }
 
 t.test('resumes an interrupted transfer after the last received byte, and installs the snapshot', async (t) => {
@@ -195,4 +206,46 @@ t.test('prefers the snapshot of the leader with the higher term', async (t) => {
   t.equal(await fetcher.receive(first), null, 'ignores a late message of the old leader')
   resume()
   t.equal(await newer, second)
+})
+
+t.test('keeps a snapshot from before a restart while fetching a newer one', async (t) => {
+  const { source, image, database, fetcher: before, restart, sender, message, directory } = await setUp(t, 10)
+  const older = message()
+  await before.receive(older)
+  const fetcher = await restart()
+  t.equal(await fetcher.receive(older), older)
+  t.equal(sender.requests, 1, 'reuses the image')
+  await applyAll(source, [{ kind: 'write', timestamp: 9000, compare: [], then: [{ type: 'tenant-create', tenant: 'b' }] }])
+  await image()
+  await fetcher.receive(message())
+  await fetcher.install(older.snapshot)
+  t.equal(database.applied.index, older.snapshot.index)
+  await fetcher.install(message().snapshot)
+  t.strictSame(await readdir(directory), [])
+})
+
+t.test('fetches from the new leader if its snapshot has the same position', async (t) => {
+  const { fetcher, sender, message } = await setUp(t, 10)
+  sender.pause = new Promise(() => {})
+  const older = fetcher.receive(message(3))
+  await waitFor(() => sender.requests === 1, 'the request')
+  sender.pause = Promise.resolve()
+  const offer = { ...message(4), from: 'c'.repeat(16) }
+  t.equal(await fetcher.receive(offer), offer)
+  t.strictSame(sender.asked, [leader, offer.from])
+  t.equal(await older, null)
+})
+
+t.test('deletes unused and incomplete downloads when the log has caught up', async (t) => {
+  mock.timers.enable({ apis: ['setInterval'] })
+  t.teardown(() => mock.timers.reset())
+  const { database, fetcher, message, directory } = await setUp(t, 10)
+  const { index, term } = message().snapshot
+  await fetcher.receive(message())
+  const later = `${index + 1000}-${term}.part`
+  for (const name of [`${index - 1}-${term}.part`, later]) await writeFile(join(directory, name), 'incomplete')
+  await applyAll(database, someCommands(20))
+  mock.timers.tick(10_000)
+  await waitFor(() => readdirSync(directory).length === 1, 'the deletion')
+  t.strictSame(readdirSync(directory), [later])
 })

@@ -1,5 +1,5 @@
 import { once } from 'node:events'
-import { cpSync, existsSync, promises as files, readdirSync, readFileSync, statSync } from 'node:fs'
+import { cpSync, existsSync, fstatSync, promises as files, readdirSync, readFileSync, statSync, truncateSync } from 'node:fs'
 import { createServer, get, type IncomingMessage } from 'node:http'
 import { syncBuiltinESMExports } from 'node:module'
 import type { AddressInfo } from 'node:net'
@@ -19,6 +19,7 @@ import { families } from '../../../storage/rows/store.ts'
 import { encodeImage, fileImageVersion, installImage, readHeader, readImage } from '../../../storage/snapshots/image.ts'
 import { allRows, applyAll, filled, someCommands } from '../../support/database/filled-database.ts'
 import { toggleDamage } from '../../support/disks/damaged-table.ts'
+import { smallDisk } from '../../support/disks/small-disk.ts'
 import { tempDir } from '../../support/temp-dir.ts'
 import { waitFor } from '../../support/wait-for.ts'
 
@@ -74,10 +75,21 @@ async function openFollower (dataDir: string, request: SnapshotFetcherOptions['r
   const database = await Database.open(await openRocksStore(join(dataDir, 'db')))
   const log = await WriteAheadLog.open({ directory: join(dataDir, 'log'), segmentBytes: 65_536 })
   const fetched = join(dataDir, 'fetched')
+  const errors: Error[] = []
   const fetcher = new SnapshotFetcher({
-    database, log, images: await ImageDirectory.open(fetched), markerPath: join(dataDir, 'installing'), request, onProgress: () => {},
+    database,
+    log,
+    images: await ImageDirectory.open(fetched),
+    markerPath: join(dataDir, 'installing'),
+    request,
+    onProgress: ({ error }) => { if (error !== undefined) errors.push(error) },
   })
-  return { dataDir, database, log, fetcher, fetched, close: () => log.close().then(() => database.close()) }
+  const close = async (): Promise<void> => {
+    fetcher.close()
+    await log.close()
+    await database.close()
+  }
+  return { dataDir, database, log, fetcher, fetched, errors, close }
 }
 
 /** Returns a leader, and a follower that has other rows in tables and in the log of RocksDB. */
@@ -185,7 +197,27 @@ function intercept (names: Array<'link' | 'copyFile' | 'rename' | 'rm'>, before:
   }
 }
 
-t.test('has the old or the new data after a crash at any stage of the installation', async (t) => {
+/** Returns a function that lists the copied files in a directory that a power failure would leave empty. */
+async function trackSyncs (t: Test): Promise<(directory: string) => string[]> {
+  const unsynced = new Set<number>()
+  const handle = await files.open(process.execPath)
+  await handle.close()
+  const prototype = Object.getPrototypeOf(handle) as files.FileHandle
+  const [{ sync }, { copyFile }] = [prototype, files]
+  prototype.sync = function () {
+    return sync.call(this).then(() => { unsynced.delete(fstatSync(this.fd).ino) })
+  }
+  files.copyFile = (from, to) => copyFile(from, to).then(() => { unsynced.add(statSync(to).ino) })
+  t.teardown(() => {
+    prototype.sync = sync
+    files.copyFile = copyFile
+    syncBuiltinESMExports()
+  })
+  return (directory) => readdirSync(directory, { recursive: true, encoding: 'utf8' })
+    .filter((path) => unsynced.has(statSync(join(directory, path)).ino))
+}
+
+t.test('has the old or the new data after a power failure at any stage of the installation', async (t) => {
   const { leader, follower: { dataDir, database, fetcher } } = await setUp(t)
   const message = await leader.offer()
   await fetcher.receive(message)
@@ -193,15 +225,21 @@ t.test('has the old or the new data after a crash at any stage of the installati
   const [oldRows, newRows] = [await allRows(database.store), await allRows(leader.database.store)]
   const folder = tempDir(t)
   const crashes: string[] = []
-  let steps = 0
+  const unsyncedIn = await trackSyncs(t)
+  let [steps, lostFiles] = [0, 0]
   const stop = intercept(['link', 'copyFile', 'rename', 'rm'], (path) => {
     // The steps for the single files are alike, so a sample is enough.
     if (isDatabaseFile(basename(path)) && steps++ % 8 !== 0) return
     crashes.push(join(folder, String(crashes.length)))
     cpSync(dataDir, crashes.at(-1)!, { recursive: true })
+    for (const lost of unsyncedIn(dataDir)) {
+      truncateSync(join(crashes.at(-1)!, lost))
+      lostFiles++
+    }
   })
   await fetcher.install(message.snapshot).finally(stop)
   t.ok(crashes.some((copy) => existsSync(join(copy, 'db/incoming')) && !existsSync(join(copy, 'db/CURRENT'))))
+  t.ok(lostFiles > 0)
   const outcomes: string[] = []
   for (const copy of crashes) {
     const follower = await openFollower(copy, leader.request)
@@ -211,8 +249,41 @@ t.test('has the old or the new data after a crash at any stage of the installati
     outcomes.push(isNew ? 'new' : rows === oldRows.join() && follower.log.lastIndex === 0 ? 'old' : 'mixed')
     await follower.close()
     if (readdirSync(join(copy, 'db')).some((name) => name.startsWith('incoming'))) outcomes.push('leftover')
+    if (isNew) outcomes.push(...readdirSync(follower.fetched))
   }
   t.match(outcomes.join(), /^old(,new){12,}$/)
+})
+
+t.test('waits for disk space, and completes an installation that a full disk interrupted', async (t) => {
+  const disk = await smallDisk(t)
+  if (!disk.isReal) return t.comment('skipped: requires permission to mount a tmpfs')
+  const leader = await startLeader(t)
+  const message = await leader.offer()
+  await leader.database.storeValues()
+  // The disk fills up before the files are moved into the database, and after the old files are deleted.
+  for (const stage of ['fetched', 'incoming']) {
+    const dataDir = join(disk.path, `before-copy-from-${stage}`)
+    const follower = await openFollower(dataDir, leader.request)
+    disk.fill()
+    const received = follower.fetcher.receive(message)
+    await waitFor(() => follower.errors.length > 0, 'the refusal')
+    t.match(follower.errors[0]!.message, /^not enough disk space for the snapshot/)
+    t.strictSame(readdirSync(follower.fetched), [])
+    disk.free()
+    t.equal(await received, message)
+
+    const stop = intercept(['copyFile'], (path) => { if (path.includes(`/${stage}/`)) disk.fill() })
+    await t.rejects(follower.fetcher.install(message.snapshot).finally(stop), { code: 'ENOSPC' })
+    await t.rejects(follower.database.store.get('meta', Buffer.from('applied')), { code: 'NOT_READY' })
+    await follower.close()
+    disk.free()
+    const restarted = await openFollower(dataDir, leader.request)
+    await restarted.fetcher.recover()
+    t.strictSame(await allRows(restarted.database.store), await allRows(leader.database.store))
+    t.equal(restarted.log.lastIndex, message.snapshot.index)
+    await restarted.close()
+    t.strictSame(readdirSync(dataDir, { recursive: true, encoding: 'utf8' }).filter((path) => /^(fetched.|db.incoming|installing)/.test(path)), [])
+  }
 })
 
 for (const hasLinks of [true, false]) {
