@@ -1,6 +1,6 @@
 import type { FastifyReply, FastifyRequest } from 'fastify'
 import { sendJson } from '../http/send-json.ts'
-import { foldPaths, placeOf, type Selection } from './paths.ts'
+import { cleanPath, placeOf, type Selection } from './paths.ts'
 import { queryOf, type Query } from './query.ts'
 import type { Listing, Reader } from './reader.ts'
 import { renderItems } from './render.ts'
@@ -12,7 +12,7 @@ import { bytesOf } from './values.ts'
 export async function getKeys (reader: Reader, request: FastifyRequest, reply: FastifyReply): Promise<FastifyReply> {
   const { database, raft } = request.server
   const tenant = tenantNameOf(request, 'read')
-  const query = queryOf(request)
+  const query = await resolvedQueryOf(reader, request, tenant)
   const { path, keys, recurse, raw } = query
   if (!keys && !recurse) placeOf(path)
   const { items, index, indexMax } = await readBlocking(reader, tenant, query, reply)
@@ -23,15 +23,29 @@ export async function getKeys (reader: Reader, request: FastifyRequest, reply: F
     'x-consul-lastcontact': 0,
   })
   if (items.length === 0 && !(keys && path === '')) return reply.code(404).send()
-  if (keys) return reply.send(foldPaths(items.map((item) => item.path), path, query.separator))
+  if (keys) return reply.send(items.map((item) => item.path))
   if (raw && !recurse) return reply.type('text/plain').send(bytesOf(items[0]!.data))
   return sendJson(reply, await renderItems(database.store, items))
+}
+
+function selectionOf ({ path, keys, recurse, separator }: Query): Selection {
+  return keys ? { path, isPrefix: true, namesOnly: true, separator } : { path, isPrefix: recurse }
+}
+
+/** Reads `web//port` as `web/port`, unless keys have the path as it is written. Consul cannot have such keys. */
+async function resolvedQueryOf (reader: Reader, request: FastifyRequest, tenant: string): Promise<Query> {
+  const query = queryOf(request)
+  const path = cleanPath(query.path)
+  if (path === query.path) return query
+  if (!query.stale) await request.server.raft.readBarrier()
+  const { items } = await reader.read(tenant, selectionOf(query), request.owner)
+  return items.length > 0 ? query : { ...query, path }
 }
 
 /** Waits until the index of the keys exceeds the index in the query, or until the timeout. */
 async function readBlocking (reader: Reader, tenant: string, query: Query, reply: FastifyReply): Promise<Listing> {
   const { request, server: { database, raft, feed, access }, raw: response } = reply
-  const selection: Selection = { path: query.path, isPrefix: query.keys || query.recurse }
+  const selection = selectionOf(query)
   const deadline = performance.now() + query.waitSeconds * 1000
   // A node that is catching up may lack keys that have existed for a long time.
   const isBehind = query.index > database.revision || (raft.status.leader !== null && raft.notReadyReason !== null)

@@ -23,6 +23,11 @@ async function consul (app: FastifyInstance): Promise<void> {
     reply.headers(browserHeaders)
     // A value can have any media type, even one that Fastify would reject as malformed.
     delete request.headers['content-type']
+    if (request.method === 'GET' && /^\/v1\/kv(\?|$)/.test(request.url)) {
+      // The location is relative, because a proxy can add a prefix.
+      reply.redirect(request.url.replace('/v1/kv', 'kv/'), 301)
+      return
+    }
     next(request.is404 ? unsupported(request) : foreignPage(request))
   })
   // Only with this handler do requests without a route pass the hook.

@@ -1,3 +1,4 @@
+import { posix } from 'node:path'
 import { defaultCollection, splitFlatPath } from '../../model/flat-path.ts'
 import { Problem } from '../../model/problem.ts'
 
@@ -5,6 +6,10 @@ import { Problem } from '../../model/problem.ts'
 export interface Selection {
   path: string
   isPrefix: boolean
+  /** The values are not read. */
+  namesOnly?: boolean
+  /** Keys with this text after the prefix are listed as one folder. Requires `namesOnly`. */
+  separator?: string
 }
 
 /** Stores the folder `web/` in the collection `web`, because a key cannot be empty. */
@@ -39,10 +44,13 @@ export function selects ({ path, isPrefix }: Selection, collection: string, key:
   return isPrefix ? pathOf(collection, key).startsWith(path) : pathOf(collection, key) === path
 }
 
-/** Cuts sorted paths after the first separator that follows the prefix, and removes the duplicates. */
-export function foldPaths (paths: readonly string[], prefix: string, separator: string): string[] {
-  return [...new Set(paths.map((path) => {
-    const at = separator === '' ? -1 : path.indexOf(separator, prefix.length)
-    return at === -1 ? path : path.slice(0, at + separator.length)
-  }))]
+/** Cuts a path after the first separator that follows the prefix. */
+export function foldPath ({ path: prefix, separator = '' }: Selection, path: string): string {
+  const at = separator === '' ? -1 : path.indexOf(separator, prefix.length)
+  return at === -1 ? path : path.slice(0, at + separator.length)
+}
+
+/** Resolves repeated slashes and the segments `.` and `..`, as the redirects of Consul do. */
+export function cleanPath (path: string): string {
+  return posix.normalize(`/${path}`).slice(1)
 }

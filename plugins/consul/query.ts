@@ -20,7 +20,8 @@ export interface Query {
 
 const defaultWaitSeconds = 300
 
-const secondsByUnit: Record<string, number> = { ns: 1e-9, us: 1e-6, µs: 1e-6, ms: 1e-3, s: 1, m: 60, h: 3600 }
+/** Go accepts the micro sign and the Greek letter mu. */
+const secondsByUnit: Record<string, number> = { ns: 1e-9, us: 1e-6, µs: 1e-6, μs: 1e-6, ms: 1e-3, s: 1, m: 60, h: 3600 }
 
 /** @throws Problem INVALID_FIELD, CONSUL_UNSUPPORTED */
 export function queryOf (request: FastifyRequest): Query {
@@ -33,7 +34,12 @@ export function queryOf (request: FastifyRequest): Query {
   if (unsupported !== undefined) throw new Problem('CONSUL_UNSUPPORTED', { feature: `the parameter ${unsupported}` })
   if (has('stale') && has('consistent')) throw invalid('stale', 'cannot be combined with consistent')
   if (has('cas') && has('recurse') && request.method === 'DELETE') throw invalid('cas', 'cannot be combined with recurse')
-  const path = (request.params as { '*': string })['*'].replace(/^\/+/, '')
+  const written = (request.params as { '*': string })['*']
+  const path = written.replace(/^\/+/, '')
+  // A script that deletes `$PREFIX/` with an empty variable deletes nothing in Consul.
+  if (request.method === 'DELETE' && path === '' && written !== '') {
+    throw invalid('path', 'has only slashes after /v1/kv/. To delete all keys, remove them')
+  }
   if (path.length > collectionBytesMax + 1 + keyBytesMax) throw invalid('path', 'is longer than any key (CHANGEWELL_KEY_BYTES_MAX)')
   const index = text('index') || '0'
   return {
@@ -42,12 +48,13 @@ export function queryOf (request: FastifyRequest): Query {
     keys: has('keys'),
     raw: has('raw'),
     stale: has('stale'),
-    separator: text('separator') ?? '',
+    // Consul also accepts this misspelling.
+    separator: text('separator') ?? text('seperator') ?? '',
     // Spring Cloud Consul can send -1 for a prefix that it has not read yet.
     index: index === '-1' ? 0 : Number(unsigned('index', index)),
     waitSeconds: Math.min(secondsOf(text('wait') || '0') || defaultWaitSeconds, blockSecondsMax),
-    cas: has('cas') ? Number(unsigned('cas', text('cas')!)) : null,
-    flags: unsigned('flags', text('flags') ?? '0'),
+    cas: has('cas') && request.method !== 'GET' ? Number(unsigned('cas', text('cas')!)) : null,
+    flags: request.method === 'PUT' ? unsigned('flags', text('flags') ?? '0') : 0n,
   }
 }
 
@@ -66,10 +73,12 @@ function unsigned (name: string, text: string): bigint {
   throw invalid(name, `must be an integer from 0 to ${flagsMax}`)
 }
 
-/** Parses a duration of the language Go, such as `1m30s`. */
-function secondsOf (duration: string): number {
-  const parts = [...duration.matchAll(/(\d{1,20}(?:\.\d{0,20})?)(ns|us|µs|ms|s|m|h)/gy)]
+/** Parses a duration of the language Go, such as `1m30s`. Returns 0 for a negative duration. */
+function secondsOf (signed: string): number {
+  const duration = signed.replace(/^[-+](?=.)/, '')
+  const parts = [...duration.matchAll(/(\d{1,20}(?:\.\d{0,20})?|\.\d{1,20})(ns|us|µs|μs|ms|s|m|h)/gy)]
   if (duration !== '0' && parts.map(([part]) => part).join('') !== duration) throw invalid('wait', 'must be a duration, such as 30s or 5m')
+  if (signed.startsWith('-')) return 0
   return parts.reduce((seconds, [, amount, unit]) => seconds + Number(amount) * secondsByUnit[unit!]!, 0)
 }
 

@@ -41,7 +41,8 @@ export class Scope {
 
   /** Identifies the selected keys at all revisions. */
   get id (): string {
-    return `${this.tenant} ${this.selection.isPrefix} ${this.selection.path}`
+    const { isPrefix, separator, path } = this.selection
+    return `${this.tenant} ${isPrefix} ${Boolean(separator)} ${path}`
   }
 
   /** Returns true if the change can alter the selected keys or this scope. */

@@ -2,7 +2,9 @@ import type { FastifyReply, FastifyRequest } from 'fastify'
 import { Problem, type ProblemCode } from '../../model/problem.ts'
 import { valueOfText } from '../../model/json/text-value.ts'
 import type { Operation } from '../../model/types.ts'
-import { tagsOfFlags } from './flags.ts'
+import type { Database } from '../../storage/database/database.ts'
+import { isLive, valueData, valueExpiry, valueRevision } from '../../storage/rows/value.ts'
+import { readFlags, tagsOfFlags } from './flags.ts'
 import { placeOf } from './paths.ts'
 import { queryOf } from './query.ts'
 import type { Reader } from './reader.ts'
@@ -29,6 +31,7 @@ export async function putKey (reader: Reader, request: FastifyRequest, reply: Fa
 
   const put = (value: Buffer): Promise<boolean> => retryRaces(async (attempt) => {
     if (cas !== null || attempt > 1 || database.catalog.tenant(tenant) === null) await raft.readBarrier()
+    if (cas === null && await isRepeated(request, { ...place, data: value, flags })) return true
     // In a write, the revision 0 ignores inherited values.
     if (cas !== null && cas !== await revisionOf(reader, request, tenant, path)) return false
     const compare = cas === null ? [] : [{ ...place, revision: cas }]
@@ -57,7 +60,7 @@ export async function deleteKeys (reader: Reader, request: FastifyRequest, reply
   if (cas !== null) access.of(request).assert('read', tenant)
   return retryRaces(async () => {
     await raft.readBarrier()
-    const { items } = await reader.read(tenant, { path, isPrefix: recurse }, request.owner)
+    const { items } = await reader.read(tenant, { path, isPrefix: recurse, namesOnly: true }, request.owner)
     const [first] = items
     if (first === undefined) return true
     if (cas !== null && cas !== first.revision) return false
@@ -76,6 +79,38 @@ export async function deleteKeys (reader: Reader, request: FastifyRequest, reply
     await request.server.write(request, reply, { compare, then: places.map((place) => ({ type: 'delete', ...place })), fields }, () => {})
     return true
   })
+}
+
+interface Put {
+  tenant: string
+  collection: string
+  key: string
+  data: Buffer
+  flags: bigint
+}
+
+/**
+ * Returns true if a put would change nothing. Consul skips such a write, so that a tool that writes all its keys
+ * periodically wakes no reader.
+ */
+async function isRepeated (request: FastifyRequest, put: Put): Promise<boolean> {
+  const { database, raft, access } = request.server
+  // A skipped write would confirm a guessed value to a caller who may not read it.
+  const isPermitted = (): boolean => access.of(request).can('read', put.tenant) && access.of(request).can('write', put.tenant)
+  // The first comparison spares other writes the barrier.
+  if (!isPermitted() || !await isStored(database, put)) return false
+  await raft.readBarrier()
+  return await isStored(database, put) && isPermitted()
+}
+
+/** Returns true if the tenant has the value itself, with these flags and without an expiry. */
+async function isStored (database: Database, { tenant, collection, key, data, flags }: Put): Promise<boolean> {
+  const found = database.catalog.tenantByName(tenant)?.collections.get(collection)
+  if (found === undefined) return false
+  const ids = { tenant: found.tenant, collection: found.id }
+  const row = await database.cache.load({ ...ids, key })
+  if (row === null || !isLive(row) || valueExpiry(row) !== undefined || !valueData(row).equals(data)) return false
+  return flags === await readFlags(database.store, ids, key, valueRevision(row))
 }
 
 /** Returns 0 if the key has no value. */

@@ -1,4 +1,4 @@
-/* Sends the same random requests to a real Consul and to a node, and compares the responses. */
+/* Sends the same requests to a real Consul and to a node, and compares the responses. */
 import { isDeepStrictEqual } from 'node:util'
 import { test, type Test } from 'tap'
 import { startInBackground } from '../support/background.ts'
@@ -76,9 +76,60 @@ function comparable ({ status, headers, bytes, body, index }: KvResponse): objec
   return { status, content, hasIndex: index >= 1, leader: headers.get('x-consul-knownleader'), contact: headers.has('x-consul-lastcontact') }
 }
 
-test('responds to random requests as Consul does', { skip: without('consul') }, async (t) => {
+test('responds as Consul does', { skip: without('consul') }, async (t) => {
   const [consulUrl, node] = await Promise.all([startConsul(t), startConsulNode(t, { dataDir: tempDir(t, 'memory') })])
   const [consul, ours] = [new Kv(consulUrl), new Kv(node.url)]
+  await t.test('to random requests', (t) => compareRandomRequests(t, consul, ours))
+
+  /** Runs the steps on both servers, and compares their results. */
+  async function compare (name: string, steps: (kv: Kv, url: string) => Promise<unknown>): Promise<void> {
+    await t.test(name, async (t) => { t.strictSame(await steps(ours, node.url), await steps(consul, consulUrl)) })
+  }
+
+  await compare('to unusual paths and parameters', async (kv, url) => {
+    for (const key of ['p/a/b', 'p/a/', '_top', 'p/_a', '.p/a', 'p/a+b;c', 'p/%20a%23', '1/a', 'default/a/b']) await kv.put(key, key)
+    const paths = [
+      '?recurse', 'p//a/b', '/p/a///b?raw', 'p/a//', 'p//a//?recurse', 'p//?keys&separator=/', 'p%2F.%2Fa%2Fb', 'p%2Fx%2F..%2Fa/b',
+      'p//none', 'p/?keys&seperator=/', 'p/a/b?cas=&flags=x', 'p/a/b?index=&wait=', 'p/a/b?pretty&cached',
+      ...['.5s', '-1s', '%2B1s', '1%CE%BCs', '1%C2%B5s', '1h2m3.s', '1e3s', '-', '1d'].map((wait) => `p/a/b?wait=${wait}`),
+    ]
+    const responses = await Promise.all(paths.map(async (path) => [path, comparable(await kv.get(path))]))
+    return [responses, await (await fetch(`${url}/v1/kv?keys`)).json()]
+  })
+
+  await compare('to repeated writes', async (kv) => {
+    const rises = []
+    let last = 0
+    for (const [query, value] of [['', '1'], ['', '1'], ['?flags=7', '1'], ['?flags=7', '1'], ['', '1'], ['', '1.0'], ['', ''], ['', '']]) {
+      await kv.put(`repeated/a${query}`, value)
+      const { index } = await kv.get('repeated/?recurse')
+      rises.push(index > last)
+      last = index
+    }
+    return rises
+  })
+
+  for (const [number, query] of ['a', '?recurse', '/?recurse', '?keys&separator=/'].entries()) {
+    await compare(`to blocking queries for ${query}`, async (kv) => {
+      const folder = `blocking${number}`
+      const changes = [
+        () => kv.put(`${folder}/a`, '1'), () => kv.put(`${folder}/a`, '2'), () => kv.delete(`${folder}/a`),
+        () => kv.put(`${folder}/a`, '2'), () => kv.delete(`${folder}/?recurse`),
+      ]
+      const path = `${folder}/${query}${query.includes('?') ? '&' : '?'}`
+      const results = []
+      for (const change of changes) {
+        const { index } = await kv.get(path)
+        const idle = await kv.get(`${path}index=${index}&wait=1ms`)
+        const [woken] = await Promise.all([kv.get(`${path}index=${index}`), change()])
+        results.push([comparable(idle), idle.index === index, comparable(woken), woken.index > index])
+      }
+      return results
+    })
+  }
+})
+
+async function compareRandomRequests (t: Test, consul: Kv, ours: Kv): Promise<void> {
   const outcomes = new Set<string>()
   for (let seed = 1; seed <= seeds; seed++) {
     const random = new Random(seed)
@@ -96,4 +147,4 @@ test('responds to random requests as Consul does', { skip: without('consul') }, 
     await Promise.all([consul.delete('?recurse'), ours.delete('?recurse')])
   }
   t.strictSame(['GET 200', 'GET 404', 'GET 400', 'PUT 200', 'PUT 200 false', 'DELETE 200', 'DELETE 200 false'].filter((one) => !outcomes.has(one)), [])
-})
+}

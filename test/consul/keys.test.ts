@@ -92,6 +92,7 @@ test('the keys of the Consul API', async (t) => {
       ['PUT', 'web/k?flags=18446744073709551616', /flags must be an integer/],
       ['PUT', 'web/k?cas=', /cas must be an integer/],
       ['DELETE', 'web/?recurse&cas=1', /cannot be combined/],
+      ['DELETE', '/?recurse', /only slashes/],
       ['GET', 'web/k?stale&consistent', /cannot be combined/],
       ['GET', 'web/k?index=x', /index must be an integer/],
       ['GET', 'web/k?index=1&wait=5', /wait must be a duration/],
@@ -117,6 +118,51 @@ test('the keys of the Consul API', async (t) => {
     t.equal((await kv.get('many/1?keys')).body.length, 11)
     for (const key of ['a', 'b']) await kv.put(`large/${key}`, 'x'.repeat(260_000))
     matches(t, await kv.get('large/?recurse'), { status: 400, body: { detail: /CHANGEWELL_PAGE_BYTES_MAX/ } })
+  })
+
+  await t.test('applies the limits to the response, not to deleted keys or unread values', async (t) => {
+    for (let at = 0; at < 51; at++) {
+      await kv.put(`jobs/done/${at}`, '1')
+      await kv.delete(`jobs/done/${at}`)
+    }
+    await kv.put('jobs/limit', '5')
+    t.strictSame(await kv.values('jobs/'), { 'jobs/limit': '5' })
+    t.equal(await kv.delete('jobs/done/?recurse'), true)
+    t.strictSame((await kv.get('large/?keys')).body, ['large/a', 'large/b'])
+    await kv.put('many/9', '2')
+    matches(t, await kv.get('man?keys&separator=/'), { body: ['many/'], index: await node.revision() })
+    await kv.delete('large/?recurse')
+    t.strictSame(await kv.values('large/'), {})
+  })
+
+  await t.test('does not count overridden values for the limits', async (t) => {
+    await share(node, 'layers', { a: 'x'.repeat(260_000), b: 'x'.repeat(260_000) })
+    for (const key of ['a', 'b']) await kv.put(`layers/${key}`, '1')
+    t.strictSame(await kv.values('layers/'), { 'layers/a': '1', 'layers/b': '1' })
+  })
+
+  await t.test('skips a write only if it changes nothing', async (t) => {
+    const writes = async (path: string): Promise<boolean> => {
+      const before = await node.revision()
+      t.equal(await kv.put(path, '1'), true)
+      return await node.revision() > before
+    }
+    await share(node, 'same', { inherited: 1 })
+    t.equal(await writes('same/inherited'), true, 'an override')
+    t.equal(await writes('same/inherited'), false)
+    t.equal(await writes('same/inherited?flags=1'), true, 'other flags')
+    t.equal(await writes(`same/inherited?flags=1&cas=${await node.revision()}`), true, 'cas')
+    matches(t, await node.put(`${ownPath}/same/keys/expiring`, { data: 1, ttlSeconds: 600 }), { status: 201 })
+    t.equal(await writes('same/expiring'), true, 'the end of an expiry')
+  })
+
+  await t.test('reads a key with repeated slashes if it exists', async (t) => {
+    await kv.put('urls/http:/a', 'clean')
+    t.equal((await kv.get('urls/http://a?raw')).body, 'clean')
+    await kv.put('urls/http://a', 'as written')
+    t.strictSame(await kv.values('urls/http://'), { 'urls/http://a': 'as written' })
+    await kv.delete('urls//?recurse')
+    t.equal((await kv.get('urls/?keys')).body.length, 2)
   })
 
   await t.test('lets one of several concurrent writes with the same cas succeed', async (t) => {
