@@ -149,9 +149,7 @@ export const errors: ErrorTable = {
   TOKEN_EXISTS: {
     status: 409,
     title: 'Token exists',
-    detail: ({ name, hasLeases }) => `The name ${quoted(name)} is in use. Choose another name, or ${hasLeases
-      ? 'wait until the leases of the revoked token have ended. An administrator can revoke them'
-      : 'rotate or revoke that token'}.`,
+    detail: ({ name }) => `The name ${quoted(name)} is in use. Choose another name, or rotate or revoke that token.`,
     example: { name: 'deploy' },
   },
   TOKEN_NOT_FOUND: {

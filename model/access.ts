@@ -25,6 +25,8 @@ export interface Sponsor {
 
 export interface TokenRecord {
   name: string
+  /** Distinguishes tokens with the same name. A rotation keeps it. Absent if created before cluster version 3. */
+  id?: string
   rights: Grant
   /** SHA-256 of the secret, as hex digits. */
   hash: string
@@ -38,6 +40,16 @@ export interface TokenRecord {
   sponsor?: Sponsor
   createdAt: number
   lastUsedAt?: number
+}
+
+/** Describes the credential of a caller, in addition to its identity. Needs cluster version 3. */
+export interface Attribution {
+  /** Set if the caller has a token of the cluster. Empty if that token has no id. */
+  tokenId?: string
+  /** The identity that is responsible for the token, unless the token is its own root. */
+  root?: string
+  /** The person who has started a CI job. */
+  actor?: string
 }
 
 export interface RuleRecord {
@@ -101,6 +113,11 @@ export const firstTokenName = 'admin'
 /** Returns the token of the first administrator. It does not depend on its creator. */
 export function firstToken (hash: string, creator: string | null, createdAt: number): TokenRecord {
   return { name: firstTokenName, rights: allRights, hash, expiresAt: null, creator, createdAt }
+}
+
+/** Gives a new token its id, if all nodes support this. The hash is random, and reveals nothing about the secret. */
+export function withTokenId (token: TokenRecord, clusterVersion: number): TokenRecord {
+  return clusterVersion < 3 ? token : { ...token, id: token.hash.slice(0, 16) }
 }
 
 /** Returns the identity of the callers with this token. */

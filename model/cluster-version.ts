@@ -17,12 +17,19 @@ function versionFor (proposal: Proposal): number {
   // Only `VersionRaiser` can raise the version, because it does not pass this check.
   if (proposal.kind === 'cluster-version') return proposal.version
   if (proposal.kind === 'access' && proposal.change.action === 'issuer-set' && 'userinfoKey' in proposal.change.issuer.settings) return 3
+  if (describesCredential(proposal)) return 3
   if (proposal.kind === 'access' || proposal.kind === 'tokens-used') return 2
   if (proposal.kind === 'expiry' || proposal.kind === 'lease-grant' || proposal.kind === 'lease-revoke') return 2
   if (proposal.kind !== 'write') return 'author' in proposal ? 2 : firstClusterVersion
   if (proposal.expectedCollections !== undefined) return 3
   const { skipsSchemas, then, else: otherwise = [] } = proposal
   return skipsSchemas === true || then.some(needsVersion2) || otherwise.some(needsVersion2) ? 2 : firstClusterVersion
+}
+
+function describesCredential (proposal: Proposal): boolean {
+  if (proposal.kind === 'access') return 'token' in proposal.change && proposal.change.token.id !== undefined
+  if (proposal.kind === 'lease-grant') return proposal.lease.tokenId !== undefined || proposal.lease.actor !== undefined
+  return 'attribution' in proposal
 }
 
 function needsVersion2 ({ type, promotedFrom, ttlSeconds, lease, keepsExpiry }: Operation): boolean {

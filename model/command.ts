@@ -1,4 +1,4 @@
-import { accessActions, type AccessChange } from './access.ts'
+import { accessActions, type AccessChange, type Attribution } from './access.ts'
 import { BinaryReader, BinaryWriter } from './binary.ts'
 import { supportedClusterVersion } from './cluster-version.ts'
 import { receiptIdBytes } from './receipt.ts'
@@ -34,6 +34,9 @@ const fieldFlags = { tenant: 1, collection: 2, key: 4, tags: 8, data: 16, name: 
 const hasLaterFlags = 128
 const laterFlags = { promotedFrom: 1, ttlSeconds: 2, lease: 4, keepsExpiry: 8 }
 const allLaterFlags = Object.values(laterFlags).reduce((all, flag) => all | flag)
+
+/** Each field has one bit in a byte of flags, and the fields follow in this order. */
+const attributionFields = ['tokenId', 'root', 'actor'] as const
 
 const settingNames: Record<keyof Settings, 1> = {
   historyDays: 1, historyChanges: 1, historyBytes: 1, heartbeatMs: 1, electionMs: 1, webhooks: 1, tenants: 1,
@@ -106,7 +109,10 @@ export function encodeCommand (command: Command): Buffer {
       }
       break
     case 'lease-grant': out.bytes(Buffer.from(JSON.stringify(command.lease))); break
-    case 'lease-revoke': out.text(command.id); break
+    case 'lease-revoke':
+      out.text(command.id)
+      if (command.attribution !== undefined) writeAttribution(out, command.attribution)
+      break
     case 'writes':
       out.u32(command.writes.length)
       for (const write of command.writes) writeAnyWrite(out, write)
@@ -185,10 +191,13 @@ function readCommand (from: BinaryReader): Command {
     }
     case 'lease-grant': {
       const lease = JSON.parse(from.bytes().toString()) as LeaseGrant
-      assertKnownFields(lease, { id: 1, ttlSeconds: 1, holder: 1, description: 1 })
+      assertKnownFields(lease, { id: 1, ttlSeconds: 1, holder: 1, tokenId: 1, actor: 1, description: 1 })
       return { kind, timestamp, lease }
     }
-    case 'lease-revoke': return { kind, timestamp, id: from.text() }
+    case 'lease-revoke': {
+      const revocation = { kind, timestamp, id: from.text() }
+      return from.done ? revocation : { ...revocation, attribution: readAttribution(from) }
+    }
     default: throw new UnknownCommandError(`of unknown kind ${kindNumber}`)
   }
 }
@@ -271,11 +280,11 @@ function readAnyWrite (from: BinaryReader, timestamp: number): WriteCommand {
 }
 
 function writeWrite (out: BinaryWriter, command: WriteCommand): void {
-  const { idempotency, expectedTenantNames, expectedCollections, author, expiryClock } = command
+  const { idempotency, expectedTenantNames, expectedCollections, author, attribution, expiryClock } = command
   out.u8((idempotency === undefined ? 0 : 1) | (command.else === undefined ? 0 : 2) |
     (expectedTenantNames === undefined ? 0 : 4) | (author === undefined ? 0 : 8) |
     (command.skipsSchemas === undefined ? 0 : 16) | (expiryClock === undefined ? 0 : 32) |
-    (expectedCollections === undefined ? 0 : 64))
+    (expectedCollections === undefined ? 0 : 64) | (attribution === undefined ? 0 : 128))
   if (expiryClock !== undefined) out.u64(expiryClock)
   if (idempotency !== undefined) writeIdempotency(out, idempotency)
   if (expectedTenantNames !== undefined) {
@@ -284,12 +293,28 @@ function writeWrite (out: BinaryWriter, command: WriteCommand): void {
   }
   if (expectedCollections !== undefined) writeExpectedCollections(out, expectedCollections)
   if (author !== undefined) out.text(author)
+  if (attribution !== undefined) writeAttribution(out, attribution)
   out.u16(command.compare.length)
   for (const { tenant, collection, key, revision } of command.compare) {
     out.text(tenant).text(collection).text(key).u64(revision === 'exists' ? existsRevision : revision)
   }
   writeOperations(out, command.then)
   if (command.else !== undefined) writeOperations(out, command.else)
+}
+
+function writeAttribution (out: BinaryWriter, attribution: Attribution): void {
+  let flags = 0
+  for (const [bit, name] of attributionFields.entries()) if (attribution[name] !== undefined) flags |= 1 << bit
+  out.u8(flags)
+  for (const name of attributionFields) if (attribution[name] !== undefined) out.text(attribution[name])
+}
+
+function readAttribution (from: BinaryReader): Attribution {
+  const flags = readFlags(from, (1 << attributionFields.length) - 1)
+  if (flags === 0) throw new UnknownCommandError('with an empty attribution')
+  const attribution: Attribution = {}
+  for (const [bit, name] of attributionFields.entries()) if ((flags & 1 << bit) !== 0) attribution[name] = from.text()
+  return attribution
 }
 
 function writeExpectedCollections (out: BinaryWriter, collections: ExpectedCollection[]): void {
@@ -347,7 +372,8 @@ function readReceipt (from: BinaryReader): Receipt {
 
 /** Reads the rest of the command into `command`. */
 function readWrite (from: BinaryReader, command: WriteCommand): WriteCommand {
-  const flags = readFlags(from, 1 | 2 | 4 | 8 | 16 | 32 | 64)
+  // All bits are in use. A further field needs a bit in the flags of the attribution, or a new kind of command.
+  const flags = from.u8()
   if ((flags & 32) !== 0) command.expiryClock = from.u64()
   if ((flags & 16) !== 0) command.skipsSchemas = true
   if ((flags & 1) !== 0) command.idempotency = readIdempotency(from)
@@ -360,6 +386,7 @@ function readWrite (from: BinaryReader, command: WriteCommand): WriteCommand {
   }
   if ((flags & 64) !== 0) command.expectedCollections = readExpectedCollections(from)
   if ((flags & 8) !== 0) command.author = from.text()
+  if ((flags & 128) !== 0) command.attribution = readAttribution(from)
   for (let left = from.u16(); left > 0; left--) command.compare.push(readCompare(from))
   command.then = readOperations(from)
   if ((flags & 2) !== 0) command.else = readOperations(from)
@@ -471,6 +498,7 @@ export function addTimestamp (proposal: Proposal, timestamp: number, expiresAt: 
   const command: WriteCommand = { kind: 'write', timestamp, compare, then }
   if (receipt !== undefined) command.receipt = receipt
   if (author !== undefined) command.author = author
+  if (proposal.attribution !== undefined) command.attribution = proposal.attribution
   if (proposal.skipsSchemas !== undefined) command.skipsSchemas = true
   if (otherwise !== undefined) command.else = otherwise
   if (expectedTenantNames !== undefined) command.expectedTenantNames = expectedTenantNames
@@ -493,6 +521,7 @@ export function addReceipt (proposal: WriteProposal, receipt: Receipt): WritePro
   const { id, deadline, keptUntil, isDeduplicated } = receipt
   const write: WriteProposal = { kind: 'write', compare, then, receipt: { id, deadline, keptUntil, isDeduplicated } }
   if (author !== undefined) write.author = author
+  if (proposal.attribution !== undefined) write.attribution = proposal.attribution
   if (proposal.skipsSchemas !== undefined) write.skipsSchemas = true
   if (otherwise !== undefined) write.else = otherwise
   if (expectedTenantNames !== undefined) write.expectedTenantNames = expectedTenantNames

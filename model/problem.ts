@@ -35,8 +35,7 @@ export interface Problems {
   AUTH_ALREADY_ENABLED: { command: string }
   ACCESS_CHANGED: { epoch: number }
   ACCESS_LIMIT_REACHED: { kind: string, limit: number }
-  /** `hasLeases` is true if the token is revoked, and only its leases keep the name. */
-  TOKEN_EXISTS: { name: string, hasLeases?: true }
+  TOKEN_EXISTS: { name: string }
   TOKEN_NOT_FOUND: { name: string }
   RULE_NOT_FOUND: { subject: string }
   TOO_MANY_ATTEMPTS: { retryAfterSeconds: number }

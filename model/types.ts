@@ -1,4 +1,4 @@
-import type { AccessChange } from './access.ts'
+import type { AccessChange, Attribution } from './access.ts'
 import type { OperationPlace, ProblemCode, Problems } from './problem.ts'
 
 /** The types of commands and stored data. */
@@ -121,14 +121,19 @@ export interface ExpectedCollection {
   revisions: number[]
 }
 
-export interface WriteCommand {
+/** A command whose changes name their caller. */
+export interface Authored {
+  /** The identity of the caller. Absent for anonymous callers. */
+  author?: string
+  attribution?: Attribution
+}
+
+export interface WriteCommand extends Authored {
   kind: 'write'
   /** Milliseconds since 1970, by the leader's clock. */
   timestamp: number
   receipt?: Receipt
   idempotency?: Idempotency
-  /** The identity of the caller. Absent for anonymous callers. */
-  author?: string
   /** The leader does not check this write against schemas. For reverts, undos and forced schemas. */
   skipsSchemas?: true
   /** The expiry clock of the leader, if an operation has `ttlSeconds`. */
@@ -215,6 +220,9 @@ export interface LeaseGrant {
   ttlSeconds: number
   /** The identity of the caller. Absent for anonymous callers. */
   holder?: string
+  /** See `Attribution`. */
+  tokenId?: string
+  actor?: string
   description?: string
 }
 
@@ -225,12 +233,10 @@ export interface LeaseGrantCommand {
 }
 
 /** Deletes a lease with its keys. */
-export interface LeaseRevokeCommand {
+export interface LeaseRevokeCommand extends Authored {
   kind: 'lease-revoke'
   timestamp: number
   id: string
-  /** The identity of the caller. Absent for anonymous callers. */
-  author?: string
 }
 
 export interface TrimCommand {

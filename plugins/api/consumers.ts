@@ -120,7 +120,8 @@ async function consumerRoutes (instance: FastifyInstance): Promise<void> {
     if (failed === true && fields.rejected === undefined) throw new Problem('INVALID_FIELD', { field: '/rejected', reason: 'is required with `failed`' })
     // The report would confirm or reject writes in advance.
     await reach(Math.max(fields.revision, fields.rejected?.revision ?? 0), catchUpSeconds, reply)
-    const { identity } = app.access.of(request)
+    const { identity, authored } = app.access.of(request)
+    const tokenId = authored.attribution?.tokenId
     const tenant = find(request.params.tenant)
     const reportSeconds = intervalSeconds ?? consumers.reports.intervalSeconds
     consumers.reports.add({
@@ -130,6 +131,7 @@ async function consumerRoutes (instance: FastifyInstance): Promise<void> {
       inherit,
       intervalSeconds: reportSeconds,
       ...(identity !== null && { identity }),
+      ...(tokenId ? { tokenId } : {}),
       ...((stopped === true || failed === true) && { stopped: true }),
       ...(failed === true && { failed }),
     }, readCheck(request.caller?.principal ?? anonymous, tenant.id), identity === null ? undefined : request.owner)

@@ -2,6 +2,7 @@ import type { Database } from '../../storage/database/database.ts'
 import type { Change } from '../../storage/rows/change.ts'
 import { isDecimal } from '../../model/names.ts'
 import { Problem } from '../../model/problem.ts'
+import type { Authored } from '../../model/types.ts'
 import type { Permissions, Standing } from './permissions.ts'
 import type { Principal } from './principal.ts'
 import { usePrecisionMs, type TokenUses } from './token-uses.ts'
@@ -14,6 +15,8 @@ import { Visibility, type TenantAtRevision } from './visibility.ts'
 export interface Access {
   /** Null for an anonymous caller. */
   readonly identity: string | null
+  /** The fields that name the caller in a command, as far as the cluster version has them. */
+  readonly authored: Authored
   /** True if the caller has the admin role. */
   readonly isAdmin: boolean
   /** True if the caller can read all tenants. Responses then need no filter. */
@@ -76,6 +79,7 @@ export function openAccess (isOn: () => boolean): Access {
   }
   return {
     identity: null,
+    authored: {},
     isAdmin: true,
     seesAll: true,
     writesAll: true,
@@ -130,6 +134,20 @@ export class Caller implements Access {
   /** Null if the credentials were revoked. */
   get standing (): Standing | null {
     return this.#context.permissions.standingOf(this.principal)
+  }
+
+  get authored (): Authored {
+    if (this.identity === null) return {}
+    const attribution = this.#context.database().clusterVersion >= 3 ? this.standing?.attribution : undefined
+    return attribution === undefined ? { author: this.identity } : { author: this.identity, attribution }
+  }
+
+  /** Requests a call of the listeners of `AccessControl.onChange` when the credential expires, or earlier. */
+  recheckAtExpiry (): void {
+    const expiresAt = this.standing?.expiresAt ?? 0
+    if (expiresAt === Infinity) return
+    const { permissions: { lease: { now } }, recheckAt } = this.#context
+    if (expiresAt > now) recheckAt(Math.min(expiresAt, now + usePrecisionMs))
   }
 
   get #rights (): Rights {

@@ -97,6 +97,7 @@ export class Delegation {
     // The previous secret must not gain time or rights from the new creator.
     const gainsRights = !isOwn && new Rights(this.#permissions.ofToken(token).grant).missingFrom(token.rights) !== null
     if (gainsRights) this.#assertRevivesNone(token)
+    if (current <= now) this.#assertExtendsNone(token)
     const previous = { hash: token.hash, expiresAt: Math.min(current, gainsRights ? now : now + overlapSeconds * 1000) }
     return { ...isOwn ? token : { ...kept, ...this.#origin }, hash, previous, expiresAt }
   }
@@ -109,6 +110,16 @@ export class Delegation {
       .find(({ parent, rights }) => parent === token.name && current.missingFrom(rights) !== null)
     if (reduced === undefined) return
     throw refused(`the rotation would give lost rights back to the token "${reduced.name}", which "${token.name}" has created; ` +
+      'revoke or rotate that token first')
+  }
+
+  /** A descendant can have a later expiry than an expired token, and would work again. */
+  #assertExtendsNone (token: TokenRecord): void {
+    const { records, lease: { now } } = this.#permissions
+    const unexpired = records.descendantsOf(token.name)
+      .find(({ parent, expiresAt }) => parent === token.name && (expiresAt ?? Infinity) > now)
+    if (unexpired === undefined) return
+    throw refused(`the new lifetime would also apply to the token "${unexpired.name}", which has expired with "${token.name}"; ` +
       'revoke or rotate that token first')
   }
 

@@ -1,4 +1,5 @@
-import type { Sponsor, TokenRecord } from '../../model/access.ts'
+import { tokenIdentity, type Attribution, type Sponsor, type TokenRecord } from '../../model/access.ts'
+import { Problem } from '../../model/problem.ts'
 import type { AccessRecords } from '../../storage/rows/access-records.ts'
 import type { AuthFiles } from './files.ts'
 import type { Lease } from './lease.ts'
@@ -14,6 +15,7 @@ export interface Standing {
   withoutLease: Rights | null
   /** The name of the caller's token. */
   token?: string
+  attribution?: Attribution
 }
 
 const none = new Rights(noRights)
@@ -79,8 +81,22 @@ export class Permissions {
     if (sponsor !== undefined) limits.push(this.#ofSponsor(sponsor))
     return {
       grant: limits.reduce((grant, rights) => rights.limit(grant), token.rights),
-      expiresAt: Math.min(...line.map(({ expiresAt }) => expiresAt ?? Infinity)),
+      expiresAt: this.records.expiryOf(token),
     }
+  }
+
+  /**
+   * Returns the reason why a token cannot write anymore, or null. Unlike the state machine, this method also knows the
+   * rights that the token has lost with its creator, which can depend on the files.
+   *
+   * @param id see `Attribution.tokenId`
+   */
+  writerProblem (identity: string, id: string): Problem | null {
+    const ended = this.records.endProblem(identity, id, this.lease.now)
+    if (ended !== null) return ended
+    const { hash } = this.records.tokenOf(identity, id)!
+    const { rights } = this.standingOf({ kind: 'token', identity, hash })!
+    return rights.has('write') ? null : new Problem('FORBIDDEN', { identity, role: 'write', tenant: null })
   }
 
   isInFiles (identity: string): boolean {
@@ -96,11 +112,14 @@ export class Permissions {
     const token = this.records.tokenByHash(hash)
     if (token === undefined) return null
     const { grant, expiresAt } = this.ofToken(token)
+    const identity = tokenIdentity(token.name)
+    const root = this.records.rootOf(identity)
     const standing = {
       rights: this.withAnonymous(grant),
       expiresAt: hash === token.hash ? expiresAt : Math.min(expiresAt, token.previous!.expiresAt),
       withoutLease: null,
       token: token.name,
+      attribution: { tokenId: token.id ?? '', ...(root !== identity && { root }) },
     }
     this.#tokens.set(hash, standing)
     return standing
@@ -109,8 +128,9 @@ export class Permissions {
   #ofCredential (credential: Credential): Standing {
     let standing = this.#credentials.get(credential)
     if (standing === undefined) {
-      const { subjects, expiresAt } = credential
+      const { subjects, expiresAt, actor } = credential
       standing = { rights: this.withAnonymous(this.#ofSubjects(subjects)), expiresAt, withoutLease: null }
+      if (actor !== undefined) standing.attribution = { actor }
       this.#credentials.set(credential, standing)
     }
     return standing

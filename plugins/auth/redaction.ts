@@ -1,14 +1,16 @@
 import type { ProblemCode, Problems } from '../../model/problem.ts'
+import type { Authored } from '../../model/types.ts'
 import type { Access } from './access.ts'
 
 type Params = Problems[ProblemCode]
 
 /**
- * Adds the caller's identity to an idempotency key. A caller therefore cannot see or use the idempotency keys of
- * another identity. The separator is a space, which no key contains.
+ * Adds the caller's identity and the id of its token to an idempotency key. A caller therefore cannot see or use the
+ * idempotency keys of another identity, or of an earlier token. The separator is a space, which no key contains.
  */
-export function keyWithIdentity (key: string, { identity }: Pick<Access, 'identity'>): string {
-  return identity === null ? key : `${key} ${identity}`
+export function keyWithIdentity (key: string, { author, attribution }: Authored): string {
+  if (author === undefined) return key
+  return attribution?.tokenId ? `${key} ${author} ${attribution.tokenId}` : `${key} ${author}`
 }
 
 /** Removes error details that the caller may not read, and the identity from an idempotency key. */

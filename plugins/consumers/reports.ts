@@ -5,6 +5,8 @@ export interface Report extends ConsumerReport {
   /** Tenant ids from the top level down to the tenant of the consumer. */
   tenants: number[]
   identity?: string
+  /** Absent unless the caller has a token with an id. */
+  tokenId?: string
   /** The consumer has ended. The report stays, because it replaces earlier reports on other nodes. */
   stopped?: true
   /** The consumer has ended because of an error. `rejected` has the reason. */
@@ -66,9 +68,9 @@ export function isSilent ({ ageMs, intervalSeconds, revoked }: AgedReport): bool
   return revoked === true || ageMs > missedReportsMax * intervalSeconds * 1000
 }
 
-/** The identity is part of the key, so that a caller cannot replace the reports of another one. */
-export function keyOf ({ tenants, identity, name, instance }: Report): string {
-  return JSON.stringify([tenants.at(-1), identity, name, instance])
+/** The identity and the token are part of the key, so that a caller cannot replace the reports of another one. */
+export function keyOf ({ tenants, identity, tokenId, name, instance }: Report): string {
+  return JSON.stringify([tenants.at(-1), identity, tokenId, name, instance])
 }
 
 /**

@@ -1,7 +1,8 @@
 import { Problem } from '../../model/problem.ts'
-import type { ExpiringKey, Outcome, Proposal } from '../../model/types.ts'
+import type { Authored, ExpiringKey, Outcome, Proposal } from '../../model/types.ts'
 import type { Database, ExpiryNews } from '../../storage/database/database.ts'
 import { readExpiringKeys } from '../../storage/read/expiry.ts'
+import { isHeldBy } from '../../storage/rows/leases.ts'
 import type { LeaderTime } from '../raft/replica/expiry-clock.ts'
 import { LeaseTimers } from './lease-timers.ts'
 
@@ -73,17 +74,16 @@ export class Expirer {
   /**
    * Restarts the time of a lease. Only the first renewal under a new leader writes to the log.
    *
-   * @param holder the identity of the caller
    * @returns the time of the lease, in seconds
    * @throws Problem LEASE_NOT_FOUND, NO_LEADER, and as `propose` and `readBarrier`
    */
-  async renew (id: string, holder: string | undefined): Promise<number> {
+  async renew (id: string, caller: Authored): Promise<number> {
     const { term } = this.#leading()
     await this.#options.readBarrier()
     for (;;) {
       const { clock } = this.#leading(term)
       const lease = this.#options.database.leases.byId.get(id)
-      if (lease === undefined || lease.holder !== holder) throw new Problem('LEASE_NOT_FOUND', { lease: id })
+      if (lease === undefined || !isHeldBy(lease, caller)) throw new Problem('LEASE_NOT_FOUND', { lease: id })
       if (!term.timers.ended.has(id)) {
         term.timers.extend(lease, clock)
         if (lease.term === term.term) return lease.ttlSeconds
@@ -91,6 +91,11 @@ export class Expirer {
       }
       await this.#run(term)
     }
+  }
+
+  /** Ends a lease before its time, with the next command. Has no effect unless this node is the leader. */
+  end (id: string): void {
+    this.#now()?.term.timers.end(id)
   }
 
   /**

@@ -2,15 +2,17 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import type { FastifyInstance } from 'fastify'
 import fp from 'fastify-plugin'
 import { Problem } from '../../model/problem.ts'
+import type { Authored } from '../../model/types.ts'
 import { Expirer } from './expirer.ts'
 import { expiryMetrics } from './metrics.ts'
+import { findOrphans } from './orphans.ts'
 
 declare module 'fastify' {
   interface FastifyInstance {
     /** Asks the leader, which has the timers of the leases. Both methods throw the problem NO_LEADER. */
     leaseTimers: {
       /** See `Expirer.renew`. */
-      renew: (id: string, holder: string | undefined) => Promise<number>
+      renew: (id: string, caller: Authored) => Promise<number>
       /** See `Expirer.timesLeft`. */
       timesLeft: (ids: string[]) => Promise<number[]>
     }
@@ -19,6 +21,9 @@ declare module 'fastify' {
 
 /** Interval at which the leader looks for keys and leases that have expired. */
 const tickMs = 20
+
+/** Interval at which the leader looks for leases whose token has ended. */
+const orphanSearchMs = 500
 
 const retryMs = 50
 
@@ -47,11 +52,22 @@ async function expiry (app: FastifyInstance): Promise<void> {
       loggedError = error.message
     })
   }, tickMs).unref()
-  app.addHook('onClose', async () => clearInterval(timer))
+  let isSearching = false
+  const orphanTimer = setInterval(() => {
+    if (isSearching || raft.leaderTime === null) return
+    isSearching = true
+    findOrphans(database.leases.byId.values(), app.access.permissions, (id) => expirer.end(id))
+      .catch((error: Error) => app.log.warn({ err: error }, 'search for leases of ended tokens failed, retrying'))
+      .finally(() => { isSearching = false })
+  }, orphanSearchMs).unref()
+  app.addHook('onClose', async () => {
+    clearInterval(timer)
+    clearInterval(orphanTimer)
+  })
 
   raft.leaderQueries.handle('lease-renew', (query) => {
-    const { id, holder } = query as { id: string, holder?: string }
-    return expirer.renew(id, holder)
+    const { id, holder, ...caller } = query as { id: string, holder?: string } & Pick<Authored, 'attribution'>
+    return expirer.renew(id, { ...caller, ...(holder !== undefined && { author: holder }) })
   })
   raft.leaderQueries.handle('lease-times', (ids) => expirer.timesLeft(ids as string[]))
 
@@ -70,13 +86,13 @@ async function expiry (app: FastifyInstance): Promise<void> {
   }
 
   app.decorate('leaseTimers', {
-    async renew (id, holder) {
+    async renew (id, { author: holder, attribution }) {
       if (!database.leases.byId.has(id)) {
         await raft.readBarrier()
         // The leader may run a release without leases.
         if (!database.leases.byId.has(id)) throw new Problem('LEASE_NOT_FOUND', { lease: id })
       }
-      const ttlSeconds = await ask('lease-renew', { id, holder }) as number
+      const ttlSeconds = await ask('lease-renew', { id, holder, attribution }) as number
       metrics.onRenewed()
       return ttlSeconds
     },
@@ -84,4 +100,4 @@ async function expiry (app: FastifyInstance): Promise<void> {
   })
 }
 
-export default fp(expiry, { name: 'expiry', fastify: '5.x', dependencies: ['storage', 'raft', 'metrics'] })
+export default fp(expiry, { name: 'expiry', fastify: '5.x', dependencies: ['storage', 'raft', 'auth', 'metrics'] })

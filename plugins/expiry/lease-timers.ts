@@ -56,6 +56,13 @@ export class LeaseTimers {
     }
   }
 
+  /** Adds a lease to `ended` before its time has passed. */
+  end (id: string): void {
+    if (!this.#leases.byId.has(id)) return
+    this.#ends.delete(id)
+    this.ended.add(id)
+  }
+
   /** Adds the leases whose time has passed to `ended`. A sorted list would slow down each renewal. */
   check (clock: number): void {
     if (clock <= this.#nextEnd) return

@@ -32,11 +32,12 @@ export class Waiters {
    * @throws Problem TOO_MANY_READERS
    */
   wait (matches: (change: Change) => boolean, since: number, seconds: number, reply: FastifyReply): Promise<number> {
-    const { raw: response, request: { owner } } = reply
+    const { raw: response, request: { owner, caller } } = reply
     if (!this.#places.hasRoom(owner)) {
       throw new Problem('TOO_MANY_READERS', { setting: 'CHANGEWELL_BLOCKED_READERS_MAX', limit: this.#places.max })
     }
     if (this.#closed || response.destroyed) return Promise.resolve(since)
+    caller?.recheckAtExpiry()
     return new Promise((resolve) => {
       const wake = (): void => {
         clearTimeout(timer)

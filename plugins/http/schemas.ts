@@ -72,6 +72,12 @@ export const exampleChange = {
   data: { currency: 'EUR', retries: 3 },
 }
 
+/** The people behind the identity in a change or a lease. */
+export const attribution = {
+  root: Type.Optional(Type.String({ description: 'Identity that was responsible for the caller\'s token. Absent if an administrator has created the token, and before cluster version 3.' })),
+  actor: Type.Optional(Type.String({ description: 'Person who started the caller\'s CI job, as its issuer names them. Absent before cluster version 3.' })),
+}
+
 export const change = Type.Object({
   revision,
   timestamp,
@@ -86,6 +92,7 @@ export const change = Type.Object({
   ...expiry,
   expired: Type.Optional(Type.Boolean({ description: 'True if the key was deleted because its time or its lease has run out. Otherwise absent.' })),
   author: Type.Optional(Type.String({ description: 'Identity of the caller. Absent for anonymous callers.' })),
+  ...attribution,
   message: Type.Optional(Type.String({ description: messagePurpose })),
   promotedFrom: Type.Optional(Type.Object({
     tenant: Type.String({ description: 'Name of the source tenant at the time of the promotion.' }),

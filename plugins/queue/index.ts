@@ -21,6 +21,12 @@ async function queuePlugin (app: FastifyInstance): Promise<void> {
     file,
     raft,
     database,
+    async authorProblem ({ author, attribution }) {
+      if (attribution?.tokenId === undefined) return null
+      // After an outage, this node may not know the latest rules.
+      await raft.readBarrier()
+      return app.access.permissions.writerProblem(author!, attribution.tokenId)
+    },
     writesMax: config.queueWritesMax,
     bytesMax: config.queueBytesMax,
     seconds: config.queueSeconds,
@@ -33,4 +39,4 @@ async function queuePlugin (app: FastifyInstance): Promise<void> {
   app.addHook('onClose', () => queue.close())
 }
 
-export default fp(queuePlugin, { name: 'queue', fastify: '5.x', dependencies: ['storage', 'raft', 'metrics'] })
+export default fp(queuePlugin, { name: 'queue', fastify: '5.x', dependencies: ['storage', 'raft', 'auth', 'metrics'] })

@@ -23,6 +23,8 @@ export interface QueueOptions {
   file: QueueFile
   raft: Pick<FastifyInstance['raft'], 'propose' | 'receipts' | 'refusalOf'>
   database: Pick<FastifyInstance['database'], 'timestamp' | 'access'>
+  /** Resolves to the reason why the author of a write cannot write anymore, or null. */
+  authorProblem: (proposal: WriteProposal) => Promise<Problem | null>
   writesMax: number
   bytesMax: number
   /** Time after which a write is rejected if no leader has accepted it. */
@@ -209,18 +211,23 @@ export class Queue {
   }
 
   /**
-   * Proposes the write. If a schema or a hook rejects the write, proposes a `reject` command, which stores the
-   * rejection. The receipt then reports the reason, and delayed duplicates of the write have no effect.
+   * Proposes the write. If its token has ended, or a schema or a hook rejects it, proposes a `reject` command, which
+   * stores the rejection. The receipt then reports the reason, and delayed duplicates of the write have no effect.
    */
   async #propose ({ proposal, origin, queuedAt }: Item): Promise<Outcome> {
-    const { raft, log } = this.#options
+    const { raft, log, authorProblem } = this.#options
+    const reject = (problem: Problem): Promise<Outcome> => {
+      log.info({ err: problem, ...origin }, 'queued write rejected')
+      const { code, params } = problem
+      return raft.propose({ kind: 'reject', receipt: proposal.receipt, code, params }, origin)
+    }
+    const problem = await authorProblem(proposal)
+    if (problem !== null) return await reject(problem)
     try {
       return await raft.propose(proposal, { ...origin, queuedAt })
     } catch (error) {
       if (!isFinalRefusal(error)) throw error
-      log.info({ err: error, ...origin }, 'queued write rejected')
-      const { code, params } = error
-      return await raft.propose({ kind: 'reject', receipt: proposal.receipt, code, params }, origin)
+      return await reject(error)
     }
   }
 

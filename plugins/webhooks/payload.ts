@@ -1,10 +1,12 @@
 import type { Catalog } from '../../storage/rows/catalog.ts'
-import type { Compare, Operation, Webhook } from '../../model/types.ts'
+import type { Attribution } from '../../model/access.ts'
+import type { Authored, Compare, Operation, Webhook } from '../../model/types.ts'
 
 /** The part of a write that a hook validates. */
 export interface HookInput {
   /** The identity of the caller. Undefined for anonymous callers. */
   author: string | undefined
+  attribution?: Attribution | undefined
   compare: Compare[]
   then: Operation[]
   else: Operation[]
@@ -12,8 +14,7 @@ export interface HookInput {
   dryRun?: true
 }
 
-interface Write {
-  author?: string
+interface Write extends Authored {
   compare: readonly Compare[]
   then: readonly Operation[]
   else?: readonly Operation[]
@@ -31,7 +32,7 @@ export function inputFor (hook: Pick<Webhook, 'tenant' | 'tag'>, write: Write, c
   const otherwise = write.else?.filter(isMatch) ?? []
   if (then.length === 0 && otherwise.length === 0) return null
   const compare = write.compare.filter((item) => tenant === undefined || isWithin(nameOf(item.tenant, catalog), tenant))
-  return { author: write.author, compare, then, else: otherwise }
+  return { author: write.author, attribution: write.attribution, compare, then, else: otherwise }
 }
 
 function matchesTag (tag: string | undefined, { tags }: Operation): boolean {
@@ -58,8 +59,9 @@ function nameOf (reference: string, catalog: Catalog): string {
 /** Renders the body of a hook call as JSON. Copies the data without parsing it. */
 export function renderPayload (hook: string, requestId: string, input: HookInput): Buffer {
   const { author, compare, then, else: otherwise, dryRun } = input
+  const { root, actor } = input.attribution ?? {}
   const conditions = compare.map(({ tenant, collection, key, revision }) => ({ tenant, collection, key, revision }))
-  const head = JSON.stringify({ hook, request: requestId, author, dryRun, compare: conditions })
+  const head = JSON.stringify({ hook, request: requestId, author, root, actor, dryRun, compare: conditions })
   const parts = [Buffer.from(`${head.slice(0, -1)},"then":`)]
   addOperations(parts, then)
   parts.push(Buffer.from(',"else":'))

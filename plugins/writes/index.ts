@@ -115,8 +115,10 @@ async function writes (app: FastifyInstance): Promise<void> {
     if (plannedNames.length > 0) write.expectedTenantNames = plannedNames
     if (expectedCollections.length > 0) write.expectedCollections = expectedCollections
     const key = idempotencyKeyOf(request, idempotencyKey, config.idempotencyKeyBytesMax)
-    if (key !== null) write.idempotency = { key: keyWithIdentity(key, access), fingerprint: fingerprintOf(write) }
-    if (access.identity !== null) write.author = access.identity
+    const { authored } = access
+    if (key !== null) write.idempotency = { key: keyWithIdentity(key, authored), fingerprint: fingerprintOf(write) }
+    if (authored.author !== undefined) write.author = authored.author
+    if (authored.attribution !== undefined) write.attribution = authored.attribution
     // Permissions apply to tenant names, and a tenant in the write may be renamed before the write is applied. The
     // state machine checks these names again when it applies the write.
     if (!access.writesAll || (compare.length > 0 && !access.seesAll)) {

@@ -7,7 +7,7 @@ import type { Catalog } from '../rows/catalog.ts'
 import { requestOf, type CachedKey } from '../engine/row-cache.ts'
 import { expiryKey, requestKey } from '../rows/keys.ts'
 import { advanceClocks } from '../rows/meta.ts'
-import { decodeRequest, encodeRequest, type StoredRequest } from '../rows/outcomes.ts'
+import { decodeRequest, encodeRequest, isTemporaryRejection, type StoredRequest } from '../rows/outcomes.ts'
 import type { Cluster } from './cluster.ts'
 import { executeExpiry, neededKeys } from './expiry.ts'
 import { expire, trim, trimTenants } from './retention.ts'
@@ -124,6 +124,7 @@ function executeWithIdempotencyKey (staging: Staging, command: WriteCommand): Ou
     }
   }
   const outcome = toOutcome(staging, () => executeWrite(staging, command))
+  if (staging.clusterVersion >= 3 && isTemporaryRejection(outcome)) return outcome
   if (known !== null) staging.delete('requests', expiryKey(known.expiresAt, idempotency.key))
   const { key, fingerprint, expiresAt } = idempotency
   storeRequest(staging, key, row, { fingerprint, expiresAt, outcome })
@@ -143,6 +144,7 @@ function executeParts (staging: Staging, command: WriteCommand, parts: WritePart
       then: then.slice(changed, changed += part.then),
     }
     if (author !== undefined) write.author = author
+    if (command.attribution !== undefined) write.attribution = command.attribution
     if (part.idempotency !== undefined) write.idempotency = part.idempotency
     if (expectedTenantNames !== undefined) {
       const tenants = new Set([...write.compare, ...write.then].map(({ tenant }) => tenant))

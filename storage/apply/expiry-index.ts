@@ -1,8 +1,9 @@
 import { leasedKeysMax, leaseKeysMax } from '../../model/expiry.ts'
 import { Problem } from '../../model/problem.ts'
-import type { Expiry, KeyIds, Operation } from '../../model/types.ts'
+import type { Authored, Expiry, KeyIds, Operation } from '../../model/types.ts'
 import { collectionNames } from '../rows/catalog.ts'
 import { expiryIndexKey } from '../rows/expiry.ts'
+import { isHeldBy } from '../rows/leases.ts'
 import type { KeyState } from '../rows/value.ts'
 import { setLease } from './set-lease.ts'
 import type { Staging } from './staging.ts'
@@ -15,7 +16,7 @@ const emptyValue = Buffer.alloc(0)
  * @throws Problem LEASE_NOT_FOUND, LEASE_LIMIT_REACHED
  */
 export function expiryAfter (
-  { position, leases }: Staging, put: Operation, before: KeyState, author: string | undefined
+  { position, leases }: Staging, put: Operation, before: KeyState, caller: Authored
 ): Expiry | undefined {
   const { ttlSeconds, lease, keepsExpiry, restoredExpiry } = put
   if (restoredExpiry !== undefined) return restoredExpiry
@@ -26,7 +27,7 @@ export function expiryAfter (
   }
   if (lease === undefined) return undefined
   const found = leases.byId.get(lease)
-  if (found === undefined || found.holder !== author) throw new Problem('LEASE_NOT_FOUND', { lease })
+  if (found === undefined || !isHeldBy(found, caller)) throw new Problem('LEASE_NOT_FOUND', { lease })
   const previous = before.expiry !== undefined && 'lease' in before.expiry ? before.expiry.lease : null
   if (previous !== lease && leases.keyCountOf(lease) >= leaseKeysMax) {
     throw new Problem('LEASE_LIMIT_REACHED', { kind: 'keys in one lease', limit: leaseKeysMax })

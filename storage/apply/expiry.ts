@@ -3,7 +3,8 @@ import { timestampText } from '../../model/json/raw-json.ts'
 import { Problem } from '../../model/problem.ts'
 import { assertShare } from '../../model/shares.ts'
 import type {
-  ExpiringKey, ExpiryCommand, KeyIds, LeaseGrant, LeaseGrantCommand, LeaseRevokeCommand, Operation, OperationResult,
+  Authored, ExpiringKey, ExpiryCommand, KeyIds, LeaseGrant, LeaseGrantCommand, LeaseRevokeCommand, Operation,
+  OperationResult,
 } from '../../model/types.ts'
 import type { AccessRecords } from '../rows/access-records.ts'
 import { collectionNames } from '../rows/catalog.ts'
@@ -28,7 +29,7 @@ export function executeExpiry (
   const { leases, position } = staging
   if (command.kind === 'lease-revoke') {
     if (!leases.byId.has(command.id)) throw new Problem('LEASE_NOT_FOUND', { lease: command.id })
-    return endLeases(staging, [command.id], {}, command.author)
+    return endLeases(staging, [command.id], {}, command)
   }
   if (command.kind === 'lease-grant') {
     grantLease(staging, access, command.lease)
@@ -69,7 +70,7 @@ function grantLease (staging: Staging, access: AccessRecords, grant: LeaseGrant)
 
 /** Each deletion is a write of its own. */
 function expireKeys (staging: Staging, keys: readonly ExpiringKey[]): void {
-  const writer = new Writer(staging, timestampText(staging.position.timestamp), undefined, 0)
+  const writer = new Writer(staging, timestampText(staging.position.timestamp), {}, 0)
   const namesOf = collectionNames(staging.catalog)
   for (const due of keys) {
     const names = namesOf(due)
@@ -85,12 +86,12 @@ function expireKeys (staging: Staging, keys: readonly ExpiringKey[]): void {
 }
 
 /** Deletes leases. The keys of each lease are deleted in one write. */
-function endLeases (staging: Staging, ended: string[], notes: Pick<Operation, 'expired'>, author?: string): OperationResult[] {
+function endLeases (staging: Staging, ended: string[], notes: Pick<Operation, 'expired'>, caller: Authored = {}): OperationResult[] {
   const { catalog, leases, position } = staging
   const namesOf = collectionNames(catalog)
   return ended.flatMap((lease) => {
     const keys = leases.keysOf(lease)
-    const writer = new Writer(staging, timestampText(position.timestamp), author, position.revision + keys.length)
+    const writer = new Writer(staging, timestampText(position.timestamp), caller, position.revision + keys.length)
     for (const ids of keys) writer.execute({ type: 'delete', ...namesOf(ids)!, key: ids.key, lease, ...notes })
     setLease(staging, lease, undefined)
     return writer.written

@@ -1,4 +1,5 @@
 import type { TenantLimits } from '../../model/types.ts'
+import type { AccessRecords } from '../rows/access-records.ts'
 import type { Catalog, Mutation, TenantRow } from '../rows/catalog.ts'
 import { PendingValue, type PendingValues, type StagedValue } from '../engine/pending-values.ts'
 import { releaseChanges, type StoredChange } from '../rows/change.ts'
@@ -52,6 +53,7 @@ interface StagingOptions {
   usage: UsageCounters
   gaps: Map<number, HistoryGap>
   leases: Leases
+  access: AccessRecords
   limits: readonly TenantLimits[]
   clusterVersion: number
   /** Returns the cached rows that the commands of the batch probably need. */
@@ -97,6 +99,8 @@ export class MissingRows {
 export class Staging {
   readonly catalog: Catalog
   readonly usage: UsageCounters
+  /** Only for reading. `Cluster` changes the records at the end of a batch. */
+  readonly access: AccessRecords
   /**
    * A rollback does not restore this map. A command must therefore change the map in its last step, which cannot fail.
    */
@@ -139,7 +143,7 @@ export class Staging {
 
   constructor ({
     store, cache, pending, catalog, position, lastOutcomes, tenantLists, usage, gaps, limits, clusterVersion,
-    leases, neededRows,
+    leases, access, neededRows,
   }: StagingOptions) {
     this.#pending = pending
     this.#store = store
@@ -149,6 +153,7 @@ export class Staging {
     this.usage = usage
     this.gaps = gaps
     this.leases = leases
+    this.access = access
     this.tenantLists = tenantLists
     this.limits = limits
     this.clusterVersion = clusterVersion

@@ -15,7 +15,7 @@ import { assertQuotas } from './quotas.ts'
 import type { Staging } from './staging.ts'
 import type { CachedKey } from '../engine/row-cache.ts'
 import { timestampText } from '../../model/json/raw-json.ts'
-import type { Compare, ExpectedCollection, Expiry, Operation, WriteCommand, OperationResult } from '../../model/types.ts'
+import type { Authored, Compare, ExpectedCollection, Expiry, Operation, WriteCommand, OperationResult } from '../../model/types.ts'
 import { noUsage } from '../rows/usage.ts'
 
 /**
@@ -31,6 +31,7 @@ import { noUsage } from '../rows/usage.ts'
  */
 export function executeWrite (staging: Staging, command: WriteCommand): { branch: 'then' | 'else', written: OperationResult[] } {
   const { catalog } = staging
+  assertTokenIsValid(staging, command)
   const renamed = command.expectedTenantNames?.find(({ id, name }) => (catalog.tenant(id)?.name ?? null) !== name)
   if (renamed !== undefined) throw new Problem('TENANT_RENAMED', { tenant: renamed.id })
   if (command.expectedCollections?.every((expected) => isAsExpected(catalog, expected)) === false) {
@@ -45,7 +46,7 @@ export function executeWrite (staging: Staging, command: WriteCommand): { branch
   const start = staging.usage.mark()
   const timestamp = timestampText(staging.position.timestamp)
   const overriding = firstOverrides(catalog, operations)
-  const writer = new Writer(staging, timestamp, command.author, endOf(staging, operations) + (overriding?.size ?? 0))
+  const writer = new Writer(staging, timestamp, command, endOf(staging, operations) + (overriding?.size ?? 0))
   let place = 0
   try {
     for (; place < operations.length; place++) {
@@ -57,6 +58,13 @@ export function executeWrite (staging: Staging, command: WriteCommand): { branch
   }
   assertQuotas(staging, start)
   return { branch, written: writer.written }
+}
+
+/** A write can wait for a long time after its node has checked the token: in a queue, for a hook, or for a leader. */
+function assertTokenIsValid ({ access }: Staging, { author, attribution, timestamp }: WriteCommand): void {
+  if (attribution?.tokenId === undefined) return
+  const problem = access.endProblem(author!, attribution.tokenId, timestamp)
+  if (problem !== null) throw problem
 }
 
 function isAsExpected (catalog: Catalog, { tenant, collection, shared, revisions }: ExpectedCollection): boolean {
@@ -138,13 +146,13 @@ export class Writer {
   readonly written: OperationResult[] = []
   readonly #staging: Staging
   readonly #timestamp: string
-  readonly #author: string | undefined
+  readonly #caller: Authored
   readonly #end: number
 
-  constructor (staging: Staging, timestamp: string, author: string | undefined, end: number) {
+  constructor (staging: Staging, timestamp: string, caller: Authored, end: number) {
     this.#staging = staging
     this.#timestamp = timestamp
-    this.#author = author
+    this.#caller = caller
     this.#end = end
   }
 
@@ -189,7 +197,7 @@ export class Writer {
     if (type === 'delete' && isNew) throw new Problem('KEY_NOT_FOUND', { tenant: tenant.name, collection: collection.name, key })
     const dataBytes = type === 'delete' ? 0 : (data ?? nullData).length
     const keys = type === 'delete' ? -1 : Number(isNew)
-    const expiry = type === 'delete' ? undefined : expiryAfter(this.#staging, operation, before, this.#author)
+    const expiry = type === 'delete' ? undefined : expiryAfter(this.#staging, operation, before, this.#caller)
     if (before.expiry !== undefined) removeFromIndex(this.#staging, row, before.expiry)
     if (expiry !== undefined) addToIndex(this.#staging, row, expiry)
     const change = this.#append(operation, tenant, collection, isNew, keys, dataBytes - before.dataBytes, expiry)
@@ -353,7 +361,8 @@ export class Writer {
       key: operation.key ?? null,
       tags,
     }
-    if (this.#author !== undefined) scope.author = this.#author
+    const { author, attribution } = this.#caller
+    if (author !== undefined) scope.author = author
     if (expiry !== undefined) scope.expiry = expiry
     const change = encodeChange(scope, {
       revision,
@@ -361,6 +370,7 @@ export class Writer {
       tenant: tenant?.name,
       collection: collection?.name,
       writeEnd: revision < this.#end ? this.#end : operation.writeEnd,
+      attribution,
       message: operation.message,
       promotedFrom: operation.promotedFrom,
       lease: operation.type === 'delete' ? operation.lease : undefined,

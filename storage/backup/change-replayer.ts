@@ -106,7 +106,7 @@ export class ChangeReplayer {
  * first.
  */
 function commandOf ({ scope, text, head }: BackupChange): Command {
-  const { timestamp, tenant, collection, message, promotedFrom, writeEnd, lease, expired } = head
+  const { timestamp, tenant, collection, message, promotedFrom, writeEnd, lease, expired, root, actor } = head
   const data = dataOf(text)
   const { type, tenants, key, tags, author, expiry } = scope
   const id = tenants.at(-1)
@@ -114,6 +114,7 @@ function commandOf ({ scope, text, head }: BackupChange): Command {
     kind: 'write',
     timestamp: Date.parse(timestamp),
     ...(author === undefined ? {} : { author }),
+    attribution: { ...(root !== undefined && { root }), ...(actor !== undefined && { actor }) },
     compare: [],
     then: [{
       type,

@@ -309,11 +309,12 @@ export class Database {
    *
    * @throws Problem NOT_READY while `isIncomplete` is true
    */
-  tryWrite ({ compare, then, author }: WriteProposal): Promise<Outcome> {
+  tryWrite ({ compare, then, author, attribution }: WriteProposal): Promise<Outcome> {
     return this.#runExclusively(() => {
       const write: WriteCommand = { kind: 'write', compare, then, timestamp: this.timestamp }
       // Only its holder can use a lease.
       if (author !== undefined) write.author = author
+      if (attribution !== undefined) write.attribution = attribution
       this.cache.pin()
       return executeDryRun(this.#stage(() => [write]), this.#cluster, write).finally(() => this.cache.unpin())
     })
@@ -449,6 +450,7 @@ export class Database {
       pending: this.#pending,
       cache: this.cache,
       catalog: this.#working,
+      access: this.access,
       position: this.#position,
       lastOutcomes: this.#outcomes.newest,
       tenantLists: this.#tenantLists,

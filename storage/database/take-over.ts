@@ -1,4 +1,4 @@
-import { auditRecordsMax, firstToken, type AuditRecord } from '../../model/access.ts'
+import { auditRecordsMax, firstToken, withTokenId, type AuditRecord } from '../../model/access.ts'
 import { firstClusterVersion } from '../../model/cluster-version.ts'
 import type { Settings } from '../../model/types.ts'
 import { boundedDetails, listed, originOf } from '../apply/audit.ts'
@@ -48,6 +48,7 @@ export async function takeOver (
     withoutTokens: isEnabled && newTokenHash !== undefined,
     withoutHooks,
   }
+  const clusterVersion = await readClusterVersion(store)
   const batch = store.batch()
   const put = (item: AccessItem): void => batch.put('catalog', accessKey(item), encodeAccessItem(item))
   if (withoutHooks && taken.hooks.length > 0) batch.put('meta', metaKeys.settings, Buffer.from(JSON.stringify({ ...settings, webhooks: [] })))
@@ -55,9 +56,9 @@ export async function takeOver (
   if (newTokenHash !== undefined) batch.delete('catalog', accessKey({ loginKey: '' }))
   if (taken.withoutTokens) {
     batch.deleteRange('catalog', tokenRows)
-    put({ token: firstToken(newTokenHash!, null, now) })
+    put({ token: withTokenId(firstToken(newTokenHash!, null, now), clusterVersion) })
   }
-  if (await readClusterVersion(store) > firstClusterVersion) {
+  if (clusterVersion > firstClusterVersion) {
     const id = await readLastAuditId(store) + 1
     const { revision } = decodePosition(await store.get('meta', metaKeys.applied))
     const target = (await store.get('meta', metaKeys.clusterId))!.toString()

@@ -1,8 +1,8 @@
 import type { ReadableDatabase } from './readable-database.ts'
 import { firstRow } from '../rows/store.ts'
 import {
-  chunkHeadBytes, chunksFrom, chunksUntil, decodeRequest, findStoredOutcome, type StoredOutcome, type StoredRequest,
-  toStoredOutcome,
+  chunkHeadBytes, chunksFrom, chunksUntil, decodeRequest, findStoredOutcome, isTemporaryRejection, type StoredOutcome,
+  type StoredRequest, toStoredOutcome,
 } from '../rows/outcomes.ts'
 import { readU64 } from '../../model/binary.ts'
 import { chunkIndexOf, requestKey } from '../rows/keys.ts'
@@ -27,7 +27,13 @@ export async function readSharedOutcome (
   const attempt = await readReceipt(database, receipt)
   const { idempotency, deadline } = receipt
   const isExpired = attempt?.state === 'rejected' && attempt.code === 'WRITE_EXPIRED'
-  if (idempotency === undefined || (attempt !== null && !isExpired)) return attempt
+  if (idempotency === undefined) return attempt
+  if (attempt !== null && isTemporaryRejection(attempt)) {
+    // The idempotency key does not store this outcome, so a later copy of the write can have been applied.
+    const later = await findSharedRequest(database, idempotency)
+    return later === null ? attempt : toStoredOutcome(later.outcome)
+  }
+  if (attempt !== null && !isExpired) return attempt
   // Idempotency keys expire when `retentionTime` reaches `expiresAt`. This clock is `lagMs` behind the database time.
   // This lag can grow but never shrinks, so a key is kept at least until the database time `expiresAt + lagMs`.
   const lagMs = database.timestamp - database.retentionTimeAt(database.timestamp)

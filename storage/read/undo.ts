@@ -1,12 +1,14 @@
 /* Takes back one atomic write, and leaves all other data alone (docs/decisions/0132). */
 import { Problem, type Problems } from '../../model/problem.ts'
 import { Slices } from '../../model/slices.ts'
-import type { CollectionIds, ExpectedCollection, ExpectedTenantName, Operation, StoredValue } from '../../model/types.ts'
+import type {
+  Authored, CollectionIds, ExpectedCollection, ExpectedTenantName, Operation, StoredValue,
+} from '../../model/types.ts'
 import {
   expectedCollection, rowOf, type Catalog, type CollectionRow, type SchemaRow, type TenantNode,
 } from '../rows/catalog.ts'
 import { headOf, type Change } from '../rows/change.ts'
-import type { Leases } from '../rows/leases.ts'
+import { isHeldBy, type Leases } from '../rows/leases.ts'
 import type { UsageCounters } from '../rows/usage-counters.ts'
 import { readCatalogHistory, undo, type UndoStep } from './branch.ts'
 import { allChanges } from './history.ts'
@@ -24,8 +26,7 @@ type Database = ReadableDatabase & {
 }
 
 export interface UndoCaller {
-  /** Undefined for an anonymous caller. */
-  identity: string | undefined
+  authored: Authored
   /** Called with each name of a tenant that the undo uses. Throws to refuse the undo. */
   assertAllowed: (tenant: string) => void
 }
@@ -393,7 +394,7 @@ class Planner {
   #restorable (target: KeyPlace, value: StoredValue | null, existing: StoredValue | null): StoredValue | null {
     if (value?.lease === undefined || value.lease === existing?.lease) return value
     const lease = this.#database.leases.byId.get(value.lease)
-    if (lease !== undefined && lease.holder === this.#caller.identity) return value
+    if (lease !== undefined && isHeldBy(lease, this.#caller.authored)) return value
     this.#plan.note({ type: 'leased-key-not-restored', ...target })
     return null
   }

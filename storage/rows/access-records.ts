@@ -1,4 +1,5 @@
 import { tokenIdentity, tokenNameOf, type IssuerRecord, type RuleRecord, type TokenRecord } from '../../model/access.ts'
+import { Problem } from '../../model/problem.ts'
 import type { AccessItem } from './access.ts'
 
 /** The tokens, rules and issuers in memory. A change replaces the object of a record. */
@@ -25,6 +26,33 @@ export class AccessRecords {
   /** Returns the token whose current or previous secret has this hash. */
   tokenByHash (hash: string): TokenRecord | undefined {
     return this.#byHash.get(hash)
+  }
+
+  /**
+   * Returns undefined if the token was revoked, also if another token has its name.
+   *
+   * @param id see `Attribution.tokenId`
+   */
+  tokenOf (identity: string, id: string): TokenRecord | undefined {
+    const token = this.tokens.get(tokenNameOf(identity) ?? '')
+    return (token?.id ?? '') === id ? token : undefined
+  }
+
+  /** Returns the time at which a token or one of its ancestors expires, or Infinity. */
+  expiryOf (token: TokenRecord): number {
+    return this.lineOf(token).reduce((first, { expiresAt }) => Math.min(first, expiresAt ?? Infinity), Infinity)
+  }
+
+  /**
+   * Returns the problem for a write whose token is revoked or has expired. The state machine stores this problem.
+   *
+   * @param now milliseconds since 1970
+   */
+  endProblem (identity: string, id: string, now: number): Problem | null {
+    const token = this.tokenOf(identity, id)
+    if (token === undefined) return new Problem('UNAUTHENTICATED', { reason: 'the token was revoked', schemes: ['Bearer'] })
+    const expiresAt = this.expiryOf(token)
+    return now < expiresAt ? null : new Problem('CREDENTIAL_EXPIRED', { expiredAt: new Date(expiresAt).toISOString() })
   }
 
   /** Returns the tokens that a token has created, directly or not. The order is the same on all nodes. */

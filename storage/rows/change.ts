@@ -1,3 +1,4 @@
+import type { Attribution } from '../../model/access.ts'
 import { BinaryReader, BinaryWriter, writeU32 } from '../../model/binary.ts'
 import { changeTypes, type ChangeType, type Expiry, type PromotionSource, type StoredValue } from '../../model/types.ts'
 import { flagOf, readExpiry, writeExpiry } from './expiry.ts'
@@ -39,6 +40,7 @@ export interface ChangeFields {
   collection?: string | undefined
   /** The revision of the last change of the same atomic write. Undefined for the last change itself. */
   writeEnd?: number | undefined
+  attribution?: Attribution | undefined
   message?: string | undefined
   promotedFrom?: PromotionSource | undefined
   /** For a delete: the lease that has ended. */
@@ -152,12 +154,15 @@ function escaped (text: string): string {
   return text
 }
 
-function notesOf ({ tags, author, expiry }: Scope, { message, promotedFrom, lease, expired }: ChangeFields): string {
+function notesOf ({ tags, author, expiry }: Scope, fields: ChangeFields): string {
+  const { attribution, message, promotedFrom, lease, expired } = fields
   let notes = expiry === undefined ? '' : expiryMembers(expiry)
   if (lease !== undefined) notes += expiryMembers({ lease })
   if (expired !== undefined) notes += ',"expired":true'
   if (tags.length > 0) notes += `,"tags":${JSON.stringify(tags)}`
   if (author !== undefined) notes += `,"author":"${escaped(author)}"`
+  if (attribution?.root !== undefined) notes += `,"root":"${escaped(attribution.root)}"`
+  if (attribution?.actor !== undefined) notes += `,"actor":"${escaped(attribution.actor)}"`
   if (message !== undefined) notes += `,"message":"${escaped(message)}"`
   if (promotedFrom !== undefined) {
     notes += `,"promotedFrom":{"tenant":"${escaped(promotedFrom.tenant)}","revision":${promotedFrom.revision}}`
@@ -248,6 +253,8 @@ export interface Head {
   expired?: true
   tags?: string[]
   author?: string
+  root?: string
+  actor?: string
   message?: string
   promotedFrom?: PromotionSource
 }

@@ -1,4 +1,4 @@
-import type { KeyIds, LeaseGrant } from '../../model/types.ts'
+import type { Authored, KeyIds, LeaseGrant } from '../../model/types.ts'
 import { prefixRange } from './keys.ts'
 import { Tally } from './tally.ts'
 
@@ -39,8 +39,9 @@ export function leaseRowKey (id: string): Buffer {
   return Buffer.concat([Buffer.of(leaseKind), Buffer.from(id, 'hex')])
 }
 
-export function encodeLease ({ id, ttlSeconds, holder, description, term, lock, root }: Lease): Buffer {
-  return Buffer.from(JSON.stringify({ id, ttlSeconds, holder, description, term, lock, root }))
+export function encodeLease (lease: Lease): Buffer {
+  const { id, ttlSeconds, holder, description, term, lock, root, tokenId, actor } = lease
+  return Buffer.from(JSON.stringify({ id, ttlSeconds, holder, description, term, lock, root, tokenId, actor }))
 }
 
 /** All leases and their keys, in memory. During a batch, they can be a few commands ahead of the values. */
@@ -86,11 +87,6 @@ export class Leases {
     return first
   }
 
-  isHolder (identity: string): boolean {
-    for (const { holder } of this.#byId.values()) if (holder === identity) return true
-    return false
-  }
-
   keyCountOf (lease: string): number {
     return this.#byLease.get(lease)?.size ?? 0
   }
@@ -125,6 +121,11 @@ export class Leases {
     this.keyCount--
     return leased
   }
+}
+
+/** Returns true if a lease belongs to a caller, and not to an earlier token with the same name. */
+export function isHeldBy (lease: Lease, { author, attribution }: Authored): boolean {
+  return lease.holder === author && (lease.tokenId ?? '') === (attribution?.tokenId ?? '')
 }
 
 /** Returns the identity for whose share a lease counts. Anonymous callers have one share together. */

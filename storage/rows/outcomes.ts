@@ -226,3 +226,11 @@ export async function upgradeChunks (store: Store, operations: RowOperations): P
     operations.put('requests', chunkKey(Math.max(1, chunkIndexOf(key) * 32)), value)
   }
 }
+
+/** The same write can succeed later, when there is room or its token has a new lifetime. */
+const temporaryCodes: readonly ProblemCode[] = ['SHARE_EXCEEDED', 'QUOTA_EXCEEDED', 'LEASE_LIMIT_REACHED', 'CREDENTIAL_EXPIRED']
+
+/** An idempotency key does not store such an outcome. A change of this rule needs a new cluster version. */
+export function isTemporaryRejection (outcome: Outcome | StoredOutcome): boolean {
+  return 'code' in outcome && temporaryCodes.includes(outcome.code)
+}

@@ -1,5 +1,6 @@
 import { test } from 'tap'
 import { assertProblem } from '../support/responses.ts'
+import { waitFor } from '../support/wait-for.ts'
 import { bearer, files } from './files.ts'
 import { secure, withSecret } from './secured.ts'
 
@@ -17,12 +18,14 @@ test('gives no rights back to the tokens that a rotated token has created', asyn
   t.strictSame((await node.get('/whoami', withSecret(secret))).body.write, ['acme'])
 })
 
-test('keeps the name of a revoked token until its leases have ended', async (t) => {
+test('gives no new lifetime to the tokens that an expired token has created', async (t) => {
   const { node, admin, create } = await secure(t)
-  const { id } = (await node.post('/leases', { ttlSeconds: 600 }, await create('deploy', { write: ['a'] }))).body
-  await node.delete('/tokens/deploy', admin)
-  const namesake = { name: 'deploy', write: ['b'] }
-  assertProblem(t, await node.post('/tokens', namesake, admin), 409, 'TOKEN_EXISTS', { hasLeases: true })
-  await node.delete(`/leases/${id}`, admin)
-  t.equal((await node.post('/tokens', namesake, admin)).status, 201)
+  const laptop = await create('laptop', { write: ['acme'] }, await create('ci', { write: ['acme'] }))
+  await node.post('/tokens/ci/rotate', { expiresSeconds: 1 }, admin)
+  await waitFor(async () => (await node.get('/whoami', laptop)).status === 401, 'the expiry')
+  const extend = () => node.post('/tokens/ci/rotate', { expiresSeconds: 600 }, admin)
+  assertProblem(t, await extend(), 403, 'GRANT_REFUSED')
+  assertProblem(t, await node.get('/whoami', laptop), 401, 'CREDENTIAL_EXPIRED')
+  await node.delete('/tokens/laptop', admin)
+  t.equal((await extend()).status, 200)
 })

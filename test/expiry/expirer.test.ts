@@ -116,7 +116,7 @@ test('refuses a renewal once the end of the lease is decided', async (t) => {
   let renewal!: Promise<void>
   leader.beforeExpiry = async () => {
     await null
-    renewal = t.rejects(leader.expirer.renew(lease, undefined), { code: 'LEASE_NOT_FOUND' }).then(() => {})
+    renewal = t.rejects(leader.expirer.renew(lease, {}), { code: 'LEASE_NOT_FOUND' }).then(() => {})
   }
   await leader.pass(10_001)
   await renewal
@@ -129,7 +129,7 @@ test('writes only the first renewal of a term to the log, and counts from the la
   const entries: number[] = []
   for (let renewal = 0; renewal < 3; renewal++) {
     const { index } = leader.database.applied
-    await leader.expirer.renew(lease, undefined)
+    await leader.expirer.renew(lease, {})
     await leader.pass(10_000)
     entries.push(leader.database.applied.index - index)
   }

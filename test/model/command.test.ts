@@ -34,6 +34,9 @@ const commands: Command[] = [
   { ...write, then: [{ ...write.then[0]!, lease: id, keepsExpiry: true }] },
   { kind: 'lease-grant', timestamp, lease: { id, ttlSeconds: 6, holder: 'ann', description: 'd' } },
   { kind: 'lease-revoke', timestamp, id, author: 'ann' },
+  { kind: 'lease-grant', timestamp, lease: { id, ttlSeconds: 6, holder: 'token:n', tokenId: id, actor: 'bob' } },
+  { kind: 'lease-revoke', timestamp, id, author: 'token:n', attribution: { tokenId: '', root: 'ann' } },
+  { ...write, author: 'token:n', attribution: { tokenId: id, root: 'ann', actor: 'bob' } },
   { kind: 'expiry', timestamp, term: 2, clock: 3, keys: [{ deadline: 4, tenant: 5, collection: 6, key: 'k' }], ended: [id], renewed: ['r'] },
 ]
 const unknown = { code: 'UNKNOWN_COMMAND' }

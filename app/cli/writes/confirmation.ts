@@ -44,6 +44,8 @@ export class Confirmation {
     const { collection } = this.#expected
     const listed = new Map(lists.flatMap(({ consumers }) => consumers)
       .filter(({ collections }) => collection === undefined || (collections?.includes(collection) ?? true))
+      // The report of a revoked token must not hide that of a new token with the same name.
+      .sort((a, b) => Number(b.revoked === true) - Number(a.revoked === true))
       .map((consumer) => [keyOf(consumer), consumer]))
     this.#gaps = [...new Set(lists.flatMap(gapsOf))]
     this.#ignored ??= new Map([...listed].filter(([, consumer]) => this.#hasStoppedEarlier(consumer)))

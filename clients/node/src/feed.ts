@@ -58,7 +58,8 @@ interface Line {
 /** The content of a string with only ASCII characters and no escapes. */
 const plain = '[ !#-[\\]-~]*'
 const plainPut = new RegExp(`{"revision":(\\d+),"timestamp":"(${plain})","type":"put","tenant":"${plain}",` +
-  `"collection":"(${plain})","key":"(${plain})("(?:,"from":"(${plain})")?(?:,"writeEnd":\\d+)?(?:,"author":"${plain}")?,"data":)`, 'y')
+  `"collection":"(${plain})","key":"(${plain})("(?:,"from":"(${plain})")?(?:,"writeEnd":\\d+)?` +
+  `(?:,"(?:author|root|actor)":"${plain}")*,"data":)`, 'y')
 
 /**
  * Like `parseLine`, but faster. Returns null unless the line is a put whose names are ASCII without escapes.

@@ -1,7 +1,7 @@
 import type { FastifyInstance, FastifyRequest } from 'fastify'
 import type { TypeBoxTypeProvider } from '@fastify/type-provider-typebox'
 import type { Static } from 'typebox'
-import { allRights, firstToken, firstTokenName, tokenIdentity, type TokenRecord } from '../../../model/access.ts'
+import { allRights, firstToken, firstTokenName, tokenIdentity, withTokenId, type TokenRecord } from '../../../model/access.ts'
 import { Problem } from '../../../model/problem.ts'
 import { Type } from '../../../model/schema-type.ts'
 import { Slices } from '../../../model/slices.ts'
@@ -78,7 +78,8 @@ export function tokenRoutes (instance: FastifyInstance): void {
     const change = await app.changeAccess(request, () => {
       if (database.access.isEnabled) throw new Problem('AUTH_ALREADY_ENABLED', { command: 'changewell tokens create' })
       if (access.isOn) delegationOf(request).assertHas(allRights)
-      return { action: 'auth-enable', token: firstToken(hash, access.of(request).identity, permissions.lease.now) }
+      const first = firstToken(hash, access.of(request).identity, permissions.lease.now)
+      return { action: 'auth-enable', token: withTokenId(first, database.clusterVersion) }
     })
     return reply.code(201).send({ ...render(change.token), secret })
   })
@@ -147,10 +148,7 @@ export function tokenRoutes (instance: FastifyInstance): void {
     const change = await app.changeAccess(request, () => {
       const created = delegationOf(request).create(name, grant, expiresSeconds, hash)
       if (permissions.isInFiles(tokenIdentity(name))) throw new Problem('TOKEN_EXISTS', { name })
-      // A lease belongs to a name, so the new token could renew the leases of a revoked one.
-      const isRevokedHolder = !database.access.tokens.has(name) && database.leases.isHolder(tokenIdentity(name))
-      if (isRevokedHolder) throw new Problem('TOKEN_EXISTS', { name, hasLeases: true })
-      return { action: 'token-create', token: created }
+      return { action: 'token-create', token: withTokenId(created, database.clusterVersion) }
     })
     return reply.code(201).send({ ...render(change.token), secret })
   })
@@ -187,8 +185,8 @@ export function tokenRoutes (instance: FastifyInstance): void {
     schema: {
       operationId: 'revokeToken',
       summary: 'Revoke a token',
-      description: 'Deletes a token and all tokens that it has created, directly or not. Their open streams end on all nodes. Returns 404 if the ' +
-        'caller does not manage a token with this name, and 409 if authentication is off.',
+      description: 'Deletes a token and all tokens that it has created, directly or not. Their streams, uploads, leases and queued writes end on all nodes. ' +
+        'Returns 404 if the caller does not manage a token with this name, and 409 if authentication is off.',
       tags,
       params,
       querystring: Type.Object({

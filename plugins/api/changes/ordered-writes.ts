@@ -43,8 +43,9 @@ function combine (writes: WriteProposal[]): WriteProposal {
       ? { compare: compare.length, then: then.length }
       : { compare: compare.length, then: then.length, idempotency })
   }
-  const author = writes[0]?.author
+  const { author, attribution } = writes[0]!
   if (author !== undefined) combined.author = author
+  if (attribution !== undefined) combined.attribution = attribution
   if (expected.size > 0) combined.expectedTenantNames = [...expected.values()]
   return combined
 }

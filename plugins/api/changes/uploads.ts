@@ -26,7 +26,7 @@ export interface LineWrite {
 /** Requests with one write per line. */
 export class Uploads {
   readonly #app: FastifyInstance
-  readonly #open = new Set<Upload<LineWrite>>()
+  readonly #open = new Map<Upload<LineWrite>, FastifyRequest>()
   readonly #lines: Counter
   readonly #validate: ValidateFunction
 
@@ -40,7 +40,10 @@ export class Uploads {
       registers: [app.metrics.registry],
     })
     app.addHook('preClose', async () => {
-      for (const upload of this.#open) upload.stop(new Problem('DRAINING', { reason: 'the node is shutting down' }))
+      for (const upload of this.#open.keys()) upload.stop(new Problem('DRAINING', { reason: 'the node is shutting down' }))
+    })
+    app.access.onChange(() => {
+      for (const [upload, request] of this.#open) this.#recheck(upload, request)
     })
   }
 
@@ -93,8 +96,19 @@ export class Uploads {
         if (problem !== null) request.log.info({ ...problem.params, code: problem.code }, 'upload ended early')
       },
     })
-    this.#open.add(upload)
+    this.#open.set(upload, request)
+    this.#recheck(upload, request)
     return reply
+  }
+
+  /** Ends an upload whose caller cannot write anymore. An idle one would otherwise keep its connection and memory. */
+  #recheck (upload: Upload<LineWrite>, request: FastifyRequest): void {
+    request.caller?.recheckAtExpiry()
+    try {
+      this.#app.access.recheck(request)
+    } catch (error) {
+      upload.stop(toProblem(error, request))
+    }
   }
 
   /** @throws Problem */

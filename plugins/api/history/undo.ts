@@ -130,7 +130,7 @@ export function undoRoute (instance: FastifyInstance): void {
     }
     const events = whole.scopes.filter(({ type, key }) => type === 'put' && key === null).length
     if (events === whole.scopes.length) throw new Problem('INVALID_FIELD', { field: 'revision', reason: 'is an event, and events cannot be undone' })
-    const undo = await planUndo(database, whole, { identity: access.identity ?? undefined, assertAllowed })
+    const undo = await planUndo(database, whole, { authored: access.authored, assertAllowed })
     return { whole, events, undo }
   }
 

@@ -10,12 +10,12 @@ import { Type } from '../../../model/schema-type.ts'
 import { Slices } from '../../../model/slices.ts'
 import type { Outcome, Proposal } from '../../../model/types.ts'
 import { collectionNames } from '../../../storage/rows/catalog.ts'
-import type { Lease } from '../../../storage/rows/leases.ts'
+import { isHeldBy, type Lease } from '../../../storage/rows/leases.ts'
 import type { Access } from '../../auth/access.ts'
 import { checkFault, rejectConditions } from '../../http/checks.ts'
 import { messageLimits } from '../../http/limits.ts'
 import { referenceTo } from '../../http/references.ts'
-import { leaseId, location, problems, withHeaders } from '../../http/schemas.ts'
+import { attribution, leaseId, location, problems, withHeaders } from '../../http/schemas.ts'
 import { fastRenewals } from './fast-renewals.ts'
 
 /** Maximum number of keys that a list shows for each lease. */
@@ -41,6 +41,7 @@ const example = {
 
 const lease = Type.Object({
   ...granted,
+  ...attribution,
   secondsLeft: Type.Integer({ minimum: 0, description: 'Time until the lease ends without a renewal, rounded up. Can exceed `ttlSeconds` after an election.' }),
   keyCount: Type.Integer({ minimum: 0, description: 'Number of keys that belong to the lease.' }),
   keys: Type.Array(Type.Object({
@@ -82,7 +83,9 @@ async function leases (instance: FastifyInstance): Promise<void> {
       operationId: 'grantLease',
       summary: 'Create a lease',
       description: 'Creates a lease that belongs to the caller. When the lease ends, one write deletes all keys that were written with its id. ' +
-        `Requires the role \`write\` on any tenant. A cluster can have ${leasesMax} leases, and a lease ${leaseKeysMax} keys.`,
+        `Requires the role \`write\` on any tenant. A cluster can have ${leasesMax} leases, and a lease ${leaseKeysMax} keys. ` +
+        'One caller and its tokens can take nine tenths of the leases. In the last tenth, a caller gets `SHARE_EXCEEDED` unless it has fewer leases than are free. ' +
+        'A lease ends when its token is revoked.',
       tags,
       querystring: noQuery,
       body: Type.Object({
@@ -96,14 +99,16 @@ async function leases (instance: FastifyInstance): Promise<void> {
       response: { 201: withHeaders(Type.Object(granted, { examples: [exampleGrant] }), location), ...problems },
     },
   }, async (request, reply) => {
-    const { identity } = checkedAccess(request)
+    const { author: holder, attribution: details = {} } = checkedAccess(request).authored
     const { description } = request.body
     rejectConditions(request)
     if (description !== undefined) checkFault(validateMessage(description), '/description')
     const { isLow, freeBytes, neededBytes } = app.diskSpace
     if (isLow) throw new Problem('DISK_FULL', { freeBytes, neededBytes })
-    const lease = { id: randomBytes(8).toString('hex'), ...request.body, ...(identity !== null && { holder: identity }) }
-    await propose({ kind: 'lease-grant', lease })
+    const lease = { id: randomBytes(8).toString('hex'), ...request.body, ...(holder !== undefined && { holder }) }
+    // The state machine adds the root, which it needs for the share.
+    const { root, ...credential } = details
+    await propose({ kind: 'lease-grant', lease: { ...lease, ...credential } })
     reply.code(201).header('location', referenceTo(`/leases/${lease.id}`, request.url))
     return lease
   })
@@ -130,9 +135,9 @@ async function leases (instance: FastifyInstance): Promise<void> {
   }, async (request) => {
     const { after = '', limit } = request.query
     await raft.readBarrier()
-    const { identity, isAdmin } = checkedAccess(request)
+    const { authored, isAdmin } = checkedAccess(request)
     const first = firstLeases(database.leases.byId.values(), limit + 1, (one) => (
-      one.id > after && isVisible(one, { identity, isAdmin })))
+      one.id > after && isVisible(one, { authored, isAdmin })))
     const page = first.slice(0, limit)
     const leases = await render(request, page, listedKeysMax)
     return { leases, ...(first.length > limit && { next: page.at(-1)!.id }) }
@@ -174,7 +179,7 @@ async function leases (instance: FastifyInstance): Promise<void> {
     const { id } = request.params
     rejectConditions(request)
     if (request.body === undefined) app.allowFastPath(request, fastRenewals)
-    return { id, ttlSeconds: await leaseTimers.renew(id, checkedAccess(request).identity ?? undefined) }
+    return { id, ttlSeconds: await leaseTimers.renew(id, checkedAccess(request).authored) }
   })
 
   app.delete('/leases/:id', {
@@ -201,7 +206,7 @@ async function leases (instance: FastifyInstance): Promise<void> {
     const access = app.access.of(request)
     // An error with the id of the tenant does not reveal its current name.
     if (!access.isAdmin) for (const { tenant } of database.leases.keysOf(id)) access.assert('write', String(tenant))
-    const { revision, written } = await propose({ kind: 'lease-revoke', id, ...(access.identity !== null && { author: access.identity }) })
+    const { revision, written } = await propose({ kind: 'lease-revoke', id, ...access.authored })
     return { revision, deleted: written.length }
   })
 
@@ -229,7 +234,7 @@ async function leases (instance: FastifyInstance): Promise<void> {
     const access = checkedAccess(request)
     const rendered: ShownLease[] = []
     const slices = new Slices()
-    for (const [at, { term, lock, root, ...grant }] of found.entries()) {
+    for (const [at, { term, lock, tokenId, ...grant }] of found.entries()) {
       if (slices.isOver) await slices.next()
       const namesOf = collectionNames(database.catalog)
       const all = database.leases.keysOf(grant.id)
@@ -245,8 +250,8 @@ async function leases (instance: FastifyInstance): Promise<void> {
   }
 }
 
-function isVisible ({ holder }: Lease, { identity, isAdmin }: Pick<Access, 'identity' | 'isAdmin'>): boolean {
-  return isAdmin || (holder ?? null) === identity
+function isVisible (lease: Lease, { authored, isAdmin }: Pick<Access, 'authored' | 'isAdmin'>): boolean {
+  return isAdmin || isHeldBy(lease, authored)
 }
 
 /** Returns the matching leases with the smallest ids. Sorting all leases would delay other requests. */

@@ -55,7 +55,7 @@ export class NodeExpiry {
   /** Calls `reply` with true if the lease was renewed, and with false if it has ended. Other results get no reply. */
   renew (id: string, reply: (isRenewed: boolean) => void): void {
     this.#run(() => {
-      this.#expirer.renew(id, undefined).then(() => reply(true), (error: Problem) => {
+      this.#expirer.renew(id, {}).then(() => reply(true), (error: Problem) => {
         if (error.code === 'LEASE_NOT_FOUND') reply(false)
         else this.#fail(error)
       })

@@ -1,0 +1,21 @@
+import { Slices } from '../../model/slices.ts'
+import type { Lease } from '../../storage/rows/leases.ts'
+import type { Permissions } from '../auth/permissions.ts'
+
+/** Calls `onOrphan` for each lease that must end because its token has ended (docs/decisions/0145). */
+export async function findOrphans (
+  leases: Iterable<Lease>, permissions: Permissions, onOrphan: (id: string) => void
+): Promise<void> {
+  const slices = new Slices()
+  for (const lease of leases) {
+    if (slices.isOver) await slices.next()
+    if (isOrphan(lease, permissions)) onOrphan(lease.id)
+  }
+}
+
+function isOrphan ({ holder, tokenId, lock }: Lease, permissions: Permissions): boolean {
+  if (tokenId === undefined) return false
+  if (permissions.records.tokenOf(holder!, tokenId) === undefined) return true
+  // The holder of a lock works until the time of its lease has passed. Only a revocation may break this promise.
+  return lock === undefined && permissions.writerProblem(holder!, tokenId) !== null
+}
