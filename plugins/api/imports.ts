@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from 'node:timers/promises'
 import type { FastifyInstance } from 'fastify'
 import fp from 'fastify-plugin'
 import type { TypeBoxTypeProvider } from '@fastify/type-provider-typebox'
@@ -14,6 +15,10 @@ import {
   collectionNameLimits, expiryLimits, keyLimits, referenceLimits, tenantNameLimits, type Limits,
 } from '../http/limits.ts'
 import { data, newExpiry, newMessage, newTags, problems, writeHeaders } from '../http/schemas.ts'
+import type { SuccessfulOutcome } from '../writes/index.ts'
+
+/** Interval between reads of the history while a snapshot is being installed. */
+const retryMs = 50
 
 /** The fields of each kind of change, besides `type` and `tenant`. */
 const fieldsOf = {
@@ -101,11 +106,33 @@ async function imports (instance: FastifyInstance): Promise<void> {
       await app.tryWrite(request, write)
       return { previous: app.database.revision, revision: app.database.revision }
     }
-    const done = await app.write(request, reply, write, ({ written, revision }) => (
-      { previous: written[0]!.revision - 1, revision })) as Static<typeof imported>
+    const { written: [first], revision } = await app.write(request, reply, write, (done) => done) as SuccessfulOutcome
     // The first put can create an inherited collection, which is an earlier change of the same write.
-    return { ...done, previous: await writeStartOf(app.database.store, done.previous + 1) - 1 }
+    const mayStartEarlier = then[0]!.type === 'put' && first!.created
+    const start = mayStartEarlier ? await findStart(first!.revision) : first!.revision
+    return { previous: start - 1, revision }
   })
+
+  /**
+   * Returns the first revision of an applied write. Waits if a snapshot is being installed. The error of the read must
+   * not reach the client, because NOT_READY and STORAGE_FAILED say that nothing was written.
+   *
+   * @throws Problem OUTCOME_UNKNOWN
+   */
+  async function findStart (revision: number): Promise<number> {
+    const deadline = performance.now() + app.config.writeTimeoutSeconds * 1000
+    for (;;) {
+      try {
+        return await writeStartOf(app.database.store, revision)
+      } catch (error) {
+        const isInstalling = error instanceof Problem && error.code === 'NOT_READY'
+        if (!isInstalling || performance.now() > deadline) {
+          throw new Problem('OUTCOME_UNKNOWN', { reason: 'the history of the import is not readable' }, { cause: error })
+        }
+        await sleep(retryMs)
+      }
+    }
+  }
 }
 
 /** @throws Problem INVALID_FIELD, BODY_TOO_LARGE */

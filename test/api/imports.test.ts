@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from 'node:timers/promises'
 import { test } from 'tap'
 import { bearer, files } from '../auth/files.ts'
 import { matches } from '../support/matches.ts'
@@ -21,6 +22,37 @@ test('creates tenants, collections and keys in one write', async (t) => {
     [['tenant-create', 'Release 42', 3], ['collection-create', 'Release 42', 3], ['put', 'Release 42', undefined]])
   t.strictSame((await node.newest(3)).map(({ tags }) => tags), Array(3).fill(['release']))
   t.match((await node.get(`${keysPath}/a`)).text, /"data":12345678901234567890\.10\}/)
+})
+
+test('does not report an applied import as refused if a snapshot interrupts the request', async (t) => {
+  const node = await startNodeWithCollection(t, { writeTimeoutSeconds: 3 })
+  await withVersion2(node)
+  await node.post('/tenants', { name: 'acme/web' })
+  await node.put('/tenants/acme/collections/settings/sharing', undefined)
+  const { raft, database } = node.app
+  const propose = raft.propose.bind(raft)
+  let duringInstallation = (): Promise<unknown> => sleep(100)
+  let restoring = Promise.resolve()
+  t.capture(raft, 'propose', async (...args: Parameters<typeof propose>) => {
+    const outcome = await propose(...args)
+    await new Promise<void>((resolve) => {
+      restoring = database.restore(async () => async () => {
+        resolve()
+        await duringInstallation()
+      })
+    })
+    return outcome
+  })
+  const importKey = (key: string) => node.post('/imports', { changes: [put(key, 1, { tenant: 'acme/web' })] })
+  t.strictSame((await importKey('a')).body, { previous: 4, revision: 6 }, 'includes the creation of the collection')
+
+  // These installations end only after the response.
+  for (const [key, expected] of [['a', { previous: 6, revision: 7 }], ['b', { code: 'OUTCOME_UNKNOWN' }]] as const) {
+    const response = importKey(key)
+    duringInstallation = () => response
+    matches(t, (await response).body, expected)
+    await restoring
+  }
 })
 
 test('fails a dry run with the same error as the import, and writes nothing', async (t) => {
