@@ -1,11 +1,11 @@
 import type { FileHandle } from 'node:fs/promises'
 import { join } from 'node:path'
-import { Problem } from '../../../model/problem.ts'
 import { findLastPartOf } from '../../../model/backup/file.ts'
 import { BackupError } from '../../../model/backup/members.ts'
 import { readBackup } from '../../../model/backup/read.ts'
 import { restoreBackup } from '../../../storage/backup/restore.ts'
 import { openRocksStore } from '../../../storage/engine/rocksdb.ts'
+import { readCatalog } from '../../../storage/read/catalog.ts'
 import type { Store } from '../../../storage/rows/store.ts'
 import { createDump } from '../../../storage/snapshots/dump.ts'
 import { completeBytes, counted } from './backup-input.ts'
@@ -13,6 +13,7 @@ import { ExplainedError } from '../../../model/explained-error.ts'
 import { explainPathFailure } from '../failures/path-failure.ts'
 import { withProgress } from '../terminal/progress.ts'
 import type { Source } from '../api/item.ts'
+import { warnOfOmittedInheritance } from '../api/omitted-inheritance.ts'
 import { withoutLeased } from './leased.ts'
 import { readDump } from '../api/read-dump.ts'
 import { useTempDirectory } from './temp-directory.ts'
@@ -42,6 +43,7 @@ export async function useBackup (
     const store = await openRocksStore(join(directory, 'db')).catch(explain)
     try {
       await unpack(file, bytes, store).catch(explain)
+      if (selected !== null) await checkTenant(store, selected.tenant)
       await use(() => withoutLeased(selected === null ? allValues(store) : valuesOf(store, selected)))
     } finally {
       await store.close()
@@ -55,16 +57,23 @@ async function unpack (file: FileHandle, total: number, store: Store): Promise<v
     restoreBackup(store, readBackup(counted(chunks, update)), { hasPast: false })))
 }
 
+/** Warns if the ancestors of the tenant have values or schemas for it. */
+async function checkTenant (store: Store, reference: string): Promise<void> {
+  const catalog = await readCatalog(store)
+  const tenant = catalog.tenant(reference)
+  if (tenant === null) throw new ExplainedError(`the backup has no tenant ${reference}. Check the name.`)
+  const ofAncestors = tenant.path.slice(0, -1).flatMap((id) => [...catalog.tenantById(id)!.collections.values()])
+  const inherits = ofAncestors.some(({ shared, schemas }) => shared === true || schemas !== undefined)
+  if (inherits) warnOfOmittedInheritance('the restored data', tenant.name)
+}
+
 async function * allValues (store: Store): ReturnType<Source> {
   const { chunks } = await createDump(await store.view())
   yield * readDump(chunks, 'the backup')
 }
 
 async function * valuesOf (store: Store, { tenant, as }: BackupTenant): ReturnType<Source> {
-  const { chunks } = await createDump(await store.view(), { tenant }).catch((error: unknown) => {
-    if (!(error instanceof Problem)) throw error
-    throw new ExplainedError(`the backup has no tenant ${tenant}. Check the name.`)
-  })
+  const { chunks } = await createDump(await store.view(), { tenant })
   let name: string | undefined
   for await (const item of readDump(chunks, 'the backup')) {
     // The first item is the tenant itself.

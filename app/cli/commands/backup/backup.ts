@@ -9,7 +9,8 @@ import { verifyBackup, type BackupSummary } from '../../../../model/backup/read.
 import { makeDirectory } from '../../../../model/disk/directory.ts'
 import { counted, describeBackup, readWithProgress } from '../../transfer/backup-input.ts'
 import { isStandardOutput, printed } from '../../files/standard-output.ts'
-import { openStreamCall, RejectedError } from '../../api/call.ts'
+import { openStreamCall, RejectedError, type StreamCall } from '../../api/call.ts'
+import { mayInherit, warnOfOmittedInheritance } from '../../api/omitted-inheritance.ts'
 import { addNodeOptions } from '../../options/node-options.ts'
 import { integerOption } from '../../options/arguments.ts'
 import { explainPathFailure } from '../../failures/path-failure.ts'
@@ -33,7 +34,7 @@ export default function backup (command: Command): void {
     .addOption(new Option('--dir <directory>', 'Back up to this directory, for scheduled backups. Creates a new file each day (UTC). ' +
       'Later backups of the day add their changes to this file.').conflicts(['since', 'tenant']))
     .addOption(integerOption('--keep-days <number>', 1, 100_000, 'With --dir: keep the files of this many days, and delete older files'))
-    .option('--tenant <tenant>', 'Back up only this tenant and its child tenants')
+    .option('--tenant <tenant>', 'Back up only this tenant and its child tenants, without inherited values and schemas')
     .option('--local', 'Back up the copy on this node, which may be stale. This works without a leader.')
     .action(run)
     .addHelpText('after', `
@@ -103,13 +104,16 @@ async function extend (path: string, options: Options): Promise<BackupSummary> {
 
 /** @param last the end of the existing file, or null to create the file */
 async function save (path: string, last: LastPart | null, options: Options): Promise<BackupSummary> {
-  const chunks = await download(options, last)
+  const send = await openStreamCall(options.url)
+  const chunks = await download(send, options, last)
   const summary = await withProgress({ label: 'backing up', unit: 'bytes', total: null }, (update) => {
     const received = counted(chunks, update)
     if (isStandardOutput(path)) return verifyBackup(printed(received))
     return last === null ? writeBackupFile(path, received) : extendBackupFile(path, last, received)
   }).finally(() => chunks.destroy())
   if (!isStandardOutput(path)) stdout.write(`${last === null ? 'Saved' : 'Added'} ${describeBackup(summary)} ${last === null ? 'in' : 'to'} ${path}.\n`)
+  const { tenant } = summary.header
+  if (tenant !== undefined && await mayInherit(send, tenant.name)) warnOfOmittedInheritance('the backup', tenant.name)
   return summary
 }
 
@@ -117,15 +121,14 @@ function exists (path: string): Promise<boolean> {
   return access(path).then(() => true, () => false)
 }
 
-async function download ({ url, tenant, local }: Options, last: LastPart | null): Promise<Readable> {
+async function download (send: StreamCall, { tenant, local }: Options, last: LastPart | null): Promise<Readable> {
   const query = new URLSearchParams({ consistency: local === true ? 'local' : 'linearizable' })
   if (tenant !== undefined) query.set('tenant', tenant)
   if (last !== null) {
     query.set('since', String(last.end.revision))
     query.set('cluster', last.end.clusterId ?? '')
   }
-  const call = await openStreamCall(url)
-  const { body } = await call('GET', `/backup?${query.toString()}`)
+  const { body } = await send('GET', `/backup?${query.toString()}`)
   // Without a listener, an error before the first read would end the process. The listener does nothing, because the
   // first read reports the error.
   body.on('error', () => {})
@@ -139,6 +142,7 @@ async function verify (path: string): Promise<void> {
     stdout.write(`The backup is complete: ${describeBackup(summary)} of cluster ${clusterId}, ` +
       `in ${parts} ${parts === 1 ? 'part' : 'parts'}.\n` +
       `${tenant === undefined ? '' : `It contains only tenant ${tenant.name} and its child tenants.\n`}`)
+    if (tenant !== undefined) warnOfOmittedInheritance('the backup', tenant.name)
   } catch (error) {
     throw explainPathFailure(error, path)
   }

@@ -6,6 +6,7 @@ import { findLastPart } from '../../../../model/backup/file.ts'
 import { BackupError } from '../../../../model/backup/members.ts'
 import { readBackup } from '../../../../model/backup/read.ts'
 import { restoreBackup } from '../../../../storage/backup/restore.ts'
+import { warnOfOmittedInheritance } from '../../api/omitted-inheritance.ts'
 import { addApplyOptions, apply, type ApplyOptions } from '../../transfer/apply.ts'
 import { useBackup } from '../../transfer/backup-source.ts'
 import { useInput } from '../../transfer/use-input.ts'
@@ -58,6 +59,7 @@ async function restoreCluster (path: string, dataDir: string, flags: TakeOverFla
       describe(taken) +
       `Start the first node: CHANGEWELL_DATA_DIR=${dataDir} changewell serve\n` +
       'Then start the other nodes with empty data directories and CHANGEWELL_JOIN, so that they join.\n')
+    if (tenant !== undefined) warnOfOmittedInheritance('the backup', tenant.name)
     if (wasSecured && !taken.isSecured) {
       stderr.write('changewell: the original required authentication, but the backup contains no tokens. Every caller has all ' +
         'permissions, unless you set the authentication files or run: changewell auth enable\n')
