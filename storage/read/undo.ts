@@ -1,22 +1,19 @@
 /* Takes back one atomic write, and leaves all other data alone (docs/decisions/0132). */
-import { Problem, type Problems } from '../../model/problem.ts'
+import { Problem } from '../../model/problem.ts'
 import { Slices } from '../../model/slices.ts'
-import type {
-  Authored, CollectionIds, ExpectedCollection, ExpectedTenantName, Operation, StoredValue,
-} from '../../model/types.ts'
+import type { Authored, CollectionIds, ExpectedCollection, ExpectedTenantName } from '../../model/types.ts'
 import {
   expectedCollection, rowOf, type Catalog, type CollectionRow, type SchemaRow, type TenantNode,
 } from '../rows/catalog.ts'
-import { headOf, type Change } from '../rows/change.ts'
-import { isHeldBy, type Leases } from '../rows/leases.ts'
+import type { Leases } from '../rows/leases.ts'
 import type { UsageCounters } from '../rows/usage-counters.ts'
 import { readCatalogHistory, undo, type UndoStep } from './branch.ts'
 import { allChanges } from './history.ts'
 import { assertReadableAt } from './past-catalog.ts'
-import { pastValues, readPastChange, readPastValue, valueOf } from './past-values.ts'
-import { changesMax, nameNow, PlannedChanges, type Place } from './planned-changes.ts'
+import { nameNow, PlannedChanges, type Place } from './planned-changes.ts'
 import type { ReadableDatabase } from './readable-database.ts'
 import { SchemaChanges } from './schema-changes.ts'
+import { KeyPlanner, type Conflict } from './undo-keys.ts'
 import type { WholeWrite } from './whole-write.ts'
 
 type Database = ReadableDatabase & {
@@ -118,11 +115,6 @@ interface Versions {
   now: CollectionRow | undefined
 }
 
-type Conflict = Omit<Problems['UNDO_CONFLICT'], 'undone'>
-
-/** Number of keys to load together. */
-const chunkSize = 64
-
 class Planner {
   readonly #database: Database
   readonly #write: WholeWrite
@@ -134,6 +126,7 @@ class Planner {
   /** Ids of the tenants and collections that the plan deletes. */
   readonly #deleted = new Set<number>()
   readonly #result: Catalog
+  readonly #keys: KeyPlanner
   readonly #slices = new Slices()
   /** A later change that has restored the earlier state. It is a conflict only if something else remains to be done. */
   #restored: Conflict | null = null
@@ -144,6 +137,17 @@ class Planner {
     this.#states = states
     this.#caller = caller
     this.#result = states.now.copy()
+    this.#keys = new KeyPlanner({
+      database,
+      write,
+      current: states.current,
+      authored: caller.authored,
+      plan: this.#plan,
+      onChanged: (conflict, isRestored) => {
+        if (!isRestored) throw this.#conflict(conflict)
+        this.#restored ??= conflict
+      },
+    })
   }
 
   async plan (touched: Touched): Promise<Undo> {
@@ -240,29 +244,19 @@ class Planner {
     this.#plan.add({ type: 'collection-create', ...place, continues: [idsOf(past), ...past.continues ?? []] })
     if (this.#restored !== null) throw this.#conflict(this.#restored)
     this.#result.mutate({ kind: 'collection', tenant: past.tenant, name: past.name, row: past })
-    for await (const value of pastValues(this.#database.store, idsOf(past), this.#write.previous)) {
-      const key = { ...place, key: value.key }
-      this.#setKey(key, this.#restorable(key, value, null), null)
-    }
+    await this.#keys.restoreAll(place, idsOf(past))
     for (const { pattern, text } of past.schemas ?? []) this.#plan.update(place, { pattern, schema: text })
     if (past.shared === true) this.#plan.update(place, { shared: true })
   }
 
   /** A later write has created a collection in place of the deleted one. This is a conflict unless it has its data. */
   async #assertRestored (place: Place, past: CollectionRow, successor: CollectionRow): Promise<void> {
-    const { store } = this.#database
     const conflict = { ...place, revision: successor.id }
     const hasSettings = successor.shared === past.shared &&
       (past.schemas ?? []).every(({ pattern, text }) => schemaOf(successor, pattern)?.text === text)
     const continuesPast = successor.continues?.some(({ collection }) => collection === past.id) === true
     if (!continuesPast || !hasSettings) throw this.#conflict(conflict)
-    let count = 0
-    for await (const value of pastValues(store, idsOf(past), this.#write.previous)) {
-      if (++count > changesMax) throw this.#conflict(conflict)
-      const existing = await readPastValue(store, idsOf(successor), value.key, this.#states.current)
-      const wanted = this.#restorable({ ...place, key: value.key }, value, existing)
-      if (!isSameValue(wanted, existing)) throw this.#conflict(conflict)
-    }
+    if (!await this.#keys.areRestored(place, idsOf(past), idsOf(successor))) throw this.#conflict(conflict)
     this.#restored ??= conflict
   }
 
@@ -281,7 +275,7 @@ class Planner {
     const undoesSharing = this.#undoes(versions, (row) => row?.shared, this.#sharingChangeOf(now))
     // Sharing ends first and starts last, so that descendants never see values of a state that was not shared.
     if (undoesSharing && now.shared === true) this.#plan.update(place, { shared: false })
-    await this.#undoKeys(place, idsOf(now), keys)
+    await this.#keys.undo(place, idsOf(now), keys)
     const schemas = this.#undoSchemas(versions)
     if (undoesSharing && now.shared !== true) this.#plan.update(place, { shared: true })
     this.#result.mutate({ kind: 'collection', tenant: now.tenant, name: now.name, row: { ...now, schemas } })
@@ -359,55 +353,6 @@ class Planner {
     return false
   }
 
-  async #undoKeys (place: Place, ids: CollectionIds, keys: string[]): Promise<void> {
-    for (let at = 0; at < keys.length; at += chunkSize) {
-      const histories = await Promise.all(keys.slice(at, at + chunkSize).map((key) => this.#readKey(ids, key)))
-      for (const history of histories) this.#undoKey(place, history)
-    }
-  }
-
-  async #readKey (ids: CollectionIds, key: string): Promise<KeyHistory> {
-    const { store } = this.#database
-    const { previous, revision } = this.#write
-    const past = await readPastValue(store, ids, key, previous)
-    const newest = await readPastChange(store, ids, key, this.#states.current)
-    const isWritten = (change: Change | null): boolean => (change?.revision ?? 0) <= revision
-    if (isWritten(newest)) return { key, past, left: valueOf(newest), now: valueOf(newest), changedAt: null }
-    // The end of a time or a lease that the write has left is not a later write.
-    const hasEnded = isExpiry(newest!) && isWritten(await readPastChange(store, ids, key, newest!.revision - 1))
-    const left = await readPastValue(store, ids, key, revision)
-    return { key, past, left, now: valueOf(newest), changedAt: hasEnded ? null : newest!.revision }
-  }
-
-  #undoKey (place: Place, { key, past, left, now, changedAt }: KeyHistory): void {
-    if (isSameValue(past, left)) return
-    const target = { ...place, key }
-    const hasExpiredToo = now === null && past?.expiresAt !== undefined && past.expiresAt === left?.expiresAt
-    const wanted = hasExpiredToo ? null : this.#restorable(target, past, now)
-    if (changedAt === null) return this.#setKey(target, wanted, now)
-    const conflict = { ...target, revision: changedAt }
-    if (!isSameValue(wanted, now)) throw this.#conflict(conflict)
-    this.#restored ??= conflict
-  }
-
-  /** Returns null for a value whose lease has ended, or belongs to another caller. */
-  #restorable (target: KeyPlace, value: StoredValue | null, existing: StoredValue | null): StoredValue | null {
-    if (value?.lease === undefined || value.lease === existing?.lease) return value
-    const lease = this.#database.leases.byId.get(value.lease)
-    if (lease !== undefined && isHeldBy(lease, this.#caller.authored)) return value
-    this.#plan.note({ type: 'leased-key-not-restored', ...target })
-    return null
-  }
-
-  #setKey (target: KeyPlace, wanted: StoredValue | null, existing: StoredValue | null): void {
-    if (isSameValue(wanted, existing)) return
-    this.#plan.compare.push({ ...target, revision: existing?.revision ?? 0 })
-    const before = existing === null ? {} : { before: existing.data }
-    if (wanted !== null) return this.#plan.add({ type: 'put', ...target, data: wanted.data, ...expiryOf(wanted, existing), ...before })
-    this.#plan.add({ type: 'delete', ...target, ...before })
-    if (existing!.lease !== undefined) this.#plan.note({ type: 'leased-key-deleted', ...target })
-  }
-
   /** Returns the revision of the newest change to the row of a tenant or a collection, or 0. */
   #lastChangeOf (id: number): number {
     return this.#states.later.find(({ mutations }) => mutations.some(({ row }) => row?.id === id))?.revision ?? 0
@@ -420,38 +365,6 @@ class Planner {
   #conflict (conflict: Conflict): Problem {
     return new Problem('UNDO_CONFLICT', { ...conflict, undone: this.#write.revision })
   }
-}
-
-type KeyPlace = Place & { key: string }
-
-/** The values of a key before the write, after it, and now. */
-interface KeyHistory {
-  key: string
-  past: StoredValue | null
-  left: StoredValue | null
-  now: StoredValue | null
-  /** The revision of the newest later write of the key. Null if there is none. */
-  changedAt: number | null
-}
-
-function isExpiry ({ scope, text }: Change): boolean {
-  if (scope.type !== 'delete') return false
-  const { expired, lease } = headOf(text)
-  return expired === true || lease !== undefined
-}
-
-function isSameValue (a: StoredValue | null, b: StoredValue | null): boolean {
-  if (a === null || b === null) return a === b
-  return a.data.equals(b.data) && a.ttlSeconds === b.ttlSeconds && a.lease === b.lease
-}
-
-/** A restored value gets its whole time again, unless the write has kept its deadline. */
-function expiryOf (
-  { ttlSeconds, expiresAt, lease }: StoredValue, existing: StoredValue | null
-): Pick<Operation, 'ttlSeconds' | 'lease' | 'keepsExpiry'> {
-  if (lease !== undefined) return lease === existing?.lease ? { lease, keepsExpiry: true } : { lease }
-  if (ttlSeconds === undefined) return {}
-  return expiresAt === existing?.expiresAt ? { ttlSeconds, keepsExpiry: true } : { ttlSeconds }
 }
 
 function collectionsById (tenant: TenantNode | null): Map<number, CollectionRow> {

@@ -1,0 +1,136 @@
+import type { Problems } from '../../model/problem.ts'
+import type { Authored, CollectionIds, Operation, StoredValue } from '../../model/types.ts'
+import { headOf, type Change } from '../rows/change.ts'
+import { isHeldBy, type Leases } from '../rows/leases.ts'
+import { pastValues, readPastChange, readPastValue, valueOf } from './past-values.ts'
+import { changesMax, type Place, type PlannedChanges } from './planned-changes.ts'
+import type { ReadableDatabase } from './readable-database.ts'
+import type { WholeWrite } from './whole-write.ts'
+
+export type Conflict = Omit<Problems['UNDO_CONFLICT'], 'undone'>
+
+export interface KeyPlannerOptions {
+  database: Pick<ReadableDatabase, 'store'> & { readonly leases: Pick<Leases, 'byId'> }
+  write: WholeWrite
+  /** The revision at which the data is read. */
+  current: number
+  authored: Authored
+  plan: PlannedChanges
+  /** Called for a key that a later write has changed. `isRestored` is true if the key has its earlier value again. */
+  onChanged: (conflict: Conflict, isRestored: boolean) => void
+}
+
+/** Number of keys to load together. */
+const chunkSize = 64
+
+/** Plans the part of an undo that concerns keys. */
+export class KeyPlanner {
+  readonly #options: KeyPlannerOptions
+  readonly #plan: PlannedChanges
+
+  constructor (options: KeyPlannerOptions) {
+    this.#options = options
+    this.#plan = options.plan
+  }
+
+  /** Takes back the changes of these keys. */
+  async undo (place: Place, ids: CollectionIds, keys: string[]): Promise<void> {
+    for (let at = 0; at < keys.length; at += chunkSize) {
+      const histories = await Promise.all(keys.slice(at, at + chunkSize).map((key) => this.#readKey(ids, key)))
+      for (const history of histories) this.#undoKey(place, history)
+    }
+  }
+
+  /** Writes all keys again that a collection had before the write deleted it. */
+  async restoreAll (place: Place, deleted: CollectionIds): Promise<void> {
+    const { database: { store }, write } = this.#options
+    for await (const value of pastValues(store, deleted, write.previous)) {
+      const target = { ...place, key: value.key }
+      this.#setKey(target, this.#restorable(target, value, null), null)
+    }
+  }
+
+  /** Returns true if the successor of a deleted collection has all its values. */
+  async areRestored (place: Place, deleted: CollectionIds, successor: CollectionIds): Promise<boolean> {
+    const { database: { store }, write, current } = this.#options
+    let count = 0
+    for await (const value of pastValues(store, deleted, write.previous)) {
+      if (++count > changesMax) return false
+      const existing = await readPastValue(store, successor, value.key, current)
+      const wanted = this.#restorable({ ...place, key: value.key }, value, existing)
+      if (!isSameValue(wanted, existing)) return false
+    }
+    return true
+  }
+
+  async #readKey (ids: CollectionIds, key: string): Promise<KeyHistory> {
+    const { database: { store }, write: { previous, revision }, current } = this.#options
+    const past = await readPastValue(store, ids, key, previous)
+    const newest = await readPastChange(store, ids, key, current)
+    const isWritten = (change: Change | null): boolean => (change?.revision ?? 0) <= revision
+    if (isWritten(newest)) return { key, past, left: valueOf(newest), now: valueOf(newest), changedAt: null }
+    // The end of a time or a lease that the write has left is not a later write.
+    const hasEnded = isExpiry(newest!) && isWritten(await readPastChange(store, ids, key, newest!.revision - 1))
+    const left = await readPastValue(store, ids, key, revision)
+    return { key, past, left, now: valueOf(newest), changedAt: hasEnded ? null : newest!.revision }
+  }
+
+  #undoKey (place: Place, { key, past, left, now, changedAt }: KeyHistory): void {
+    if (isSameValue(past, left)) return
+    const target = { ...place, key }
+    const hasExpiredToo = now === null && past?.expiresAt !== undefined && past.expiresAt === left?.expiresAt
+    const wanted = hasExpiredToo ? null : this.#restorable(target, past, now)
+    if (changedAt === null) return this.#setKey(target, wanted, now)
+    this.#options.onChanged({ ...target, revision: changedAt }, isSameValue(wanted, now))
+  }
+
+  /** Returns null for a value whose lease has ended, or belongs to another caller. */
+  #restorable (target: KeyPlace, value: StoredValue | null, existing: StoredValue | null): StoredValue | null {
+    if (value?.lease === undefined || value.lease === existing?.lease) return value
+    const lease = this.#options.database.leases.byId.get(value.lease)
+    if (lease !== undefined && isHeldBy(lease, this.#options.authored)) return value
+    this.#plan.note({ type: 'leased-key-not-restored', ...target })
+    return null
+  }
+
+  #setKey (target: KeyPlace, wanted: StoredValue | null, existing: StoredValue | null): void {
+    if (isSameValue(wanted, existing)) return
+    this.#plan.compare.push({ ...target, revision: existing?.revision ?? 0 })
+    const before = existing === null ? {} : { before: existing.data }
+    if (wanted !== null) return this.#plan.add({ type: 'put', ...target, data: wanted.data, ...expiryOf(wanted, existing), ...before })
+    this.#plan.add({ type: 'delete', ...target, ...before })
+    if (existing!.lease !== undefined) this.#plan.note({ type: 'leased-key-deleted', ...target })
+  }
+}
+
+type KeyPlace = Place & { key: string }
+
+/** The values of a key before the write, after it, and now. */
+interface KeyHistory {
+  key: string
+  past: StoredValue | null
+  left: StoredValue | null
+  now: StoredValue | null
+  /** The revision of the newest later write of the key. Null if there is none. */
+  changedAt: number | null
+}
+
+function isExpiry ({ scope, text }: Change): boolean {
+  if (scope.type !== 'delete') return false
+  const { expired, lease } = headOf(text)
+  return expired === true || lease !== undefined
+}
+
+function isSameValue (a: StoredValue | null, b: StoredValue | null): boolean {
+  if (a === null || b === null) return a === b
+  return a.data.equals(b.data) && a.ttlSeconds === b.ttlSeconds && a.lease === b.lease
+}
+
+/** A restored value gets its whole time again, unless the write has kept its deadline. */
+function expiryOf (
+  { ttlSeconds, expiresAt, lease }: StoredValue, existing: StoredValue | null
+): Pick<Operation, 'ttlSeconds' | 'lease' | 'keepsExpiry'> {
+  if (lease !== undefined) return lease === existing?.lease ? { lease, keepsExpiry: true } : { lease }
+  if (ttlSeconds === undefined) return {}
+  return expiresAt === existing?.expiresAt ? { ttlSeconds, keepsExpiry: true } : { ttlSeconds }
+}
