@@ -17,8 +17,9 @@ export interface UndoIndexContent {
   replacements: Replacement[]
 }
 
-/** A query for recent changes waits for at most this many older rows. */
+/** A query for recent changes waits for at most this many older rows, or about this many bytes. */
 const rowsPerLoad = 2000
+const bytesPerLoad = 8 * 1024 * 1024
 
 const undoRows = catalogRevisionRange(0, Number.MAX_SAFE_INTEGER)
 
@@ -44,18 +45,26 @@ export class UndoIndex {
   }
 
   /** Adds some of the changes that the index lacks, newest first. */
-  loadOlder (store: Pick<View, 'scanChunks'>): Promise<void> {
+  loadOlder (store: Pick<View, 'scan'>): Promise<void> {
     this.#loading ??= this.#load(store).finally(() => { this.#loading = null })
     return this.#loading
   }
 
-  async #load (store: Pick<View, 'scanChunks'>): Promise<void> {
+  async #load (store: Pick<View, 'scan'>): Promise<void> {
     const { content } = this
-    const rows: Row[] = []
-    const options = { reverse: true, limit: rowsPerLoad }
-    for await (const chunk of store.scanChunks('history', catalogRevisionRange(0, content.from), options)) rows.push(...chunk)
-    content.from = rows.length < rowsPerLoad ? 0 : revisionOfKey(rows.at(-1)!.key)
-    content.replacements = rows.reverse().flatMap(replacementOf).concat(content.replacements)
+    const found: Replacement[] = []
+    let [count, bytes, from] = [0, 0, 0]
+    // The rows contain schemas, so only their replacements are kept.
+    for await (const row of store.scan('history', catalogRevisionRange(0, content.from), { reverse: true })) {
+      found.push(...replacementOf(row))
+      count++
+      bytes += row.value.length
+      if (count < rowsPerLoad && bytes < bytesPerLoad) continue
+      from = revisionOfKey(row.key)
+      break
+    }
+    content.from = from
+    content.replacements = found.reverse().concat(content.replacements)
   }
 
   /** Adds the undo rows among the effects of a batch. */
