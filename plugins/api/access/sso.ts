@@ -1,9 +1,11 @@
-import type { FastifyInstance } from 'fastify'
+import type { FastifyInstance, FastifyRequest } from 'fastify'
 import type { TypeBoxTypeProvider } from '@fastify/type-provider-typebox'
 import { Problem } from '../../../model/problem.ts'
 import { Type } from '../../../model/schema-type.ts'
+import { clientNetwork } from '../../auth/failure-limiter.ts'
 import { SignIn, type Proof } from '../../auth/jwt/sign-in.ts'
 import { missing, problems } from '../../http/schemas.ts'
+import { SharedLimit } from '../../shares/shared-limit.ts'
 import { issuerParams } from './issuers.ts'
 
 const text = (description: string) => Type.String({ minLength: 1, maxLength: 16_384, description, examples: [missing] })
@@ -33,8 +35,11 @@ const pending = Type.Object({
   slowDown: Type.Boolean({ description: 'If true, add 5 seconds to the interval.' }),
 }, { description: 'The user has not yet confirmed the device.', examples: [{ slowDown: false }] })
 
+/** Anonymous callers start sign-ins, so their requests to issuers are limited. */
+const runningMax = 32
+
 const failures = 'Returns 404 if the issuer does not exist, 422 if it rejects the request, 503 during its outage, ' +
-  'and 429 while the node has 32 such requests in progress.'
+  `and 429 while the node has ${runningMax} such requests in progress. A quarter more is reserved for other addresses.`
 
 /** Routes for single sign-on. They need no credentials. */
 export function ssoRoutes (instance: FastifyInstance): void {
@@ -42,6 +47,15 @@ export function ssoRoutes (instance: FastifyInstance): void {
   const signIn = new SignIn(app.jwt)
   const open = { config: { role: 'open' as const } }
   const common = { tags: ['access'], params: issuerParams }
+  const running = new SharedLimit(runningMax)
+
+  /** The callers have no identity yet, so each network has a share. */
+  async function limited<Result> ({ ip }: Pick<FastifyRequest, 'ip'>, step: () => Promise<Result>): Promise<Result> {
+    const network = clientNetwork(ip)
+    if (!running.hasRoom(network)) throw new Problem('TOO_MANY_ATTEMPTS', { retryAfterSeconds: 1 })
+    running.add(network)
+    return await step().finally(() => running.remove(network))
+  }
 
   app.get('/auth/sso', {
     ...open,
@@ -78,7 +92,7 @@ export function ssoRoutes (instance: FastifyInstance): void {
         ...problems,
       },
     },
-  }, ({ params, body }) => signIn.authorize(params.name, body.redirectUrl))
+  }, (request) => limited(request, () => signIn.authorize(request.params.name, request.body.redirectUrl)))
 
   app.post('/auth/sso/:name/device', {
     ...open,
@@ -99,7 +113,7 @@ export function ssoRoutes (instance: FastifyInstance): void {
         ...problems,
       },
     },
-  }, ({ params }) => signIn.authorizeDevice(params.name))
+  }, (request) => limited(request, () => signIn.authorizeDevice(request.params.name)))
 
   app.post('/auth/sso/:name/token', {
     ...open,
@@ -111,10 +125,11 @@ export function ssoRoutes (instance: FastifyInstance): void {
       body: proof,
       response: { 200: session, 202: pending, ...problems },
     },
-  }, async ({ params, body }, reply) => {
+  }, async (request, reply) => {
+    const { params, body } = request
     const isComplete = ['callbackUrl,state,verifier', 'deviceCode', 'refreshToken'].includes(Object.keys(body).sort().join())
     if (!isComplete) throw new Problem('INVALID_FIELD', { field: 'body', reason: 'must have callbackUrl, state and verifier, or only deviceCode, or only refreshToken' })
-    const outcome = await signIn.finish(params.name, body as Proof)
+    const outcome = await limited(request, () => signIn.finish(params.name, body as Proof))
     return 'token' in outcome ? outcome : reply.code(202).send(outcome)
   })
 
@@ -131,5 +146,8 @@ export function ssoRoutes (instance: FastifyInstance): void {
         ...problems,
       },
     },
-  }, async ({ params, body }) => ({ revoked: await signIn.revoke(params.name, body.refreshToken) }))
+  }, async (request) => {
+    const { params, body } = request
+    return { revoked: await limited(request, () => signIn.revoke(params.name, body.refreshToken)) }
+  })
 }

@@ -10,9 +10,6 @@ import type { IssuerSettings } from './settings.ts'
 import { appendClaims, missingClaims } from './userinfo.ts'
 import type { JwtVerifier } from './verifier.ts'
 
-/** Anonymous callers start sign-ins, so their requests to issuers are limited. */
-const runningMax = 32
-
 /** A device code with a PKCE verifier. Callers treat the whole text as the code. */
 const codeWithVerifier = /^pkce\.([\w-]{43})\.(.+)$/s
 
@@ -54,12 +51,11 @@ type Granted = OpenId.TokenEndpointResponse & OpenId.TokenEndpointResponseHelper
  * The steps of a sign-in for the console and the command line. The caller keeps all state of a sign-in, so each step
  * can use another node (docs/decisions/0110).
  *
- * All methods throw the problems ISSUER_NOT_FOUND, ISSUER_UNAVAILABLE, SIGN_IN_FAILED and TOO_MANY_ATTEMPTS.
+ * All methods throw the problems ISSUER_NOT_FOUND, ISSUER_UNAVAILABLE and SIGN_IN_FAILED.
  */
 export class SignIn {
   readonly #verifier: JwtVerifier
   readonly #clients = new WeakMap<IssuerSettings, Client>()
-  #running = 0
 
   constructor (verifier: JwtVerifier) {
     this.#verifier = verifier
@@ -139,14 +135,10 @@ export class SignIn {
     const issuer = this.#verifier.issuers.get(name)
     if (issuer === undefined) throw new Problem('ISSUER_NOT_FOUND', { issuer: name })
     if (!hasClient(issuer)) throw failed(name, 'it has no client id')
-    if (this.#running >= runningMax) throw new Problem('TOO_MANY_ATTEMPTS', { retryAfterSeconds: 1 })
-    this.#running++
     try {
       return await step(await this.#clientOf(issuer))
     } catch (error) {
       throw problemOf(name, error as Error)
-    } finally {
-      this.#running--
     }
   }
 

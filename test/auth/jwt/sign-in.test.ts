@@ -1,9 +1,12 @@
+import type { ServerResponse } from 'node:http'
 import t, { test, type Test } from 'tap'
 import { versionRefusal } from '../../../model/cluster-version.ts'
 import type { Proposal } from '../../../model/types.ts'
 import { offlineParameters, scopeOf } from '../../../plugins/auth/jwt/dialects.ts'
+import { startIssuer } from '../../support/issuer.ts'
 import { matches } from '../../support/matches.ts'
 import { ann, MockProvider, type Habits } from '../../support/mock-provider.ts'
+import { waitFor } from '../../support/wait-for.ts'
 import { admin, startJwtNode } from './node.ts'
 import { stepsOf } from './steps.ts'
 
@@ -114,4 +117,23 @@ test('the setting userinfo needs cluster version 3', async (t) => {
   const { settings } = await MockProvider.start(t)
   for (const userinfo of [false, true]) await setIssuer('version', { ...settings, userinfo })
   t.strictSame(proposals.map((proposal) => versionRefusal(proposal, 2)?.code), [undefined, 'CLUSTER_VERSION_TOO_LOW'])
+})
+
+test('serves another address while one has all requests to a slow issuer', async (t) => {
+  const issuer = await startIssuer(t)
+  const waiting: ServerResponse[] = []
+  issuer.metadata = { revocation_endpoint: `${issuer.url}/revoke` }
+  issuer.respond = (_request, response) => { waiting.push(response) }
+  await setIssuer('slow', { ...issuer.settings, clientId: 'changewell' })
+  const revoke = async (remoteAddress: string): Promise<number> => (
+    (await node.app.inject({ method: 'POST', url: '/auth/sso/slow/revoke', payload: { refreshToken: 'r' }, remoteAddress })).statusCode)
+  const running = Array.from({ length: 32 }, () => revoke('127.0.0.2'))
+  await waitFor(() => waiting.length === 32, 'the requests of the first address')
+  t.equal(await revoke('127.0.0.2'), 429)
+  running.push(revoke('127.0.0.3'))
+  await waitFor(() => waiting.length === 33, 'the request of the second address')
+  for (const response of waiting) response.end()
+  t.strictSame(new Set(await Promise.all(running)), new Set([200]))
+  issuer.respond = (_request, response) => { response.end() }
+  t.equal(await revoke('127.0.0.2'), 200)
 })
