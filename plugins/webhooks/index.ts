@@ -2,6 +2,7 @@ import type { FastifyInstance } from 'fastify'
 import fp from 'fastify-plugin'
 import { requestKey } from '../../storage/rows/keys.ts'
 import { decodeRequest } from '../../storage/rows/outcomes.ts'
+import { ownerOf } from '../shares/owner.ts'
 import { hookMetrics } from './metrics.ts'
 import { HookValidator, type WriteIdentity } from './validator.ts'
 
@@ -28,6 +29,7 @@ async function webhooks (app: FastifyInstance): Promise<void> {
       return results.includes(true)
     },
     bytesMax: config.uncommittedBytesMax,
+    ownerOf: (author) => ownerOf(database, author),
     onCalled: hookMetrics(app.metrics.registry, () => validator.size),
     onFailed: ({ isRefused, ...event }) => {
       app.log.warn(event, isRefused ? 'validation hook failed, write rejected' : 'validation hook failed, write allowed')

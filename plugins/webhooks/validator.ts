@@ -4,6 +4,7 @@ import type { Catalog } from '../../storage/rows/catalog.ts'
 import { Problem } from '../../model/problem.ts'
 import { receiptRequestKey } from '../../model/receipt.ts'
 import type { Webhook, WriteCommand } from '../../model/types.ts'
+import { SharedLimit } from '../shares/shared-limit.ts'
 import { callHook, type Verdict } from './call.ts'
 import { inputFor, renderPayload } from './payload.ts'
 
@@ -14,8 +15,10 @@ export interface HookValidatorOptions {
   catchUp: () => Promise<void>
   /** Returns true if a write with one of these identities already has an outcome. */
   hasOutcome: (identities: readonly WriteIdentity[]) => Promise<boolean>
-  /** Maximum total size of the payloads of all pending calls. */
+  /** Maximum total size of the payloads of all pending calls, without the reserve. */
   bytesMax: number
+  /** Returns the name under which the writes of an author count. */
+  ownerOf: (author: string | undefined) => string
   onCalled?: (event: { hook: string, result: Verdict['result'], seconds: number }) => void
   /** Called when a hook did not respond. `isRefused` is false if the hook is `fail-open`, which allows the write. */
   onFailed?: (event: { hook: string, reason: string, isRefused: boolean, request: string }) => void
@@ -32,7 +35,7 @@ export interface WriteIdentity {
 }
 
 export interface PendingWrite {
-  readonly proposal: Pick<WriteCommand, 'compare' | 'then' | 'else' | 'expectedTenantNames' | 'receipt'> & { idempotency?: { key: string, fingerprint: Buffer } }
+  readonly proposal: Pick<WriteCommand, 'compare' | 'then' | 'else' | 'expectedTenantNames' | 'receipt' | 'author'> & { idempotency?: { key: string, fingerprint: Buffer } }
   readonly requestId: string
   /** Returns false if the caller no longer waits for the outcome. */
   isWanted (): boolean
@@ -54,7 +57,7 @@ export class HookValidator {
   /** Maps each pending write to the function that refuses the write. */
   readonly #pending = new Map<PendingWrite, (problem: Problem | null) => void>()
   /** Size of the payloads of all pending calls. */
-  #bytes = 0
+  readonly #bytes: SharedLimit
   #sweep: NodeJS.Timeout | null = null
   #isCaughtUp = false
   /** The pending call of `catchUp`, shared by all waiting writes. */
@@ -62,6 +65,7 @@ export class HookValidator {
 
   constructor (options: HookValidatorOptions) {
     this.#options = options
+    this.#bytes = new SharedLimit(options.bytesMax)
   }
 
   /** Number of writes that wait for hooks. */
@@ -170,13 +174,14 @@ export class HookValidator {
   async #callHooks (write: PendingWrite, known: Map<Webhook, Buffer> | null): Promise<void> {
     const { proposal, requestId } = write
     const calls = new AbortController()
+    const owner = this.#options.ownerOf(proposal.author)
     let bytes = 0
     let isSettled = false
     const settle = (respond: () => void): void => {
       if (isSettled) return
       isSettled = true
       this.#pending.delete(write)
-      this.#bytes -= bytes
+      this.#bytes.remove(owner, bytes)
       calls.abort()
       respond()
     }
@@ -189,12 +194,13 @@ export class HookValidator {
     const passUnlessChanged = (): void => write.pass(undefined, () => this.#confirm(payloads, write))
     if (payloads.size === 0) return settle(passUnlessChanged)
     const { bytesMax } = this.#options
-    const payloadBytes = [...payloads.values()].reduce((sum, { length }) => sum + length, 0)
-    if (this.#bytes > 0 && this.#bytes + payloadBytes > bytesMax) {
+    // A write above the limit is accepted if it is the only one.
+    const payloadBytes = Math.min(bytesMax, [...payloads.values()].reduce((sum, { length }) => sum + length, 0))
+    if (!this.#bytes.hasRoom(owner, payloadBytes)) {
       return refuse(new Problem('TOO_MUCH_UNCOMMITTED', { limitBytes: bytesMax }))
     }
     bytes = payloadBytes
-    this.#bytes += bytes
+    this.#bytes.add(owner, bytes)
     const identities = identitiesOf(proposal)
     // A retry returns the outcome of the first attempt, even if a hook would now decide differently.
     if (identities.length > 0 && await this.#options.hasOutcome(identities).catch(() => false)) {

@@ -10,7 +10,7 @@ import { refuse, startHook } from './hook.ts'
 function build (hooks: () => readonly Webhook[], catchUp: HookValidatorOptions['catchUp']) {
   const catalog = new Catalog()
   const validator = new HookValidator({
-    hooks, catalog: () => catalog, catchUp, hasOutcome: async () => false, bytesMax: 1000,
+    hooks, catalog: () => catalog, catchUp, hasOutcome: async () => false, bytesMax: 1000, ownerOf: () => '',
   })
   const events: string[] = []
   const validate = (requestId: string): void => {
