@@ -85,7 +85,7 @@ export function tokenRoutes (instance: FastifyInstance): void {
   })
 
   app.get('/tokens', {
-    config: { role: 'any' },
+    config: { role: 'any', takesTurn: true },
     schema: {
       operationId: 'listTokens',
       summary: 'List tokens',

@@ -114,7 +114,7 @@ async function leases (instance: FastifyInstance): Promise<void> {
   })
 
   app.get('/leases', {
-    config: { role: 'any' },
+    config: { role: 'any', takesTurn: true },
     schema: {
       operationId: 'listLeases',
       summary: 'List leases',

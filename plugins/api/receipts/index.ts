@@ -40,7 +40,7 @@ async function receipts (instance: FastifyInstance): Promise<void> {
     },
   }, async (request, reply): Promise<Static<typeof outcome>> => {
     const receipt = decodeReceipt(request.params.id, database.clusterId ?? '')
-    const found = await lookup.find(receipt)
+    const found = await lookup.find(request, receipt)
     reply.header('changewell-revision', database.revision)
     if (found === null) {
       reply.header('retry-after', 1)
@@ -53,4 +53,4 @@ async function receipts (instance: FastifyInstance): Promise<void> {
   })
 }
 
-export default fp(receipts, { name: 'api/receipts', fastify: '5.x', encapsulate: true, dependencies: ['storage', 'raft', 'auth', 'problems'] })
+export default fp(receipts, { name: 'api/receipts', fastify: '5.x', encapsulate: true, dependencies: ['storage', 'raft', 'auth', 'problems', 'shares'] })

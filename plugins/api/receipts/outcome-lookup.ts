@@ -1,9 +1,9 @@
-import type { FastifyInstance } from 'fastify'
+import type { FastifyInstance, FastifyRequest } from 'fastify'
 import { Problem } from '../../../model/problem.ts'
 import type { DecodedReceipt } from '../../../model/receipt.ts'
 import { readSharedOutcome, type ReceiptOutcome } from '../../../storage/read/receipts.ts'
 
-type App = Pick<FastifyInstance, 'database' | 'raft' | 'config'>
+type App = Pick<FastifyInstance, 'database' | 'raft' | 'config' | 'responses'>
 
 /** Looks up the outcome of writes in the local database, then in the cluster. */
 export class OutcomeLookup {
@@ -18,23 +18,26 @@ export class OutcomeLookup {
   /**
    * Returns the outcome of the write, or null if it is not known yet.
    *
-   * @throws Problem RECEIPT_GONE
+   * @throws Problem RECEIPT_GONE, SHARE_EXCEEDED
    */
-  async find (receipt: DecodedReceipt): Promise<ReceiptOutcome | null> {
-    const { database, raft } = this.#app
-    const local = await readSharedOutcome(database, receipt)
+  async find (request: FastifyRequest, receipt: DecodedReceipt): Promise<ReceiptOutcome | null> {
+    const { database, raft, responses } = this.#app
+    // A receipt can make the node search all stored outcomes.
+    const read = (): Promise<ReceiptOutcome | null> => (
+      responses.inTurn(request, () => readSharedOutcome(database, receipt)))
+    const local = await read()
     // The state `expired` is not final, because this node may not have applied a successful retry yet.
     if (local !== null && local.state !== 'expired') return local
     try {
       await raft.readBarrier()
-      const found = await readSharedOutcome(database, receipt)
+      const found = await read()
       if (found !== null || raft.receipts.clock <= receipt.deadline) return this.#assertKeyIsKept(receipt, found)
       await this.#advanceClock()
     } catch (error) {
       if (isTemporary(error)) return null
       throw error
     }
-    return this.#assertKeyIsKept(receipt, await readSharedOutcome(database, receipt))
+    return this.#assertKeyIsKept(receipt, await read())
   }
 
   /**

@@ -44,7 +44,7 @@ async function schemaRoutes (instance: FastifyInstance): Promise<void> {
   const { config, database, raft, schemas } = app
 
   app.get(`${collectionRoute}/schemas`, {
-    config: { role: 'read', tenant: 'path' },
+    config: { role: 'read', tenant: 'path', takesTurn: true },
     schema: {
       operationId: 'listSchemas',
       summary: 'List schemas',
