@@ -43,7 +43,7 @@ export function executeWrite (staging: Staging, command: WriteCommand): { branch
   }
   const branch = failed === -1 ? 'then' : 'else'
   const operations = failed === -1 ? command.then : command.else ?? []
-  const start = staging.usage.mark()
+  const start = staging.savepoint()
   const timestamp = timestampText(staging.position.timestamp)
   const overriding = firstOverrides(catalog, operations)
   const writer = new Writer(staging, timestamp, command, endOf(staging, operations) + (overriding?.size ?? 0))

@@ -51,7 +51,18 @@ export type Mutation =
   { kind: 'tenant', id: number, row: TenantRow | null } |
   { kind: 'collection', tenant: number, name: string, row: CollectionRow | null }
 
-interface TenantNode extends TenantRow {
+/** The amounts in a tenant and its descendants, or in a whole catalog. */
+export interface CatalogSize {
+  tenantCount: number
+  collectionCount: number
+  schemaBytes: number
+}
+
+export function schemaBytesOf (row: CollectionRow | null): number {
+  return row?.schemas?.reduce((sum, { text }) => sum + Buffer.byteLength(text), 0) ?? 0
+}
+
+interface TenantNode extends TenantRow, CatalogSize {
   name: string
   /** Tenant ids from the top level down to this tenant. */
   path: number[]
@@ -123,6 +134,7 @@ export class Catalog {
   }
 
   #copyChildren (from: TenantNode, to: TenantNode): void {
+    addSize(to, from, 1)
     for (const child of from.children.values()) {
       const node = nodeOf(child, child.name, child.path)
       for (const row of child.collections.values()) node.collections = withItem(node.collections, row.name, row)
@@ -135,6 +147,10 @@ export class Catalog {
 
   get tenantCount (): number {
     return this.#byName.size
+  }
+
+  get size (): Readonly<CatalogSize> {
+    return this.#root
   }
 
   /** Applies a mutation and returns its inverse. */
@@ -156,6 +172,7 @@ export class Catalog {
       this.#removeNames(before)
     }
     if (row === null) {
+      if (before !== undefined) this.#grow(this.#node(before.parent), before, -1)
       this.#byId.delete(id)
       return inverse
     }
@@ -169,6 +186,7 @@ export class Catalog {
     parent.children = withItem(parent.children, row.segment, node)
     this.#byId.set(id, node)
     this.#addNames(node, parent)
+    if (before === undefined) this.#grow(node, { tenantCount: 1, collectionCount: 0, schemaBytes: 0 }, 1)
     return inverse
   }
 
@@ -177,7 +195,15 @@ export class Catalog {
     const before = node.collections.get(name) ?? null
     if (row === null) removeItem(node.collections, name)
     else node.collections = withItem(node.collections, name, row)
+    const collectionCount = Number(row !== null) - Number(before !== null)
+    this.#grow(node, { tenantCount: 0, collectionCount, schemaBytes: schemaBytesOf(row) - schemaBytesOf(before) }, 1)
     return { kind: 'collection', tenant, name, row: before }
+  }
+
+  /** Changes the size of a tenant and its ancestors. */
+  #grow ({ path }: TenantNode, by: CatalogSize, sign: 1 | -1): void {
+    addSize(this.#root, by, sign)
+    for (const id of path) addSize(this.#node(id), by, sign)
   }
 
   #node (id: number): TenantNode {
@@ -229,7 +255,26 @@ export function rowOf ({ id, parent, segment, revision, trimmedRevision }: Tenan
 function nodeOf (
   { id, parent, segment, revision, trimmedRevision }: TenantRow, name = '', path: number[] = []
 ): TenantNode {
-  return { id, parent, segment, revision, trimmedRevision, name, path, children: none, collections: none }
+  return {
+    id,
+    parent,
+    segment,
+    revision,
+    trimmedRevision,
+    name,
+    path,
+    children: none,
+    collections: none,
+    tenantCount: 0,
+    collectionCount: 0,
+    schemaBytes: 0,
+  }
+}
+
+function addSize (size: CatalogSize, by: CatalogSize, sign: 1 | -1): void {
+  size.tenantCount += sign * by.tenantCount
+  size.collectionCount += sign * by.collectionCount
+  size.schemaBytes += sign * by.schemaBytes
 }
 
 function withItem<Value> (map: ReadonlyMap<string, Value>, name: string, value: Value): ReadonlyMap<string, Value> {

@@ -1,8 +1,10 @@
 import { test } from 'tap'
+import { encodeCollectionUpdate } from '../../model/collection-update.ts'
 import type { Operation, TenantLimits, WriteCommand } from '../../model/types.ts'
 import { Database } from '../../storage/database/database.ts'
 import { applyAll } from '../support/database/filled-database.ts'
 import { assertUsage } from '../support/database/usage.ts'
+import { matches } from '../support/matches.ts'
 import { MemoryStore } from '../support/store/memory-store.ts'
 
 const [top, child] = [{ tenant: 'a', collection: 'c' }, { tenant: 'a/b', collection: 'c' }]
@@ -65,4 +67,23 @@ test('a limit that is set by tenant id still applies after a rename', async (t) 
   const renamed = { tenant: 'z', limit: 'keysMax', max: 0, current: 0, added: 1 }
   t.strictSame(await apply(write({ type: 'tenant-rename', tenant: 'a', name: 'z' }), write(put('k', '1', { ...top, tenant: 'z' }))),
     ['ok', renamed])
+})
+
+test('counts schemas as bytes from cluster version 3, and lets a tenant above its limit shrink', async (t) => {
+  const { database, apply } = await withLimits({ tenant: 'a', bytesMax: 100 })
+  const schema = (pattern: string, bytes: number | null, place = top): Operation => {
+    const text = bytes === null ? null : `{"title":"${'x'.repeat(bytes - 12)}"}`
+    return { type: 'collection-update', ...place, data: encodeCollectionUpdate({ pattern, schema: text }) }
+  }
+  const full = (current: number, added: number) => ({ tenant: 'a', limit: 'bytesMax', max: 100, current, added })
+  await applyAll(database, [{ kind: 'cluster-version', timestamp: 1000, version: 2 }])
+  t.strictSame(await apply(write(schema('k', 90), schema('l', 90), schema('m', 90, child), put('k'), put('l'))), ['ok'])
+  await applyAll(database, [{ kind: 'cluster-version', timestamp: 1000, version: 3 }])
+  t.strictSame((await Database.open(database.store)).catalog.size.schemaBytes, 270)
+  t.strictSame(await apply(write(put('m')), write(schema('k', 91)), write(schema('k', 80)), write(remove('k')), write(schema('l', null))),
+    [full(272, 1), full(272, 1), 'ok', 'ok', 'ok'])
+  const deleteChild: Operation = { type: 'tenant-delete', tenant: 'a/b', recursive: true }
+  t.strictSame(await apply(write(deleteChild, schema('n', 91)), write(deleteChild, schema('n', 19)), write(put('m'))),
+    [full(171, 1), 'ok', full(100, 1)])
+  matches(t, database.catalog.copy().size, { tenantCount: 1, collectionCount: 1, schemaBytes: 99 })
 })
