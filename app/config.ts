@@ -154,17 +154,17 @@ const schemas = {
   pageBytesMax: bytes(16 * MiB, 1 * KiB, 1 * GiB, 'Size after which a page ends early'),
   pageScanMax: count('rows', 100_000, 1, 100_000_000, 'Number of scanned rows after which a filtered page ends early'),
   blockSecondsMax: seconds(300, 1, 86_400, 'Maximum duration of a long poll'),
-  blockedReadersMax: count('readers', 10_000, 0, 1_000_000, 'Maximum number of waiting long polls'),
-  streamsMax: count('streams', 10_000, 0, 1_000_000, 'Maximum number of open streams'),
+  blockedReadersMax: count('readers', 10_000, 0, 1_000_000, withReserve('Maximum number of waiting long polls')),
+  streamsMax: count('streams', 10_000, 0, 1_000_000, withReserve('Maximum number of open streams')),
   consumersMax: count('consumers', 20_000, 0, 1_000_000, 'Maximum number of consumers whose reports the node keeps. A report counts once for each 2 KiB.'),
-  snapshotsMax: count('snapshots', 4, 0, 1000, 'Maximum number of concurrent snapshot downloads'),
+  snapshotsMax: count('snapshots', 4, 0, 1000, withReserve('Maximum number of concurrent snapshot downloads')),
   streamHeartbeatSeconds: seconds(15, 1, 3600, 'Heartbeat interval on idle streams'),
   streamStallSeconds: seconds(60, 1, 86_400, 'Timeout for a client that stops reading a stream, page or snapshot'),
   streamBufferBytesMax: bytes(256 * KiB, 4 * KiB, 64 * MiB,
     'Memory buffer for a slow stream. Beyond this size the stream continues from disk.'),
   feedTailBytesMax: bytes(64 * MiB, 64 * KiB, 16 * GiB, 'Memory for the newest changes'),
 
-  writesPendingMax: count('writes', 10_000, 1, 1_000_000, 'Maximum number of writes in progress'),
+  writesPendingMax: count('writes', 10_000, 1, 1_000_000, withReserve('Maximum number of writes in progress')),
   writeTimeoutSeconds: seconds(10, 1, 3600, 'Write timeout. The write may still commit; its receipt reports the outcome.'),
   slowWriteMs: Type.Integer({
     default: 500,
@@ -174,13 +174,13 @@ const schemas = {
     description: 'Duration above which a write is logged and listed by changewell slow. 0 disables both.',
   }),
   lockWaitSeconds: seconds(5, 1, 3600, 'Timeout for a write that waits for the lock on a key, collection or tenant'),
-  lockWaitersMax: count('writes', 10_000, 0, 1_000_000, 'Maximum number of writes that wait for locks'),
+  lockWaitersMax: count('writes', 10_000, 0, 1_000_000, withReserve('Maximum number of writes that wait for locks')),
   leaderWaitSeconds: seconds(5, 1, 3600, 'Timeout for writes and linearizable reads that wait for a leader. A node that needs longer to catch up with the leader is not ready'),
   idempotencySeconds: seconds(86_400, 1, 31_536_000, 'Retention time of idempotency keys'),
   idempotencyKeyBytesMax: bytes(255, 1, 1 * KiB, 'Maximum length of an idempotency key'),
   receiptSeconds: seconds(3600, 1, 31_536_000, 'Retention time of write outcomes, which clients read by receipt'),
-  queueWritesMax: count('writes', 10_000, 0, 1_000_000, 'Maximum number of writes in the write queue of this node'),
-  queueBytesMax: bytes(64 * MiB, 4 * KiB, 512 * MiB, 'Maximum size of the write queue of this node'),
+  queueWritesMax: count('writes', 10_000, 0, 1_000_000, withReserve('Maximum number of writes in the write queue of this node')),
+  queueBytesMax: bytes(64 * MiB, 4 * KiB, 512 * MiB, withReserve('Maximum size of the write queue of this node')),
   queueSeconds: seconds(86_400, 1, 2_592_000, 'Time after which a queued write expires if no leader accepts it'),
 
   cacheBytesMax: bytes(32 * MiB, 0, 16 * GiB, 'Memory for cached values. Often listed collections use the same amount again, up to 128 MiB.'),
@@ -189,7 +189,7 @@ const schemas = {
     'Growth of the Raft log that triggers a database flush and a truncation of the log'),
   diskSeconds: seconds(5, 1, 3600, 'Disk timeout. If a disk operation takes longer, the node becomes unready, and a leader steps down.'),
   uncommittedBytesMax: bytes(64 * MiB, 64 * KiB, 16 * GiB,
-    'Maximum size of writes that wait for a quorum or for validation hooks. Further writes are rejected.'),
+    withReserve('Maximum size of writes that wait for a quorum, and of those that wait for validation hooks')),
   peerBufferBytesMax: bytes(64 * MiB, 1 * MiB, 16 * GiB, 'Send buffer for a slow peer. Messages are dropped when it is full.'),
   clockJumpDaysMax: optionalInteger({
     minimum: 1,
@@ -310,6 +310,11 @@ function bytes (value: number, minimum: number, maximum: number, description: st
 
 function seconds (value: number, minimum: number, maximum: number, description: string) {
   return Type.Integer({ default: value, minimum, maximum, unit: 'seconds', description })
+}
+
+/** Describes a limit of which each caller has a share (docs/operating/limits.md). */
+function withReserve (description: string): string {
+  return `${description}. A reserve for callers that hold little can add a quarter.`
 }
 
 function count (unit: string, value: number, minimum: number, maximum: number, description: string) {

@@ -555,7 +555,7 @@ export const errors: ErrorTable = {
     detail: ({ resource, limit, remedy }) => `This request exceeds your share of ${limit} ${resource}. The rest is reserved for ` +
       `other callers. ${sentence(remedy)}`,
     headers: ({ retryAfterSeconds = 1 }) => retryAfter(retryAfterSeconds),
-    example: { resource: 'leases', limit: 90_000, remedy: 'Revoke the leases that you do not need, or use one lease for several keys.' },
+    example: { resource: 'bytes of request bodies', limit: 268_435_456, remedy: 'Send fewer large requests at a time.' },
   },
   TOO_MANY_READERS: {
     status: 429,

@@ -38,6 +38,8 @@ export interface TokenRecord {
   /** The name of the creator, if it is a token. A token is revoked together with its parent. */
   parent?: string
   sponsor?: Sponsor
+  /** The root of the creator, if that is another identity. The state machine sets it from cluster version 3. */
+  root?: string
   createdAt: number
   lastUsedAt?: number
 }
@@ -66,6 +68,8 @@ export interface IssuerRecord {
 export type AccessChange =
   { action: 'auth-enable' | 'token-create' | 'token-rotate', token: TokenRecord } |
   { action: 'token-revoke' | 'issuer-delete', name: string } |
+  /** Deletes those of the tokens that have ended. Only the leader proposes this change. */
+  { action: 'token-expire', names: string[] } |
   { action: 'rule-set', rule: RuleRecord } |
   { action: 'rule-delete', subject: string } |
   /** Creates the key that signs login tokens, unless it exists. */
@@ -75,11 +79,11 @@ export type AccessChange =
 
 export const accessActions: ReadonlyArray<AccessChange['action']> = [
   'auth-enable', 'token-create', 'token-rotate', 'token-revoke', 'rule-set', 'rule-delete', 'issuer-set', 'issuer-delete',
-  'login-key-create',
+  'login-key-create', 'token-expire',
 ]
 
 export const auditActions = [
-  ...accessActions, 'token-expire', 'settings-update', 'hook-set', 'hook-delete', 'member-add', 'member-update',
+  ...accessActions, 'settings-update', 'hook-set', 'hook-delete', 'member-add', 'member-update',
   'member-remove', 'cluster-restore',
 ] as const
 
@@ -91,6 +95,8 @@ export interface AuditRecord {
   revision: number
   /** Null for an anonymous caller, and for the cluster itself. */
   identity: string | null
+  /** The root of the caller, if that is another identity. Needs cluster version 3. */
+  root?: string
   action: typeof auditActions[number]
   /** The name of the token, issuer, setting or hook, the subject of the rule, or the id of the member. */
   target: string
@@ -99,6 +105,9 @@ export interface AuditRecord {
 
 /** The audit log keeps this many records. */
 export const auditRecordsMax = 100_000
+
+/** An expired token stays in the list for this long, unless the list is almost full. */
+export const expiredTokenKeptMs = 7 * 86_400_000
 
 export const tokensMax = 200_000
 export const rulesMax = 10_000

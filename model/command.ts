@@ -225,7 +225,9 @@ function readSettings (from: BinaryReader): Partial<Settings> {
 function readAccessChange (from: BinaryReader): AccessChange {
   const change = JSON.parse(from.bytes().toString()) as AccessChange
   if (!accessActions.includes(change.action)) throw new UnknownCommandError(`with the unknown action ${JSON.stringify(change.action)}`)
-  assertKnownFields(change, { action: 1, token: 1, name: 1, rule: 1, subject: 1, issuer: 1, details: 1, key: 1 })
+  assertKnownFields(change, {
+    action: 1, token: 1, name: 1, names: 1, rule: 1, subject: 1, issuer: 1, details: 1, key: 1,
+  })
   return change
 }
 

@@ -1,4 +1,3 @@
-import type { SharedTable } from './shares.ts'
 import type { Operation, WriteProposal } from './types.ts'
 
 /** Limits of keys that expire, and of leases. See docs/concepts/expiry.md. */
@@ -15,12 +14,6 @@ export const leaseIdPattern = /^[0-9a-f]{16}$/
 export const leaseKeysMax = 1000
 export const leasesMax = 100_000
 export const leasedKeysMax = 250_000
-
-export const leaseTable: SharedTable = {
-  resource: 'leases',
-  max: leasesMax,
-  remedy: 'Revoke the leases that you do not need, or use one lease for several keys.',
-}
 
 /** A lease in the responses of `/leases`. */
 export interface ListedLease {

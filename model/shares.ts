@@ -1,37 +1,24 @@
-import { Problem } from './problem.ts'
-
-/** A table with a limited size that all callers fill together. */
-export interface SharedTable {
-  /** The name of the rows, in the plural. */
-  resource: string
-  max: number
-  /** A sentence that explains how to free a part of a share. */
-  remedy: string
-}
-
 /** The amounts before an addition. */
-export interface TableUse {
+export interface Use {
   total: number
   /** The part of `total` that belongs to the caller. */
   held: number
 }
 
-/** This part of a table is reserved for the callers that hold little. */
-const reservedPart = 0.1
+/** Returns the size of the reserve above a limit. */
+export function reserveOf (max: number): number {
+  return Math.ceil(max / 4)
+}
 
 /**
- * Checks that a caller may add to a table. One caller can fill all but the reserve. In the reserve, a caller can add
- * only while it holds less than is free, so it always leaves room for the next one.
+ * Returns true if a caller may add an amount (docs/decisions/0148). Up to `max`, the first caller that asks gets room.
+ * Above it, there is a reserve, of which a caller can hold only as much as is free. This is the rule of Choudhury and
+ * Hahne, "Dynamic queue length thresholds for shared-memory packet switches" (1998).
  *
- * The state machine uses this rule and stores its errors. A change of either needs a new cluster version.
- *
- * @throws Problem SHARE_EXCEEDED
+ * The state machine uses this rule, so a change needs a new cluster version.
  */
-export function assertShare ({ resource, max, remedy }: SharedTable, { total, held }: TableUse): void {
-  const free = max - total
-  const reserve = max * reservedPart
-  if (free > reserve || held < free) return
-  const leftByOthers = Math.max(0, free + held)
-  const limit = Math.ceil(Math.max(leftByOthers - reserve, leftByOthers / 2))
-  throw new Problem('SHARE_EXCEEDED', { resource, limit, remedy })
+export function hasRoom (max: number, { total, held }: Use, amount = 1): boolean {
+  if (total + amount <= max) return true
+  const freeReserve = reserveOf(max) - Math.max(0, total - max)
+  return held + amount <= freeReserve
 }

@@ -249,7 +249,9 @@ function resultOf (outcome: Outcome): Result {
 }
 
 /** The refusals of schemas and hooks that a retry would not change. */
-const finalCodes = ['WRITE_REJECTED', 'SCHEMA_VIOLATED', 'SCHEMA_TOO_SLOW', 'INVALID_SCHEMA', 'TENANT_NOT_FOUND', 'TENANT_RENAMED']
+const finalCodes = [
+  'WRITE_REJECTED', 'SCHEMA_VIOLATED', 'SCHEMA_TOO_SLOW', 'INVALID_SCHEMA', 'TENANT_NOT_FOUND', 'TENANT_RENAMED', 'SHARE_EXCEEDED',
+]
 
 function isFinalRefusal (error: unknown): error is Problem {
   return error instanceof Problem && finalCodes.includes(error.code)

@@ -9,6 +9,7 @@ import type { Outcome, Proposal } from '../../model/types.ts'
 import type { ClusterClock } from './cluster-clock.ts'
 import { nextTrim } from './history-limits.ts'
 import { TenantHistoryLimits } from './tenant-history-limits.ts'
+import { TokenSweeper } from './token-sweeper.ts'
 
 export interface HousekeepingOptions {
   database: Database
@@ -24,13 +25,14 @@ const intervalMs = 1000
 const trimPauseMs = 20
 
 /**
- * On the leader, proposes to delete expired idempotency keys and outcomes, and history beyond the retention limit. The
- * deletions are commands in the Raft log, so that all nodes delete the same data at the same log position.
+ * On the leader, proposes to delete expired idempotency keys, outcomes and tokens, and history beyond the retention
+ * limit. The deletions are commands in the Raft log, so that all nodes delete the same data at the same log position.
  */
 export class Housekeeping {
   readonly #options: HousekeepingOptions
   readonly #timer: NodeJS.Timeout
   readonly #tenantLimits: TenantHistoryLimits
+  readonly #tokens: TokenSweeper
   #running: Promise<void> | null = null
   #closed = false
   #loggedError: string | null = null
@@ -38,6 +40,7 @@ export class Housekeeping {
   constructor (options: HousekeepingOptions) {
     this.#options = options
     this.#tenantLimits = new TenantHistoryLimits(options.database)
+    this.#tokens = new TokenSweeper(options.database)
     this.#timer = setInterval(() => {
       if (!options.isLeader()) return
       this.#running ??= this.#run().finally(() => { this.#running = null })
@@ -55,6 +58,8 @@ export class Housekeeping {
     const { database, clock, isLeader, propose, log } = this.#options
     try {
       while (!this.#closed && isLeader()) {
+        const sweep = this.#tokens.next(clock.timestamp)
+        if (sweep !== null) await propose(sweep)
         if (await this.#hasExpired()) {
           await propose({ kind: 'expire' })
           continue

@@ -2,6 +2,7 @@ import { hostname } from 'node:os'
 import { join } from 'node:path'
 import type { FastifyBaseLogger, FastifyInstance } from 'fastify'
 import fp from 'fastify-plugin'
+import { reserveOf } from '../../model/shares.ts'
 import { LostMemberRemoval } from './membership/lost-member-removal.ts'
 import { Housekeeping } from './housekeeping.ts'
 import { WriteAheadLog } from './log/index.ts'
@@ -63,7 +64,7 @@ async function raft (app: FastifyInstance): Promise<void> {
     idempotencySeconds: config.idempotencySeconds,
     receiptSeconds: config.receiptSeconds,
     flushLogBytes: config.flushLogBytes,
-    uncommittedBytesMax: config.uncommittedBytesMax,
+    uncommittedBytesMax: config.uncommittedBytesMax + reserveOf(config.uncommittedBytesMax),
     diskSeconds: config.diskSeconds,
     clockJumpDaysMax: config.clockJumpDaysMax,
     snapshotBytesPerSecond: config.snapshotBytesPerSecond,

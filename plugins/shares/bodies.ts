@@ -3,6 +3,7 @@ import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
 import { RawJson } from '../../model/json/raw-json.ts'
 import { Problem } from '../../model/problem.ts'
 import { mediaTypeOf } from '../http/raw-bodies.ts'
+import { heapBytes } from './heap.ts'
 import { SharedLimit } from './shared-limit.ts'
 
 declare module 'fastify' {
@@ -16,7 +17,8 @@ declare module 'fastify' {
   }
 }
 
-const bytesMax = 256 * 1024 * 1024
+/** The limit is half of the heap, but at least this. */
+const bytesMin = 256 * 1024 * 1024
 
 /** Smaller bodies are not counted. They need less memory than their request. */
 const smallBytesMax = 2048
@@ -62,7 +64,7 @@ export class BodyMemory {
 /** Refuses a request body for which its caller has no room. A body counts until its request has a response. */
 export function limitBodies (app: FastifyInstance): void {
   const { bodyBytesMax, requestTimeoutSeconds } = app.config
-  const limit = new SharedLimit(Math.max(bytesMax, 8 * bodyBytesMax))
+  const limit = new SharedLimit(Math.max(bytesMin, Math.floor(heapBytes() / 2), 8 * bodyBytesMax))
   app.decorateRequest('bodyMemory', null)
 
   // An async hook would let a pipelined request overtake this one.

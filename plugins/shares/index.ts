@@ -1,6 +1,7 @@
 import type { FastifyInstance, FastifyRequest } from 'fastify'
 import fp from 'fastify-plugin'
 import { limitBodies } from './bodies.ts'
+import { shareCatalog } from './catalog.ts'
 import { FairSemaphore } from './fair-semaphore.ts'
 import { ownerOf } from './owner.ts'
 import { Responses } from './responses.ts'
@@ -28,6 +29,7 @@ async function shares (app: FastifyInstance): Promise<void> {
   }))
   app.scheduleLargeBodies((request, parse) => app.parsing.run(request.owner, parse))
   limitBodies(app)
+  shareCatalog(app)
   shareUncommitted(app)
 }
 

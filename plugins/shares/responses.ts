@@ -1,6 +1,7 @@
 import type { FastifyInstance, FastifyReply, FastifyRequest, RouteHandlerMethod } from 'fastify'
 import { Problem } from '../../model/problem.ts'
 import { FairSemaphore } from './fair-semaphore.ts'
+import { heapBytes } from './heap.ts'
 import { SharedLimit } from './shared-limit.ts'
 
 declare module 'fastify' {
@@ -17,7 +18,8 @@ declare module 'fastify' {
 /** Smaller responses are not counted, because the system buffers them completely. */
 const smallBytesMax = 64 * 1024
 
-const unreadBytesMax = 256 * 1024 * 1024
+/** The limit for unread responses is half of the heap, but at least this. */
+const unreadBytesMin = 256 * 1024 * 1024
 
 /** A turn can fill a page or a plan, and can use a slice of each turn of the event loop. */
 const turns = 8
@@ -29,7 +31,7 @@ const turns = 8
 export class Responses {
   /** For work that several requests share. One request uses `inTurn`. */
   readonly turns: FairSemaphore
-  readonly #unread = new SharedLimit(unreadBytesMax)
+  readonly #unread = new SharedLimit(Math.max(unreadBytesMin, Math.floor(heapBytes() / 2)))
   /** Several responses can send the same buffer, which then counts once. */
   readonly #sending = new Map<Buffer, { responses: number, release: () => void }>()
 
@@ -48,7 +50,8 @@ export class Responses {
       request.endTurn?.()
       if (!isLarge(payload)) return next()
       const isShared = typeof payload !== 'string' && this.#sending.has(payload)
-      if (!isShared && canRefuse(request) && !this.#unread.hasRoom(request.owner)) return next(refuse(reply))
+      const isRefused = !isShared && canRefuse(request) && !this.#unread.hasRoom(request.owner)
+      if (isRefused) return next(refuse(reply, this.#unread.max))
       // A string would stay on the heap, which is much smaller than the memory for buffers.
       const bytes = typeof payload === 'string' ? Buffer.from(payload) : payload
       if (!reply.raw.destroyed) this.#holdUntilClosed(reply, bytes)
@@ -108,8 +111,8 @@ function canRefuse ({ method, endTurn, routeOptions }: FastifyRequest): boolean 
   return method === 'GET' && endTurn === null && routeOptions.config.role !== 'metrics'
 }
 
-function refuse (reply: FastifyReply): Problem {
+function refuse (reply: FastifyReply, limit: number): Problem {
   reply.removeHeader('etag').header('cache-control', 'no-store')
   const remedy = 'Read the earlier responses, and send fewer requests at a time.'
-  return new Problem('SHARE_EXCEEDED', { resource: 'bytes of unread responses', limit: unreadBytesMax, remedy, retryAfterSeconds: 1 })
+  return new Problem('SHARE_EXCEEDED', { resource: 'bytes of unread responses', limit, remedy, retryAfterSeconds: 1 })
 }

@@ -1,26 +1,25 @@
+import { Buffer } from 'node:buffer'
 import type { FastifyInstance } from 'fastify'
 import { Problem } from '../../model/problem.ts'
-import type { Operation } from '../../model/types.ts'
+import type { Operation, WriteProposal } from '../../model/types.ts'
 import { ownerOf } from './owner.ts'
-import { reservePart, SharedLimit } from './shared-limit.ts'
+import { SharedLimit } from './shared-limit.ts'
 
-/** Approximate size of the fixed fields of an operation in the Raft log. */
-const operationBytes = 64
+/** The least bytes that the Raft log needs for these parts of a write, without their texts and data. */
+const leastBytes = { write: 32, comparison: 8, operation: 2, text: 2, data: 4 }
 
-/** Shares the room for uncommitted writes on the leader. The Raft log has a hard limit, so the reserve is inside. */
+/** Shares the room for uncommitted writes on the leader. The hard limit of the Raft log includes the reserve. */
 export function shareUncommitted ({ config, database, raft }: FastifyInstance): void {
-  const limitBytes = config.uncommittedBytesMax
-  const max = Math.floor(limitBytes / (1 + reservePart))
+  const max = config.uncommittedBytesMax
   let current = new SharedLimit(max)
   raft.addWriteStage({
     phase: 'uncommitted',
     admit (write) {
-      const { author, then, else: otherwise } = write.proposal
       const limit = current
-      const owner = ownerOf(database, author)
+      const owner = ownerOf(database, write.proposal.author)
       // A write above the limit is accepted if it is the only one.
-      const bytes = Math.min(max, sizeOf(then) + sizeOf(otherwise))
-      if (!limit.hasRoom(owner, bytes)) return write.refuse(new Problem('TOO_MUCH_UNCOMMITTED', { limitBytes }))
+      const bytes = Math.min(max, sizeOf(write.proposal))
+      if (!limit.hasRoom(owner, bytes)) return write.refuse(new Problem('TOO_MUCH_UNCOMMITTED', { limitBytes: max }))
       limit.add(owner, bytes)
       write.pass(() => limit.remove(owner, bytes))
     },
@@ -29,11 +28,25 @@ export function shareUncommitted ({ config, database, raft }: FastifyInstance): 
   })
 }
 
-function sizeOf (operations: readonly Operation[] = []): number {
+/** Returns a little less than the size in the Raft log, so that a single caller gets the whole limit. */
+function sizeOf ({ author, idempotency, compare, then, else: otherwise }: WriteProposal): number {
+  let bytes = leastBytes.write + textBytes(author) + textBytes(idempotency?.key)
+  for (const { tenant, collection, key } of compare) {
+    bytes += leastBytes.comparison + textBytes(tenant) + textBytes(collection) + textBytes(key)
+  }
+  return bytes + operationBytes(then) + operationBytes(otherwise)
+}
+
+function operationBytes (operations: readonly Operation[] = []): number {
   let bytes = 0
-  for (const { key, data, message, tags } of operations) {
-    bytes += operationBytes + (key?.length ?? 0) + (data?.length ?? 0) + (message?.length ?? 0)
-    if (tags !== undefined) for (const tag of tags) bytes += tag.length
+  for (const { tenant, collection, key, data, message, tags } of operations) {
+    bytes += leastBytes.operation + textBytes(tenant) + textBytes(collection) + textBytes(key) + textBytes(message)
+    if (data !== undefined) bytes += leastBytes.data + data.length
+    if (tags !== undefined) for (const tag of tags) bytes += textBytes(tag)
   }
   return bytes
+}
+
+function textBytes (text: string | undefined): number {
+  return text === undefined ? 0 : leastBytes.text + Buffer.byteLength(text)
 }

@@ -1,9 +1,10 @@
 import {
-  issuersMax, rulesMax, tokensMax, type AccessChange, type TokenRecord,
+  expiredTokenKeptMs, issuersMax, rulesMax, tokensMax, type AccessChange, type TokenRecord,
 } from '../../model/access.ts'
 import { Problem } from '../../model/problem.ts'
+import { hasRoom } from '../../model/shares.ts'
 import type { AccessCommand, TokensUsedCommand } from '../../model/types.ts'
-import type { AccessRecords } from '../rows/access-records.ts'
+import { ownerOfToken, placesOf, type AccessRecords } from '../rows/access-records.ts'
 import type { AccessItem } from '../rows/access.ts'
 import { listed, type AuditEvent } from './audit.ts'
 
@@ -14,10 +15,13 @@ export interface AccessEffects {
   events: AuditEvent[]
 }
 
-/** An expired token stays in the list for at least this long. */
-const expiredKeptMs = 7 * 86_400_000
+export interface AccessState {
+  access: AccessRecords
+  version: number
+  lastAuditId: number
+}
 
-/** The search for expired tokens reads all tokens, so it runs only once for this many audit records. */
+/** Before cluster version 3, the creation of a token searches for expired ones, once for this many audit records. */
 const sweepInterval = 1000
 
 /**
@@ -27,33 +31,38 @@ const sweepInterval = 1000
  * @throws Problem ACCESS_CHANGED, AUTH_ALREADY_ENABLED, TOKEN_EXISTS, TOKEN_NOT_FOUND, ACCESS_LIMIT_REACHED
  */
 export function accessEffects (
-  records: AccessRecords, { epoch, change, timestamp }: AccessCommand, lastAuditId: number
+  { access: records, version, lastAuditId }: AccessState, { epoch, change, timestamp }: AccessCommand
 ): AccessEffects {
+  // This change checks its own conditions, so frequent changes of the epoch cannot prevent it.
+  if (change.action === 'token-expire') return expiryEffects(records, change.names, timestamp)
   if (epoch !== records.epoch) throw new Problem('ACCESS_CHANGED', { epoch: records.epoch })
-  const effects = effectsOf(records, change)
+  const effects = effectsOf(records, change, version)
   const isCreation = change.action === 'token-create'
-  if (isCreation && (lastAuditId + 1) % sweepInterval === 0) sweep(records, timestamp, effects)
+  if (version < 3 && isCreation && (lastAuditId + 1) % sweepInterval === 0) sweep(records, timestamp, effects)
   const keepsRights = isCreation && records.isEnabled && effects.deletes.length === 0
   // A login must not switch authentication on for the nodes without files.
   if (!keepsRights && change.action !== 'login-key-create') effects.puts.push({ access: { epoch: epoch + 1 } })
   return effects
 }
 
-function effectsOf (records: AccessRecords, change: AccessChange): AccessEffects {
+function effectsOf (
+  records: AccessRecords, change: Exclude<AccessChange, { action: 'token-expire' }>, version: number
+): AccessEffects {
   const { action } = change
   const effects = (target: string, details: AuditEvent['details'], puts: AccessItem[], deletes: AccessItem[] = []): AccessEffects => (
     { puts, deletes, events: [{ action, target, details }] })
   switch (change.action) {
     case 'auth-enable':
     case 'token-create': {
-      const { token } = change
+      const token = version >= 3 ? withRoot(records, change.token) : change.token
       if (action === 'auth-enable' && records.isEnabled) throw new Problem('AUTH_ALREADY_ENABLED', { command: 'changewell tokens create' })
       if (records.tokens.has(token.name)) throw new Problem('TOKEN_EXISTS', { name: token.name })
-      assertRoom(records.tokens, token.name, 'tokens', tokensMax)
+      if (version >= 3) assertPlace(records, token)
+      else assertRoom(records.tokens, token.name, 'tokens', tokensMax)
       return effects(token.name, { ...token.rights, expiresAt: timeText(token.expiresAt) }, [{ token }])
     }
     case 'token-rotate': {
-      const { token } = change
+      const token = version >= 3 ? withRoot(records, change.token) : change.token
       const previousExpiresAt = timeText(token.previous?.expiresAt ?? null)
       const details = { expiresAt: timeText(token.expiresAt), previousExpiresAt }
       return effects(tokenNamed(records, token.name).name, details, [{ token }])
@@ -87,11 +96,38 @@ function effectsOf (records: AccessRecords, change: AccessChange): AccessEffects
   }
 }
 
+/** Records for whose share a token counts. A rotation can give the token another creator. */
+function withRoot (records: AccessRecords, { root: _, ...token }: TokenRecord): TokenRecord {
+  const root = token.creator === null ? null : records.rootOf(token.creator)
+  return root === null || root === token.creator ? token : { ...token, root }
+}
+
+function assertPlace ({ places }: AccessRecords, token: TokenRecord): void {
+  if (hasRoom(tokensMax, places.useOf(ownerOfToken(token)), placesOf(token))) return
+  throw new Problem('ACCESS_LIMIT_REACHED', { kind: 'tokens', limit: tokensMax })
+}
+
+/** Deletes the tokens that have not been revoked or rotated since the leader has chosen them. */
+function expiryEffects (records: AccessRecords, chosen: string[], now: number): AccessEffects {
+  const ended = chosen.flatMap((name) => records.tokens.get(name) ?? []).filter((token) => records.hasEnded(token, now))
+  const tokens = new Set(ended.flatMap((token) => [token, ...records.descendantsOf(token.name)]))
+  if (tokens.size === 0) return { puts: [], deletes: [], events: [] }
+  return {
+    puts: [{ access: { epoch: records.epoch + 1 } }],
+    deletes: [...tokens].map((token) => ({ token })),
+    events: [expiryEvent([...tokens].map(({ name }) => name).sort())],
+  }
+}
+
+function expiryEvent (names: string[]): AuditEvent {
+  return { action: 'token-expire', target: '', details: { deleted: listed(names) }, isAutomatic: true }
+}
+
 /** Deletes the tokens that expired long ago. Their descendants have expired with them. */
 function sweep (records: AccessRecords, now: number, effects: AccessEffects): void {
   const names = new Set<string>()
   for (const { name, expiresAt } of records.tokens.values()) {
-    if (expiresAt === null || expiresAt > now - expiredKeptMs) continue
+    if (expiresAt === null || expiresAt > now - expiredTokenKeptMs) continue
     names.add(name)
     for (const descendant of records.descendantsOf(name)) names.add(descendant.name)
   }
@@ -100,7 +136,7 @@ function sweep (records: AccessRecords, now: number, effects: AccessEffects): vo
   if (names.size === 0 || isParent) return
   const sorted = [...names].sort()
   effects.deletes = sorted.map((name) => ({ token: records.tokens.get(name)! }))
-  effects.events.push({ action: 'token-expire', target: '', details: { deleted: listed(sorted) }, isAutomatic: true })
+  effects.events.push(expiryEvent(sorted))
 }
 
 /** Returns the effects of a report of used tokens. */

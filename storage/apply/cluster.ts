@@ -1,6 +1,7 @@
-import { auditRecordsMax } from '../../model/access.ts'
+import { auditRecordsMax, type AuditRecord } from '../../model/access.ts'
 import type { AccessRecords } from '../rows/access-records.ts'
 import { accessKey, auditKey, encodeAccessItem } from '../rows/access.ts'
+import type { AuditIndex } from '../rows/audit-index.ts'
 import { accessEffects, useEffects, type AccessEffects } from './access.ts'
 import { boundedDetails, memberEvent, settingsEvents, type AuditEvent } from './audit.ts'
 import { type AppliedConfiguration, encodeConfiguration, formatOf } from '../rows/meta.ts'
@@ -38,14 +39,14 @@ export interface ClusterState {
   configuration: AppliedConfiguration | null
   nodes: Map<string, NodeRecord>
   access: AccessRecords
-  /** 0 if the audit log is empty. */
-  lastAuditId: number
+  audit: AuditIndex
 }
 
 interface Staged {
   state: Partial<Omit<ClusterState, 'nodes'>>
   nodes: NodeRecord[]
   access?: AccessEffects
+  audit?: { added: AuditRecord[], dropped: number[] }
 }
 
 /**
@@ -60,12 +61,17 @@ export class Cluster {
   configuration: AppliedConfiguration | null = null
   readonly nodes = new Map<string, NodeRecord>()
   access: AccessRecords
-  lastAuditId = 0
+  audit: AuditIndex
   #staged: Staged = { state: {}, nodes: [] }
 
   constructor (state: ClusterState) {
     this.access = state.access
+    this.audit = state.audit
     this.replace(state)
+  }
+
+  get lastAuditId (): number {
+    return this.audit.lastId
   }
 
   replace ({ nodes, ...state }: ClusterState): void {
@@ -99,7 +105,7 @@ export class Cluster {
       case 'node': return this.#changeMember(staging, command, updatedNode(nodes, configuration, command, staging.position))
       case 'node-remove':
         return this.#changeMember(staging, command, leavingNode(nodes, configuration, command.id, staging.position))
-      case 'access': return this.#changeAccess(staging, command, accessEffects(this.access, command, this.lastAuditId))
+      case 'access': return this.#changeAccess(staging, command, accessEffects(this, command))
       case 'tokens-used': return this.#changeAccess(staging, {}, useEffects(this.access, command))
     }
   }
@@ -112,11 +118,13 @@ export class Cluster {
 
   /** Makes staged changes visible. Returns whether the node list, the configuration or the version changed. */
   publish (): boolean {
-    const { state, nodes, access } = this.#staged
+    const { state, nodes, access, audit } = this.#staged
     this.#staged = { state: {}, nodes: [] }
     Object.assign(this, state)
     for (const item of access?.deletes ?? []) this.access.delete(item)
     for (const item of access?.puts ?? []) this.access.put(item)
+    for (const id of audit?.dropped ?? []) this.audit.delete(id)
+    for (const record of audit?.added ?? []) this.audit.add(record)
     if (nodes.length > 0) this.#setNodes([...this.nodes, ...nodes.map((node) => [node.id, node] as const)])
     return nodes.length > 0 || state.configuration !== undefined || state.version !== undefined
   }
@@ -143,15 +151,26 @@ export class Cluster {
 
   #audit (staging: Staging, { author }: Audited, events: readonly AuditEvent[]): void {
     // Nodes of version 1 would not store the records.
-    if (this.version === firstClusterVersion) return
+    if (this.version === firstClusterVersion || events.length === 0) return
     const { timestamp, revision } = staging.position
-    for (const [at, { action, target, details, isAutomatic }] of events.entries()) {
-      const id = this.#staged.state.lastAuditId = this.lastAuditId + 1 + at
+    const hasShares = this.version >= 3
+    const added = events.map(({ action, target, details, isAutomatic }, at): AuditRecord => {
+      const id = this.lastAuditId + 1 + at
       const identity = isAutomatic === true ? null : author ?? null
-      const audit = { id, timestamp, revision, identity, action, target, details: boundedDetails(details) }
-      staging.put('catalog', auditKey(id), encodeAccessItem({ audit }))
-      if (id > auditRecordsMax) staging.delete('catalog', auditKey(id - auditRecordsMax))
+      const record = { id, timestamp, revision, identity, action, target, details: boundedDetails(details) }
+      const root = hasShares && identity !== null ? this.access.rootOf(identity) : null
+      return root === null || root === identity ? record : { ...record, root }
+    })
+    const dropped = hasShares ? this.audit.displacedBy(added.length) : []
+    for (const id of dropped) staging.delete('catalog', auditKey(id))
+    for (const audit of added) {
+      staging.put('catalog', auditKey(audit.id), encodeAccessItem({ audit }))
+      if (hasShares || audit.id <= auditRecordsMax) continue
+      // The checksum depends on the order of these operations.
+      staging.delete('catalog', auditKey(audit.id - auditRecordsMax))
+      dropped.push(audit.id - auditRecordsMax)
     }
+    this.#staged.audit = { added, dropped }
   }
 
   #put (staging: Staging, node: NodeRecord): void {

@@ -1,9 +1,10 @@
 import { leasedKeysMax, leaseKeysMax } from '../../model/expiry.ts'
 import { Problem } from '../../model/problem.ts'
+import { hasRoom } from '../../model/shares.ts'
 import type { Authored, Expiry, KeyIds, Operation } from '../../model/types.ts'
 import { collectionNames } from '../rows/catalog.ts'
 import { expiryIndexKey } from '../rows/expiry.ts'
-import { isHeldBy } from '../rows/leases.ts'
+import { isHeldBy, ownerOf } from '../rows/leases.ts'
 import type { KeyState } from '../rows/value.ts'
 import { setLease } from './set-lease.ts'
 import type { Staging } from './staging.ts'
@@ -16,7 +17,7 @@ const emptyValue = Buffer.alloc(0)
  * @throws Problem LEASE_NOT_FOUND, LEASE_LIMIT_REACHED
  */
 export function expiryAfter (
-  { position, leases }: Staging, put: Operation, before: KeyState, caller: Authored
+  { position, leases, clusterVersion }: Staging, put: Operation, before: KeyState, caller: Authored
 ): Expiry | undefined {
   const { ttlSeconds, lease, keepsExpiry, restoredExpiry } = put
   if (restoredExpiry !== undefined) return restoredExpiry
@@ -32,7 +33,9 @@ export function expiryAfter (
   if (previous !== lease && leases.keyCountOf(lease) >= leaseKeysMax) {
     throw new Problem('LEASE_LIMIT_REACHED', { kind: 'keys in one lease', limit: leaseKeysMax })
   }
-  if (previous === null && leases.keyCount >= leasedKeysMax) {
+  const use = leases.keyCountByOwner.useOf(ownerOf(found))
+  const fits = clusterVersion >= 3 ? hasRoom(leasedKeysMax, use) : use.total < leasedKeysMax
+  if (previous === null && !fits) {
     throw new Problem('LEASE_LIMIT_REACHED', { kind: 'keys in all leases', limit: leasedKeysMax })
   }
   return { lease }

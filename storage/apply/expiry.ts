@@ -1,7 +1,7 @@
-import { leasesMax, leaseTable } from '../../model/expiry.ts'
+import { leasesMax } from '../../model/expiry.ts'
 import { timestampText } from '../../model/json/raw-json.ts'
 import { Problem } from '../../model/problem.ts'
-import { assertShare } from '../../model/shares.ts'
+import { hasRoom } from '../../model/shares.ts'
 import type {
   Authored, ExpiringKey, ExpiryCommand, KeyIds, LeaseGrant, LeaseGrantCommand, LeaseRevokeCommand, Operation,
   OperationResult,
@@ -20,7 +20,7 @@ export type LeaseOrExpiryCommand = ExpiryCommand | LeaseGrantCommand | LeaseRevo
 /**
  * Returns the deletions if the command revokes a lease.
  *
- * @throws Problem LEASE_NOT_FOUND, LEASE_LIMIT_REACHED, SHARE_EXCEEDED, NO_LEADER
+ * @throws Problem LEASE_NOT_FOUND, LEASE_LIMIT_REACHED, NO_LEADER
  * @throws MissingRows if rows must be loaded first
  */
 export function executeExpiry (
@@ -57,14 +57,14 @@ export function neededKeys (leases: Leases, command: ExpiryCommand | LeaseRevoke
 
 function grantLease (staging: Staging, access: AccessRecords, grant: LeaseGrant): void {
   const { leases, position } = staging
-  if (leases.byId.size >= leasesMax) throw new Problem('LEASE_LIMIT_REACHED', { kind: 'leases', limit: leasesMax })
-  if (leases.byId.has(grant.id)) return
   const lease: Lease = { ...grant, term: position.term }
-  if (staging.clusterVersion >= 3) {
-    const root = grant.holder === undefined ? undefined : access.rootOf(grant.holder)
-    if (root !== undefined && root !== grant.holder) lease.root = root
-    assertShare(leaseTable, { total: leases.byId.size, held: leases.countByOwner.of(ownerOf(lease)) })
-  }
+  const hasShares = staging.clusterVersion >= 3
+  const root = hasShares && grant.holder !== undefined ? access.rootOf(grant.holder) : undefined
+  if (root !== undefined && root !== grant.holder) lease.root = root
+  const use = leases.countByOwner.useOf(ownerOf(lease))
+  const fits = hasShares ? hasRoom(leasesMax, use) : use.total < leasesMax
+  if (!fits) throw new Problem('LEASE_LIMIT_REACHED', { kind: 'leases', limit: leasesMax })
+  if (leases.byId.has(grant.id)) return
   setLease(staging, lease.id, lease)
 }
 

@@ -1,5 +1,6 @@
-import { auditRecordsMax } from '../../model/access.ts'
+import type { AuditRecord } from '../../model/access.ts'
 import { accessKey, accessRows, auditRows, decodeAccessItem, encodeAccessItem, type AccessItem } from '../rows/access.ts'
+import { AuditIndex } from '../rows/audit-index.ts'
 import type { Batch, View } from '../rows/store.ts'
 import type { BackupLine } from './lines.ts'
 
@@ -24,6 +25,7 @@ export async function * accessLines (view: View, since: number): AsyncGenerator<
 export class RestoredAccess {
   #records: AccessItem[] = []
   readonly #audit = new Map<number, AccessItem>()
+  readonly #auditIndex = new AuditIndex()
 
   /** Only the records of the last part count, because an earlier part can contain revoked tokens. */
   startPart (): void {
@@ -33,11 +35,21 @@ export class RestoredAccess {
   /** Ignores other lines. */
   add (line: BackupLine): void {
     if ('audit' in line) {
-      this.#audit.set(line.audit.id, line)
-      this.#audit.delete(line.audit.id - auditRecordsMax)
+      this.#addAudit(line)
     } else if ('access' in line || 'token' in line || 'rule' in line || 'issuer' in line || 'loginKey' in line) {
       this.#records.push(line)
     }
+  }
+
+  #addAudit (item: { audit: AuditRecord }): void {
+    // A part can repeat the last records of the previous one.
+    if (item.audit.id <= this.#auditIndex.lastId) return
+    for (const id of this.#auditIndex.displacedBy(1)) {
+      this.#auditIndex.delete(id)
+      this.#audit.delete(id)
+    }
+    this.#auditIndex.add(item.audit)
+    this.#audit.set(item.audit.id, item)
   }
 
   write (batch: Batch): void {

@@ -3,13 +3,14 @@ import type { Settings } from '../../model/types.ts'
 import { defaultSettings, type ClusterState } from '../apply/cluster.ts'
 import type { NodeRecord } from '../apply/nodes.ts'
 import { recoverValues } from '../engine/pending-values.ts'
-import { readAccessRecords, readLastAuditId } from '../read/access.ts'
+import { readAccessRecords, readAuditIndex } from '../read/access.ts'
 import { readCatalog, readGaps } from '../read/catalog.ts'
 import { readLeases } from '../read/expiry.ts'
 import { readChanges } from '../read/history.ts'
 import { computeUsage, readUsage } from '../read/usage.ts'
 import { firstKnownWriteEnd } from '../read/write-bounds.ts'
 import { AccessRecords } from '../rows/access-records.ts'
+import { AuditIndex } from '../rows/audit-index.ts'
 import { Catalog } from '../rows/catalog.ts'
 import type { HistoryGap } from '../rows/history-gap.ts'
 import { metaKeys, nodeRows } from '../rows/keys.ts'
@@ -76,7 +77,7 @@ export async function readState (
       configuration: configuration === null ? null : decodeConfiguration(configuration),
       nodes: await readNodes(store),
       access: await readAccessRecords(store),
-      lastAuditId: await readLastAuditId(store),
+      audit: await readAuditIndex(store),
     },
     isIncomplete: false,
   }
@@ -105,7 +106,7 @@ export function incompleteState (access = new AccessRecords()): DatabaseState {
       configuration: null,
       nodes: new Map(),
       access,
-      lastAuditId: 0,
+      audit: new AuditIndex(),
     },
     isIncomplete: true,
   }

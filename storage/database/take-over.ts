@@ -1,9 +1,9 @@
-import { auditRecordsMax, firstToken, withTokenId, type AuditRecord } from '../../model/access.ts'
+import { firstToken, withTokenId, type AuditRecord } from '../../model/access.ts'
 import { firstClusterVersion } from '../../model/cluster-version.ts'
 import type { Settings } from '../../model/types.ts'
 import { boundedDetails, listed, originOf } from '../apply/audit.ts'
-import { readAccessRecords, readLastAuditId } from '../read/access.ts'
-import { accessKey, auditBefore, encodeAccessItem, tokenRows, type AccessItem } from '../rows/access.ts'
+import { readAccessRecords, readAuditIndex } from '../read/access.ts'
+import { accessKey, auditKey, encodeAccessItem, tokenRows, type AccessItem } from '../rows/access.ts'
 import { metaKeys } from '../rows/keys.ts'
 import { decodePosition, readClusterVersion } from '../rows/meta.ts'
 import type { Store } from '../rows/store.ts'
@@ -59,11 +59,12 @@ export async function takeOver (
     put({ token: withTokenId(firstToken(newTokenHash!, null, now), clusterVersion) })
   }
   if (clusterVersion > firstClusterVersion) {
-    const id = await readLastAuditId(store) + 1
+    const index = await readAuditIndex(store)
+    const id = index.lastId + 1
     const { revision } = decodePosition(await store.get('meta', metaKeys.applied))
     const target = (await store.get('meta', metaKeys.clusterId))!.toString()
     put({ audit: { id, timestamp: now, revision, identity: null, action: 'cluster-restore', target, details: detailsOf(taken) } })
-    if (id > auditRecordsMax) batch.deleteRange('catalog', auditBefore(id - auditRecordsMax + 1))
+    for (const displaced of index.displacedBy(1)) batch.delete('catalog', auditKey(displaced))
   }
   await batch.write()
   await store.flush()

@@ -1,7 +1,8 @@
 import type { AuditRecord } from '../../model/access.ts'
 import { AccessRecords } from '../rows/access-records.ts'
-import { accessRows, auditBefore, auditRows, decodeAccessItem, lastAuditId } from '../rows/access.ts'
-import { firstRow, type View } from '../rows/store.ts'
+import { accessRows, auditBefore, auditRows, decodeAccessItem } from '../rows/access.ts'
+import { AuditIndex } from '../rows/audit-index.ts'
+import type { View } from '../rows/store.ts'
 
 type Rows = Pick<View, 'scan' | 'scanChunks'>
 
@@ -13,9 +14,12 @@ export async function readAccessRecords (view: Rows): Promise<AccessRecords> {
   return records
 }
 
-/** Returns the id of the newest audit record, or 0. */
-export async function readLastAuditId (view: Rows): Promise<number> {
-  return lastAuditId(await firstRow(view, 'catalog', auditRows, { reverse: true }))
+export async function readAuditIndex (view: Rows): Promise<AuditIndex> {
+  const index = new AuditIndex()
+  for await (const rows of view.scanChunks('catalog', auditRows)) {
+    for (const { value } of rows) index.add((decodeAccessItem(value) as { audit: AuditRecord }).audit)
+  }
+  return index
 }
 
 /** Yields the audit records before the record with this id, newest first. */

@@ -1,6 +1,7 @@
 import { tokenIdentity, tokenNameOf, type IssuerRecord, type RuleRecord, type TokenRecord } from '../../model/access.ts'
 import { Problem } from '../../model/problem.ts'
 import type { AccessItem } from './access.ts'
+import { Tally } from './tally.ts'
 
 /** The tokens, rules and issuers in memory. A change replaces the object of a record. */
 export class AccessRecords {
@@ -13,6 +14,8 @@ export class AccessRecords {
   readonly tokens = new Map<string, TokenRecord>()
   readonly rules = new Map<string, RuleRecord>()
   readonly issuers = new Map<string, IssuerRecord>()
+  /** The places that the tokens take in their table, for each result of `ownerOfToken`. */
+  readonly places = new Tally()
   readonly #byHash = new Map<string, TokenRecord>()
   readonly #children = new Map<string, Set<string>>()
   #sortedNames: string[] | null = null
@@ -84,6 +87,13 @@ export class AccessRecords {
     return top.sponsor === undefined ? tokenIdentity(top.name) : top.creator!
   }
 
+  /** Returns true if a token has expired, or has lost the token or the issuer that it depends on. */
+  hasEnded ({ expiresAt, parent, sponsor }: TokenRecord, now: number): boolean {
+    if (expiresAt !== null && expiresAt <= now) return true
+    if (parent !== undefined) return !this.tokens.has(parent)
+    return sponsor?.source === 'issuer' && !this.issuers.has(sponsor.name)
+  }
+
   put (item: AccessItem): void {
     if ('access' in item) Object.assign(this, { isEnabled: true, epoch: item.access.epoch })
     else if ('rule' in item) this.rules.set(item.rule.subject, item.rule)
@@ -102,6 +112,7 @@ export class AccessRecords {
     const { name, hash, previous, parent } = token
     if (!this.#unindex(name)) this.#sortedNames = null
     this.tokens.set(name, token)
+    this.places.add(ownerOfToken(token), placesOf(token))
     this.#byHash.set(hash, token)
     if (previous !== undefined) this.#byHash.set(previous.hash, token)
     if (parent !== undefined) this.#children.set(parent, (this.#children.get(parent) ?? new Set<string>()).add(name))
@@ -118,6 +129,7 @@ export class AccessRecords {
     const token = this.tokens.get(name)
     if (token === undefined) return false
     const { hash, previous, parent } = token
+    this.places.add(ownerOfToken(token), -placesOf(token))
     this.#byHash.delete(hash)
     if (previous !== undefined) this.#byHash.delete(previous.hash)
     if (parent === undefined) return true
@@ -126,4 +138,21 @@ export class AccessRecords {
     if (siblings.size === 0) this.#children.delete(parent)
     return true
   }
+}
+
+/** Returns the identity for whose share a token counts. */
+export function ownerOfToken ({ root, creator }: TokenRecord): string {
+  return root ?? creator ?? ''
+}
+
+const placeBytes = 2048
+
+/** Memory for a string in a list, in addition to its text. */
+const nameBytes = 32
+
+/** A token with long lists of tenants takes several places. The state machine uses this number. */
+export function placesOf ({ rights: { read, write }, sponsor }: TokenRecord): number {
+  const names = [...read, ...write, ...sponsor?.subjects ?? []]
+  const bytes = names.reduce((sum, name) => sum + nameBytes + name.length, 0)
+  return 1 + Math.floor(bytes / placeBytes)
 }

@@ -1,7 +1,7 @@
 import type { AuditRecord, IssuerRecord, RuleRecord, TokenRecord } from '../../model/access.ts'
-import { readU64, writeU64 } from '../../model/binary.ts'
+import { writeU64 } from '../../model/binary.ts'
 import { prefixRange } from './keys.ts'
-import type { Range, Row } from './store.ts'
+import type { Range } from './store.ts'
 
 /* The rows of tokens, rules, issuers and the audit log. They are in the family `catalog`, and contain JSON. */
 
@@ -37,11 +37,6 @@ export function auditKey (id: number): Buffer {
 /** The audit records before the record with this id. */
 export function auditBefore (id: number): Range {
   return { start: auditRows.start, end: auditKey(id) }
-}
-
-/** @param last the last row of `auditRows` */
-export function lastAuditId (last: Row | null): number {
-  return last === null ? 0 : readU64(last.key, 1)
 }
 
 export function encodeAccessItem (item: AccessItem): Buffer {

@@ -48,10 +48,10 @@ export function encodeLease (lease: Lease): Buffer {
 export class Leases {
   /** Ordered by term. Contains the newest start, and those that `startAfter` needs for the leases. */
   termStarts: readonly TermStart[] = []
-  /** Number of keys in all leases. */
-  keyCount = 0
   /** Number of leases for each result of `ownerOf`. */
   readonly countByOwner = new Tally()
+  /** Number of keys in these leases. */
+  readonly keyCountByOwner = new Tally()
   readonly #byId = new Map<string, Lease>()
   readonly #byLease = new Map<string, Set<LeasedKey>>()
   readonly #byCollection = new Map<number, Map<string, LeasedKey>>()
@@ -60,16 +60,20 @@ export class Leases {
     return this.#byId
   }
 
+  /** Number of keys in all leases. */
+  get keyCount (): number {
+    return this.keyCountByOwner.total
+  }
+
   /** @param lease undefined deletes the lease */
   set (id: string, lease: Lease | undefined): void {
     const before = this.#byId.get(id)
     if (before !== undefined) this.countByOwner.add(ownerOf(before), -1)
-    if (lease === undefined) {
-      this.#byId.delete(id)
-      return
-    }
-    this.#byId.set(id, lease)
-    this.countByOwner.add(ownerOf(lease), 1)
+    if (lease !== undefined) this.countByOwner.add(ownerOf(lease), 1)
+    this.#countKeys(id, -this.keyCountOf(id))
+    if (lease === undefined) this.#byId.delete(id)
+    else this.#byId.set(id, lease)
+    this.#countKeys(id, this.keyCountOf(id))
   }
 
   /** Returns the first known start of a later term. */
@@ -106,7 +110,7 @@ export class Leases {
     this.#byLease.set(lease, (this.#byLease.get(lease) ?? new Set<LeasedKey>()).add(leased))
     const inCollection = this.#byCollection.get(collection) ?? new Map<string, LeasedKey>()
     this.#byCollection.set(collection, inCollection.set(key, leased))
-    this.keyCount++
+    this.#countKeys(lease, 1)
   }
 
   /** Removes a key from its lease. The key must have one. */
@@ -118,8 +122,14 @@ export class Leases {
     inLease.delete(leased)
     if (inCollection.size === 0) this.#byCollection.delete(collection)
     if (inLease.size === 0) this.#byLease.delete(leased.lease)
-    this.keyCount--
+    this.#countKeys(leased.lease, -1)
     return leased
+  }
+
+  /** A restore replays the keys before their lease exists. */
+  #countKeys (id: string, count: number): void {
+    const lease = this.#byId.get(id)
+    this.keyCountByOwner.add(lease === undefined ? '' : ownerOf(lease), count)
   }
 }
 

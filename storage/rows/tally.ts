@@ -1,14 +1,22 @@
+import type { Use } from '../../model/shares.ts'
+
 /** An amount for each owner. An owner without an amount takes no memory. */
 export class Tally {
   readonly #amounts = new Map<string, number>()
+  #total = 0
 
-  of (owner: string): number {
-    return this.#amounts.get(owner) ?? 0
+  get total (): number {
+    return this.#total
+  }
+
+  useOf (owner: string): Use {
+    return { total: this.#total, held: this.#amounts.get(owner) ?? 0 }
   }
 
   add (owner: string, amount: number): void {
-    const sum = this.of(owner) + amount
+    const sum = (this.#amounts.get(owner) ?? 0) + amount
     if (sum === 0) this.#amounts.delete(owner)
     else this.#amounts.set(owner, sum)
+    this.#total += amount
   }
 }

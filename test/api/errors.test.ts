@@ -9,7 +9,7 @@ import { secure } from '../auth/secured.ts'
 import { bearer, files, tokenOf } from '../auth/files.ts'
 import { configOf, slowSchema, slowValue, startNodeWithSchema } from '../schemas/support.ts'
 import { Cluster, type ClusterNode } from '../support/cluster/cluster.ts'
-import { fillLeases } from '../support/fill-leases.ts'
+import { pretendHeap } from '../support/pretend-heap.ts'
 import { startIssuer } from '../support/issuer.ts'
 import { matches } from '../support/matches.ts'
 import { checkProblem, checkStandardHeaders } from '../support/responses.ts'
@@ -291,10 +291,8 @@ const requests: Record<ProblemCode, (t: Test) => Promise<Refusal>> = {
     return client.post('/changes', { changes })
   },
   async SHARE_EXCEEDED (t) {
-    const client = await startNode(t)
-    await client.get('/readyz')
-    fillLeases(client, 90_000)
-    return client.post('/leases', { ttlSeconds: 600 })
+    pretendHeap(t, 1000)
+    return (await startNode(t)).post('/tenants', { name: 'acme' })
   },
   async QUOTA_EXCEEDED (t) {
     const client = await startNodeWithCollection(t)

@@ -1,9 +1,15 @@
 import t from 'tap'
-import { allRights, auditRecordsMax } from '../../model/access.ts'
+import { allRights, auditRecordsMax, type AccessChange, type AuditRecord, type TokenRecord } from '../../model/access.ts'
+import { decodeCommand, encodeCommand } from '../../model/command.ts'
 import type { Command } from '../../model/types.ts'
+import { TokenSweeper } from '../../plugins/raft/token-sweeper.ts'
+import { RestoredAccess } from '../../storage/backup/access-lines.ts'
 import { Database } from '../../storage/database/database.ts'
 import { readAudit } from '../../storage/read/access.ts'
 import { accessKey, encodeAccessItem } from '../../storage/rows/access.ts'
+import { AuditIndex } from '../../storage/rows/audit-index.ts'
+import { applyAll } from '../support/database/filled-database.ts'
+import { matches } from '../support/matches.ts'
 import { MemoryStore } from '../support/store/memory-store.ts'
 import { secure } from './secured.ts'
 
@@ -57,4 +63,73 @@ t.test('drops the oldest record of a full log, and tokens that expired long ago'
   const found: string[] = []
   for await (const { id, action } of readAudit(database.store)) found.push(id > 3 ? action : String(id))
   t.strictSame(found, ['token-expire', 'token-create', 'token-create', 'token-create', 'hook-delete', '3', '2'])
+})
+
+t.test('drops the records of a token that fills the log, also after a restart and in a restore', async (t) => {
+  const store = new MemoryStore()
+  await Database.open(store)
+  const item = (id: number, identity: string): { audit: AuditRecord } => (
+    { audit: { id, timestamp: 0, revision: 0, identity, action: 'token-rotate', target: '', details: {} } })
+  const items = Array.from({ length: auditRecordsMax - 2 }, (_, at) => item(at + 1, at < 2 ? 'ann' : 'token:greedy'))
+  const batch = store.batch()
+  for (const each of items) batch.put('catalog', accessKey(each), encodeAccessItem(each))
+  await batch.write()
+  const token = (name: string): TokenRecord => ({
+    name, rights: { ...allRights, admin: false }, hash: name, expiresAt: null, creator: null, createdAt: 0,
+  })
+  const child = { ...token('child'), parent: 'greedy', creator: 'token:greedy' }
+  async function apply (change: AccessChange, author: string): Promise<void> {
+    const database = await Database.open(store)
+    await applyAll(database, [
+      { kind: 'cluster-version', timestamp: 1, version: 3 },
+      { kind: 'access', timestamp: 1, epoch: database.access.epoch, change, author },
+    ])
+  }
+  await apply({ action: 'token-create', token: token('greedy') }, 'ann')
+  await apply({ action: 'token-create', token: child }, 'token:greedy')
+  await apply({ action: 'token-rotate', token: child }, 'token:child')
+  await apply({ action: 'token-revoke', name: 'greedy' }, 'ann')
+  async function recordsOf (source: MemoryStore): Promise<AuditRecord[]> {
+    const records: AuditRecord[] = []
+    for await (const record of readAudit(source)) records.push(record)
+    return records.reverse()
+  }
+  const records = await recordsOf(store)
+  t.equal(records.length, auditRecordsMax)
+  t.strictSame(records.slice(0, 3).map(({ id }) => id), [1, 2, 5])
+  matches(t, records.at(-2), { identity: 'token:child', root: 'token:greedy' })
+
+  const [restored, target] = [new RestoredAccess(), new MemoryStore()]
+  for (const line of [...items, ...records.slice(-5).map((audit) => ({ audit }))]) restored.add(line)
+  const rows = target.batch()
+  restored.write(rows)
+  await rows.write()
+  t.equal((await recordsOf(target)).map(({ id }) => id).join(), records.map(({ id }) => id).join())
+})
+
+t.test('drops the oldest record if no caller has a tenth of the log', async (t) => {
+  const index = new AuditIndex()
+  for (let id = 1; id <= auditRecordsMax; id++) {
+    const identity = id > 0.9 * auditRecordsMax ? 'ann' : `job${id}`
+    index.add({ id, timestamp: 0, revision: 0, identity, action: 'token-create', target: '', details: {} })
+  }
+  t.strictSame(index.displacedBy(2), [1, 2])
+})
+
+t.test('deletes a token a week after its end, unless it gets a new lifetime first', async (t) => {
+  const database = await Database.open(new MemoryStore())
+  const day = 86_400_000
+  const change = (action: 'token-create' | 'token-rotate', name: string, days: number): Promise<void> => {
+    const token = { name, rights: allRights, hash: name, expiresAt: days * day, creator: null, createdAt: 0 }
+    return applyAll(database, [{ kind: 'access', timestamp: 1, epoch: database.access.epoch, change: { action, token } }])
+  }
+  await applyAll(database, [{ kind: 'cluster-version', timestamp: 1, version: 2 }])
+  for (const [name, days] of [['old', 1], ['renewed', 1], ['recent', 9]] as const) await change('token-create', name, days)
+  const sweeper = new TokenSweeper(database)
+  t.equal(sweeper.next(10 * day), null, 'version 2 has no such command')
+  await applyAll(database, [{ kind: 'cluster-version', timestamp: 1, version: 3 }])
+  const sweep = sweeper.next(10 * day)!
+  await change('token-rotate', 'renewed', 20)
+  await applyAll(database, [decodeCommand(encodeCommand({ ...sweep, timestamp: 10 * day } as Command))])
+  t.strictSame(database.access.tokenNames, ['recent', 'renewed'])
 })

@@ -1,21 +1,28 @@
 import { once } from 'node:events'
-import { request } from 'node:http'
+import { request, type ServerResponse } from 'node:http'
 import { connect } from 'node:net'
 import { setImmediate } from 'node:timers/promises'
 import { test, type Test } from 'tap'
 import type { Config } from '../../app/config.ts'
+import { PendingProposals } from '../../plugins/raft/proposals/pending-proposals.ts'
 import { FairSemaphore } from '../../plugins/shares/fair-semaphore.ts'
 import { SharedLimit } from '../../plugins/shares/shared-limit.ts'
 import { readCatalogHistory } from '../../storage/read/branch.ts'
 import { readLineage } from '../../storage/read/lineage.ts'
+import { catalogRevisionKey } from '../../storage/rows/keys.ts'
+import { UndoIndex } from '../../storage/rows/undo-index.ts'
 import { bearer, files } from '../auth/files.ts'
+import { pass, startHook } from '../webhooks/hook.ts'
 import { stallDisk } from '../support/disks/stalled-disk.ts'
 import { keysPath, startNode, startNodeWithCollection, type ApiResponse, type TestNode } from '../support/node.ts'
+import { pretendHeap } from '../support/pretend-heap.ts'
+import { MemoryStore } from '../support/store/memory-store.ts'
 import { waitFor } from '../support/wait-for.ts'
 
 const [greedy, modest] = [bearer('greedy'), bearer('modest')]
 
 async function startShared (t: Test, overrides: Partial<Config>): Promise<TestNode> {
+  pretendHeap(t, 512 * 1024 * 1024)
   const node = await startNode(t, { ...files(t, { tokens: ['greedy', 'modest'] }).config, ...overrides })
   await node.post('/tenants', { name: 'acme' }, modest)
   await node.post('/tenants/acme/collections', { name: 'settings' }, modest)
@@ -123,4 +130,79 @@ test('reads the history once for all consumers of a tenant, and confirms nothing
   for (let at = 0; at < 100; at++) await write(1000)
   await report('recent', await node.revision() - 2000)
   t.strictSame((await states()).filter((state) => !state.endsWith(' late')), ['recent current'])
+})
+
+test('gives one caller all uncommitted bytes, and another caller the reserve', async (t) => {
+  const node = await startShared(t, { uncommittedBytesMax: 100_000 })
+  const release = stallDisk(t)
+  const responses: Array<Promise<ApiResponse>> = []
+  const changes = Array.from({ length: 1000 }, () => ({ data: 1234 }))
+  for (const caller of [...Array.from({ length: 10 }, () => greedy), modest]) {
+    let isAnswered = false
+    const before = node.app.raft.pending
+    responses.push(node.post('/changes', { changes }, caller).finally(() => { isAnswered = true }))
+    await waitFor(() => isAnswered || node.app.raft.pending > before, 'the write')
+    await node.get('/livez')
+  }
+  release()
+  t.strictSame((await Promise.all(responses)).map(({ status, body }) => body.code ?? status),
+    [...Array(9).fill(201), 'TOO_MUCH_UNCOMMITTED', 201])
+})
+
+test('counts a large write once, and limits the pending changes by the heap', async (t) => {
+  const then = Array.from({ length: 1000 }, () => ({ type: 'put' as const }))
+  function accepted (heapMiB: number): number {
+    pretendHeap(t, heapMiB * 1024 * 1024)
+    const pending = new PendingProposals({ writesMax: 10_000, ownerOf: () => '', receiptText: () => '', onSettled: () => {} })
+    pending.close()
+    const write = { proposal: { kind: 'write' as const, compare: [], then }, origin: undefined, receipt: null, timeoutMs: 1, leaderDeadline: 1 }
+    t.throws(() => { for (;;) pending.add({ ...write, waitFor: 'applied' }) }, { code: 'TOO_MANY_WRITES' })
+    return pending.size
+  }
+  t.strictSame([accepted(192), accepted(4096)], [200, 2097])
+})
+
+test('calls a hook for one caller while another one has all room for calls', async (t) => {
+  const node = await startShared(t, { uncommittedBytesMax: 100_000 })
+  const waiting: ServerResponse[] = []
+  const hook = await startHook(t, (response) => { waiting.push(response) })
+  await node.put('/cluster/settings', { webhooks: [{ name: 'slow', url: hook.url, timeoutMs: 60_000 }] }, modest)
+  const first = node.post('/changes', { data: 'x'.repeat(99_000) }, greedy)
+  await waitFor(() => waiting.length === 1, 'the first call')
+  const body = { data: 'x'.repeat(2000) }
+  t.equal((await node.post('/changes', body, greedy)).body.code, 'TOO_MUCH_UNCOMMITTED')
+  const second = node.post('/changes', body, modest)
+  await waitFor(() => waiting.length === 2, 'the second call')
+  for (const response of waiting) pass(response)
+  t.strictSame([(await first).status, (await second).status], [201, 201])
+})
+
+test('lists leases, tokens and schemas, and searches for receipts, only in a turn', async (t) => {
+  const node = await startShared(t, {})
+  const { receipt } = (await node.post('/changes?ack=leader', {}, greedy)).body
+  let release!: () => void
+  const blocked = new Promise<void>((resolve) => { release = resolve })
+  for (let at = 0; at < 8; at++) void node.app.responses.turns.run('greedy', () => blocked)
+  const paths = ['/leases', '/tokens', '/tenants/acme/collections/settings/schemas', `/receipts/${receipt}`]
+  let answered = 0
+  const waiting = paths.map((path) => node.get(path, greedy).finally(() => answered++))
+  for (const path of paths) t.equal((await node.get(path, modest)).status, 200)
+  t.equal(answered, 0)
+  release()
+  t.strictSame((await Promise.all(waiting)).map(({ status }) => status), [200, 200, 200, 200])
+})
+
+test('loads the index of catalog changes in steps of a limited size', async (t) => {
+  const store = new MemoryStore()
+  const batch = store.batch()
+  const row = { id: 2, tenant: 1, name: 'c', revision: 2, schemas: [{ pattern: '*', revision: 3, text: 'x'.repeat(256 * 1024) }] }
+  const value = Buffer.from(JSON.stringify([{ kind: 'collection', tenant: 1, name: 'c', row }]))
+  for (let revision = 1; revision <= 40; revision++) batch.put('history', catalogRevisionKey(revision), value)
+  await batch.write()
+  const index = UndoIndex.after(40)
+  await index.loadOlder(store)
+  t.equal(index.content.from, 9)
+  await index.loadOlder(store)
+  t.ok(index.covers(1))
+  t.strictSame(index.since(1).map(({ revision }) => revision), Array.from({ length: 40 }, (_, at) => 40 - at))
 })

@@ -35,8 +35,9 @@ export function auditRoute (instance: FastifyInstance): void {
     schema: {
       operationId: 'listAuditRecords',
       summary: 'Read the audit log',
-      description: 'Returns the changes of tokens, rules, issuers, settings, hooks and members, newest first. The cluster keeps the last ' +
-        `${auditRecordsMax.toLocaleString('en-GB')} records. The log starts with cluster version 2.`,
+      description: 'Returns the changes of tokens, rules, issuers, settings, hooks and members, newest first. The cluster keeps ' +
+        `${auditRecordsMax.toLocaleString('en-GB')} records. A full log drops the oldest records of the caller with the most, if ` +
+        'that caller has more than a tenth. The log starts with cluster version 2.',
       tags: ['access'],
       querystring: Type.Object({
         before: Type.Optional(Type.Integer({ minimum: 1, maximum: Number.MAX_SAFE_INTEGER, description: 'Returns only the records before this id.', examples: [1000] })),

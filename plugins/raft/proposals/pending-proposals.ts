@@ -1,6 +1,7 @@
 import { performance } from 'node:perf_hooks'
 import { Problem } from '../../../model/problem.ts'
 import type { Operation, Outcome, Proposal, WriteProposal } from '../../../model/types.ts'
+import { heapBytes } from '../../shares/heap.ts'
 import { SharedLimit } from '../../shares/shared-limit.ts'
 import type { Origin } from './consensus.ts'
 import type { WaitFor } from './proposal-result.ts'
@@ -46,8 +47,8 @@ export interface PendingProposal extends NewProposal {
   /** Index in the list of pending proposals, or -1 after the caller has received the result. */
   place: number
   readonly owner: string
-  /** How often the proposal counts towards the limit for writes. */
-  readonly weight: number
+  /** Number of changes, conditions and tags that count towards their limit. */
+  readonly rows: number
   readonly timer: WriteTimer
   readonly resolve: (outcome: Outcome | null) => void
   readonly reject: (error: Error) => void
@@ -55,8 +56,8 @@ export interface PendingProposal extends NewProposal {
 
 const sweepIntervalMs = 100
 
-/** A large write counts several times. With the default limit, 200,000 changes, conditions and tags can be pending. */
-const rowsPerWrite = 20
+/** One change, condition or tag can be pending for each this many bytes of the heap. */
+const heapBytesPerRow = 2048
 const rowsMin = 200_000
 
 /**
@@ -71,6 +72,7 @@ export class PendingProposals {
   readonly #all: PendingProposal[] = []
   readonly #options: PendingProposalsOptions
   readonly #writes: SharedLimit
+  readonly #rows = new SharedLimit(Math.max(rowsMin, Math.floor(heapBytes() / heapBytesPerRow)))
   readonly #sweep: NodeJS.Timeout
 
   constructor (options: PendingProposalsOptions) {
@@ -89,9 +91,8 @@ export class PendingProposals {
     // The limit applies only to client writes, so that cluster commands still work when clients reach the limit.
     const isWrite = proposal.kind === 'write'
     const owner = isWrite ? this.#options.ownerOf(proposal) : ''
-    const weight = isWrite ? this.#weightOf(proposal) : 0
-    if (isWrite && !this.#writes.hasRoom(owner, weight)) throw new Problem('TOO_MANY_WRITES', { limit: this.#writes.max })
-    this.#writes.add(owner, weight)
+    const rows = isWrite ? this.#rowsOf(proposal) : 0
+    if (isWrite) this.#admit(owner, rows)
     let resolve!: PendingProposal['resolve']
     let reject!: PendingProposal['reject']
     const outcome = new Promise<Outcome | null>((_resolve, _reject) => { resolve = _resolve; reject = _reject })
@@ -110,7 +111,7 @@ export class PendingProposals {
       isReceiptRenewed: false,
       leader: null,
       owner,
-      weight,
+      rows,
       timer: new WriteTimer(origin?.queuedAt),
       resolve,
       reject,
@@ -148,6 +149,13 @@ export class PendingProposals {
     clearInterval(this.#sweep)
   }
 
+  #admit (owner: string, rows: number): void {
+    const fits = this.#writes.hasRoom(owner) && this.#rows.hasRoom(owner, rows)
+    if (!fits) throw new Problem('TOO_MANY_WRITES', { limit: this.#writes.max })
+    this.#writes.add(owner)
+    this.#rows.add(owner, rows)
+  }
+
   /** Returns false if the proposal is no longer pending. */
   #remove (pending: PendingProposal): boolean {
     if (!this.has(pending)) return false
@@ -157,15 +165,14 @@ export class PendingProposals {
       last.place = pending.place
     }
     pending.place = -1
-    this.#writes.remove(pending.owner, pending.weight)
+    if (pending.proposal.kind === 'write') this.#writes.remove(pending.owner)
+    this.#rows.remove(pending.owner, pending.rows)
     return true
   }
 
-  #weightOf ({ compare, then, else: otherwise }: WriteProposal): number {
-    const { max } = this.#writes
-    const rows = compare.length + rowsOf(then) + rowsOf(otherwise)
-    const weight = Math.ceil(rows / Math.max(rowsPerWrite, rowsMin / max))
-    return Math.min(Math.max(weight, 1), max)
+  /** A write above the limit is accepted if it is the only one. */
+  #rowsOf ({ compare, then, else: otherwise }: WriteProposal): number {
+    return Math.min(compare.length + rowsOf(then) + rowsOf(otherwise), this.#rows.max)
   }
 
   #expire (): void {

@@ -11,7 +11,7 @@ import type { WriteTimer } from './write-timer.ts'
  * holds no locks (docs/decisions/0043).
  */
 const timedPhases = {
-  schemas: 'hooks', hooks: 'hooks', locks: 'locks', 'new-schemas': 'locks', uncommitted: 'locks',
+  schemas: 'hooks', hooks: 'hooks', locks: 'locks', 'new-schemas': 'locks', catalog: 'locks', uncommitted: 'locks',
 } as const
 const stageOrder = Object.keys(timedPhases)
 
