@@ -1,4 +1,5 @@
 import { test } from 'tap'
+import { convert } from '../../model/files/parse/convert.ts'
 import { matches } from '../support/matches.ts'
 import { readContent } from './values-in-files.ts'
 
@@ -128,4 +129,31 @@ test('makes dotted keys from nested objects with --flatten', async (t) => {
     { 'db.pool.max': '1.50', 'db.a.b': '[{"c":1}]', 'db.none': '{}', x: 'null' })
   await t.rejects(readContent(t, 'x.yaml', 'a: {b: 1}\na.b: 2', { flatten: true }), { message: /two fields become the key "a\.b"/ })
   await t.rejects(readContent(t, 'x.json', '{"a":{"b":1,"b":2}}', { flatten: true }), { message: /has the field "b" twice/ })
+})
+
+test('warns about characters from web pages that change the meaning of a file', async (t) => {
+  const cases: Array<[name: string, content: string, warning: RegExp]> = [
+    ['x.yaml', 'db:\n  port:\u00a05432', /:2: the space U\+00A0/],
+    ['x.yaml', 'db:\n  -\u00a0a', /:2: the space U\+00A0/],
+    ['x.yaml', 'a: 1\nport\u202f: 1', /:2: the space U\+202F/],
+    ['x.yaml', 'a: 1\nport: 1\u00a0# comment', /:2: the space U\+00A0/],
+    ['x.yaml', 'a: 1\nb: “x”', /:2: the typographic quotes/],
+    ['x.properties', 'a=1\n\ufeffb=2', /:2: the space U\+FEFF/],
+    ['x.properties', 'a=1\nb\u00a0=2', /:2: the space U\+00A0/],
+    ['x.properties', 'a=1\nb=x,\\\n\u00a0 y', /:2: the space U\+00A0/],
+    ['x.env', 'A=1\n\u200bB=2', /:2: the name .* U\+200B/],
+    ['x.env', 'A=1\nB=“x y”', /:2: the typographic quotes around "B"/],
+  ]
+  for (const [name, content, warning] of cases) {
+    matches(t, await readContent(t, name, content), { warnings: [warning] }, content)
+  }
+  t.strictSame((await readContent(t, 'x.properties', 'a\\u00a0=1\u00a0kg')).warnings, [])
+  matches(t, await convert(Buffer.alloc(0), 'yaml', 'x.yaml'), { json: 'null', warnings: [/has no value/] })
+})
+
+test('names an invisible character in a line with a syntax error', async (t) => {
+  const files = { 'x.json': '{\n\u00a0"a": 1}', 'x.yaml': 'a:\u00a01\nb: 2', 'x.toml': 'a =\u00a01', 'x.env': 'A\u00a0=1' }
+  for (const [name, content] of Object.entries(files)) {
+    await t.rejects(readContent(t, name, content), { message: /invisible character U\+00A0/ }, name)
+  }
 })

@@ -5,6 +5,7 @@ import { bytesMax, convert } from '../../../model/files/parse/convert.ts'
 import type { Selection } from '../../../model/files/parse/documents.ts'
 import type { Format } from '../../../model/files/parse/format.ts'
 import { printWarning } from '../terminal/print-warning.ts'
+import { withInvisibleHint } from '../../../model/files/parse/invisible.ts'
 
 export { extensions, formatOf } from '../../../model/files/parse/format.ts'
 
@@ -64,5 +65,7 @@ function explained (error: unknown, json: Buffer, format: Format, path: string):
   const { reason, offset = 0 } = (error as Problem<'INVALID_JSON'>).params
   if (format !== 'json') return new ExplainedError(`${path}: ${reason}`)
   const line = json.toString('latin1', 0, offset).split('\n').length
-  return new ExplainedError(`${path}:${line}: invalid JSON: ${reason.replace('the body', 'the file')}`)
+  const message = `${path}:${line}: invalid JSON: ${reason.replace('the body', 'the file')}`
+  // A UTF-8 character has at most four bytes.
+  return new ExplainedError(withInvisibleHint(message, json.toString('utf8', offset, offset + 4), 0))
 }

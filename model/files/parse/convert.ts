@@ -3,6 +3,7 @@ import { decodeText, encodingOf } from './decode-text.ts'
 import { selectDocuments, type Selection } from './documents.ts'
 import { parseEnv } from './env.ts'
 import type { Format } from './format.ts'
+import { withInvisibleHint } from './invisible.ts'
 import { LineError, lineOf, type Warn } from './line-error.ts'
 import { jsonOf } from './tree.ts'
 
@@ -67,9 +68,14 @@ async function convertText (
     if (count > warningsMax) warnings.push(`${name}: ${count - warningsMax} more warnings`)
     return { json, warnings }
   } catch (error) {
-    if (error instanceof LineError) throw new ExplainedError(`${name}:${lineOf(text, error.offset)}: ${error.message}`)
+    if (error instanceof LineError) {
+      throw new ExplainedError(`${name}:${lineOf(text, error.offset)}: ${withInvisibleHint(error.message, text, error.offset)}`)
+    }
     if (error instanceof RangeError) throw new ExplainedError(`${name} has too many nested levels.`)
-    throw new ExplainedError(`${name}: ${(error as Error).message.trimEnd()}`)
+    // Errors of the YAML library have a position.
+    const { message, pos } = error as Error & { pos?: [number, number] }
+    const reason = message.trimEnd()
+    throw new ExplainedError(`${name}: ${pos === undefined ? reason : withInvisibleHint(reason, text, pos[0])}`)
   }
 }
 

@@ -1,3 +1,4 @@
+import { firstInvisible, typographicQuotes } from './invisible.ts'
 import { LineError, type Warn } from './line-error.ts'
 
 const blankLines = /(?:\s|#[^\r\n]*)*/y
@@ -23,11 +24,15 @@ export function parseEnv (text: string, warn: Warn): string {
     if (key === undefined) throw new LineError('expected a variable, such as NAME=value. Close all quotes.', at)
     const value = single ?? backtick ?? unquoted?.replace(/\s#[^]*/, '').trim() ?? unescape(double!)
     if (variables.has(key)) warn(`${JSON.stringify(key)} is set more than once, and the last value is used. Remove the others.`, at)
+    const code = firstInvisible(key)
+    if (code !== null) warn(`the name ${JSON.stringify(key)} contains the invisible character ${code}. Remove it.`, at)
     // The warning does not show the value, which can be a password.
     if (backtick !== undefined) {
       warn(`the backticks around ${JSON.stringify(key)} are removed, but Docker Compose keeps them. Use single quotes.`, at)
     } else if (double !== undefined && /(?<!\\)(\\\\)*\\[$`]/.test(double)) {
       warn(`${JSON.stringify(key)} keeps its backslash before $ or \`, but a shell removes it. Use single quotes.`, at)
+    } else if (unquoted !== undefined && typographicQuotes.test(value)) {
+      warn(`the typographic quotes around ${JSON.stringify(key)} are read as text. Replace them with ".`, at)
     } else if (single === undefined && /\$[{(A-Za-z_]/.test(value)) {
       warn(`the $ in ${JSON.stringify(key)} is not expanded. Write the final value, or use single quotes to keep the $.`, at)
     }

@@ -1,7 +1,11 @@
 import { parseLines, type Comment, type Pair } from 'dot-properties'
 import type { Document } from './documents.ts'
+import { firstInvisible, invisible } from './invisible.ts'
 import { LineError, type Warn } from './line-error.ts'
 import type { Members } from './tree.ts'
+
+/** An invisible character at the start of a value, or of one of its lines. */
+const falseSpace = new RegExp(`^[ \\t]*${invisible}`, 'mu')
 
 /** Returns the documents of a Java .properties file. As in Spring Boot, the comment `#---` starts a new document. */
 export function parseProperties (text: string, warn: Warn): Document[] {
@@ -17,11 +21,13 @@ export function parseProperties (text: string, warn: Warn): Document[] {
 
 function membersOf (text: string, pairs: Array<Required<Pair>>, warn: Warn): Members {
   const members: Members = new Map()
-  for (const { key, value, range: [start, , , end] } of pairs) {
+  for (const { key, value, range: [start, keyEnd, valueStart, end] } of pairs) {
     // Java rejects such an escape, but the library only removes the backslash.
     if (/\\u(?![\da-fA-F]{4})/.test(text.slice(start, end).replaceAll('\\\\', ''))) {
       throw new LineError('\\u must be followed by four hexadecimal digits. Write a backslash as \\\\.', start)
     }
+    const code = firstInvisible(text.slice(start, keyEnd) + (falseSpace.exec(text.slice(valueStart, end))?.[0] ?? ''))
+    if (code !== null) warn(`the space ${code} is read as text. Replace it with an ordinary space, or write \\u${code.slice(2)}.`, start)
     if (members.has(key)) warn(`${JSON.stringify(key)} is set more than once, and the last value is used. Remove the others.`, start)
     members.set(key, JSON.stringify(value))
   }

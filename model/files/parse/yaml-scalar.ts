@@ -1,4 +1,5 @@
 import type { Scalar, ScalarTag } from 'yaml'
+import { firstInvisible, invisible, typographicQuotes } from './invisible.ts'
 import { LineError } from './line-error.ts'
 
 /** A number as text, because JavaScript numbers lose digits. */
@@ -33,13 +34,18 @@ const oldDate = /^\d{4}-\d\d-\d\d$|^\d{4}-\d\d?-\d\d?([Tt]|[ \t]+)\d\d?:\d\d:\d\
 const oldNumber =
   /^[-+]?(?:0b[01_]+|0x[\da-fA-F_]+|\d[\d_]*(?:\.[\d_]*(?:[eE][-+]\d+)?)?|[1-9][\d_]*(?::[0-5]?\d)+(?:\.[\d_]*)?)$/
 
-/** Web pages and chats indent with such spaces. YAML reads them as text, so nested keys move to the top level. */
-export const falseIndentation = /^[\p{Zs}\u200b\ufeff]/u
+/**
+ * An invisible character in a place where YAML needs a space. As indentation, it moves nested keys to the top level.
+ * After a colon or a hyphen, it turns a map or a list into a text.
+ */
+export const falseSpace = new RegExp(`(?:^-?|:)${invisible}|${invisible}(?:#|$)`, 'u')
 
-function doubtOfIndentation ({ source, type }: Scalar.Parsed): string | null {
-  if (type !== 'PLAIN' || !falseIndentation.test(source)) return null
-  const code = source.charCodeAt(0).toString(16).toUpperCase().padStart(4, '0')
-  return `the space U+${code} is read as text, not as indentation. Replace it with an ordinary space, or write the text in quotes.`
+function doubtOfPastedText ({ source, type }: Scalar.Parsed): string | null {
+  if (type !== 'PLAIN') return null
+  if (typographicQuotes.test(source)) return 'the typographic quotes are read as text. Replace them with ", or write the text in quotes.'
+  const found = falseSpace.exec(source)?.[0]
+  if (found === undefined) return null
+  return `the space ${firstInvisible(found)} is read as text. Replace it with an ordinary space, or write the text in quotes.`
 }
 
 /** Returns true for a number of YAML 1.2 that is a string in YAML 1.1, such as `1e3` or `0o17`. */
@@ -67,8 +73,8 @@ export function textOf (node: Scalar.Parsed): string {
  */
 export function doubtOf (node: Scalar.Parsed, version: string | undefined): string | null {
   const { value, source, tag, type } = node
-  const indentation = doubtOfIndentation(node)
-  if (indentation !== null) return indentation
+  const pasted = doubtOfPastedText(node)
+  if (pasted !== null) return pasted
   const isNumber = value instanceof NumberText || typeof value === 'bigint' || typeof value === 'number'
   if (isNumber && losesDigits(node, version)) {
     // All versions of YAML agree on the value of these numbers.
@@ -91,8 +97,8 @@ export function doubtOf (node: Scalar.Parsed, version: string | undefined): stri
 /** Like `doubtOf`, for a key. Few readers of YAML 1.1 take the keys `y` and `n` for booleans. */
 export function doubtOfKey (node: Scalar.Parsed, version: string | undefined): string | null {
   const { source, tag, type } = node
-  const indentation = doubtOfIndentation(node)
-  if (indentation !== null) return indentation
+  const pasted = doubtOfPastedText(node)
+  if (pasted !== null) return pasted
   if (version !== undefined || tag !== undefined || type !== 'PLAIN' || source.length === 1 || !oldBoolean.test(source)) return null
   return `the key ${source} is read as a string, but is a boolean in YAML 1.1. Write it in quotes.`
 }

@@ -17,7 +17,9 @@ export function parseYaml (text: string, warn: Warn): Document[] {
   const documents = parseAllDocuments(text, { ...yamlOptions, merge: true, intAsBigInt: true })
     .filter((document) => !isEmpty(document))
     .map((document) => ({ offset: (document.contents ?? document).range[0], read: () => reader.read(document) }))
-  return documents.length > 0 ? documents : [{ offset: 0, read: () => 'null' }]
+  if (documents.length > 0) return documents
+  warn('the file has no value, and is read as null. If this is intended, write null.', 0)
+  return [{ offset: 0, read: () => 'null' }]
 }
 
 function hasTooManyTokens (text: string): boolean {

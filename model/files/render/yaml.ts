@@ -1,5 +1,6 @@
 import { parseDocument, visit } from 'yaml'
-import { falseIndentation, isNewNumber, NumberText, yamlOptions } from '../parse/yaml-scalar.ts'
+import { typographicQuotes } from '../parse/invisible.ts'
+import { falseSpace, isNewNumber, NumberText, yamlOptions } from '../parse/yaml-scalar.ts'
 
 /** The library does not escape these characters, but other readers reject them or read them as line ends. */
 const unprintable = /[\x7f-\x9f\u2028\u2029\ufeff\ufffe\uffff]/g
@@ -24,8 +25,8 @@ export function renderYaml (json: string): string {
 function needsQuotes (text: string, isRoot: boolean): boolean {
   // YAML 1.1 has types for `=`, `<<` and dates. The library misses some of their forms.
   if (text.search(unprintable) >= 0 || /^(=|<<|\d{4}-\d\d?-\d\d?([Tt ][\d:. +Z-]+)?)$/.test(text)) return true
-  // Without quotes, such a space looks like indentation, and an import warns about it.
-  if (falseIndentation.test(text)) return true
+  // Without quotes, an import warns about such text.
+  if (falseSpace.test(text) || typographicQuotes.test(text)) return true
   // Readers disagree on the indentation of a block at the root, and of a block that starts with white space.
   if (isRoot && /\n|^(%|---|\.\.\.)/.test(text)) return true
   return text.includes('\n') ? /^\s|\n[ \t]+$/.test(text) : text.includes('\t')
