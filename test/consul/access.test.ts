@@ -40,6 +40,15 @@ for (const consulTenant of ['acme/production', '']) {
         : { ...common, root: 'production', acme: 'production', both: '403 FORBIDDEN' })
     })
 
+    await t.test('skips a repeated write only for a caller who may read the value', async (t) => {
+      const before = node.app.database.revision
+      await as('production').put('config/name', 'production')
+      t.equal(node.app.database.revision, before)
+      await as('writer').put('config/name', 'production')
+      t.equal(node.app.database.revision, before + 1)
+      t.equal((await as('reader').send('PUT', 'config/name', 'production')).status, 403)
+    })
+
     await t.test('accepts a token in the query and in both headers, and a password', async (t) => {
       const token = tokenOf('staging')
       t.equal((await new Kv(node.url).get(`config/name?raw&token=${token}`)).body, 'staging')
