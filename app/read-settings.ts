@@ -72,6 +72,11 @@ export function checkVariables (
   }
   const known = new Set(Object.keys({ ...others, ...settings }).map(variableName))
   for (const variable of Object.keys(environment)) {
+    // Node.js reads a byte order mark or a line of spaces in an environment file as a part of the next name.
+    const visible = variable.replace(/^[\s\u200b]+/, '')
+    if (visible !== variable && visible.startsWith(prefix)) {
+      faults.push(`${visible}: an invisible character precedes the name. Save the environment file without a byte order mark and lines of spaces.`)
+    }
     if (!variable.startsWith(prefix) || known.has(variable)) continue
     const suggestion = nearest(variable, known)
     faults.push(`${variable}: unknown setting.${suggestion === undefined ? '' : ` Did you mean ${suggestion}?`}`)
@@ -95,6 +100,7 @@ function isWellFormed (setting: Setting, text: string): boolean {
 function leftoverSyntax (text: string): string | null {
   if (text.endsWith('\r')) return 'It ends with a carriage return. Save the environment file with Unix line endings (LF).'
   if (/^\s*(["']).*\1\s*$/s.test(text)) return 'Remove the quotes around it. Docker does not remove quotes in a file for --env-file.'
+  if (/CHANGEWELL_[A-Z0-9_]+=/.test(text)) return 'It contains another setting. End each line of the environment file with LF.'
   if (text.startsWith('~/')) return 'Replace ~ with the path of the home directory. Only a shell expands ~.'
   if (/^\$(\w+|\{\w+\})(\/|$)/.test(text)) return 'Replace the variable with its value. Only a shell expands variables.'
   return null

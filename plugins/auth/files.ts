@@ -1,10 +1,11 @@
 import { hash } from 'node:crypto'
 import { readFile, stat } from 'node:fs/promises'
 import type { FastifyBaseLogger } from 'fastify'
-import { linesOf, type Fault, type Parsed } from './parsing.ts'
+import { encodingFault, linesOf, type Fault, type Parsed } from './parsing.ts'
 import { parseHtpasswd, type Hashes } from './passwords.ts'
 import { defaultPolicy, parsePolicy, type Policy } from './policy.ts'
 import { parseTokens, Tokens } from './tokens.ts'
+import { encodingOf } from '../../model/files/parse/decode-text.ts'
 
 export interface AuthFilePaths {
   authHtpasswd: string
@@ -197,11 +198,14 @@ class WatchedFile<Value> {
     this.#loadedVersion = this.#polledVersion = await versionOf(this.path)
     let text: string
     try {
-      text = await readFile(this.path, 'utf8')
+      const bytes = await readFile(this.path)
+      text = new TextDecoder(encodingOf(bytes)).decode(bytes)
     } catch (error) {
       return { result: 'refused', lines: [this.#line({ line: 0, reason: `cannot read the file (${(error as NodeJS.ErrnoException).code}); check ${this.setting} and the file permissions` })] }
     }
     if (text === this.#text) return { result: 'unchanged' }
+    const undecoded = encodingFault(text)
+    if (undecoded !== null) return { result: 'refused', lines: [this.#line(undecoded)] }
     const { value, faults } = this.#parse(text)
     if (faults.length > 0) return { result: 'refused', lines: faults.map((fault) => this.#line(fault)) }
     this.#text = text

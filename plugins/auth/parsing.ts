@@ -15,11 +15,17 @@ export interface Parsed<Value> {
 /** Yields the lines of a credentials file. Skips empty lines and comments, which start with `#`. */
 export function * linesOf (text: string): Generator<{ line: number, content: string }> {
   let line = 0
-  for (const raw of text.split('\n')) {
+  for (const raw of text.split(/\r\n?|\n/)) {
     line++
     const content = raw.trim()
     if (content !== '' && !content.startsWith('#')) yield { line, content }
   }
+}
+
+/** Finds text of another encoding outside of comments. Different names would otherwise become the same name. */
+export function encodingFault (text: string): Fault | null {
+  const found = [...linesOf(text)].find(({ content }) => /^[^#]*[\0\ufffd]/.test(content))
+  return found === undefined ? null : { line: found.line, reason: 'the line is not UTF-8 text; save the file as UTF-8' }
 }
 
 /** Explains why an identity name is invalid, or returns null. */

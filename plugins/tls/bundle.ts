@@ -4,6 +4,7 @@ import { createSecureContext } from 'node:tls'
 import {
   formatDate, hasCompleteChain, isSignedByOneOf, missingUsages, parseCertificates, pemOf, subjectOf, type Usage,
 } from './certificates.ts'
+import { decodePem } from '../../model/files/parse/decode-pem.ts'
 
 /** The path of a file, and the name of the setting that contains this path. */
 export interface NamedFile {
@@ -78,7 +79,7 @@ export async function loadBundle ({ cert, key, ca, usages, hasSharedCa }: Bundle
 
 async function read ({ setting, path }: NamedFile, faults: string[]): Promise<string | null> {
   try {
-    return await readFile(path, 'utf8')
+    return decodePem(await readFile(path))
   } catch (error) {
     faults.push(`${setting}: cannot read ${path} (${(error as NodeJS.ErrnoException).code}); check the setting and the file permissions.`)
     return null

@@ -90,7 +90,7 @@ test('reports why a certificate or key is invalid', async (t) => {
     truncated: ['-----END CERTIFICATE--', /truncated, or not between BEGIN CERTIFICATE and END CERTIFICATE/],
     missing: ['', /truncated/],
     'with another label': ['-----END PUBLIC KEY-----', /truncated, or not between/],
-    indented: [' -----END CERTIFICATE-----', /bad end line/],
+    'inside a line': ['A-----END CERTIFICATE-----', /bad end line/],
   } as const
   for (const [what, [end, words]] of Object.entries(ends)) {
     const certificate = one.certificate.replace('-----END CERTIFICATE-----', end)

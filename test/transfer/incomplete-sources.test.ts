@@ -103,7 +103,7 @@ test('reads exports and dumps with other encodings and line ends', async (t) => 
     const clean = await read(t, text, into)
     t.not(clean.length, 0)
     const saved = `\ufeff${text.replaceAll('\n', '\r\n')}`
-    for (const content of [saved, text.replaceAll('\n', '\r'), text.trimEnd(), Buffer.from(saved, 'utf16le'), Buffer.from(saved, 'utf16le').swap16()]) {
+    for (const content of [saved, text.replace('\n', '\n \t\n'), text.replaceAll('\n', '\r'), text.trimEnd(), Buffer.from(saved, 'utf16le'), Buffer.from(saved, 'utf16le').swap16()]) {
       t.strictSame(await read(t, content, into), clean)
     }
   }

@@ -138,7 +138,7 @@ test('writes nothing from an incomplete, damaged or invalid file', async (t) => 
   const line = (tenant: string, collection: string, key: string): string => (
     `${JSON.stringify({ entry: { tenant, collection, key, data: 1 } })}\n`)
   const faults: [string, RegExp][] = [
-    ['', /unknown format/],
+    ['', /is empty/],
     ['name=value\n', /unknown format/],
     [dump.slice(0, dump.indexOf('{"end"')), /incomplete: it ends after line 4\./],
     [dump.slice(0, -2), /incomplete/],

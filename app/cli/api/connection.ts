@@ -7,6 +7,7 @@ import { SettingsError } from '../../read-settings.ts'
 import type { CallTarget } from '../failures/call-failure.ts'
 import { defaultProfile, readProfile, type PartialSettings, type Profile } from './profile.ts'
 import { Session, type AnonymousPost } from './session.ts'
+import { decodePem } from '../../../model/files/parse/decode-pem.ts'
 
 /** A source replaces all settings of a group. For example, `--token` also replaces CHANGEWELL_USER. */
 const groups = [['url'], ['token', 'tokenFile', 'user'], ['ca'], ['cert', 'key']] as const
@@ -91,7 +92,10 @@ function readerOf (path: string): () => Promise<string> {
 
 async function readPem (flag: string, path: string): Promise<Buffer | undefined> {
   if (path === '') return undefined
-  return readFile(path).catch(({ code }: NodeJS.ErrnoException) => { throw new ExplainedError(`cannot read ${path} (${code}). Correct --${flag}.`) })
+  const bytes = await readFile(path).catch(({ code }: NodeJS.ErrnoException) => {
+    throw new ExplainedError(`cannot read ${path} (${code}). Correct --${flag}.`)
+  })
+  return Buffer.from(decodePem(bytes))
 }
 
 function merge (sources: readonly PartialSettings[]): CallSettings {

@@ -10,6 +10,7 @@ import { replaceFile } from '../../../model/disk/draft.ts'
 import { configDirectory, type CallSettings } from '../../config.ts'
 import { ExplainedError } from '../../../model/explained-error.ts'
 import { explainPathFailure } from '../failures/path-failure.ts'
+import { decodeText } from '../../../model/files/parse/decode-text.ts'
 
 /** Settings that are empty or missing are not set. */
 export type PartialSettings = { [Name in keyof CallSettings]?: string | undefined }
@@ -44,11 +45,11 @@ export async function readProfile (name: string): Promise<Profile | null> {
   const path = pathOf(name)
   if (path === null) return null
   const fix = `run: changewell login --profile ${name}`
-  let text: string
+  let content: Buffer
   let mode: number
   try {
     mode = (await stat(path)).mode
-    text = await readFile(path, 'utf8')
+    content = await readFile(path)
   } catch (error) {
     const { code = '' } = error as NodeJS.ErrnoException
     // Service accounts often have a home directory that does not exist, such as /dev/null.
@@ -59,14 +60,14 @@ export async function readProfile (name: string): Promise<Profile | null> {
   if (process.platform !== 'win32' && (mode & 0o077) !== 0) {
     throw new ExplainedError(`other users can access the credentials in ${path}. Run: chmod 600 ${path}`)
   }
-  const profile = parse(text)
+  const profile = parse(content, path)
   if (profile === null) throw new ExplainedError(`the profile ${path} is damaged. To replace it, ${fix}`)
   return profile
 }
 
-function parse (text: string): Profile | null {
+function parse (content: Buffer, path: string): Profile | null {
   try {
-    const value = JSON.parse(text) as Profile | null
+    const value = JSON.parse(decodeText(content, path)) as Profile | null
     return typeof value?.url === 'string' && Object.values(value).every((setting) => typeof setting === 'string') ? value : null
   } catch {
     return null

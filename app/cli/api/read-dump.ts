@@ -34,7 +34,7 @@ export async function * readDumpLines (chunks: AsyncIterable<Buffer>, name: stri
   let number = 0
   let checksum = 0
   function parse (line: Buffer): DumpLine | null {
-    if (line.length === 0) return null
+    if (line.every((byte) => byte === space || byte === tab)) return null
     if (hasEnd) throw new ExplainedError(`${name} has more than one dump. Load each dump separately.`)
     const [start, kind] = lineStart.exec(line.toString('latin1', 0, lineStartBytesMax)) ?? []
     if (start === undefined) throw new ExplainedError(`${name}:${number + 1} is not a line of a dump. Correct or delete the line.`)
@@ -69,6 +69,8 @@ export async function * readDumpLines (chunks: AsyncIterable<Buffer>, name: stri
 
 const lineFeed = Buffer.from('\n')
 const carriageReturn = 0x0d
+const space = 0x20
+const tab = 0x09
 
 /** Editors can change the line ends to CRLF or CR. The JSON of a dump contains no other CR. */
 function withLineFeeds (chunk: Buffer): Buffer {

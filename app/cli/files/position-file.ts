@@ -5,6 +5,7 @@ import { replaceFile } from '../../../model/disk/draft.ts'
 import { ExplainedError } from '../../../model/explained-error.ts'
 import { explainPathFailure } from '../failures/path-failure.ts'
 import type { Position } from '../api/follow.ts'
+import { decodeText } from '../../../model/files/parse/decode-text.ts'
 
 /**
  * Reads the position of `changewell watch`. Returns null if the file does not exist.
@@ -12,14 +13,14 @@ import type { Position } from '../api/follow.ts'
  * @param place name of the tenant or collection that is followed
  */
 export async function readPosition (path: string, place: string): Promise<Position | null> {
-  let text: string
+  let content: Buffer
   try {
-    text = await readFile(path, 'utf8')
+    content = await readFile(path)
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') return null
     throw explainPathFailure(error, path)
   }
-  const { place: savedPlace, clusterId, revision, children } = parse(text)
+  const { place: savedPlace, clusterId, revision, children } = parse(content, path)
   if (typeof clusterId !== 'string' || !Number.isSafeInteger(revision)) {
     throw new ExplainedError(`${path} contains no position. Choose another file.`, 2)
   }
@@ -27,9 +28,9 @@ export async function readPosition (path: string, place: string): Promise<Positi
   return { clusterId, revision: revision!, children }
 }
 
-function parse (text: string): Partial<Position & { place: string }> {
+function parse (content: Buffer, path: string): Partial<Position & { place: string }> {
   try {
-    return JSON.parse(text) as object | null ?? {}
+    return JSON.parse(decodeText(content, path)) as object | null ?? {}
   } catch {
     return {}
   }

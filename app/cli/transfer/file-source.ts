@@ -38,6 +38,7 @@ export async function useFileSource (
 ): Promise<void> {
   const { into } = options
   const { buffer, bytesRead } = await file.read(Buffer.alloc(startBytes), 0, startBytes, 0)
+  if (bytesRead === 0) throw new ExplainedError(`${name} is empty. Create the file again.`)
   const start = buffer.subarray(0, bytesRead)
   const text = new TextDecoder(encodingOf(start)).decode(start)
   const read = (offset: number): AsyncIterable<Buffer> => file.createReadStream({ start: offset, autoClose: false })

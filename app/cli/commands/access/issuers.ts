@@ -1,13 +1,15 @@
 import { createPublicKey } from 'node:crypto'
 import { readFile } from 'node:fs/promises'
 import { stderr, stdin, stdout } from 'node:process'
-import { text } from 'node:stream/consumers'
+import { buffer } from 'node:stream/consumers'
 import { InvalidArgumentError, type Command } from 'commander'
 import { ExplainedError } from '../../../../model/explained-error.ts'
 import { openCall, type Call } from '../../api/call.ts'
 import { addNodeCommand } from '../../options/node-options.ts'
 import { explainPathFailure } from '../../failures/path-failure.ts'
 import { printRows } from '../../terminal/print-rows.ts'
+import { decodePem } from '../../../../model/files/parse/decode-pem.ts'
+import { decodeText } from '../../../../model/files/parse/decode-text.ts'
 
 interface Options {
   url: string
@@ -94,10 +96,10 @@ async function set (name: string, issuerUrl: string, options: SetOptions): Promi
     audience,
     nameClaim,
     groupsClaim,
-    keys: options.keys === undefined ? undefined : parseKeys((await read(options.keys))!, options.keys),
+    keys: options.keys === undefined ? undefined : parseKeys((await read(options.keys, decodePem))!, options.keys),
     keysUrl,
     keysToken: await read(options.keysTokenFile),
-    ca: await read(options.issuerCa),
+    ca: await read(options.issuerCa, decodePem),
     tokenDaysMax,
     clientId,
     clientSecret: await read(options.clientSecretFile),
@@ -131,10 +133,11 @@ function pathOf (name: string): string {
 }
 
 /** Returns the text of a file without white space and a byte order mark at its ends. */
-async function read (path: string | undefined): Promise<string | undefined> {
+async function read (path: string | undefined, decode = decodeText): Promise<string | undefined> {
   if (path === undefined) return undefined
-  const content = path === '-' ? text(stdin) : readFile(path, 'utf8')
-  return (await content.catch((error: unknown) => { throw explainPathFailure(error, path) })).trim()
+  const content = path === '-' ? buffer(stdin) : readFile(path)
+  const bytes = await content.catch((error: unknown) => { throw explainPathFailure(error, path) })
+  return decode(bytes, path).trim()
 }
 
 /** Reads a JSON Web Key Set, or public keys and certificates in the PEM format. */
