@@ -36,14 +36,29 @@ export interface Granted {
   refreshToken?: string
 }
 
-/** @param authorization value of the Authorization header, or null to send none */
-export function setCredentials (authorization: string | null): void {
-  const { issuer, refreshToken } = currentSession() ?? {}
-  // The tab forgets the token even if the issuer is unavailable.
-  if (refreshToken !== undefined) post(url`auth/sso/${issuer}/revoke`, { refreshToken }).catch(() => {})
+/**
+ * Replaces the credentials at once, even if the issuer is unavailable. Resolves to a warning if an earlier sign-in with
+ * single sign-on stays valid, and otherwise to null.
+ *
+ * @param authorization value of the Authorization header, or null to send none
+ */
+export async function setCredentials (authorization: string | null): Promise<string | null> {
+  const session = currentSession()
   sessionStorage.removeItem(sessionKey)
   if (authorization === null) sessionStorage.removeItem(storageKey)
   else sessionStorage.setItem(storageKey, authorization)
+  return session === null ? null : await revoke(session)
+}
+
+async function revoke ({ issuer, refreshToken }: Session): Promise<string | null> {
+  if (refreshToken === undefined) return 'Nothing was revoked. A copy of your sign-in stays valid until it expires.'
+  const remedy = 'A copy of your sign-in stays valid until you end your sessions at the issuer.'
+  try {
+    const { revoked } = await post<{ revoked: boolean }>(url`auth/sso/${issuer}/revoke`, { refreshToken })
+    return revoked ? null : `Nothing was revoked, because the issuer ${issuer} does not support this. ${remedy}`
+  } catch (error) {
+    return `The revocation failed. ${(error as Error).message} ${remedy}`
+  }
 }
 
 export function hasCredentials (): boolean {

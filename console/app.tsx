@@ -32,6 +32,7 @@ interface Session {
 export function App () {
   const route = useRoute()
   const [{ caller, error }, setSession] = useState<Session>({})
+  const [signOutWarning, setSignOutWarning] = useState<string | null>(null)
   const loadCaller = (): void => {
     get<Caller>('whoami').then((found) => setSession({ caller: found }), (reason: Error) => setSession({ error: reason }))
   }
@@ -59,7 +60,7 @@ export function App () {
   }, [])
 
   const signIn = (authorization: string | null): void => {
-    setCredentials(authorization)
+    void setCredentials(authorization).then((warning) => setSignOutWarning(authorization === null ? warning : null))
     if (location.hash === signInLink) location.hash = link([])
     loadCaller()
   }
@@ -84,6 +85,7 @@ export function App () {
         </div>
       </header>
       <main>
+        {signOutWarning !== null && <Notice kind='warning'>{signOutWarning}</Notice>}
         {caller !== undefined && <SignInAgain onSignIn={loadCaller} />}
         {needsSignIn || location.hash === signInLink
           ? <SignInPage error={needsSignIn ? error : undefined} onSignIn={signIn} />

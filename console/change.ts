@@ -1,5 +1,7 @@
+import type { Responsible } from '../model/author-text.ts'
+
 /** A change as in `GET /changes`, with its value as JSON text, because JavaScript numbers can lose digits. */
-export interface Change {
+export interface Change extends Responsible {
   revision: number
   timestamp: string
   type: string

@@ -1,3 +1,4 @@
+import type { Responsible } from './author-text.ts'
 import type { Operation, WriteProposal } from './types.ts'
 
 /** Limits of keys that expire, and of leases. See docs/concepts/expiry.md. */
@@ -16,7 +17,7 @@ export const leasesMax = 100_000
 export const leasedKeysMax = 250_000
 
 /** A lease in the responses of `/leases`. */
-export interface ListedLease {
+export interface ListedLease extends Responsible {
   id: string
   ttlSeconds: number
   secondsLeft: number

@@ -2,7 +2,7 @@ import { useState } from 'preact/hooks'
 import { call, get, url } from '../api.ts'
 import { toMarkers } from '../invisible.ts'
 import { useLoaded } from '../load.ts'
-import { Failure } from '../parts/notice.tsx'
+import { Failure, Warnings } from '../parts/notice.tsx'
 import { Table } from '../parts/table.tsx'
 import { FormDialog } from './form-dialog.tsx'
 import { RightsFields, rightsOf, RightsView, type Rights } from './rights.tsx'
@@ -17,7 +17,9 @@ export function Rules () {
   /** Null for a new rule. Undefined if the dialog is closed. */
   const [edited, setEdited] = useState<Rule | null>()
   const [writeError, setWriteError] = useState<Error>()
+  const [warnings, setWarnings] = useState<string[]>([])
   const finish = (): void => {
+    setWarnings([])
     setEdited(undefined)
     setWriteError(undefined)
     reload()
@@ -25,8 +27,10 @@ export function Rules () {
   const save = async (form: FormData): Promise<void> => {
     const subject = edited?.subject ?? String(form.get('subject'))
     if (edited === null && value?.rules.some((rule) => rule.subject === subject)) throw new Error('This subject has a rule. Edit that rule.')
-    await call(url`rules/${subject}`, { method: 'PUT', body: JSON.stringify(rightsOf(form)) })
+    const response = await call(url`rules/${subject}`, { method: 'PUT', body: JSON.stringify(rightsOf(form)) })
+    const saved = await response.json() as { warnings?: string[] }
     finish()
+    setWarnings(saved.warnings ?? [])
   }
   const remove = (subject: string): void => {
     if (confirm(`Delete the rule for ${toMarkers(subject)}?`)) call(url`rules/${subject}`, { method: 'DELETE' }).then(finish, setWriteError)
@@ -38,6 +42,7 @@ export function Rules () {
         <button class='primary' onClick={() => setEdited(null)}>New rule</button>
       </div>
       <Failure error={writeError ?? error} />
+      <Warnings warnings={warnings} />
       {value?.rules.length === 0 && <p class='muted'>There are no rules. A rule gives rights to a person or a group.</p>}
       {value !== undefined && value.rules.length > 0 && (
         <Table

@@ -6,7 +6,7 @@ import { toMarkers } from '../invisible.ts'
 import { usePages } from '../load.ts'
 import { Dialog } from '../parts/dialog.tsx'
 import { Moment } from '../parts/moment.tsx'
-import { Failure } from '../parts/notice.tsx'
+import { Failure, Warnings } from '../parts/notice.tsx'
 import { Table } from '../parts/table.tsx'
 import { FormDialog } from './form-dialog.tsx'
 import { RightsFields, rightsOf, RightsView, type Rights } from './rights.tsx'
@@ -20,7 +20,7 @@ interface Token extends Rights {
   lastUsedAt: string | null
 }
 
-type Issued = Token & { secret: string }
+type Issued = Token & { secret: string, warnings?: string[] }
 
 type Task = { type: 'create' } | { type: 'rotate', name: string } | { type: 'secret', token: Issued }
 
@@ -140,6 +140,7 @@ function Secret ({ token, onClose }: { token: Issued, onClose: () => void }) {
     <Dialog label={`Secret of ${token.name}`} onClose={onClose}>
       <div class='form'>
         <div class='heading'><h2>Secret of {token.name}</h2></div>
+        <Warnings warnings={token.warnings ?? []} />
         <p><b>Copy the secret now.</b> The cluster stores only its hash, and cannot show it again.</p>
         <input class='secret' aria-label='Secret' readOnly autoFocus value={token.secret} onFocus={({ currentTarget }) => currentTarget.select()} />
         <div class='actions'>

@@ -1,4 +1,5 @@
 import { useState } from 'preact/hooks'
+import { authorText } from '../../model/author-text.ts'
 import { ApiError, call, url } from '../api.ts'
 import { canWrite, useCaller } from '../caller.ts'
 import { parseWithData, placeOf, updateText, type Change } from '../change.ts'
@@ -40,7 +41,7 @@ export function ChangePage ({ revision }: { revision: string }) {
         {writeEnd !== undefined && (
           <><dt>Write</dt><dd>atomic, ends at <a href={link(['changes', String(writeEnd)])}>revision {writeEnd}</a></dd></>
         )}
-        {author != null && <><dt>Author</dt><dd>{author}</dd></>}
+        {author != null && <><dt>Author</dt><dd>{authorText(author, change)}</dd></>}
         {message != null && <><dt>Message</dt><dd>{message}</dd></>}
         {tags.length > 0 && <><dt>Tags</dt><dd>{tags.join(', ')}</dd></>}
       </dl>

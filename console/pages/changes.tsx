@@ -1,4 +1,5 @@
 import { useState } from 'preact/hooks'
+import { authorText } from '../../model/author-text.ts'
 import { instantsOf } from '../../model/local-time.ts'
 import { listedMax, useChangeList, type ChangeList, type Selection } from '../change-list.ts'
 import { placeOf, type Change } from '../change.ts'
@@ -98,7 +99,7 @@ function ChangeRow ({ change }: { change: Change }) {
         <span class='change-revision'>{revision}</span>
       </span>
       <span class='line muted'>
-        <span>{[author, ...type === 'collection-update' ? [data, message] : [message ?? data]].filter((text) => text !== undefined).join(': ')}</span>
+        <span>{[authorText(author, change), ...type === 'collection-update' ? [data, message] : [message ?? data]].filter((text) => text !== undefined).join(': ')}</span>
         <time dateTime={timestamp}>{timeText(timestamp)}</time>
       </span>
     </a>

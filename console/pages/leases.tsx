@@ -1,4 +1,5 @@
 import { useState } from 'preact/hooks'
+import { authorText } from '../../model/author-text.ts'
 import type { ListedLease } from '../../model/expiry.ts'
 import { call, get, url } from '../api.ts'
 import { placeOf } from '../change.ts'
@@ -31,7 +32,7 @@ export function LeasesPage ({ after }: { after: string | null }) {
           label='Leases' headings={['Lease', 'Holder', 'Time left', 'Keys', 'Actions']}
           rows={value.leases.map((lease) => [
             <div key='id'><code>{lease.id}</code><div class='wrapped muted'>{lease.description}</div></div>,
-            lease.holder ?? <span key='holder' class='muted'>anonymous</span>,
+            authorText(lease.holder, lease) ?? <span key='holder' class='muted'>anonymous</span>,
             `${ageText(lease.secondsLeft)} of ${ageText(lease.ttlSeconds)}`,
             <Keys key='keys' {...lease} />,
             <button key='revoke' class='danger' aria-label={`Revoke ${lease.id}`} onClick={() => { revoke(lease).catch(setFailure) }}>Revoke</button>,

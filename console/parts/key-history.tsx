@@ -1,4 +1,5 @@
 import { useState } from 'preact/hooks'
+import { authorText } from '../../model/author-text.ts'
 import { call, url, type ApiError } from '../api.ts'
 import { parseArrayWithData, type Change } from '../change.ts'
 import { timeText } from '../format.ts'
@@ -79,7 +80,7 @@ function Summary ({ change }: { change: Change }) {
         <span class='change-revision'>{revision}</span>
       </span>
       <span class='line muted'>
-        <span>{author}</span>
+        <span>{authorText(author, change)}</span>
         <time dateTime={timestamp}>{timeText(timestamp)}</time>
       </span>
     </>

@@ -107,4 +107,25 @@ test('access', { skip: without('chromium') }, async (t) => {
     t.strictSame((await page.locator('td .badge').allTextContents()).slice(0, 4), ['rule-delete', 'rule-set', 'rule-set', 'token-revoke'])
     await checkAccessibility(t, page, 'audit log')
   })
+
+  await t.test('warns about rights on a collection, and shows who is behind a token', async (t) => {
+    const warning = 'gives no access to the collection "flags" of "acme"'
+    await send(url, 'POST', 'tenants/acme/collections', { name: 'flags' }, bearer(admin))
+    await page.getByRole('link', { name: 'Rules' }).click()
+    await click('New rule')
+    await dialog.getByLabel('Subject').fill('user:bob')
+    await dialog.getByLabel('Write').fill('acme/flags')
+    await click('Save')
+    await page.getByText(warning).waitFor()
+
+    await page.goto(`${url}/#/access`)
+    await create('ops', 'acme/flags', 'acme')
+    await click('Create')
+    await dialog.getByText(warning).waitFor()
+    const child = await send(url, 'POST', 'tokens', { name: 'bob', write: ['acme'] }, bearer(await takeSecret()))
+    const { secret } = await child.json() as { secret: string }
+    const written = await send(url, 'PUT', 'tenants/acme/collections/flags/keys/beta', { data: true }, bearer(secret))
+    await page.goto(`${url}/#/changes/${(await written.json() as { revision: number }).revision}`)
+    await t.resolves(page.getByText('token:bob (for token:ops)').waitFor())
+  })
 })

@@ -131,6 +131,16 @@ test('single sign-on with two nodes behind a proxy', { skip: without('chromium')
     await page.getByRole('button', { name: 'Continue with corp' }).waitFor()
     t.equal(await page.evaluate(() => sessionStorage.length), 0)
     matches(t, await call('POST', 'auth/sso/corp/token', { refreshToken }), { code: 'SIGN_IN_FAILED', reason: /invalid_grant/ })
+    t.equal(await page.getByText('stays valid').count(), 0)
+
+    await page.route(/\/revoke$/, (route) => route.fulfill({ json: { revoked: false } }))
+    await page.evaluate((authorization) => {
+      sessionStorage.setItem('authorization', authorization)
+      sessionStorage.setItem('sso-session', JSON.stringify({ issuer: 'corp', refreshToken: 'kept' }))
+    }, bearer('root').authorization)
+    await page.reload()
+    await click('Sign out')
+    await page.getByText('Nothing was revoked, because the issuer corp does not support this.').waitFor()
   })
 
   await t.test('the command line signs in with the device flow, renews its token, and logs out', async (t) => {

@@ -53,7 +53,7 @@ async function randomCommand (
   return random.weighted<Command>([
     [20, { kind: 'write', timestamp, expiryClock: clock, compare: [], then }],
     [4, { kind: 'lease-grant', timestamp, lease: { id, ttlSeconds: 5, description: 'd' } }],
-    [1, { kind: 'lease-revoke', timestamp, id, author: 'ann' }],
+    [1, { kind: 'lease-revoke', timestamp, id, author: 'ann', attribution: { actor: 'bob' } }],
     [3, { kind: 'expiry', timestamp, term: term - random.below(2), clock, keys, ended: [id], renewed: [random.pick(ids)] }],
     [index > 100 ? 0 : 1, { kind: 'trim', timestamp, firstRevision: Math.max(1, revision - 10) }],
   ])

@@ -6,6 +6,7 @@ import { Delegation } from '../../auth/delegation.ts'
 import { checkSubject, subjectCharactersMax, subjectPattern } from '../../auth/principal.ts'
 import { rejectConditions } from '../../http/checks.ts'
 import { consistencyQuery, missing, problems } from '../../http/schemas.ts'
+import { grantWarnings, warnings } from './grant-warnings.ts'
 import { grantOf, newRights, renderRights, rights } from './rights.ts'
 
 const subjectPurpose = '`user:NAME` for an identity in the files or in a client certificate. `user:ISSUER:NAME`, `group:ISSUER:GROUP` or ' +
@@ -58,7 +59,7 @@ export function ruleRoutes (instance: FastifyInstance): void {
       tags,
       params,
       body: Type.Object(newRights.properties, { additionalProperties: false, examples: [{ read: [missing] }] }),
-      response: { 200: rule, ...problems },
+      response: { 200: Type.Object({ ...rule.properties, warnings }, { examples: [example] }), ...problems },
     },
   }, async (request) => {
     const { subject } = request.params
@@ -69,7 +70,7 @@ export function ruleRoutes (instance: FastifyInstance): void {
       new Delegation(request.caller!, access.permissions).assertHas(grant)
       return { action: 'rule-set', rule: { subject, rights: grant } }
     })
-    return { subject, ...renderRights(grant) }
+    return { subject, ...renderRights(grant), ...grantWarnings(grant, database.catalog, access.of(request)) }
   })
 
   app.delete('/rules/:subject', {

@@ -9,6 +9,7 @@ import { Delegation } from '../../auth/delegation.ts'
 import { newSecret } from '../../auth/secret.ts'
 import { rejectConditions } from '../../http/checks.ts'
 import { consistency, missing, problems } from '../../http/schemas.ts'
+import { grantWarnings, warnings } from './grant-warnings.ts'
 import { grantOf, newRights, renderRights, rights } from './rights.ts'
 
 const daySeconds = 86_400
@@ -49,6 +50,8 @@ const issued = Type.Object({
   ...token.properties,
   secret: Type.String({ description: 'Send it as a bearer token. The cluster stores only its hash, and cannot show it again.' }),
 }, { examples: [{ ...example, secret: 'cw_EXAMPLE' }] })
+
+const created = Type.Object({ ...issued.properties, warnings }, { examples: [{ ...example, secret: 'cw_EXAMPLE' }] })
 
 /** Routes for tokens, and for the first token of a cluster. */
 export function tokenRoutes (instance: FastifyInstance): void {
@@ -139,18 +142,19 @@ export function tokenRoutes (instance: FastifyInstance): void {
         ...newRights.properties,
         expiresSeconds: lifetime('Lifetime. By default, the token lasts as long as the caller can grant rights.'),
       }, { additionalProperties: false, examples: [{ name: 'example', read: [missing], expiresSeconds: 60 }] }),
-      response: { 201: issued, ...problems },
+      response: { 201: created, ...problems },
     },
   }, async (request, reply) => {
     const { name, expiresSeconds } = request.body
     const grant = grantOf(request.body)
     const { secret, hash } = newSecret()
     const change = await app.changeAccess(request, () => {
-      const created = delegationOf(request).create(name, grant, expiresSeconds, hash)
+      const record = delegationOf(request).create(name, grant, expiresSeconds, hash)
       if (permissions.isInFiles(tokenIdentity(name))) throw new Problem('TOKEN_EXISTS', { name })
-      return { action: 'token-create', token: withTokenId(created, database.clusterVersion) }
+      return { action: 'token-create', token: withTokenId(record, database.clusterVersion) }
     })
-    return reply.code(201).send({ ...render(change.token), secret })
+    const notes = grantWarnings(grant, database.catalog, access.of(request))
+    return reply.code(201).send({ ...render(change.token), secret, ...notes })
   })
 
   app.post('/tokens/:name/rotate', {
@@ -159,7 +163,8 @@ export function tokenRoutes (instance: FastifyInstance): void {
       operationId: 'rotateToken',
       summary: 'Replace the secret of a token',
       description: 'Returns a new secret. The previous secret works until the overlap ends, and earlier ones end at once. The caller takes the ' +
-        'place of the creator, unless the token rotates itself. Returns 403 if the caller could not create the token, 404 if it does not manage the token, ' +
+        'place of the creator, unless the token rotates itself. Returns 403 if the caller could not create the token, or if tokens that it has created would work again. ' +
+        'Returns 404 if it does not manage the token, ' +
         'and 409 if authentication is off.',
       tags,
       params,

@@ -40,6 +40,29 @@ t.test('changes rules, and shows the audit log', async (t) => {
   t.match((await as(admin, 'audit --limit 2')).stdout, /^20\S+Z\ttoken:admin\trule-delete\tgroup:corp:developers\t\{.*\}\n.*\trule-set\t.*\n$/)
 })
 
+t.test('warns about a right on a collection, unless this reveals the collection', async (t) => {
+  const root = withSecret(admin.trim())
+  for (const name of ['shop', 'shop/production']) await node.post('/tenants', { name }, root)
+  await node.post('/tenants/shop%2Fproduction/collections', { name: 'flags' }, root)
+  const stderr = /warning: "shop\/production\/flags" is not a tenant, .* collection "flags" of "shop\/production"/
+  const created = await as(admin, 'tokens create flags --write shop/production/flags')
+  matches(t, created, { code: 0, stdout: onlySecret, stderr })
+  matches(t, await as(admin, 'rules set user:flags --read shop/production/flags'), { code: 0, stderr })
+  const warningsOf = async (name: string, path: string, caller = root) => (
+    (await node.post('/tokens', { name, write: [path] }, caller)).body.warnings)
+  t.equal((await warningsOf('key', 'shop/production/flags/beta')).length, 1)
+  t.equal(await warningsOf('tenant', 'shop/production'), undefined)
+  t.equal(await warningsOf('future', 'shop/production/eu'), undefined)
+  t.equal(await warningsOf('hidden', 'shop/production/flags', withSecret(created.stdout.trim())), undefined)
+})
+
+t.test('prints the rights that a new rule removes', async (t) => {
+  t.equal((await as(admin, 'rules set user:ann --read a/b --read c --write c --metrics')).stderr, '')
+  matches(t, await as(admin, 'rules set user:ann --read a'), {
+    stdout: 'user:ann\tread a\n', stderr: 'Removed from the rule: read c; write c; metrics\n',
+  })
+})
+
 t.test('replaces a lost token with the help of a token file', async (t) => {
   const { dataDir } = node.app.config
   const service = (await node.post('/tokens', { name: 'service', read: ['*'] }, withSecret(admin.trim()))).body.secret

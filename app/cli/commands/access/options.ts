@@ -27,6 +27,11 @@ export function rightsOf (command: Command): Grant {
   return { read, write, admin, metrics }
 }
 
+/** Prints the warnings in the response to a grant. */
+export function printGrantWarnings (body: unknown): void {
+  for (const warning of (body as { warnings?: string[] }).warnings ?? []) printWarning(warning)
+}
+
 export function rightsText ({ read, write, admin, metrics }: Grant): string {
   const roles = [
     read.length > 0 && `read ${read.join(', ')}`, write.length > 0 && `write ${write.join(', ')}`, admin && 'admin', metrics && 'metrics',

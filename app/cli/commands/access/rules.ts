@@ -1,11 +1,12 @@
-import { stdout } from 'node:process'
+import { stderr, stdout } from 'node:process'
 import type { Command } from 'commander'
 import type { Grant } from '../../../../model/access.ts'
+import { patternCovers } from '../../../../model/tenant-pattern.ts'
 import { openCall, type Call } from '../../api/call.ts'
 import { addNodeCommand } from '../../options/node-options.ts'
 import { printRows } from '../../terminal/print-rows.ts'
 import { printWarning } from '../../terminal/print-warning.ts'
-import { addRightsOptions, rightsOf, rightsText, type Options } from './options.ts'
+import { addRightsOptions, printGrantWarnings, rightsOf, rightsText, type Options } from './options.ts'
 
 type Rule = Grant & { subject: string }
 
@@ -25,12 +26,15 @@ Examples:
     const { body } = await (await openCall(url))('GET', '/rules')
     print(body, (body as { rules: Rule[] }).rules, json)
   })
-  addRightsOptions(addNodeCommand(command, 'set', 'Replace the rights of a subject')).argument('<subject>', subjects)
+  addRightsOptions(addNodeCommand(command, 'set', 'Replace the rights of a subject, and print those that it loses')).argument('<subject>', subjects)
     .action(async (subject: string, { url, json }: Options, set: Command) => {
       const rights = rightsOf(set)
       const call = await openCall(url)
+      const { rules: before } = (await call('GET', '/rules')).body as { rules: Rule[] }
       const { body } = await call('PUT', pathOf(subject), rights)
       print(body, [body as Rule], json)
+      printRemoved(before.find((rule) => rule.subject === subject), body as Rule)
+      printGrantWarnings(body)
       await warnAboutIssuer(call, subject)
     })
   addNodeCommand(command, 'delete', 'Delete the rule of a subject').argument('<subject>', subjects)
@@ -38,6 +42,21 @@ Examples:
       await (await openCall(url))('DELETE', pathOf(subject))
       stdout.write(json ? `${JSON.stringify({ deleted: subject })}\n` : `deleted ${subject}\n`)
     })
+}
+
+/** The command replaces a rule, but people often expect it to add to the rule. */
+function printRemoved (before: Rule | undefined, after: Rule): void {
+  if (before === undefined) return
+  const lost = (role: 'read' | 'write'): string[] => (
+    before[role].filter((name) => !after[role].some((pattern) => patternCovers(pattern, name))))
+  const removed = {
+    read: lost('read'),
+    write: lost('write'),
+    admin: before.admin && !after.admin,
+    metrics: before.metrics && !after.metrics,
+  }
+  const hasLost = removed.read.length > 0 || removed.write.length > 0 || removed.admin || removed.metrics
+  if (hasLost) stderr.write(`Removed from the rule: ${rightsText(removed)}\n`)
 }
 
 /** A rule can come before its issuer, but a missing issuer is more often a typo. */

@@ -8,7 +8,7 @@ import { confirm } from '../../terminal/confirm.ts'
 import { printRows } from '../../terminal/print-rows.ts'
 import { ageText, timeText } from '../../terminal/time.ts'
 import { printIssuedToken, type Token } from './issued-token.ts'
-import { addRightsOptions, rightsOf, rightsText, type Options } from './options.ts'
+import { addRightsOptions, printGrantWarnings, rightsOf, rightsText, type Options } from './options.ts'
 
 const lifetimes: [number, number] = [1, 36_500]
 
@@ -28,7 +28,9 @@ Examples:
     .addOption(durationOption('--expires <duration>', 'Lifetime, such as 12h or 90d (default: as long as you can grant rights)', lifetimes))
     .action(async (name: string, { url, json, expires }: Options & { expires?: number }, create: Command) => {
       const body = { name, ...rightsOf(create), expiresSeconds: expires }
-      printIssuedToken((await (await openCall(url))('POST', '/tokens', body)).body, json)
+      const { body: created } = await (await openCall(url))('POST', '/tokens', body)
+      printIssuedToken(created, json)
+      printGrantWarnings(created)
     })
   addNodeCommand(command, 'rotate', 'Replace the secret of a token, and print the new one. You take the place of its creator.')
     .argument('<name>', 'Name of the token')

@@ -1,10 +1,12 @@
 import { stdout } from 'node:process'
 import type { Command } from 'commander'
+import type { Responsible } from '../../../../model/author-text.ts'
 import type { RawJson } from '../../../../model/json/raw-json.ts'
 import { ExplainedError } from '../../../../model/explained-error.ts'
 import type { PromotionSource } from '../../../../model/types.ts'
 import { describeTexts } from '../../terminal/line-differences.ts'
 import { printRows } from '../../terminal/print-rows.ts'
+import { shownAuthor } from '../../terminal/shown-author.ts'
 import { timeText } from '../../terminal/time.ts'
 import { keyWords, type Target } from '../../api/target.ts'
 import { findSource } from '../../api/inheritance.ts'
@@ -25,7 +27,7 @@ interface Options {
   json?: true
 }
 
-interface Change extends Expiry {
+interface Change extends Expiry, Responsible {
   revision: number
   timestamp: string
   type: string
@@ -82,7 +84,7 @@ async function printKeyHistory (target: Target, key: string, { url, limit, json 
   }
   const described = listed.map((change, index) => describe(change, changes[index + 1]))
   const rows = listed.map((change, index) => (
-    [String(change.revision), timeText(change.timestamp), change.author ?? '', messageOf(change),
+    [String(change.revision), timeText(change.timestamp), shownAuthor(change.author, change) ?? '', messageOf(change),
       withNote(described[index]!.cell, noteOf(change, changes[index + 1]))]))
   printRows(['REVISION', 'TIME', 'AUTHOR', 'MESSAGE', 'CHANGE'], rows, described.map(({ details = '' }) => details))
 }

@@ -4,6 +4,7 @@ import type { ListedLease } from '../../../../model/expiry.ts'
 import { explainOldNode } from '../../api/old-node.ts'
 import { printRows } from '../../terminal/print-rows.ts'
 import { shortList } from '../../terminal/short-list.ts'
+import { shownAuthor } from '../../terminal/shown-author.ts'
 import { durationText } from '../../terminal/time.ts'
 import { nameOf } from '../../api/item.ts'
 import { openCall } from '../../api/call.ts'
@@ -66,8 +67,8 @@ async function list ({ url, json }: Options): Promise<void> {
   }
   if (json) return printJson({ leases: all })
   printRows(['ID', 'HOLDER', 'LEFT', 'TTL', 'DESCRIPTION', 'KEYS'], all.map((lease) => [
-    lease.id, lease.holder ?? '', durationText(Math.floor(lease.secondsLeft)), durationText(lease.ttlSeconds),
-    lease.description ?? '', keysText(lease),
+    lease.id, shownAuthor(lease.holder, lease) ?? '', durationText(Math.floor(lease.secondsLeft)),
+    durationText(lease.ttlSeconds), lease.description ?? '', keysText(lease),
   ]))
 }
 

@@ -1,8 +1,10 @@
 import { stderr, stdout } from 'node:process'
 import { buffer } from 'node:stream/consumers'
+import type { Responsible } from '../../../../model/author-text.ts'
 import { decodeCollectionUpdate } from '../../../../model/collection-update.ts'
 import type { PromotionSource } from '../../../../model/types.ts'
 import { inLine, styled } from '../../terminal/guard.ts'
+import { shownAuthor } from '../../terminal/shown-author.ts'
 import { timeText } from '../../terminal/time.ts'
 import { findCurrentPlace, meaningsOf, throwMissing, unlessMissing, type PlaceName } from '../../api/place.ts'
 import { toJsonText } from '../../api/raw-json.ts'
@@ -10,7 +12,7 @@ import { openCall, openStreamCall, type StreamCall } from '../../api/call.ts'
 import { tenantPath } from '../../api/paths.ts'
 import { createsPlace, describeChange, describePromotion, parseWithChanges, type ListedChange } from '../../writes/listed-changes.ts'
 
-interface Change extends ListedChange {
+interface Change extends ListedChange, Responsible {
   revision: number
   /** The revision before the write. */
   previous: number
@@ -80,13 +82,15 @@ async function * writesOf (send: StreamCall, place: PlaceName, first: Page): Asy
 }
 
 function jsonOf (changes: Change[]): string {
-  const { revision, previous, timestamp, author } = changes.at(-1)!
+  const { revision, previous, timestamp, author, root, actor } = changes.at(-1)!
   const list = changes.map((change) => toJsonText({ ...change, previous: undefined }))
-  return `${JSON.stringify({ revision, previous, timestamp, author }).slice(0, -1)},"changes":[${list.join()}]}`
+  return `${JSON.stringify({ revision, previous, timestamp, author, root, actor }).slice(0, -1)},"changes":[${list.join()}]}`
 }
 
 function describe (changes: Change[], place: PlaceName): string {
-  const { revision, previous, timestamp, author, promotedFrom } = changes.at(-1)!
+  const last = changes.at(-1)!
+  const { revision, previous, timestamp, promotedFrom } = last
+  const author = shownAuthor(last.author, last)
   const origin = promotedFrom === undefined ? undefined : describePromotion(promotedFrom)
   // A revert keeps the schemas.
   const isFinal = changes.some((change) => createsPlace(change, place)) || changes.every(isSchemaChange)

@@ -1,7 +1,9 @@
 import { stderr, stdout } from 'node:process'
 import { Option, type Command } from 'commander'
+import { authorText, type Responsible } from '../../../../model/author-text.ts'
 import { splitMembers } from '../../../../model/json/envelope.ts'
 import { ExplainedError } from '../../../../model/explained-error.ts'
+import { inLine } from '../../terminal/guard.ts'
 import { timeText } from '../../terminal/time.ts'
 import { follow } from '../../api/follow.ts'
 import { ownOption } from '../../api/inheritance.ts'
@@ -73,9 +75,10 @@ async function run (name: string, { url, exec, position: path, inherit, own, jso
 
 /** Returns a line such as `2026-12-16 18:23:03.120  put  acme/web/config/http  {"timeoutMs":250}`. */
 function describe (change: Buffer): string {
-  const fields = JSON.parse(change.toString()) as Record<string, string> & Expiry
+  const fields = JSON.parse(change.toString()) as Record<string, string> & Expiry & Responsible
   const { timestamp, type, tenant = '', collection, key, from } = fields
   const notes = [from === undefined ? undefined : `from ${from}`, expiryNote(fields, type === 'delete')].filter((note) => note !== undefined)
+  if (stdout.isTTY && fields.author !== undefined) notes.push(inLine(`by ${authorText(fields.author, fields)}`))
   const data = splitMembers(change)!.get('data')?.toString() ?? ''
   return `${[timeText(timestamp!), type, nameOf(tenant, collection, key), data, ...notes].join(stdout.isTTY ? '  ' : '\t').trimEnd()}\n`
 }

@@ -1,0 +1,10 @@
+import type { Attribution } from './access.ts'
+
+/** The people behind an identity, as changes and leases name them. */
+export type Responsible = Pick<Attribution, 'root' | 'actor'>
+
+/** Returns an identity with the people behind it, such as `token:deploy (for corp:ann)`. */
+export function authorText (identity: string | undefined, { root, actor }: Responsible): string | undefined {
+  if (root !== undefined) return `${identity} (for ${root})`
+  return actor === undefined ? identity : `${identity} (started by ${actor})`
+}

@@ -1,0 +1,35 @@
+import type { Grant } from '../../../model/access.ts'
+import { Type } from '../../../model/schema-type.ts'
+import type { Catalog } from '../../../storage/rows/catalog.ts'
+import { sourcesOf } from '../../../storage/rows/sources.ts'
+import type { Access } from '../../auth/access.ts'
+
+export const warnings = Type.Optional(Type.Array(Type.String(), {
+  description: 'Explains to people which names in `read` and `write` refer to a collection instead of a tenant. Absent if there are none.',
+}))
+
+/** Returns the field `warnings`. A name of a collection is valid, because a tenant can get this name later. */
+export function grantWarnings (grant: Grant, catalog: Catalog, access: Access): { warnings?: string[] } {
+  const found = [...new Set([...grant.read, ...grant.write])].flatMap((name) => {
+    const place = collectionAt(name, catalog)
+    // The warning reveals that the collection exists.
+    if (place === null || !(access.can('read', place.tenant) || access.can('write', place.tenant))) return []
+    const [path, collection, tenant] = [name, place.collection, place.tenant].map((text) => JSON.stringify(text))
+    return `${path} is not a tenant, and gives no access to the collection ${collection} of ${tenant}. ` +
+      'Roles cover whole tenants: name the tenant, or move the collection to a child tenant.'
+  })
+  return found.length === 0 ? {} : { warnings: found }
+}
+
+/** Returns the collection that a path names, or that contains the key with this path. Null for a tenant. */
+function collectionAt (path: string, catalog: Catalog): { tenant: string, collection: string } | null {
+  const segments = path.split('/')
+  for (let length = segments.length; length > 0; length--) {
+    const tenant = catalog.tenant(segments.slice(0, length).join('/'))
+    if (tenant === null) continue
+    const collection = segments[length]
+    const exists = collection !== undefined && sourcesOf(catalog, tenant, collection).length > 0
+    return exists ? { tenant: tenant.name, collection } : null
+  }
+  return null
+}
