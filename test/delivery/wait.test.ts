@@ -25,6 +25,7 @@ test('each command that writes waits until the consumers have applied its write'
   const start = await site.write({ k: { a: 1 } })
   await site.write({ promoted: 1 }, 'acme')
   await report(site, 'elsewhere', 0, { collections: ['other'] })
+  matches(t, await site.run(['put', config, 'unread', '1', '--wait', '60s']), { code: 0, stderr: containing('No live consumer') })
   writeFileSync(join(site.folder, 'in.json'), '{"x":1,"y":2}')
   for (const args of [
     ['put', 'acme/config', 'inherited', '1'],
@@ -41,7 +42,7 @@ test('each command that writes waits until the consumers have applied its write'
     matches(t, await ended, { code: 0, stderr }, args[0])
   }
   const shadowed = await site.run(['put', 'acme/config', 'k', '1', '--wait', '60s', '--json'])
-  matches(t, shadowed, { code: 0, stderr: containing('No live consumer') })
+  matches(t, shadowed, { code: 0, stderr: containing('changes no value of the live consumers, so nothing has confirmed it. Overrides hide it') })
   t.equal(JSON.parse(shadowed.stdout).revision, await site.node.revision())
 })
 
@@ -113,4 +114,49 @@ test('writes nothing if it cannot wait', async (t) => {
   matches(t, await put('--bake', '2m'), { code: 2, stderr: containing('--bake needs --wait') })
   matches(t, await put('--wait', '5s', '--min-consumers', 'all'), { code: 2, stderr: containing('Write a whole number') })
   t.equal(site.node.app.database.revision, 5)
+})
+
+test('import fails while a consumer lacks an unchanged key, although it does not read the changed one', async (t) => {
+  const site = await Site.start(t)
+  const file = join(site.folder, 'in.json')
+  let hidden = 0
+  function importWith (workers: number, ...options: string[]) {
+    writeFileSync(file, JSON.stringify({ workers, hidden: ++hidden }))
+    return site.run(['import', file, 'acme/config', '--revert-on-failure', '--wait', ...options])
+  }
+  const good = await site.write({ hidden: 'override' })
+  const bad = await site.write({ workers: 800 }, 'acme')
+  await report(site, 'web', good, { rejected: { revision: bad, reason: 'too many' } })
+  matches(t, await importWith(800, '60s'), {
+    code: 1,
+    stderr: `changewell: 1 consumer did not apply the unchanged keys of the import:
+  web (one) in acme/production: rejects revision ${bad}: too many
+Nothing was undone.\n`,
+  })
+  await report(site, 'web', good)
+  matches(t, await importWith(800, '1s'), { code: 1, stderr: containing(`web (one) in acme/production: still at revision ${good}`) })
+  await report(site, 'web', good, { failed: true, rejected: { revision: bad, reason: 'exit code 1' } })
+  matches(t, await importWith(800, '1s'), { code: 1, stderr: containing(`failed with revision ${bad}: exit code 1`) })
+
+  await report(site, 'web', bad)
+  await report(site, 'own values only', 0, { inherit: false, rejected: { revision: good, reason: 'no' } })
+  matches(t, await importWith(800, '60s'), { code: 0 }, 'a consumer that reads none of the keys does not count')
+})
+
+test('import fails if a value in a part, or an unchanged one, is replaced during the wait', async (t) => {
+  const site = await Site.start(t, { bodyBytesMax: 1024 })
+  const file = join(site.folder, 'in.json')
+  async function importWhile (values: object, meanwhile: Record<string, unknown>) {
+    writeFileSync(file, JSON.stringify(values))
+    await report(site, 'web', await site.node.revision())
+    const { ended } = await startWaiting(site, ['import', file, config, '--in-parts', '--delete', '--yes'])
+    await report(site, 'web', await site.write(meanwhile))
+    return await ended
+  }
+  const many = (value: number) => Object.fromEntries(Array.from({ length: 100 }, (_, number) => [`k${number}`, value]))
+  const replaced = (key: string) => ({ code: 1, stderr: containing(`has replaced the imported key "${key}"`) })
+  matches(t, await importWhile(many(1), { extra: 1 }), { code: 0 }, 'another key has no effect')
+  matches(t, await importWhile(many(2), { extra: 2 }), replaced('extra'), 'a deleted key returns')
+  matches(t, await importWhile(many(3), { k7: 'other' }), replaced('k7'))
+  matches(t, await importWhile(many(3), { k8: undefined }), replaced('k8'), 'beside an atomic write')
 })

@@ -9,7 +9,7 @@ import { collectChanges, isDenied, NotAtomicError, OldNodeError, writeAtomically
 import type { Change } from '../api/change.ts'
 import { listUpdates, writeUpdates } from './collection-updates.ts'
 import { compareWithCluster } from './compare-with-cluster.ts'
-import type { Comparison, Difference } from './comparison.ts'
+import type { KeyListener } from './comparison.ts'
 import { describeChanges, listDifferences } from './describe.ts'
 import type { Source } from '../api/item.ts'
 import { describeReach, readReach } from '../api/reach.ts'
@@ -23,6 +23,8 @@ export interface ApplyOptions {
   message?: string
   /** Only `import` has this option. For other commands, it is undefined, and large data is always written in parts. */
   inParts?: boolean
+  /** Gets each key that is not in the atomic write, because it is unchanged or written in parts. */
+  onKey?: KeyListener
 }
 
 /** Adds the options of `apply` to a command. */
@@ -42,13 +44,13 @@ export function addApplyOptions (command: Command): Command {
  * @throws ExplainedError, before anything is written if the source is invalid
  */
 export async function apply (source: Source, options: ApplyOptions): Promise<Revisions | null> {
-  const { url, dryRun, yes, message, inParts } = options
+  const { url, dryRun, yes, message, inParts, onKey } = options
   const fault = message === undefined ? null : validateMessage(message)
   if (fault !== null) throw new ExplainedError(`--message ${fault}`, 2)
   const isImport = inParts !== undefined
   const showsValues = dryRun === true && (stdout.isTTY || isImport)
-  const { comparison, before } = await compareWithCluster(source, url, { deletes: options.delete, showsValues })
-  const { added, changed, deleted, unchanged } = countsOf(comparison)
+  const { comparison, before } = await compareWithCluster(source, url, { deletes: options.delete, showsValues, onKey })
+  const { added, changed, deleted, unchanged } = comparison.counts()
   const count = added + changed + deleted
   function allowParts (error: unknown): null {
     // Scripts must continue to work during an upgrade.
@@ -64,13 +66,13 @@ export async function apply (source: Source, options: ApplyOptions): Promise<Rev
     // Programs read the list of names, so values go to standard output only on a terminal.
     if (values !== null && !stdout.isTTY) stderr.write(values)
     stdout.write(`${(stdout.isTTY ? values : null) ?? listDifferences(comparison)}${listUpdates(updates)}${summary}\n`)
-    const reach = describeReach(await readReach(url, changedKeys(comparison)))
+    const reach = describeReach(await readReach(url, [...comparison.differences(), ...comparison.removals]))
     if (reach !== '') (stdout.isTTY ? stdout : stderr).write(reach)
     return check(changes, options).then(() => null, allowParts)
   }
   if (deleted > 0 && yes !== true) await confirm(`${summary}. Continue?`, 'the deletion of keys')
   const written = changes === null ? null : await writeAtomically(url, changes, options).catch(allowParts)
-  if (written === null && changes?.length !== 0) await writeInParts(comparison, source, { url, message, count })
+  if (written === null && changes?.length !== 0) await writeInParts(comparison, source, { url, message, count, onKey })
   await writeUpdates(url, updates, message)
   stdout.write(`${listUpdates(updates)}${added} added, ${changed} changed, ${deleted} deleted, ${unchanged} unchanged\n`)
   return written
@@ -86,18 +88,4 @@ async function check (changes: Change[] | null, options: ApplyOptions): Promise<
     if (options.inParts !== undefined || !isDenied(error)) throw error
     stderr.write(`changewell: the cluster has not checked these changes. ${error.message}\n`)
   })
-}
-
-function * changedKeys (comparison: Comparison): Generator<Difference> {
-  yield * comparison.differences()
-  yield * comparison.removals
-}
-
-function countsOf (comparison: Comparison): { added: number, changed: number, deleted: number, unchanged: number } {
-  let [added, changed] = [0, 0]
-  for (const { revision } of comparison.differences()) {
-    if (revision === 0) added++
-    else changed++
-  }
-  return { added, changed, deleted: comparison.removals.length, unchanged: comparison.wantedKeys - added - changed }
 }

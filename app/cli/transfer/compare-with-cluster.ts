@@ -1,11 +1,11 @@
 import { importBytesMax, importChangesMax } from '../../../model/import-limits.ts'
 import { ExplainedError } from '../../../model/explained-error.ts'
-import { openStreamCall, RejectedError } from '../api/call.ts'
+import { openStreamCall } from '../api/call.ts'
 import { withProgress } from '../terminal/progress.ts'
-import { Comparison, parentsOf } from './comparison.ts'
+import { Comparison, parentsOf, type KeyListener } from './comparison.ts'
 import { FaultList } from './fault-list.ts'
 import type { Item, Source } from '../api/item.ts'
-import { openSnapshot } from '../api/place.ts'
+import { openSnapshot, unlessMissing } from '../api/place.ts'
 import { readDump } from '../api/read-dump.ts'
 
 /** The current values of the keys that differ, by their revision. */
@@ -16,9 +16,11 @@ export type CurrentValues = Map<number, Buffer>
  * @throws ExplainedError if the source is invalid
  */
 export async function compareWithCluster (
-  source: Source, url: string, options: { deletes: true | undefined, showsValues: boolean }
+  source: Source, url: string,
+  options: { deletes: true | undefined, showsValues: boolean, onKey: KeyListener | undefined }
 ): Promise<{ comparison: Comparison, before: CurrentValues }> {
   const comparison = new Comparison(options.deletes === true)
+  comparison.onUnchanged = options.onKey
   await addWanted(comparison, source)
   const before: CurrentValues = new Map()
   let bytes = 0
@@ -61,13 +63,5 @@ async function addFound (comparison: Comparison, url: string, onChanged: (item: 
         if (item.value !== undefined) update(++keys)
       }
     }
-  })
-}
-
-/** Returns null if the tenant does not exist. */
-async function unlessMissing<Answer> (answer: Promise<Answer>): Promise<Answer | null> {
-  return answer.catch((error: unknown) => {
-    if (error instanceof RejectedError && error.code === 'TENANT_NOT_FOUND') return null
-    throw error
   })
 }

@@ -28,6 +28,9 @@ export interface MissingUpdate {
   update: CollectionUpdate
 }
 
+/** Gets the revision that a key has in the cluster, or 0 for a deleted key. */
+export type KeyListener = (key: string, revision: number) => void
+
 export interface Difference {
   tenant: string
   collection: string
@@ -46,6 +49,8 @@ export class Comparison {
   /** Keys to delete: they exist in the cluster, but not in the wanted collection. */
   readonly removals: Difference[] = []
   wantedKeys = 0
+  /** Gets each key that already has the wanted data. */
+  onUnchanged: KeyListener | undefined
 
   /** @param findsRemovals false if `removals` stays empty */
   constructor (findsRemovals: boolean) {
@@ -55,8 +60,7 @@ export class Comparison {
   /** Adds a wanted item. Returns null, or the reason why the item is invalid. */
   want (item: Item): string | null {
     const { tenant, collection } = item
-    const { collections } = this.#tenants.get(tenant) ?? {}
-    if (collections === undefined) {
+    if (!this.#tenants.has(tenant)) {
       const fault = validateTenantName(tenant)
       if (fault !== null) return `the tenant ${JSON.stringify(tenant)} ${fault}`
       this.#tenants.set(tenant, { isMissing: true, collections: new Map() })
@@ -110,6 +114,7 @@ export class Comparison {
       if (this.#findsRemovals && lease === undefined) this.removals.push({ tenant, collection: name!, key, revision })
     } else if (digest === digestOf(value)) {
       collection.keys.delete(key)
+      this.onUnchanged?.(key, revision)
     } else {
       collection.keys.set(key, revision)
     }
@@ -144,6 +149,12 @@ export class Comparison {
         for (const [key, state] of keys) yield { tenant, collection, key, revision: revisionOf(state) }
       }
     }
+  }
+
+  counts (): Record<'added' | 'changed' | 'deleted' | 'unchanged', number> {
+    const counts = { added: 0, changed: 0, deleted: this.removals.length }
+    for (const { revision } of this.differences()) counts[revision === 0 ? 'added' : 'changed']++
+    return { ...counts, unchanged: this.wantedKeys - counts.added - counts.changed }
   }
 
   /**

@@ -1,10 +1,9 @@
 import { openCall, openStreamCall } from '../api/call.ts'
 import { withProgress } from '../terminal/progress.ts'
-import { creationsOf, deletesOf, putsOf, targetOf } from './changes.ts'
-import { renderChange, type Change } from '../api/change.ts'
+import { creationsOf, deletesOf, putsOf } from './changes.ts'
 import type { Comparison } from './comparison.ts'
 import type { Source } from '../api/item.ts'
-import { sendWrites, type Write } from './send-writes.ts'
+import { sendWrites, type SendOptions } from './send-writes.ts'
 
 /**
  * Makes each change with a write of its own. Deletes keys only after all other writes have succeeded.
@@ -12,27 +11,23 @@ import { sendWrites, type Write } from './send-writes.ts'
  * @throws ExplainedError if a write fails. Other writes may have succeeded.
  */
 export async function writeInParts (
-  comparison: Comparison, source: Source,
-  { url, message, count }: { url: string, message: string | undefined, count: number }
+  comparison: Comparison, source: Source, { url, count, ...options }: SendOptions & { url: string, count: number }
 ): Promise<void> {
   const call = await openCall(url)
   for (const { tenant, collection } of creationsOf(comparison)) {
     const path = collection === undefined ? '/tenants' : `/tenants/${encodeURIComponent(tenant)}/collections`
     await call('POST', path, { name: collection ?? tenant })
   }
-  async function * writesOf (changes: AsyncIterable<Change> | Change[]): AsyncGenerator<Write> {
-    for await (const change of changes) yield { name: targetOf(change), line: Buffer.from(`${renderChange({ ...change, message })}\n`) }
-  }
   const deletes = deletesOf(comparison)
   const puts = count - deletes.length
   const send = await openStreamCall(url)
   await withProgress({ label: 'writing', unit: 'keys', total: count }, async (update) => {
     if (puts > 0) {
-      await sendWrites(send, writesOf(putsOf(comparison, source)), update).catch((error: Error) => {
+      await sendWrites(send, putsOf(comparison, source), options, update).catch((error: Error) => {
         if (deletes.length > 0) error.message += '\nNo key was deleted.'
         throw error
       })
     }
-    if (deletes.length > 0) await sendWrites(send, writesOf(deletes), (done) => update(puts + done))
+    if (deletes.length > 0) await sendWrites(send, deletes, options, (done) => update(puts + done))
   })
 }

@@ -199,12 +199,12 @@ function keyOf ({ tenantId, tenant, identity, name, instance }: Consumer): strin
   return JSON.stringify([tenantId ?? tenant, identity, name, instance])
 }
 
-function describe (consumer: Consumer): string {
+export function describe (consumer: Consumer): string {
   const hasOtherCause = consumer.state === 'late' && consumer.rejected !== undefined
   return `${consumerName(consumer)}${hasOtherCause ? ', possibly because of another write' : ''}: ${consumerProblem(consumer)}`
 }
 
-function listOf (lines: string[]): string {
+export function listOf (lines: string[]): string {
   const more = lines.length > listedMax ? [`and ${lines.length - listedMax} more`] : []
   return [...lines.slice(0, listedMax), ...more].map((line) => `\n  ${escapeLine(line)}`).join('')
 }

@@ -8,6 +8,7 @@ export class NoExactRevertError extends ExplainedError {}
 
 interface Change {
   revision: number
+  type: string
   tenant: string
   collection?: string
   key?: string
@@ -48,7 +49,8 @@ export async function revertWrite (
   return (await revert({ plan: preview.plan, message })).revision
 }
 
-async function readChanges (
+/** Returns the changes after one revision, up to another. */
+export async function readChanges (
   call: Call, filter: Record<string, string | boolean>, after: number, until: number
 ): Promise<Change[]> {
   const found: Change[] = []

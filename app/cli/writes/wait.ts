@@ -1,12 +1,15 @@
 import { stderr } from 'node:process'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { InvalidArgumentError, Option, type Command } from 'commander'
-import type { ConsumerList } from '../../../model/consumer.ts'
+import { count } from '../../../model/api/amounts.ts'
+import { gapsOf, type ConsumerList } from '../../../model/consumer.ts'
 import { ExplainedError } from '../../../model/explained-error.ts'
-import { openCall, RejectedError, type Call } from '../api/call.ts'
+import { callOf, openCall, openStreamCall, RejectedError, type Call } from '../api/call.ts'
 import { durationOption } from '../options/duration.ts'
 import { tenantPath } from '../api/paths.ts'
-import { Confirmation } from './confirmation.ts'
+import { Confirmation, describe, listOf } from './confirmation.ts'
+import { OtherValues, type KeyRevisions } from './other-values.ts'
+import { readChanges } from './revert-write.ts'
 import { listConsumers } from '../api/consumers.ts'
 import { undoWrite, type Write } from './undo-write.ts'
 
@@ -23,20 +26,34 @@ export interface WaitOptions {
 interface Written extends Write {
   /** Replaces `tenant` for a write to several tenants. */
   tenants?: string[]
+  /** Keys of the collection that the consumers must also have. See `OtherValues`. */
+  otherValues?: KeyRevisions
 }
 
 interface Watch {
-  list: () => Promise<ConsumerList[]>
+  call: Call
+  /** The name of a tenant can pass to another one during the wait. Null for a tenant that the write has deleted. */
+  tenantIds: Map<string, string | null>
   confirmation: Confirmation
-  show: (line: string | null) => void
-  revision: number
+  others: OtherValues | null
+  /** The last line of progress. */
+  shown: string | null
+  write: Written
   waitSeconds: number
+  /** As in `performance.now()`. */
+  deadline: number
+  /** Null until `--bake` starts. */
+  bakeEnd: number | null
+  /** A restart of a node extends the deadline only once. */
+  isExtended: boolean
 }
 
 interface Failure {
   reason: string
   /** True if another write is the cause, so an undo would not help. */
   keepsWrite?: boolean
+  /** The command keeps waiting until this time, as in `performance.now()`. */
+  waitsUntil?: number
 }
 
 /** Shorter than the gap between two reports of a consumer, so that the command sees each of them. */
@@ -88,13 +105,23 @@ export async function waitForConsumers (
   options: WaitOptions, written: Pick<Write, 'tenant'> & Partial<Written>
 ): Promise<void> {
   if (options.wait === undefined) return
-  const call = await openCall(options.url)
+  const send = await openStreamCall(options.url)
+  const call = callOf(send)
   const revision = written.revision ?? await newestRevision(call, written.tenant)
   const write = { previous: revision, ...written, revision }
   const confirmation = new Confirmation({ ...write, consumersMin: options.minConsumers ?? 0 })
-  const list = listerOf(call, write)
-  const watch = { list, confirmation, show: changePrinter(), revision, waitSeconds: options.wait }
-  const failure = await findFailure(watch, options.bake)
+  const failure = await findFailure({
+    call,
+    tenantIds: new Map(),
+    confirmation,
+    others: written.otherValues?.size ? new OtherValues(send, written.collection!, written.otherValues) : null,
+    shown: null,
+    write,
+    waitSeconds: options.wait,
+    deadline: performance.now() + options.wait * 1000,
+    bakeEnd: null,
+    isExtended: false,
+  }, options.bake)
   for (const warning of confirmation.warnings) stderr.write(`Warning: ${warning}\n`)
   if (failure === null) return
   if (write.revision === write.previous) throw new ExplainedError(failure.reason)
@@ -110,107 +137,111 @@ async function newestRevision (call: Call, tenant: string): Promise<number> {
 
 /** Returns null if all consumers have applied the write, and still run with it after `--bake`. */
 async function findFailure (watch: Watch, bakeSeconds: number | undefined): Promise<Failure | null> {
-  const { confirmation, revision } = watch
-  const failure = await pollUntilConfirmed(watch, null)
+  const failure = await pollUntilConfirmed(watch)
   if (failure !== null) return failure
-  if (confirmation.progress === null) {
-    stderr.write('No live consumer reads this data, so nothing has confirmed it.\n')
+  if (watch.confirmation.progress === null) {
+    stderr.write(`${await explainUnconfirmed(watch)}\n`)
     return null
   }
   if (bakeSeconds === undefined) return null
   stderr.write(`Watching the consumers for ${bakeSeconds} s.\n`)
-  const bakeEnd = performance.now() + bakeSeconds * 1000
-  confirmation.bakeUntil(bakeEnd)
-  const lateFailure = await pollUntilConfirmed(watch, bakeEnd)
-  if (lateFailure === null) stderr.write(`The consumers still run with revision ${revision}.\n`)
+  watch.bakeEnd = performance.now() + bakeSeconds * 1000
+  watch.deadline = watch.bakeEnd + watch.waitSeconds * 1000
+  watch.confirmation.bakeUntil(watch.bakeEnd)
+  const lateFailure = await pollUntilConfirmed({ ...watch, isExtended: false })
+  if (lateFailure === null) stderr.write(`The consumers still run with revision ${watch.write.revision}.\n`)
   return lateFailure
 }
 
-/** @param bakeEnd as in `performance.now()`. The time of `--wait` starts then, or at once if it is null. */
-async function pollUntilConfirmed (watch: Watch, bakeEnd: number | null): Promise<Failure | null> {
-  const { list, confirmation, show, revision, waitSeconds } = watch
-  let deadline = (bakeEnd ?? performance.now()) + waitSeconds * 1000
-  let hasRestarted = false
-  for (let pollMs = 25; ; pollMs = Math.min(pollMs * 1.5, bakeEnd === null ? pollMsMax : bakePollMs)) {
+async function explainUnconfirmed (watch: Watch): Promise<string> {
+  const { collection } = watch.write
+  const lists = await list(watch).catch(() => [])
+  const hasReaders = lists.flatMap(({ consumers }) => consumers).some(({ state, collections }) => (
+    !['silent', 'failed'].includes(state) && (collection === undefined || collections?.includes(collection) !== false)))
+  if (!hasReaders) return 'No live consumer reads this data, so nothing has confirmed it.'
+  return 'The write changes no value of the live consumers, so nothing has confirmed it. Overrides hide it, or they read other data.'
+}
+
+async function pollUntilConfirmed (watch: Watch): Promise<Failure | null> {
+  for (let pollMs = 25; ; pollMs = Math.min(pollMs * 1.5, watch.bakeEnd === null ? pollMsMax : bakePollMs)) {
     const askedAt = performance.now()
-    const lists = await list().catch((error: Error) => {
-      if (error instanceof ExplainedError) return error
-      throw error
+    const failure = await poll(watch, askedAt).catch((error: unknown): Failure => {
+      if (!(error instanceof ExplainedError)) throw error
+      return { reason: `cannot confirm revision ${watch.write.revision}: ${error.message}`, waitsUntil: watch.deadline }
     })
-    if (lists instanceof ExplainedError) {
-      if (askedAt >= deadline) return { reason: `cannot confirm revision ${revision}: ${lists.message}` }
-    } else {
-      confirmation.update(lists, askedAt)
-      const { gaps, progress, rejection, replacement, isApplied } = confirmation
-      show(gaps.length > 0 ? `The list of consumers is incomplete. ${gaps.join(' ')}` : progress)
-      if (rejection !== null) return { reason: rejection }
-      if (replacement !== null) return { reason: replacement, keepsWrite: true }
-      if (confirmation.isConfirmed) return null
-      const restartSeconds = secondsAfterRestart(lists)
-      if (restartSeconds > 0 && !hasRestarted) {
-        stderr.write(`Waiting ${restartSeconds} s for the consumers to report again.\n`)
-        deadline = Math.max(deadline, performance.now() + (restartSeconds + 1) * 1000)
-        hasRestarted = true
-      }
-      const awaitsLastReports = isApplied && bakeEnd !== null && askedAt < bakeEnd + lastReportMs
-      if (askedAt >= deadline && !awaitsLastReports) {
-        return { reason: confirmation.describeTimeout(waitSeconds), keepsWrite: confirmation.isBlameless }
-      }
-    }
+    if (askedAt >= (failure?.waitsUntil ?? 0)) return failure
     // A long list keeps the node busy, so it gets as much time for other requests.
     await sleep(Math.max(pollMs, performance.now() - askedAt))
   }
 }
 
-function secondsAfterRestart (lists: ConsumerList[]): number {
-  return Math.max(0, ...lists.filter(({ restarted }) => restarted?.length !== 0).map((list) => list.incompleteSeconds))
-}
-
-/** Returns a function that prints a line unless it is the same as the last one. */
-function changePrinter (): Watch['show'] {
-  let last: string | null = null
-  return (line) => {
-    if (line !== null && line !== last) stderr.write(`${line}\n`)
-    last = line
+/** Asks for the consumers once. Returns null if they have confirmed the write. */
+async function poll (watch: Watch, askedAt: number): Promise<Failure | null> {
+  const { confirmation, bakeEnd, write: { previous, revision } } = watch
+  const lists = await list(watch, revision > previous ? `&since=${previous}` : '')
+  confirmation.update(lists, askedAt)
+  const { gaps, progress, rejection, replacement } = confirmation
+  const line = gaps.length > 0 ? `The list of consumers is incomplete. ${gaps.join(' ')}` : progress
+  if (line !== null && line !== watch.shown) stderr.write(`${line}\n`)
+  watch.shown = line
+  if (rejection !== null) return { reason: rejection }
+  if (replacement !== null) return { reason: replacement, keepsWrite: true }
+  if (confirmation.isConfirmed) return await checkOtherValues(watch)
+  extendAfterRestart(watch, lists)
+  const awaitsLastReports = confirmation.isApplied && bakeEnd !== null
+  return {
+    reason: confirmation.describeTimeout(watch.waitSeconds),
+    keepsWrite: confirmation.isBlameless,
+    waitsUntil: Math.max(watch.deadline, awaitsLastReports ? bakeEnd + lastReportMs : 0),
   }
 }
 
-/** Returns a function that lists the consumers that a write concerns. */
-function listerOf (call: Call, write: Written): () => Promise<ConsumerList[]> {
-  const { previous, revision, tenant, tenants = [tenant] } = write
-  const query = `limit=100000&until=${revision}${revision > previous ? `&since=${previous}` : ''}`
+async function checkOtherValues (watch: Watch): Promise<Failure | null> {
+  const { others, write, tenantIds, deadline } = watch
+  if (others === null) return null
+  const [all] = await list(watch) as [ConsumerList]
+  if (gapsOf(all).length > 0) throw new ExplainedError(gapsOf(all).join(' '))
+  const lacking = await others.findLacking(all.consumers)
+  if (lacking.length > 0) {
+    const reason = `${count(lacking.length, 'consumer')} did not apply the unchanged keys of the import:${listOf(lacking.map(describe))}`
+    const isRejected = lacking.some(({ state }) => state === 'rejected')
+    return { reason, keepsWrite: true, waitsUntil: isRejected ? 0 : deadline }
+  }
+  const key = await others.findReplaced(tenantIds.get(write.tenant)!)
+  if (key === undefined) return null
+  return { reason: `a later write or an expiry has replaced the imported key ${JSON.stringify(key)} before the end of the wait.`, keepsWrite: true }
+}
+
+function extendAfterRestart (watch: Watch, lists: ConsumerList[]): void {
+  const afterRestart = lists.filter(({ restarted }) => restarted?.length !== 0)
+  const seconds = Math.max(0, ...afterRestart.map(({ incompleteSeconds }) => incompleteSeconds))
+  if (seconds === 0 || watch.isExtended) return
+  stderr.write(`Waiting ${seconds} s for the consumers to report again.\n`)
+  watch.deadline = Math.max(watch.deadline, performance.now() + (seconds + 1) * 1000)
+  watch.isExtended = true
+}
+
+/** Lists the consumers of the tenants of the write, with their progress up to the write. */
+async function list ({ call, write, tenantIds }: Watch, filter = ''): Promise<ConsumerList[]> {
+  const { revision, tenant, tenants = [tenant] } = write
   const topmost = tenants.filter((name) => !tenants.some((other) => name.startsWith(`${other}/`)))
-  /** The name of a tenant can pass to another one during the wait. Null for a tenant that the write has deleted. */
-  const ids = new Map<string, string | null>()
-  return async () => {
-    const lists: ConsumerList[] = []
-    for (const name of new Set(topmost)) {
-      if (!ids.has(name)) ids.set(name, await idOf(call, name, write))
-      const id = ids.get(name)!
-      if (id !== null) lists.push(await listConsumers(call, id, query))
-    }
-    return lists
+  const lists: ConsumerList[] = []
+  for (const name of new Set(topmost)) {
+    if (!tenantIds.has(name)) tenantIds.set(name, await idOf(call, name, write))
+    const id = tenantIds.get(name)!
+    if (id !== null) lists.push(await listConsumers(call, id, `limit=100000&until=${revision}${filter}`))
   }
+  return lists
 }
 
-async function idOf (call: Call, tenant: string, write: Write): Promise<string | null> {
+async function idOf (call: Call, tenant: string, { previous, revision }: Write): Promise<string | null> {
   try {
     return ((await call('GET', `${tenantPath(tenant)}?consistency=linearizable`)).body as { id: string }).id
   } catch (error) {
-    if (isMissingTenant(error) && await deletesTenant(call, tenant, write)) return null
+    const changes = isMissingTenant(error) ? await readChanges(call, {}, previous, revision) : []
+    if (changes.some((change) => change.type === 'tenant-delete' && `${tenant}/`.startsWith(`${change.tenant}/`))) return null
     throw error
   }
-}
-
-async function deletesTenant (call: Call, name: string, { previous, revision }: Write): Promise<boolean> {
-  interface Page { changes: Array<{ revision: number, type: string, tenant: string }>, lastRevision: number }
-  for (let since = previous; since < revision;) {
-    const { changes, lastRevision } = (await call('GET', `/changes?since=${since}`)).body as Page
-    const deletions = changes.filter((change) => change.type === 'tenant-delete' && change.revision <= revision)
-    if (deletions.some(({ tenant }) => `${name}/`.startsWith(`${tenant}/`))) return true
-    since = lastRevision
-  }
-  return false
 }
 
 function isMissingTenant (error: unknown): boolean {

@@ -40,7 +40,7 @@ export function falseClaims ({ put, code, stderr }: Outcome, round: Round, reade
   // A restarted `run` can be listed twice.
   const listedTwice = round.fault === 'disturbed consumer' ? 1 : 0
   if (applied > hadValue.length + listedTwice) claims.push(`${applied} consumers counted, but only ${hadValue.length} had the value`)
-  if (readers.length > 0 && stderr.includes('No live consumer') && !stderr.includes('ignored')) claims.push('live consumers were overlooked')
+  if (readers.length > 0 && stderr.includes('nothing has confirmed it') && !stderr.includes('ignored')) claims.push('live consumers were overlooked')
   const isAlone = round.fault === 'none' && round.puts.length === 1
   const isBlamed = /consumers? (rejected|failed with) revision/.test(stderr)
   if (code !== 0 && isAlone && !isBlamed) claims.push('the only write was not blamed')

@@ -33,13 +33,12 @@ async function run (path: string, target: Target, options: ApplyOptions & FileOp
     for (const warning of warnings) printWarning(warning)
     if (options.delete) await checkComplete(path, source, others)
     const ignored = [...others, ...hidden]
-    if (ignored.length > 0) {
-      stderr.write(`changewell: ignored ${ignored.length} hidden files and other formats, such as ${ignored[0]}\n`)
-    }
+    if (ignored.length > 0) stderr.write(`changewell: ignored ${ignored.length} hidden files and other formats, such as ${ignored[0]}\n`)
     if (others.length > 0) stderr.write('changewell: to import the other formats and text files, add --all-files\n')
     await assertCanWait(options, target.tenant)
-    const written = await apply(source, options)
-    await waitForConsumers(options, { ...target, ...written })
+    const otherValues = new Map<string, number>()
+    const written = await apply(source, { ...options, onKey: (key, revision) => otherValues.set(key, revision) })
+    await waitForConsumers(options, { ...target, ...written, otherValues })
   } catch (error) {
     throw explainPathFailure(error, (error as NodeJS.ErrnoException).path ?? path)
   }
