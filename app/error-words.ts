@@ -41,3 +41,9 @@ export function unnamedCertificate (subject: string | undefined): string {
   const description = subject === '' ? 'without a subject' : subject
   return `The client certificate (${description}) does not identify a caller: it needs one common name or a subject alternative name. `
 }
+
+/** The advice for a missing key or collection. A write would hide an inherited value, so reading comes first. */
+export function inheritOrCreate (tenant: string, request: string): string {
+  if (!tenant.includes('/')) return `Create it with ${request}.`
+  return `If the tenant inherits it, read it with inherit=true. Otherwise, create it with ${request}.`
+}

@@ -4,7 +4,7 @@ import { describeRole } from '../plugins/auth/rights.ts'
 import { referenceTo } from '../plugins/http/references.ts'
 import type { ErrorTable } from '../plugins/http/problems/render.ts'
 import {
-  howToFollowUp, partNamed, quoted, receiptLocation, retryAfter, sentence, unnamedCertificate,
+  howToFollowUp, inheritOrCreate, partNamed, quoted, receiptLocation, retryAfter, sentence, unnamedCertificate,
 } from './error-words.ts'
 import { count } from '../model/api/amounts.ts'
 
@@ -259,14 +259,14 @@ export const errors: ErrorTable = {
       : deleted === true
         ? `The history has no deleted collection ${quoted(collection)} in tenant ${quoted(tenant)}. If the collection still ` +
         'exists, omit deleted=true.'
-        : `Tenant ${quoted(tenant)} has no collection ${quoted(collection)}. Create it with POST /tenants/{tenant}/collections.`,
+        : `Tenant ${quoted(tenant)} has no collection ${quoted(collection)}. ${inheritOrCreate(tenant, 'POST /tenants/{tenant}/collections')}`,
     example: { tenant: 'acme', collection: 'settings' },
   },
   KEY_NOT_FOUND: {
     status: 404,
     title: 'Key not found',
     detail: ({ tenant, collection, key }) => `Key ${quoted(key)} does not exist in collection ${quoted(collection)} of tenant ` +
-      `${quoted(tenant)}. Create it with PUT.`,
+      `${quoted(tenant)}. ${inheritOrCreate(tenant, 'PUT')}`,
     example: { tenant: 'acme', collection: 'settings', key: 'checkout' },
   },
   LEASE_NOT_FOUND: {
@@ -287,7 +287,7 @@ export const errors: ErrorTable = {
     status: 404,
     title: 'Revision not found',
     detail: ({ revision, lastRevision }) => `Revision ${revision} does not exist. The latest revision on this node is ` +
-      `${lastRevision}. Wait for new changes with GET /changes?since=${lastRevision}&block=30.`,
+      `${lastRevision}. Check the number. If this node is behind, retry or use another node.`,
     example: { revision: 12, lastRevision: 9 },
   },
   REVISION_TRIMMED: {

@@ -1,10 +1,13 @@
+import { existsSync } from 'node:fs'
 import type { Readable } from 'node:stream'
 import { RejectedError, type Call, type StreamCall } from './call.ts'
 import { collectionPath, tenantPath } from './paths.ts'
 import { ExplainedError } from '../../../model/explained-error.ts'
+import { shellWord } from '../terminal/shell-word.ts'
 import type { Item } from './item.ts'
 import { readJson } from './raw-json.ts'
 import { readDump, readDumpLines } from './read-dump.ts'
+import type { Target } from './target.ts'
 
 /** A tenant with its child tenants, or a collection. */
 export interface PlaceName {
@@ -36,7 +39,20 @@ export async function findPlace (call: Call, name: string, options: FindOptions 
 }
 
 export function throwMissing (name: string): never {
-  throw new ExplainedError(`there is no tenant or collection ${name}. To list all tenants, run: changewell tenants`)
+  const fix = existsSync(name)
+    ? `This command reads no files. To compare files with a collection, run: changewell import ${shellWord(name)} TENANT/COLLECTION --dry-run`
+    : 'To list all tenants, run: changewell tenants'
+  throw new ExplainedError(`there is no tenant or collection ${name}. ${fix}`)
+}
+
+/** Explains why a collection was not found. People often name only its tenant. */
+export async function missingCollection (call: Call, { tenant, collection }: Target, verb = 'has'): Promise<ExplainedError> {
+  const name = `${tenant}/${collection}`
+  const isTenant = await findTenant(call, name).catch(() => null) !== null
+  const fact = isTenant
+    ? `${name} is a tenant, not a collection. Write ${name}/COLLECTION.`
+    : `the tenant ${tenant} ${verb} no collection ${collection}.`
+  return new ExplainedError(`${fact} To list its collections, run: changewell collections ${shellWord(isTenant ? name : tenant)}`)
 }
 
 /** Returns what a name can mean, in order of precedence: a tenant, and a collection in the parent of this tenant. */

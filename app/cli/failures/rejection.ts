@@ -21,34 +21,41 @@ export interface ProblemBody extends Partial<Violations> {
   restored?: number
 }
 
+/** By error code: the start of the advice for HTTP clients at the end of `detail`, and the text that replaces it. */
+const advice: Record<string, [start: string, replacement: string]> = {
+  UNAUTHENTICATED: [' Send valid credentials', ' Set --token or --user, or run changewell login.'],
+  CREDENTIAL_EXPIRED: [' Send a new token', ' Use a new token, or run changewell login.'],
+  RIGHTS_CHANGED: [' (Reconnect with|Rebuild any)', ' To see your permissions, run: changewell whoami'],
+  HISTORY_GONE: [' Read GET', ''],
+  INHERITANCE_CHANGED: [' Read GET', ''],
+  REVISION_LOST: [' Read GET', ''],
+  REVISION_AHEAD: [' If the revision is from', ''],
+  REVISION_NOT_FOUND: [' Wait for new changes', ' Check the number.'],
+  MEMBER_NOT_FOUND: [' GET /', ' To list all members, run: changewell member list'],
+}
+
 /**
  * Returns the explanation of a node. Replaces advice for HTTP clients with commands. Returns undefined if the response
  * is not from a node.
  */
 export function explainRejection (problem: ProblemBody, method: string): string | undefined {
-  const { detail, code, tenant, collection } = problem
+  const { detail, code = '', tenant, collection, revision } = problem
   const place = `${tenant}/${collection?.replaceAll('/', '%2F')}`
-  if (['TENANT_NOT_FOUND', 'COLLECTION_NOT_FOUND'].includes(code ?? '') && problem.revision !== undefined) return detail
-  switch (code) {
-    case 'UNAUTHENTICATED':
-      return `${detail?.replace(/ Send valid credentials .*$/, '')} Set --token or --user, or run changewell login.`
-    case 'CREDENTIAL_EXPIRED':
-      return `${detail?.replace(/ Send a new token\..*$/, '')} Use a new token, or run changewell login.`
-    case 'TENANT_NOT_FOUND':
-      return `the tenant ${tenant} does not exist. ${method === 'GET'
-        ? 'To list all tenants, run: changewell tenants'
-        : `To create it, run: changewell tenants create ${tenant}`}`
-    case 'COLLECTION_NOT_FOUND':
-      return `the tenant ${tenant} has no collection ${collection}. ${method === 'GET'
-        ? `To list its collections, run: changewell collections ${tenant}`
-        : `To create it, run: changewell collections create ${place}`}`
-    case 'KEY_NOT_FOUND':
-      return `${detail?.replace(/ Create it .*$/, '')} To list all keys, run: changewell ls ${place}`
-    case 'SCHEMA_VIOLATED':
-      return explainViolations({ violations: [], ...problem })
-    case 'MEMBER_NOT_FOUND':
-      return `${detail?.replace(/ GET .*$/, '')} To list all members, run: changewell member list`
-    default:
-      return detail
+  // The advice has no quotation marks, so the pattern cannot match inside a name.
+  const replace = (start: string, text: string): string | undefined => detail?.replace(new RegExp(`${start}[^"]*$`), () => text)
+  if (Object.hasOwn(advice, code)) return replace(...advice[code]!)
+  if (code === 'PLAN_OUTDATED') return 'the data has changed in the meantime, so nothing was written. Run the command again.'
+  if (code === 'SCHEMA_VIOLATED') return explainViolations({ violations: [], ...problem })
+  if (code === 'KEY_NOT_FOUND') return replace(' (Create it|If the tenant)', ` To list all keys, run: changewell ls ${place}`)
+  if (code === 'TENANT_NOT_FOUND' && revision === undefined) {
+    const fix = method === 'GET' ? 'To list all tenants, run: changewell tenants' : `To create it, run: changewell tenants create ${tenant}`
+    return `the tenant ${tenant} does not exist. ${fix}`
   }
+  if (code === 'COLLECTION_NOT_FOUND' && revision === undefined) {
+    const fix = method === 'GET'
+      ? `To list the collections of ${tenant}, run: changewell collections ${tenant}`
+      : `To create the collection, run: changewell collections create ${place}`
+    return `the tenant ${tenant} has no collection ${collection}. If ${place} is a tenant, write ${place}/COLLECTION. ${fix}`
+  }
+  return detail
 }

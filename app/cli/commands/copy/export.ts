@@ -1,6 +1,5 @@
 import { stdout } from 'node:process'
 import { Option, type Command } from 'commander'
-import { ExplainedError } from '../../../../model/explained-error.ts'
 import { isTemporary } from '../../terminal/expiry.ts'
 import { FaultList } from '../../transfer/fault-list.ts'
 import { extensions, formatOf } from '../../files/format.ts'
@@ -9,10 +8,9 @@ import type { Target } from '../../api/target.ts'
 import { writeFiles } from '../../files/write-files.ts'
 import { inheriting, isTopLevel, ownOption } from '../../api/inheritance.ts'
 import type { Value } from '../../api/item.ts'
-import { openSnapshot, type Moment } from '../../api/place.ts'
-import { readDump } from '../../api/read-dump.ts'
+import { missingCollection, readPlace, type Moment } from '../../api/place.ts'
 import { isStandardOutput } from '../../files/standard-output.ts'
-import { openStreamCall } from '../../api/call.ts'
+import { callOf, openStreamCall } from '../../api/call.ts'
 import { addNodeOptions } from '../../options/node-options.ts'
 import { collectionArgument } from '../../options/arguments.ts'
 import { explainPathFailure } from '../../failures/path-failure.ts'
@@ -47,39 +45,29 @@ Examples:
   changewell export acme/web - --format yaml --at yesterday`)
 }
 
-async function run (
-  { tenant, collection }: Target, path: string, { url, at, own, ...style }: Options, command: Command
-): Promise<void> {
+async function run (target: Target, path: string, options: Options, command: Command): Promise<void> {
+  const { url, at, own, ...style } = options
   if (command.getOptionValueSource('format') === 'cli' && (formatOf(path) ?? style.format) !== style.format) {
     printWarning(`--format is ignored, because the name ${path} determines the format`)
   }
-  const send = inheriting(await openStreamCall(url), own ?? isTopLevel(tenant))
-  const body = await openSnapshot(send, { tenant, collection }, at)
+  const send = await openStreamCall(url)
   const warnings = new FaultList()
   let [count, inherited, temporary] = [0, 0, 0]
-  try {
-    await withProgress({ label: 'exporting', unit: 'keys', total: null }, async (update) => {
-      async function * values (): AsyncGenerator<Value> {
-        let exists = false
-        let name: string | undefined
-        for await (const item of readDump(body, url)) {
-          // Use the tenant name in the first item, because `tenant` can be an id.
-          name ??= item.tenant
-          if (item.tenant !== name || item.collection !== collection) continue
-          exists = true
-          if (item.value === undefined) continue
-          if (item.value.from !== undefined) inherited++
-          if (isTemporary(item.value)) temporary++
-          yield item.value
-          update(++count)
-        }
-        if (!exists) throw new ExplainedError(`the tenant ${tenant} ${at === undefined ? 'has' : 'had'} no collection ${collection}. Check the name.`)
-      }
-      await writeFiles(path, values(), { ...style, warn: (warning) => warnings.add(warning) })
-    })
-  } catch (error) {
-    throw explainPathFailure(error, path)
+  async function * values (update: (count: number) => void): AsyncGenerator<Value> {
+    let exists = false
+    for await (const { value } of readPlace(inheriting(send, own ?? isTopLevel(target.tenant)), target, at)) {
+      exists = true
+      if (value === undefined) continue
+      if (value.from !== undefined) inherited++
+      if (isTemporary(value)) temporary++
+      yield value
+      update(++count)
+    }
+    if (!exists) throw await missingCollection(callOf(send), target, at === undefined ? 'has' : 'had')
   }
+  const warn = (warning: string): void => warnings.add(warning)
+  await withProgress({ label: 'exporting', unit: 'keys', total: null }, (update) => writeFiles(path, values(update), { ...style, warn }))
+    .catch((error: unknown) => { throw explainPathFailure(error, path) })
   if (warnings.count > 0) for (const warning of warnings.text.split('\n')) printWarning(warning)
   if (inherited > 0) {
     printWarning(`${inherited} of the keys ${inherited === 1 ? 'is' : 'are'} inherited. An import would turn them into overrides. To leave them out, add --own`)

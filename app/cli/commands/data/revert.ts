@@ -7,12 +7,13 @@ import { count } from '../../../../model/api/amounts.ts'
 import { ExplainedError } from '../../../../model/explained-error.ts'
 import { addWaitOptions, assertCanWait, waitForConsumers, type WaitOptions } from '../../writes/wait.ts'
 import { confirm } from '../../terminal/confirm.ts'
+import { printWarning } from '../../terminal/print-warning.ts'
 import {
   findPastPlace, findRenamed, findTenant, meaningsOf, unlessMissing, type Moment, type PlaceName,
 } from '../../api/place.ts'
-import { describeReach, readReach, withReach } from '../../api/reach.ts'
+import { describeReach, readReach, withReach, type Reach } from '../../api/reach.ts'
 import { messageOption } from '../../options/arguments.ts'
-import { openCall, openStreamCall, RejectedError, type Call, type StreamCall } from '../../api/call.ts'
+import { callOf, openStreamCall, RejectedError, type Call, type StreamCall } from '../../api/call.ts'
 import { addNodeOptions } from '../../options/node-options.ts'
 import { momentOption } from '../../options/moment.ts'
 import { tenantPath } from '../../api/paths.ts'
@@ -72,13 +73,14 @@ const attemptsMax = 5
 
 async function run (name: string, key: string | undefined, options: Options): Promise<void> {
   const { url, at, children, dryRun, message, yes } = options
-  const [call, send] = [await openCall(url), await openStreamCall(url)]
+  const send = await openStreamCall(url)
+  const call = callOf(send)
   const request = { ...'revision' in at ? { revision: Number(at.revision) } : at, key, message, ...!children && { descendants: false } }
   const meanings = meaningsOf(name).filter(({ collection }) => key === undefined || collection !== undefined)
   const post = (fields: object): Promise<Result | null> => revertPlace(send, meanings, { ...request, ...fields })
   if (meanings[0] !== undefined) await assertCanWait(options, meanings[0].tenant)
   const asks = stdin.isTTY && stdout.isTTY && !yes && !dryRun
-  const result = asks ? await revertAfterQuestion(url, post) : await post({ dryRun })
+  const result = asks ? await revertAfterQuestion(options, post) : await post({ dryRun })
   if (result === null) throw new ExplainedError(await explainMissing(call, send, name, meanings, at))
   await print(call, name, key, result, options)
   const { place, answer: { previous, revision } } = result
@@ -92,18 +94,21 @@ async function print (
   const { text, answer, isShown } = result
   const { changes, from, notes = [] } = answer
   const reach = await readReach(url, dryRun ? changes : [])
-  if (json) {
-    stdout.write(`${withReach(text.toString(), reach)}\n`)
-    return
-  }
-  if (!isShown) for (const change of changes) stdout.write(describeChange(change))
-  stdout.write(describeReach(reach))
-  if (!isShown) printNotes(answer)
+  if (json) return void stdout.write(`${withReach(text.toString(), reach)}\n`)
+  if (!isShown) printChanges(answer, reach, options.at)
   const total = `${changes.length} ${changes.length === 1 ? 'change' : 'changes'}`
   if (changes.length === 0 && notes.length > 0) stdout.write(`Nothing was written, but the data may still differ from revision ${from}.\n`)
   else if (changes.length === 0) stdout.write(`Nothing to do: the data is the same as at revision ${from}.\n`)
   else if (dryRun) stdout.write(`Nothing was written. Without --dry-run, this command makes ${total}.\n`)
   else stdout.write(`Reverted to revision ${from} with ${total}. ${await hintOf(call, name, key, result)}\n`)
+}
+
+function printChanges (answer: Result['answer'], reach: Reach, at: Moment): void {
+  stdout.write(answer.changes.map((change) => describeChange(change)).join('') + describeReach(reach))
+  printNotes(answer)
+  if (!('revision' in at) || Number(at.revision) === answer.from) return
+  printWarning(`revision ${at.revision} is part of an atomic write that ends at revision ${answer.from}, so this whole write stays. ` +
+    `To take it back too, run: changewell undo ${answer.from}`)
 }
 
 /** Tries each meaning of the name, because a deleted place cannot be looked up first. Returns null if none existed. */
@@ -120,7 +125,7 @@ async function revertPlace (send: StreamCall, meanings: PlaceName[], request: ob
 
 /** Asks if the revert deletes data. Makes only the changes of the dry run. */
 async function revertAfterQuestion (
-  url: string, post: (fields: object) => Promise<Result | null>
+  { url, at }: Options, post: (fields: object) => Promise<Result | null>
 ): Promise<Result | null> {
   for (let attempt = 1; ; attempt++) {
     const preview = await post({ dryRun: true })
@@ -129,19 +134,15 @@ async function revertAfterQuestion (
     const deletions = changes.filter(({ type }) => type.endsWith('delete'))
     const isShown = deletions.length > 0
     if (isShown) {
-      for (const change of changes) stdout.write(describeChange(change))
-      stdout.write(describeReach(await readReach(url, changes)))
-      printNotes(preview.answer)
+      printChanges(preview.answer, await readReach(url, changes), at)
       await confirm(`This deletes ${describeDeletions(deletions)}. Continue?`, 'the revert')
     }
     try {
       const result = await post({ at: undefined, revision: from, plan })
       return result === null ? null : { ...result, isShown }
     } catch (error) {
-      if (!(error instanceof RejectedError) || error.code !== 'PLAN_OUTDATED') throw error
-      if (isShown || attempt === attemptsMax) {
-        throw new ExplainedError('the data has changed in the meantime, so nothing was written. Run the command again.')
-      }
+      const isOutdated = error instanceof RejectedError && error.code === 'PLAN_OUTDATED'
+      if (!isOutdated || isShown || attempt === attemptsMax) throw error
     }
   }
 }

@@ -1,7 +1,6 @@
 import { stderr, stdin, stdout } from 'node:process'
 import { buffer } from 'node:stream/consumers'
 import { InvalidArgumentError, type Command } from 'commander'
-import { ExplainedError } from '../../../../model/explained-error.ts'
 import type { PlanNotes } from '../../../../model/plan-note.ts'
 import type { Violations } from '../../../../model/schema-violation.ts'
 import { count } from '../../../../model/api/amounts.ts'
@@ -12,7 +11,7 @@ import { confirm } from '../../terminal/confirm.ts'
 import { printWarning } from '../../terminal/print-warning.ts'
 import { describeReach, readReach, withReach } from '../../api/reach.ts'
 import { messageOption } from '../../options/arguments.ts'
-import { openStreamCall, RejectedError, type StreamCall } from '../../api/call.ts'
+import { openStreamCall, type StreamCall } from '../../api/call.ts'
 import { addNodeOptions } from '../../options/node-options.ts'
 import { describeChange, parseWithChanges, undoHint, type ListedChange } from '../../writes/listed-changes.ts'
 
@@ -84,10 +83,6 @@ async function run (revision: number, options: Options): Promise<void> {
 async function post (send: StreamCall, revision: number, request: object): Promise<Undo> {
   const { body } = await send('POST', `/changes/${revision}/undo`, { 'content-type': 'application/json' }, JSON.stringify(request))
     .catch(explainOldNode('undo'))
-    .catch((error: unknown) => {
-      if (!(error instanceof RejectedError) || error.code !== 'PLAN_OUTDATED') throw error
-      throw new ExplainedError('the data has changed in the meantime, so nothing was written. Run the command again.')
-    })
   const text = await buffer(body)
   return { ...parseWithChanges<Undo>(text), text: text.toString() }
 }

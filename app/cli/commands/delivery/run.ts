@@ -1,5 +1,6 @@
 import { constants } from 'node:os'
 import { basename } from 'node:path'
+import { stderr } from 'node:process'
 import { InvalidArgumentError, Option, type Command } from 'commander'
 import { environmentWith } from '../../../config.ts'
 import { collectionArgument } from '../../options/arguments.ts'
@@ -88,6 +89,7 @@ async function supervise (target: Target, words: string[], options: Options & { 
       await failedInstances.add(subscription.instance)
     }
     if (exit instanceof Error) throw exit
+    if (failure !== undefined) stderr.write(`changewell: ${failure.reason} with the values of revision ${failure.revision}\n`)
     return exit
   } finally {
     await subscription.close()

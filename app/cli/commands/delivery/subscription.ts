@@ -8,8 +8,12 @@ import { Replica, type ReplicaOptions } from '../../../../clients/node/src/repli
 import type { Status } from '../../../../clients/node/src/status.ts'
 import { ExplainedError } from '../../../../model/explained-error.ts'
 import { cacheDirectory } from '../../../config.ts'
+import { nodeTimeoutMs, openCall } from '../../api/call.ts'
 import { clientOptionsOf } from '../../api/client-options.ts'
+import { missingCollection } from '../../api/place.ts'
 import type { Target } from '../../api/target.ts'
+import { explainRejection } from '../../failures/rejection.ts'
+import { printWarning } from '../../terminal/print-warning.ts'
 import type { KeyValue } from './destination.ts'
 
 export interface SubscriptionOptions {
@@ -70,6 +74,8 @@ export class Subscription {
   ): Promise<Subscription> {
     const folder = folderOf(options)
     const { instance = newInstance() } = consumer
+    // Node.js would print the warnings of the client library with its process id and a hint for programmers.
+    process.removeAllListeners('warning').on('warning', ({ message }) => printWarning(message))
     const replica = await openReplica({
       ...await clientOptionsOf(options.url),
       tenant: target.tenant,
@@ -84,9 +90,9 @@ export class Subscription {
     const subscription = new Subscription(replica, target, folder, instance)
     if (subscription.read().values === null) {
       await replica.close()
-      throw new ExplainedError(`the tenant ${target.tenant} has no collection ${target.collection}. Check the name, or create it.`)
+      throw await missingCollection(await openCall(options.url, { timeoutMs: nodeTimeoutMs }), target)
     }
-    logStatus(replica)
+    logStatus(replica, target.tenant)
     return subscription
   }
 
@@ -158,8 +164,13 @@ async function openReplica (options: ReplicaOptions, inherit = true): Promise<Re
     if (!(error instanceof ChangewellError)) throw error
     // A node of an older release has no shared collections.
     if (error.code === 'INHERITANCE_UNSUPPORTED') return await openReplica(options, false)
-    throw new ExplainedError(isRejection(error) ? error.message : `${error.message} There is no copy on disk yet. Check --url.`)
+    if (isRejection(error)) throw new ExplainedError(explain(error, options.tenant))
+    throw new ExplainedError(`${error.message}\nThere is no copy on disk yet. Check --url.`)
   }
+}
+
+function explain ({ code, message }: NonNullable<Status['problem']>, tenant: string): string {
+  return explainRejection({ code, detail: message, tenant }, 'GET')!
 }
 
 const refusals = ['UNAUTHENTICATED', 'FORBIDDEN', 'TENANT_NOT_FOUND', 'INHERITANCE_UNSUPPORTED']
@@ -169,20 +180,22 @@ function folderOf ({ url, cache }: SubscriptionOptions): string | undefined {
   if (cache !== undefined) return cache === false ? undefined : cache
   const directory = cacheDirectory()
   if (directory !== null) return join(directory, hash('sha256', url.split(',').sort().join()).slice(0, 16))
-  stderr.write('changewell: warning: HOME is not set, so there is no copy for a start during an outage. Set --cache.\n')
+  printWarning('HOME is not set, so there is no copy for a start during an outage. Set --cache.')
   return undefined
 }
 
-/** Prints the start and the end of an outage. */
-function logStatus (replica: Replica): void {
-  let last = { state: 'current', storageProblem: null as string | null }
-  function log ({ state, revision, problem, storageProblem }: Status): void {
-    if (storageProblem !== null && storageProblem !== last.storageProblem) stderr.write(`changewell: warning: ${storageProblem}\n`)
-    if (state !== last.state && state === 'current') stderr.write('changewell: connected again\n')
-    if (state !== last.state && state === 'stale') {
-      stderr.write(`changewell: warning: using the copy of revision ${revision}. ${problem?.message ?? 'No node has responded.'}\n`)
+/** Prints the start and the end of an outage, and a refusal during it. */
+function logStatus (replica: Replica, tenant: string): void {
+  let last: Partial<Status> = { state: 'current' }
+  function log (status: Status): void {
+    const { state, revision, problem, storageProblem } = status
+    const isNewRefusal = problem !== null && problem.code !== last.problem?.code && refusals.includes(problem.code)
+    if (storageProblem !== null && storageProblem !== last.storageProblem) printWarning(storageProblem)
+    if (state === 'current' && last.state !== 'current') stderr.write('changewell: connected again\n')
+    if (state === 'stale' && (last.state !== 'stale' || isNewRefusal)) {
+      printWarning(`using the copy of revision ${revision}. ${problem === null ? 'No node has responded.' : explain(problem, tenant)}`)
     }
-    last = { state, storageProblem }
+    last = status
   }
   log(replica.status)
   replica.on('status', log)

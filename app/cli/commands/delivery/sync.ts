@@ -18,6 +18,7 @@ import { addSubscriptionOptions, Subscription, type SubscriptionOptions } from '
 import { SyncedFile } from './synced-file.ts'
 import { SyncedFolder } from './synced-folder.ts'
 import { Synchronizer, type Scripts } from './synchronizer.ts'
+import { variableText } from './variables.ts'
 
 interface Options extends SubscriptionOptions, Scripts {
   format: 'json' | 'yaml'
@@ -80,6 +81,7 @@ async function renderToFolder (values: KeyValue[], { format, text }: Options): P
 }
 
 async function renderToFile (values: KeyValue[], format: Format, { nest }: Options): Promise<Files> {
+  if (format === 'env') values = values.map(({ key, data }) => ({ key, data: JSON.stringify(variableText(data)) }))
   let content = ''
   for await (const part of renderFile(values, format, { nest, warn: printWarning })) content += part
   return new Map([['', Buffer.from(content)]])

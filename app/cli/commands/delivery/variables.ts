@@ -20,14 +20,19 @@ const dangerous = new RegExp(`^(${[
 /** Linux refuses to start a program with a longer variable. */
 const variableBytesMax = 128 * 1024 - 2
 
+/** A string becomes its text, and another value its JSON. */
+export function variableText (json: string): string {
+  return json.startsWith('"') ? JSON.parse(json) as string : json
+}
+
 /**
- * Returns a variable for each key. A string becomes its text, and another value its JSON.
+ * Returns a variable for each key.
  *
  * @param allowed names that may be set although they are dangerous
  * @throws ExplainedError with all keys that cannot be variables
  */
 export function variablesOf (values: KeyValue[], allowed: readonly string[]): Variables {
-  const variables = new Map(values.map(({ key, data }) => [key, data.startsWith('"') ? JSON.parse(data) as string : data]))
+  const variables = new Map(values.map(({ key, data }) => [key, variableText(data)]))
   const faults = [...variables].flatMap(([name, value]) => {
     const key = `the key ${JSON.stringify(name)}`
     if (name.includes('=')) return `${key} contains "=", so it cannot be a variable. Rename it.`
