@@ -6,13 +6,14 @@
  */
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { existsSync, readdirSync, readFileSync, rmSync } from 'node:fs'
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, symlinkSync } from 'node:fs'
 import { availableParallelism } from 'node:os'
-import { dirname, join, relative } from 'node:path'
+import { delimiter, dirname, join, relative } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { fileURLToPath, pathToFileURL } from 'node:url'
 import { parseArgs } from 'node:util'
 import { build } from 'esbuild'
+import { isSlow, namedFiles } from './slow.js'
 import { withSourceLocations } from './support/source-locations.js'
 
 const project = fileURLToPath(new URL('..', import.meta.url))
@@ -48,11 +49,16 @@ environment.TEST_V8_OPTIONS = v8Options.join(' ')
 // No Java program in a test runs long enough to gain from the optimizing compiler.
 environment.JAVA_TOOL_OPTIONS = `${process.env.JAVA_TOOL_OPTIONS ?? ''} -XX:TieredStopAtLevel=1 -XX:+UseSerialGC`
 
+/** The only other programs that the tests of `--quick` can start. Every POSIX system has them. */
+const posixPrograms = ['sh', 'cat', 'cp', 'cut', 'env', 'grep', 'mkfifo', 'ps', 'rm', 'sleep', 'touch', 'true']
+
 const usage = `Usage: node test/run.js [options] [file or folder ...]
 
 Runs all tests, or the tests in the given files and folders.
 
 Options:
+  --quick          run only the tests of "npm test", without other programs in PATH; a skipped test fails
+  --slow           run only the other tests, which test/slow.js lists
   --unit           run only tests that start no node and no other program, without simulations and property tests
   --coverage       measure which lines the tests execute, and write a report to .cache/coverage
   --grep PATTERN   run only top-level tests whose names match this regular expression
@@ -63,6 +69,8 @@ Options:
 const { values, positionals } = parseArgs({
   allowPositionals: true,
   options: {
+    quick: { type: 'boolean' },
+    slow: { type: 'boolean' },
     unit: { type: 'boolean' },
     coverage: { type: 'boolean' },
     grep: { type: 'string' },
@@ -78,11 +86,17 @@ if (values.help) {
 const jobs = Math.min(Number(values.jobs ?? availableParallelism() + 2), jobsMax)
 if (!(jobs >= 1)) fail('--jobs must be a positive number.')
 
+const missing = namedFiles.find((file) => !existsSync(join(project, file)))
+if (missing !== undefined) fail(`test/slow.js names ${missing}, which does not exist. Remove or correct the name.`)
+
 const candidates = findTests(positionals.map((path) => relative(project, path)))
+  .filter((file) => isSlow(file) ? !values.quick : !values.slow)
 if (candidates.length === 0) fail(`There are no tests in ${positionals.join(', ')}. The names of test files end with .test.ts.`)
 const modules = await bundle(candidates)
 const files = values.unit ? candidates.filter(isUnitTest) : candidates
 if (files.length === 0) fail(`There are no unit tests in ${positionals.join(', ')}. Run the command without --unit.`)
+
+if (values.quick) environment.PATH = linkPrograms()
 
 /** Process ids of the running test files. */
 const running = new Set()
@@ -129,6 +143,18 @@ function findTests (paths) {
   // Files with other names, such as `test/deploy/image.ts`, run only if the command names them.
   const named = paths.filter((path) => path.endsWith('.ts') && !found.includes(path))
   return paths.length === 0 ? found.sort() : [...found.filter(isWanted).sort(), ...named]
+}
+
+/** Returns a folder that contains only Node.js and `posixPrograms`. */
+function linkPrograms () {
+  const folder = join(output, 'bin')
+  mkdirSync(folder)
+  symlinkSync(process.execPath, join(folder, 'node'))
+  for (const name of posixPrograms) {
+    const path = process.env.PATH.split(delimiter).map((each) => join(each, name)).find(existsSync)
+    if (path !== undefined) symlinkSync(path, join(folder, name))
+  }
+  return folder
 }
 
 function isUnitTest (file) {
@@ -224,10 +250,12 @@ async function run (file, job) {
   child.once('exit', () => endGroup(child.pid))
   const [results, errors, [code, signal]] = await Promise.all([text(child.stdout), text(child.stderr), once(child, 'close')])
   const counts = countsOf(results)
-  const isOk = code === 0 && counts.fail === 0 && counts.total > 0
+  const hasForbiddenSkip = values.quick && values.grep === undefined && counts.skip > 0
+  const isOk = code === 0 && counts.fail === 0 && counts.total > 0 && !hasForbiddenSkip
   // A process that crashed may not have reported its failure.
   if (!isOk && counts.fail === 0) counts.fail = 1
   const lines = results.split('\n').filter((line) => !/^ *(ok \d|1\.\.|TAP version)/.test(line) && line.trim() !== '')
+  if (hasForbiddenSkip) lines.push('`npm test` must skip nothing. Add this file to test/slow.js.')
   const report = isOk ? '' : withSourceLocations([...lines, errors, `exit status: ${signal ?? code}`].join('\n'), project)
   const reasons = [...results.matchAll(/^ *ok .* # SKIP (.+?)(?: # time=.*)?$/gm)].map(([, reason]) => reason)
   return { isOk, counts, seconds: Math.round((performance.now() - start) / 1000), report: `${report}\n`, reasons }

@@ -1,6 +1,5 @@
 import { execFileSync } from 'node:child_process'
-import type { FastifyInstance } from 'fastify'
-import { test, type Test } from 'tap'
+import tap, { test, type Test } from 'tap'
 import { errors } from '../../app/errors.ts'
 import { rulesMax } from '../../model/access.ts'
 import { leaseKeysMax } from '../../model/expiry.ts'
@@ -26,32 +25,39 @@ import { ask, keyPair } from '../tls/https.ts'
 
 type Refusal = Pick<ApiResponse, 'status' | 'headers' | 'body'>
 
+// The requests that need no state of their own share these nodes.
+const shared = await startNodeWithCollection(tap)
+const joinable = await shared.app.raft.listen('127.0.0.1', 0)
+const secured = await secure(tap)
+const trimmed = await nodeWithTrimmedHistory(tap)
+const diskFull = await startNode(tap, { diskFreeBytesMin: Number.MAX_SAFE_INTEGER })
+const limited = await startNode(tap, {
+  bodyBytesMax: 1024, leaderWaitSeconds: 1, requestTimeoutSeconds: 1, streamsMax: 0, queueWritesMax: 0, consulTenant: 'acme',
+})
+
 /** For each error code, a request that causes the error. TypeScript reports an error if a code has no request. */
 const requests: Record<ProblemCode, (t: Test) => Promise<Refusal>> = {
-  BAD_REQUEST: async (t) => (await startNode(t)).get('/%ff'),
-  INVALID_FIELD: async (t) => (await startNode(t)).get('/changes?limit=0'),
-  INVALID_JSON: async (t) => (await startNode(t)).post('/changes', '{"data":}'),
-  INVALID_TEXT: async (t) => (await startNode(t)).put(`${keysPath}/k/text`, Buffer.from([0xfc]), { 'content-type': 'text/plain' }),
-  VALUE_TOO_LARGE: async (t) => (await startNode(t, { bodyBytesMax: 1024 })).put(`${keysPath}/k/text`, '\n'.repeat(1000), { 'content-type': 'text/plain' }),
-  async VALUE_NOT_TEXT (t) {
-    const client = await startNodeWithCollection(t)
-    await client.put(`${keysPath}/k`, { data: 1 })
-    return client.get(`${keysPath}/k/text`)
+  BAD_REQUEST: () => shared.get('/%ff'),
+  INVALID_FIELD: () => shared.get('/changes?limit=0'),
+  INVALID_JSON: () => shared.post('/changes', '{"data":}'),
+  INVALID_TEXT: () => shared.put(`${keysPath}/k/text`, Buffer.from([0xfc]), { 'content-type': 'text/plain' }),
+  VALUE_TOO_LARGE: () => limited.put(`${keysPath}/k/text`, '\n'.repeat(1000), { 'content-type': 'text/plain' }),
+  async VALUE_NOT_TEXT () {
+    await shared.put(`${keysPath}/number`, { data: 1 })
+    return shared.get(`${keysPath}/number/text`)
   },
-  async PATCH_FAILED (t) {
-    const client = await startNodeWithCollection(t)
-    await client.put(`${keysPath}/k`, { data: {} })
-    return client.request('PATCH', `${keysPath}/k`, [{ op: 'remove', path: '/a' }], { 'content-type': 'application/json-patch+json' })
+  async PATCH_FAILED () {
+    await shared.put(`${keysPath}/patched`, { data: {} })
+    return shared.request('PATCH', `${keysPath}/patched`, [{ op: 'remove', path: '/a' }], { 'content-type': 'application/json-patch+json' })
   },
-  UNSUPPORTED_MEDIA_TYPE: async (t) => (await startNode(t)).post('/changes', '<data/>', { 'content-type': 'text/xml' }),
-  NOT_ACCEPTABLE: async (t) => (await startNode(t)).get('/changes', { accept: 'text/xml' }),
-  BODY_TOO_LARGE: async (t) => (await startNode(t, { bodyBytesMax: 1024 })).post('/changes', { data: 'x'.repeat(2000) }),
-  HEADERS_TOO_LARGE: async (t) => raw(t, `GET /changes HTTP/1.1\r\nhost: localhost\r\nx: ${'x'.repeat(20_000)}\r\n\r\n`),
-  REQUEST_TIMEOUT: async (t) => raw(t, 'POST /changes HTTP/1.1\r\nhost: localhost\r\ncontent-type: application/json\r\ncontent-length: 10\r\n\r\n{'),
-  async IDEMPOTENCY_KEY_REUSED (t) {
-    const client = await startNode(t)
-    await client.post('/changes', { data: 1 }, { 'idempotency-key': 'k' })
-    return client.post('/changes', { data: 2 }, { 'idempotency-key': 'k' })
+  UNSUPPORTED_MEDIA_TYPE: () => shared.post('/changes', '<data/>', { 'content-type': 'text/xml' }),
+  NOT_ACCEPTABLE: () => shared.get('/changes', { accept: 'text/xml' }),
+  BODY_TOO_LARGE: () => limited.post('/changes', { data: 'x'.repeat(2000) }),
+  HEADERS_TOO_LARGE: (t) => raw(t, `GET /changes HTTP/1.1\r\nhost: localhost\r\nx: ${'x'.repeat(20_000)}\r\n\r\n`),
+  REQUEST_TIMEOUT: (t) => raw(t, 'POST /changes HTTP/1.1\r\nhost: localhost\r\ncontent-type: application/json\r\ncontent-length: 10\r\n\r\n{'),
+  async IDEMPOTENCY_KEY_REUSED () {
+    await shared.post('/changes', { data: 1 }, { 'idempotency-key': 'k' })
+    return shared.post('/changes', { data: 2 }, { 'idempotency-key': 'k' })
   },
 
   UNAUTHENTICATED: async (t) => (await startNode(t, files(t, { tokens: ['ann'] }).config)).get('/changes'),
@@ -64,9 +70,9 @@ const requests: Record<ProblemCode, (t: Test) => Promise<Refusal>> = {
     await node.post('/tokens/admin/rotate', { overlapSeconds: 0 }, admin)
     return node.get('/changes', admin)
   },
-  GRANT_REFUSED: async (t) => (await startNode(t)).post('/auth/enable', {}, { origin: 'http://localhost' }),
-  AUTH_NOT_ENABLED: async (t) => (await startNode(t)).post('/tokens', { name: 'web', admin: true }),
-  AUTH_ALREADY_ENABLED: (t) => secure(t).then(({ node, admin }) => node.post('/auth/enable', {}, admin)),
+  GRANT_REFUSED: () => shared.post('/auth/enable', {}, { origin: 'http://localhost' }),
+  AUTH_NOT_ENABLED: () => shared.post('/tokens', { name: 'web', admin: true }),
+  AUTH_ALREADY_ENABLED: () => secured.node.post('/auth/enable', {}, secured.admin),
   async ACCESS_CHANGED (t) {
     const { node, admin } = await secure(t)
     const { raft, database } = node.app
@@ -83,10 +89,10 @@ const requests: Record<ProblemCode, (t: Test) => Promise<Refusal>> = {
     for (let at = 0; at < rulesMax; at++) access.put({ rule: { subject: `user:${at}`, rights: access.tokens.get('admin')!.rights } })
     return node.put('/rules/user:ann', { admin: true }, admin)
   },
-  TOKEN_EXISTS: (t) => secure(t).then(({ node, admin }) => node.post('/tokens', { name: 'admin', admin: true }, admin)),
-  TOKEN_NOT_FOUND: (t) => secure(t).then(({ node, admin }) => node.delete('/tokens/web', admin)),
-  RULE_NOT_FOUND: (t) => secure(t).then(({ node, admin }) => node.delete('/rules/user:ann', admin)),
-  ISSUER_NOT_FOUND: (t) => secure(t).then(({ node, admin }) => node.delete('/issuers/corp', admin)),
+  TOKEN_EXISTS: () => secured.node.post('/tokens', { name: 'admin', admin: true }, secured.admin),
+  TOKEN_NOT_FOUND: () => secured.node.delete('/tokens/web', secured.admin),
+  RULE_NOT_FOUND: () => secured.node.delete('/rules/user:ann', secured.admin),
+  ISSUER_NOT_FOUND: () => secured.node.delete('/issuers/corp', secured.admin),
   async ISSUER_UNAVAILABLE (t) {
     const [{ node, admin }, issuer] = [await secure(t), await startIssuer(t)]
     issuer.isDown = true
@@ -103,7 +109,7 @@ const requests: Record<ProblemCode, (t: Test) => Promise<Refusal>> = {
     t.equal((await client.get('/changes', bearer('bob'))).status, 401)
     return client.get('/changes', bearer('bob'))
   },
-  HOST_NOT_ALLOWED: async (t) => (await startNode(t)).get('/changes', { host: 'evil.test' }),
+  HOST_NOT_ALLOWED: () => shared.get('/changes', { host: 'evil.test' }),
   async RIGHTS_CHANGED (t) {
     const { config, write } = files(t, { tokens: ['ann'] })
     const client = await startNode(t, config)
@@ -114,9 +120,9 @@ const requests: Record<ProblemCode, (t: Test) => Promise<Refusal>> = {
     return poll
   },
 
-  CONSUL_UNSUPPORTED: async (t) => (await startNode(t)).put('/v1/session/create', {}),
-  CONSUL_DISABLED: async (t) => (await startNode(t)).get('/v1/kv/port'),
-  CONSUL_TENANT_MISSING: async (t) => (await startNode(t, { consulTenant: 'acme' })).get('/v1/kv/port'),
+  CONSUL_UNSUPPORTED: () => shared.put('/v1/session/create', {}),
+  CONSUL_DISABLED: () => shared.get('/v1/kv/port'),
+  CONSUL_TENANT_MISSING: () => limited.get('/v1/kv/port'),
   async CONSUL_KEY_INHERITED (t) {
     const client = await startNodeWithCollection(t, { consulTenant: 'acme/test' })
     await client.post('/tenants', { name: 'acme/test' })
@@ -124,15 +130,15 @@ const requests: Record<ProblemCode, (t: Test) => Promise<Refusal>> = {
     await client.put('/tenants/acme/collections/settings/sharing', undefined)
     return client.delete('/v1/kv/settings/k')
   },
-  ORIGIN_NOT_ALLOWED: async (t) => (await startNode(t)).get('/v1/kv/port', { origin: 'https://shop.example' }),
+  ORIGIN_NOT_ALLOWED: () => shared.get('/v1/kv/port', { origin: 'https://shop.example' }),
 
-  ROUTE_NOT_FOUND: async (t) => (await startNode(t)).get('/nowhere'),
-  METHOD_NOT_ALLOWED: async (t) => (await startNode(t)).delete('/changes'),
-  TENANT_NOT_FOUND: async (t) => (await startNode(t)).get('/tenants/acme'),
-  COLLECTION_NOT_FOUND: async (t) => (await startNodeWithCollection(t)).get('/tenants/acme/collections/x'),
-  KEY_NOT_FOUND: async (t) => (await startNodeWithCollection(t)).get(`${keysPath}/k`),
-  SCHEMA_NOT_FOUND: async (t) => (await startNodeWithCollection(t)).get('/tenants/acme/collections/settings/schemas/k'),
-  INVALID_SCHEMA: async (t) => (await startNodeWithCollection(t)).put('/tenants/acme/collections/settings/schemas/k', { schema: { typ: 'null' } }),
+  ROUTE_NOT_FOUND: () => shared.get('/nowhere'),
+  METHOD_NOT_ALLOWED: () => shared.delete('/changes'),
+  TENANT_NOT_FOUND: () => shared.get('/tenants/initech'),
+  COLLECTION_NOT_FOUND: () => shared.get('/tenants/acme/collections/x'),
+  KEY_NOT_FOUND: () => shared.get(`${keysPath}/k`),
+  SCHEMA_NOT_FOUND: () => shared.get('/tenants/acme/collections/settings/schemas/k'),
+  INVALID_SCHEMA: () => shared.put('/tenants/acme/collections/settings/schemas/k', { schema: { typ: 'null' } }),
   SCHEMA_VIOLATED: async (t) => (await startNodeWithSchema(t, false)).put(`${configOf('acme')}/keys/k`, { data: 1 }),
   SCHEMA_TOO_SLOW: async (t) => (await startNodeWithSchema(t, { $ref: '#' })).put(`${configOf('acme')}/keys/k`, { data: 1 }),
   async SCHEMA_CHECKS_BUSY (t) {
@@ -140,19 +146,12 @@ const requests: Record<ProblemCode, (t: Test) => Promise<Refusal>> = {
     const checks = [1, 2].map(() => client.post(`${configOf('acme')}/keys/k/check`, { data: slowValue }))
     return (await Promise.all(checks)).find(({ status }) => status === 503)!
   },
-  REVISION_NOT_FOUND: async (t) => (await startNode(t)).get('/changes/1'),
-  async REVISION_TRIMMED (t) {
-    const client = await nodeWithTrimmedHistory(t)
-    return client.get(`${keysPath}?revision=0`)
-  },
-  async TIME_TRIMMED (t) {
-    const client = await nodeWithTrimmedHistory(t)
-    return client.get(`${keysPath}?at=2020-01-01T00:00Z`)
-  },
-  async PLAN_OUTDATED (t) {
-    const client = await startNodeWithCollection(t)
-    await client.put(`${keysPath}/k`, { data: 1 })
-    return client.post('/tenants/acme/revert', { revision: 2, plan: 'other' })
+  REVISION_NOT_FOUND: () => shared.get('/changes/1000'),
+  REVISION_TRIMMED: () => trimmed.get(`${keysPath}?revision=0`),
+  TIME_TRIMMED: () => trimmed.get(`${keysPath}?at=2020-01-01T00:00Z`),
+  async PLAN_OUTDATED () {
+    await shared.put(`${keysPath}/planned`, { data: 1 })
+    return shared.post('/tenants/acme/revert', { revision: 2, plan: 'other' })
   },
   async REVERT_TOO_LARGE (t) {
     const client = await startNodeWithCollection(t, { batchChangesMax: 20_001 })
@@ -166,10 +165,10 @@ const requests: Record<ProblemCode, (t: Test) => Promise<Refusal>> = {
     await client.delete('/tenants/acme?recursive=true')
     return client.post('/changes/12/undo', {})
   },
-  async UNDO_CONFLICT (t) {
-    const client = await startNodeWithCollection(t)
-    for (const data of [1, 2]) await client.put(`${keysPath}/k`, { data })
-    return client.post('/changes/3/undo', {})
+  async UNDO_CONFLICT () {
+    const { revision } = (await shared.put(`${keysPath}/twice`, { data: 1 })).body
+    await shared.put(`${keysPath}/twice`, { data: 2 })
+    return shared.post(`/changes/${revision}/undo`, {})
   },
   async PROMOTION_TOO_LARGE (t) {
     const client = await startNodeWithCollection(t)
@@ -177,8 +176,8 @@ const requests: Record<ProblemCode, (t: Test) => Promise<Refusal>> = {
     for (const key of 'abcde') await client.put(`/tenants/acme/collections/settings/keys/${key}`, { data: 'x'.repeat(4_000_000) })
     return client.post('/promotions', { from: 'acme', to: 'target' })
   },
-  REVISION_AHEAD: async (t) => (await startNode(t, { leaderWaitSeconds: 1 })).get('/changes?since=1'),
-  HISTORY_GONE: async (t) => (await nodeWithTrimmedHistory(t)).get('/changes'),
+  REVISION_AHEAD: () => limited.get('/changes?since=1'),
+  HISTORY_GONE: () => trimmed.get('/changes'),
   async INHERITANCE_CHANGED (t) {
     const node = await startNodeWithCollection(t)
     await node.post('/tenants', { name: 'acme/web' })
@@ -199,9 +198,9 @@ const requests: Record<ProblemCode, (t: Test) => Promise<Refusal>> = {
     await waitFor(() => node.app.database.firstRevision > 1, 'the history to be trimmed')
     return node.get(`/backup?since=0&cluster=${node.app.database.clusterId}`)
   },
-  BACKUP_OTHER_CLUSTER: async (t) => (await startNode(t)).get('/backup?since=0&cluster=0123456789abcdef'),
+  BACKUP_OTHER_CLUSTER: () => shared.get('/backup?since=0&cluster=0123456789abcdef'),
 
-  MEMBER_NOT_FOUND: async (t) => (await startNode(t)).get('/cluster/members/0123456789abcdef'),
+  MEMBER_NOT_FOUND: () => shared.get('/cluster/members/0123456789abcdef'),
   async MEMBER_NAME_AMBIGUOUS (t) {
     const client = await startNode(t)
     for (const id of ['a'.repeat(16), 'b'.repeat(16)]) {
@@ -216,11 +215,10 @@ const requests: Record<ProblemCode, (t: Test) => Promise<Refusal>> = {
     t.equal((await client.delete('/cluster/members/0123456789abcdef')).status, 204)
     return client.post('/cluster/members?wait=0', node)
   },
-  async LAST_VOTER (t) {
-    const client = await startNode(t)
-    return client.delete(`/cluster/members/${(await client.get('/cluster')).body.id as string}`)
+  async LAST_VOTER () {
+    return shared.delete(`/cluster/members/${(await shared.get('/cluster')).body.id as string}`)
   },
-  NO_SUCCESSOR: async (t) => (await startNode(t)).put('/cluster/leader', {}),
+  NO_SUCCESSOR: () => shared.put('/cluster/leader', {}),
   async CERTIFICATE_REFUSED (t) {
     const pem = new PemFolder(t)
     const servers = authority('Servers')
@@ -236,14 +234,10 @@ const requests: Record<ProblemCode, (t: Test) => Promise<Refusal>> = {
     const body = { id: '0123456789abcdef', role: 'voter', peerAddress: 'elsewhere:1', apiAddress: 'a:2', isEmpty: true }
     return ask(Number(port), '/join', { method: 'POST', ca: ca.certificate, ...keyPair(own), body })
   },
-  async NODE_LOST_DATA (t) {
-    const client = await startNode(t)
-    const { id } = (await client.get('/cluster')).body as { id: string }
-    return requestToJoin(client.app, { id, isEmpty: true })
-  },
-  ADDRESS_UNREACHABLE: async (t) => requestToJoin((await startNode(t)).app, { peerAddress: '127.0.0.1:1' }),
-  WRONG_CLUSTER: async (t) => requestToJoin((await startNode(t)).app, { clusterId: '0123456789abcdef' }),
-  NODE_TOO_OLD: async (t) => requestToJoin((await startNode(t)).app, { clusterVersionMax: undefined }),
+  NODE_LOST_DATA: async () => requestToJoin(joinable, { id: (await shared.get('/cluster')).body.id, isEmpty: true }),
+  ADDRESS_UNREACHABLE: () => requestToJoin(joinable, { peerAddress: '127.0.0.1:1' }),
+  WRONG_CLUSTER: () => requestToJoin(joinable, { clusterId: '0123456789abcdef' }),
+  NODE_TOO_OLD: () => requestToJoin(joinable, { clusterVersionMax: undefined }),
   async CLUSTER_VERSION_TOO_LOW (t) {
     // All routes work with version 1. `test/upgrade/next-release.test.ts` tests a feature that needs a later version.
     const app = await buildNode(t, { clusterVersionMax: 1 })
@@ -251,8 +245,8 @@ const requests: Record<ProblemCode, (t: Test) => Promise<Refusal>> = {
     return new TestNode(app).post('/feature', {})
   },
 
-  TENANT_EXISTS: async (t) => (await startNodeWithCollection(t)).post('/tenants', { name: 'acme' }),
-  TENANT_NOT_EMPTY: async (t) => (await startNodeWithCollection(t)).delete('/tenants/acme'),
+  TENANT_EXISTS: () => shared.post('/tenants', { name: 'acme' }),
+  TENANT_NOT_EMPTY: () => shared.delete('/tenants/acme'),
   async TENANT_RENAMED (t) {
     const policy = { identities: { all: { read: ['*'], write: ['*'], admin: true }, ann: { write: ['acme'] } } }
     const client = await startNode(t, files(t, { tokens: ['all', 'ann'], policy }).config)
@@ -268,22 +262,20 @@ const requests: Record<ProblemCode, (t: Test) => Promise<Refusal>> = {
     t.equal((await rename).status, 200)
     return write
   },
-  TENANT_MOVED: async (t) => (await startNodeWithCollection(t)).put('/tenants/acme', { name: 'initech/acme' }),
-  async TENANT_NAME_TOO_LONG (t) {
-    const client = await startNodeWithCollection(t)
+  TENANT_MOVED: () => shared.put('/tenants/acme', { name: 'initech/acme' }),
+  async TENANT_NAME_TOO_LONG () {
     let name = 'acme'
-    for (let at = 0; at < 4; at++) await client.post('/tenants', { name: name += `/${'x'.repeat(120)}` })
-    return client.put('/tenants/acme', { name: 'c'.repeat(100) })
+    for (let at = 0; at < 4; at++) await shared.post('/tenants', { name: name += `/${'x'.repeat(120)}` })
+    return shared.put('/tenants/acme', { name: 'c'.repeat(100) })
   },
-  COLLECTION_EXISTS: async (t) => (await startNodeWithCollection(t)).post('/tenants/acme/collections', { name: 'settings' }),
-  async COLLECTION_NOT_EMPTY (t) {
-    const client = await startNodeWithCollection(t)
-    await client.put(`${keysPath}/k`, { data: 1 })
-    return client.delete('/tenants/acme/collections/settings')
+  COLLECTION_EXISTS: () => shared.post('/tenants/acme/collections', { name: 'settings' }),
+  async COLLECTION_NOT_EMPTY () {
+    await shared.put(`${keysPath}/present`, { data: 1 })
+    return shared.delete('/tenants/acme/collections/settings')
   },
-  PRECONDITION_FAILED: async (t) => (await startNodeWithCollection(t)).put(`${keysPath}/k`, { data: 1 }, { 'if-match': '*' }),
+  PRECONDITION_FAILED: () => shared.put(`${keysPath}/k`, { data: 1 }, { 'if-match': '*' }),
 
-  LEASE_NOT_FOUND: async (t) => (await startNode(t)).get('/leases/0123456789abcdef'),
+  LEASE_NOT_FOUND: () => shared.get('/leases/0123456789abcdef'),
   async LEASE_LIMIT_REACHED (t) {
     const client = await startNodeWithCollection(t, { batchChangesMax: leaseKeysMax + 1 })
     const { id: lease } = (await client.post('/leases', { ttlSeconds: 600 })).body
@@ -305,7 +297,7 @@ const requests: Record<ProblemCode, (t: Test) => Promise<Refusal>> = {
     await client.put('/cluster/settings', { webhooks: [{ name: 'calendar', url }] })
     return client.put(`${keysPath}/k`, { data: 1 })
   },
-  TOO_MANY_READERS: async (t) => (await startNode(t, { streamsMax: 0 })).get('/changes', { accept: 'text/event-stream' }),
+  TOO_MANY_READERS: () => limited.get('/changes', { accept: 'text/event-stream' }),
   async TOO_MANY_WRITES (t) {
     const client = await startNode(t, { writesPendingMax: 1 })
     await client.get('/readyz')
@@ -316,7 +308,7 @@ const requests: Record<ProblemCode, (t: Test) => Promise<Refusal>> = {
     t.equal((await first).status, 201)
     return second
   },
-  QUEUE_FULL: async (t) => (await startNode(t, { queueWritesMax: 0 })).post('/changes?ack=queue', {}),
+  QUEUE_FULL: () => limited.post('/changes?ack=queue', {}),
   async TOO_MUCH_UNCOMMITTED (t) {
     const client = await startNode(t, { uncommittedBytesMax: 64 * 1024 })
     await client.get('/readyz')
@@ -386,7 +378,7 @@ const requests: Record<ProblemCode, (t: Test) => Promise<Refusal>> = {
     return second
   },
   OUTCOME_UNKNOWN: failLog,
-  RECEIPT_NOT_FOUND: async (t) => (await startNode(t)).get('/receipts/mistyped'),
+  RECEIPT_NOT_FOUND: () => shared.get('/receipts/mistyped'),
   async RECEIPT_GONE (t) {
     const client = await startNode(t, { receiptSeconds: 1, writeTimeoutSeconds: 1 })
     const { body: { receipt } } = await client.post('/changes?ack=leader', {})
@@ -405,7 +397,7 @@ const requests: Record<ProblemCode, (t: Test) => Promise<Refusal>> = {
     Object.defineProperty(client.app.raft.clock, 'now', { value: Date.now() + 3650 * 86_400_000 })
     return client.post('/changes', {})
   },
-  DISK_FULL: async (t) => (await startNode(t, { diskFreeBytesMin: Number.MAX_SAFE_INTEGER })).post('/changes', {}),
+  DISK_FULL: () => diskFull.post('/changes', {}),
   NO_LEADER: async (t) => (await startNode(t, { join: '127.0.0.1:1' })).post('/changes', {}),
   async NO_MAJORITY (t) {
     const cluster = await Cluster.start(t, 2, { CHANGEWELL_LEADER_WAIT_SECONDS: '1' })
@@ -415,7 +407,7 @@ const requests: Record<ProblemCode, (t: Test) => Promise<Refusal>> = {
     const { headers, ...answer } = await left.call('DELETE', `/cluster/members/${lost.id}`)
     return { ...answer, headers: Object.fromEntries(headers) }
   },
-  REVISION_TIMEOUT: async (t) => (await startNode(t, { leaderWaitSeconds: 1 })).get('/changes', { 'changewell-min-revision': '1' }),
+  REVISION_TIMEOUT: () => limited.get('/changes', { 'changewell-min-revision': '1' }),
   async OVERLOADED (t) {
     const client = await startNode(t, { eventLoopDelayMsMax: 1 })
     await waitFor(async () => {
@@ -431,7 +423,7 @@ const requests: Record<ProblemCode, (t: Test) => Promise<Refusal>> = {
     await client.put('/health', { up: false })
     return client.get('/readyz')
   },
-  NOT_READY: async (t) => (await startNode(t, { diskFreeBytesMin: Number.MAX_SAFE_INTEGER })).get('/readyz'),
+  NOT_READY: () => diskFull.get('/readyz'),
   STORAGE_FAILED: failStorage,
   async INTERNAL (t) {
     const client = await startNode(t)
@@ -450,8 +442,7 @@ async function nodeWithTrimmedHistory (t: Test): Promise<TestNode> {
 
 /** Sends an invalid request and returns the response. The node waits one second for a complete request. */
 async function raw (t: Test, bytes: string): Promise<Refusal> {
-  const { url } = await startNode(t, { requestTimeoutSeconds: 1 })
-  const answer = await sendRaw(url, bytes)
+  const answer = await sendRaw(limited.url, bytes)
   const seen = { ...answer!, body: JSON.parse(answer!.text) }
   checkStandardHeaders(seen, 'GET')
   matches(t, seen.headers, { 'changewell-cluster-id': /^[0-9a-f]{16}$/ })
@@ -517,10 +508,9 @@ for (const [code, { status, example }] of Object.entries(errors)) {
   })
 }
 
-/** Sends a join request to the peer port of the node, and returns the response. */
-async function requestToJoin (app: FastifyInstance, what: object): Promise<Refusal> {
-  const address = await app.raft.listen('127.0.0.1', 0)
-  const { clusterVersionMax } = app.config
+/** Sends a join request to the peer port of a node, and returns the response. */
+async function requestToJoin (address: string, what: object): Promise<Refusal> {
+  const { clusterVersionMax } = shared.app.config
   const request = { id: 'fedcba9876543210', role: 'voter', peerAddress: 'a:1', apiAddress: 'a:2', isEmpty: true, clusterVersionMax }
   const response = await fetch(`http://${address}/join`, {
     method: 'POST', headers: { 'content-type': 'application/json' }, body: JSON.stringify({ ...request, ...what }),

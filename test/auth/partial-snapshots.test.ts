@@ -14,8 +14,10 @@ test('collection and comparedTo reveal nothing from after a rename to a hidden n
   const queries = ['collection=settings', `comparedTo=${before}`, `revision=${after}&comparedTo=${before}`, `revision=${before}&comparedTo=${after}`]
 
   async function check (state: string): Promise<void> {
-    for (const tenant of ['acme', id]) {
-      for (const query of queries) t.notOk((await read(`tenant=${tenant}&${query}`)).includes('hidden'), `${state}: ${tenant}, ${query}`)
+    for (const [tenant, expected] of [['acme', [404, 404, 404, 200]], [id, [403, 403, 403, 403]]]) {
+      const responses = await Promise.all(queries.map((query) => node.get(`/snapshot?tenant=${tenant}&${query}`, reader)))
+      t.strictSame(responses.map(({ status }) => status), expected, `${state}: ${tenant}`)
+      t.strictSame(responses.filter(({ text }) => text.includes('hidden')), [], `${state}: ${tenant}`)
     }
     const text = await read(`tenant=acme&collection=settings&revision=${before}&comparedTo=${after}`)
     t.strictSame([text.includes('earlier'), text.includes('changedOnly')], [true, false], `${state}: the earlier state is whole`)

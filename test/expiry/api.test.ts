@@ -90,7 +90,10 @@ test('keys that expire, and leases', async (t) => {
     for (const [field, change] of cases) matches(t, (await node.post('/changes', change)).body, { code: 'INVALID_FIELD', field })
     const changes = [{ ...place, key: 'a', lease }, { ...place, key: 'b', lease: '0'.repeat(16) }]
     matches(t, (await node.post('/changes', { changes })).body, { code: 'LEASE_NOT_FOUND', status: 404 })
-    await node.post('/imports', { changes: [{ ...changes[0], data: 1 }], dryRun: true })
+    const dryRun = await node.post('/imports', { changes: [{ ...changes[0], data: 1 }], dryRun: true })
+    t.equal(dryRun.status, 200, dryRun.text)
+    const refused = await node.post('/imports', { changes: [{ ...changes[1], data: 1 }], dryRun: true })
+    t.equal(refused.body.code, 'LEASE_NOT_FOUND', 'a dry run checks the lease')
     t.equal(await node.revision(), revision)
     t.equal((await node.get(`/leases/${lease}`)).body.keyCount, 0, 'a rejected write and a dry run attach no key')
   })

@@ -23,7 +23,7 @@ test('reads few rows for a small result', async (t) => {
       const { stdout } = await changewell(...args)
       t.ok(expected.test(stdout), stdout)
     })
-    t.ok(rows < 1500, `${args.join(' ')} reads ${rows} rows`)
+    t.ok(rows > 0 && rows < 1500, `${args.join(' ')} reads ${rows} rows`)
   }
   await check(['revert', 'acme', '--at', before, '--dry-run'], /^~ acme\/settings\/key-7\n.*\nNothing was written.* 1 change\.\n$/)
   await check(['diff', 'acme', '--from', before], /^~ settings\/key-7\n {4}7 → "new"\n$/)
