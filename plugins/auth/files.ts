@@ -43,13 +43,13 @@ export class AuthFiles {
   constructor (paths: AuthFilePaths, logger: FastifyBaseLogger, onChange: () => void) {
     const { authHtpasswd, authTokens, authPolicy } = paths
     this.passwords = new WatchedFile({
-      contents: 'passwords', setting: 'CHANGEWELL_AUTH_HTPASSWD', path: authHtpasswd, parse: parseHtpasswd, initialValue: new Map(),
+      contents: 'passwords', setting: 'CHANGEWELL_AUTH_HTPASSWD', path: authHtpasswd, parse: parseHtpasswd, initialValue: new Map(), logger,
     })
     this.tokens = new WatchedFile({
-      contents: 'tokens', setting: 'CHANGEWELL_AUTH_TOKENS', path: authTokens, parse: parseTokens, initialValue: new Tokens(),
+      contents: 'tokens', setting: 'CHANGEWELL_AUTH_TOKENS', path: authTokens, parse: parseTokens, initialValue: new Tokens(), logger,
     })
     this.policy = new WatchedFile({
-      contents: 'rights', setting: 'CHANGEWELL_AUTH_POLICY', path: authPolicy, parse: parsePolicy, initialValue: defaultPolicy,
+      contents: 'rights', setting: 'CHANGEWELL_AUTH_POLICY', path: authPolicy, parse: parsePolicy, initialValue: defaultPolicy, logger,
     })
     this.#logger = logger
     this.#onChange = onChange
@@ -151,6 +151,7 @@ interface WatchedFileOptions<Value> {
   parse: (text: string) => Parsed<Value>
   /** The value while no file is loaded. */
   initialValue: Value
+  logger: FastifyBaseLogger
 }
 
 type LoadResult = { result: 'unchanged' | 'loaded' } | { result: 'refused', lines: string[] }
@@ -164,16 +165,18 @@ class WatchedFile<Value> {
   readonly setting: string
   readonly path: string
   readonly #parse: (text: string) => Parsed<Value>
+  readonly #logger: FastifyBaseLogger
   #value: Value
   #text: string | null = null
   #loadedVersion = ''
   #polledVersion = ''
 
-  constructor ({ contents, setting, path, parse, initialValue }: WatchedFileOptions<Value>) {
+  constructor ({ contents, setting, path, parse, initialValue, logger }: WatchedFileOptions<Value>) {
     this.contents = contents
     this.setting = setting
     this.path = path
     this.#parse = parse
+    this.#logger = logger
     this.#value = initialValue
   }
 
@@ -205,9 +208,12 @@ class WatchedFile<Value> {
     }
     if (text === this.#text) return { result: 'unchanged' }
     const undecoded = encodingFault(text)
-    if (undecoded !== null) return { result: 'refused', lines: [this.#line(undecoded)] }
     const { value, faults } = this.#parse(text)
-    if (faults.length > 0) return { result: 'refused', lines: faults.map((fault) => this.#line(fault)) }
+    if (faults.length > 0) {
+      return { result: 'refused', lines: (undecoded === null ? faults : [undecoded]).map((fault) => this.#line(fault)) }
+    }
+    // Earlier releases accept such a file, so it must not stop a node.
+    if (undecoded !== null) this.#logger.warn({ fault: this.#line(undecoded) }, 'access file has misread characters')
     this.#text = text
     this.#value = value
     return { result: 'loaded' }

@@ -36,9 +36,11 @@ test('files in other forms', async (t) => {
     authTokens: `# tokens\n${tokenOf('a')} jörg\n`,
     authPolicy: '{\n"identities": {"rené": {"read": ["acme"]}}\n}\n',
   }
+  const warnings: string[] = []
+  const logger = pino({ level: 'warn' }, { write: (line) => { warnings.push(JSON.parse(line).fault) } })
   async function identitiesOf (form: Form, texts: Partial<typeof access> = access): Promise<string[]> {
     const paths = Object.fromEntries(Object.entries(texts).map(([name, text]) => [name, write(name, form(text))]))
-    const files = new AuthFiles({ authHtpasswd: '', authTokens: '', authPolicy: '', ...paths }, pino({ level: 'silent' }), () => {})
+    const files = new AuthFiles({ authHtpasswd: '', authTokens: '', authPolicy: '', ...paths }, logger, () => {})
     await files.open(true)
     await files.close()
     return files.identities
@@ -69,12 +71,14 @@ test('files in other forms', async (t) => {
     })
   }
 
-  await t.test('rejects Latin-1 in the names of access files, but not in comments', async (t) => {
+  await t.test('warns about Latin-1 in the names of access files, but not in comments', async (t) => {
     const latin1: Form = (text) => Buffer.from(text, 'latin1')
     for (const [name, text] of Object.entries(access)) {
-      await t.rejects(identitiesOf(latin1, { [name]: text }), { message: /:[12]: the line is not UTF-8 text/ }, name)
+      await identitiesOf(latin1, { [name]: text })
+      t.match(warnings.splice(0).join(), /:[12]: the line is not UTF-8 text/, name)
     }
     t.strictSame(await identitiesOf(latin1, { authTokens: `# für\n${tokenOf('a')} ann # büro\n` }), ['ann'])
+    t.strictSame(warnings, [])
   })
 })
 
