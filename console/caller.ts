@@ -1,16 +1,9 @@
 import { createContext } from 'preact'
 import { useContext } from 'preact/hooks'
+import type { Caller } from '../model/api/responses.ts'
 import { patternCovers } from '../model/tenant-pattern.ts'
 
-/** The signed-in user and its rights: the response of `GET /whoami`. */
-export interface Caller {
-  identity: string | null
-  /** Names of tenants. A right includes the child tenants, and `*` stands for any one segment. */
-  read: string[]
-  write: string[]
-  admin: boolean
-  metrics: boolean
-}
+export type { Caller }
 
 const nobody: Caller = { identity: null, read: [], write: [], admin: false, metrics: false }
 

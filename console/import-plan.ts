@@ -1,3 +1,4 @@
+import type { Import } from '../model/api/responses.ts'
 import { importBytesMax, importChangesMax } from '../model/import-limits.ts'
 import { ApiError, call } from './api.ts'
 import { bytesText, numberText } from './format.ts'
@@ -41,7 +42,7 @@ export async function sendImport (
   if (size > importBytesMax) throw tooLarge(`${bytesText(size)}, and one atomic write can have ${importBytesMax / 2 ** 20} MiB`)
   try {
     const response = await call('imports', { method: 'POST', body })
-    return (await response.json() as { previous: number }).previous
+    return (await response.json() as Import).previous
   } catch (error) {
     if (!(error instanceof ApiError)) throw error
     if (error.code === 'PRECONDITION_FAILED') throw new OutdatedPlanError()

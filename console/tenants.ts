@@ -1,11 +1,12 @@
 import { useEffect } from 'preact/hooks'
+import type { Collection, CollectionPage, TenantPage } from '../model/api/responses.ts'
 import { get, url, type ApiError } from './api.ts'
 import { usePages, type Pages } from './load.ts'
 
 /** Loads the names of all tenants that the caller can read. */
 export function useTenants (): Pages<string> {
   const pages = usePages<string, string>(async (after, signal) => {
-    const { tenants, next } = await withLargePage((limit) => get<{ tenants: { name: string }[], next: string | null }>(
+    const { tenants, next } = await withLargePage((limit) => get<TenantPage>(
       `tenants?${new URLSearchParams({ limit, ...after !== null && { after } })}`, signal))
     return { items: tenants.map(({ name }) => name), next }
   }, [])
@@ -21,19 +22,12 @@ export function withLargePage<Page> (read: (limit: string) => Promise<Page>): Pr
   })
 }
 
-export interface Collection {
-  name: string
-  shared?: true
-  /** The tenant that shares the collection, if the tenant has no collection of this name itself */
-  from?: string
-}
-
 /** Reads the own and the inherited collections of a tenant. */
 export async function readCollections (tenant: string, signal: AbortSignal): Promise<Collection[]> {
   const found: Collection[] = []
   let after: string | null = ''
   while (after !== null) {
-    const page: { collections: Collection[], next: string | null } = await get(
+    const page: CollectionPage = await get(
       url`tenants/${tenant}/collections?inherit=true` + (after === '' ? '' : url`&after=${after}`), signal)
     found.push(...page.collections)
     after = page.next

@@ -1,26 +1,16 @@
 /** Violations of schemas, and their places in the text of an editor. */
+import type { CheckedValue } from '../model/api/responses.ts'
+import type { Violation } from '../model/schema-violation.ts'
 import { call, url } from './api.ts'
 import { fromMarkers } from './invisible.ts'
 import type { Place } from './keys.ts'
-
-export interface Violation {
-  tenant: string
-  collection: string
-  key: string
-  /** JSON Pointer into the value */
-  pointer: string
-  message: string
-  /** The key pattern of the schema, and the tenant that has it */
-  pattern: string
-  from: string
-}
 
 /** Returns the violations that saving a value would cause. */
 export async function checkValue (
   { tenant, collection }: Place, key: string, json: string, signal: AbortSignal
 ): Promise<Violation[]> {
   const response = await call(url`tenants/${tenant}/collections/${collection}/keys/${key}/check`, { method: 'POST', body: `{"data":${json}}`, signal })
-  return (await response.json() as { violations: Violation[] }).violations
+  return (await response.json() as CheckedValue).violations
 }
 
 export interface Span {

@@ -1,40 +1,9 @@
-export interface ClusterStatus {
-  /** Id of the responding node. */
-  id: string
-  clusterId: string | null
-  leader: string | null
-  /** Older nodes do not return this field and the next. */
-  clusterVersion?: number
-  clusterVersionSupported?: number
-  members: Member[]
-}
+import type { Health, Member } from './api/responses.ts'
 
-interface Member {
-  id: string
-  /** Older nodes do not return names. */
-  name?: string
+export interface Node extends Omit<Member, 'role' | 'state'> {
+  /** A node that is not a member has other texts. */
   role: string
   state: string
-  apiAddress: string
-  clusterVersionMax?: number
-  /** This field and the next two are visible only to callers with the admin role. */
-  reachable?: boolean
-  lastSeen?: string
-  entriesBehind?: number
-}
-
-/** The response of `GET /health`. */
-export interface Health {
-  status: string
-  reasons: string[]
-  version: string
-  clusterVersionMax?: number
-  /** Older nodes do not return this field and the next. */
-  databaseBytes?: number
-  diskFreeBytes?: number | null
-}
-
-export interface Node extends Member {
   /** URL for clients. Empty if the node has not reported its URL yet. */
   url: string
   /** Null if this machine cannot connect to the node. */

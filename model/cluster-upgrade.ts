@@ -1,5 +1,6 @@
+import type { Cluster } from './api/responses.ts'
 import { firstClusterVersion } from './cluster-version.ts'
-import type { ClusterStatus, Node } from './cluster-faults.ts'
+import type { Node } from './cluster-faults.ts'
 
 /** An upgrade that is not complete. */
 export interface Upgrade {
@@ -11,7 +12,7 @@ export interface Upgrade {
 
 /** Returns the cluster version, and the upgrade if a node runs a release that supports a higher version. */
 export function findUpgrade (
-  cluster: ClusterStatus, nodes: readonly Node[]
+  cluster: Cluster, nodes: readonly Node[]
 ): { clusterVersion: number, upgrade: Upgrade | null } {
   const { clusterVersion = firstClusterVersion, clusterVersionSupported = firstClusterVersion } = cluster
   const members = nodes.map(({ id, name = '', clusterVersionMax, health }) => ({

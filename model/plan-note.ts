@@ -21,7 +21,7 @@ export const notesMax = 20
 export interface PlanNotes {
   notes: PlanNote[]
   /** Set if a type has more notes than the list. */
-  notesTruncated?: true
+  notesTruncated?: boolean
 }
 
 /** Returns a sentence for each note. A node of an earlier release sends no notes. */

@@ -24,7 +24,7 @@ export interface Violation extends Fault {
 export interface Violations {
   violations: Violation[]
   /** The list may be incomplete. */
-  truncated?: true
+  truncated?: boolean
 }
 
 export const violationsMax = 100

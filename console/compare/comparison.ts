@@ -1,7 +1,8 @@
 /** Reads one collection of several tenants, with inherited values, and arranges it in rows. */
 import { ApiError } from '../api.ts'
 import { readKeys, type StoredKey } from '../keys.ts'
-import { isBelow, readCollections, withLargePage, type Collection } from '../tenants.ts'
+import { isBelow, readCollections, withLargePage } from '../tenants.ts'
+import type { Collection } from '../../model/api/responses.ts'
 
 export interface Selection {
   tenants: string[]

@@ -1,6 +1,6 @@
 import { useLayoutEffect, useState } from 'preact/hooks'
+import type { Change, ChangePage } from '../../model/api/responses.ts'
 import { ApiError, get, url } from '../api.ts'
-import type { Change } from '../change.ts'
 import { newestRevision } from '../history.ts'
 import type { Loaded } from '../load.ts'
 import { readComparison, type Comparison, type Selection } from './comparison.ts'
@@ -52,7 +52,7 @@ async function hasChanged (
   if (since === newest) return false
   const results = await Promise.all(columns.map(async ({ tenant }) => {
     try {
-      const { changes, lastRevision } = await get<{ changes: Change[], lastRevision: number }>(
+      const { changes, lastRevision } = await get<ChangePage>(
         url`changes?tenant=${tenant}&inherit=true&since=${since}`, signal)
       const isRelevant = (change: Change): boolean => change.collection === collection || change.key === undefined
       return lastRevision < newest || changes.some(isRelevant)

@@ -17,7 +17,7 @@ import { Source, sourceOf } from '../parts/source.tsx'
 import { Spread } from '../parts/spread.tsx'
 import { VirtualList } from '../parts/virtual-list.tsx'
 import { link } from '../route.ts'
-import type { Collection } from '../tenants.ts'
+import type { Collection } from '../../model/api/responses.ts'
 import { excerptOf } from '../text-value.ts'
 import type { Written } from '../written.ts'
 

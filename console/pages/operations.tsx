@@ -1,7 +1,7 @@
 import { useState } from 'preact/hooks'
+import type { Callers, SlowWrites, WriteLocks, WriteQueue } from '../../model/api/responses.ts'
 import { call, get } from '../api.ts'
-import type { Caller } from '../caller.ts'
-import { placeOf, type Change } from '../change.ts'
+import { placeOf } from '../change.ts'
 import { ageText, bytesText, numberText, timeText } from '../format.ts'
 import { membersOf } from '../json-parts.ts'
 import { useLoaded } from '../load.ts'
@@ -26,22 +26,10 @@ export function OperationsPage () {
   )
 }
 
-interface Owner {
-  request: string
-  mode: string
-  ageMs: number
-}
-
-interface Locks {
-  held: number
-  waiting: number
-  places: { tenant: string, collection?: string, key?: string, holders: Owner[], waiters: Owner[] }[]
-}
-
 /** Writes that block each other. */
 function LocksSection () {
-  const { value, error } = useLoaded((signal) => get<Locks>('locks', signal), [], updateSeconds)
-  const ownersText = (owners: Owner[]): string => (
+  const { value, error } = useLoaded((signal) => get<WriteLocks>('locks', signal), [], updateSeconds)
+  const ownersText = (owners: WriteLocks['places'][number]['holders']): string => (
     owners.map(({ request, mode, ageMs }) => `${request} (${mode}, ${ageText(ageMs / 1000)})`).join(', '))
   return (
     <section>
@@ -56,15 +44,6 @@ function LocksSection () {
       )}
     </section>
   )
-}
-
-interface SlowWrites {
-  /** 0 if the list of this node is disabled */
-  limitMs: number
-  writes: (Pick<Change, 'tenant' | 'collection' | 'key'> & {
-    time: string, requestId: string, durationMs: number, slowestPhase: string
-  })[]
-  missingNodes: string[]
 }
 
 /** Writes of all nodes that took long, and the reason. */
@@ -89,16 +68,9 @@ function SlowWritesSection () {
   )
 }
 
-interface Queue {
-  writes: number
-  bytes: number
-  waitsFor: string | null
-  first: { receipt: string, acceptedAt: string, deadline: string, requestId: string }[]
-}
-
 /** Writes that this node has accepted and not yet sent to the leader. */
 function QueueSection () {
-  const { value, error } = useLoaded((signal) => get<Queue>('queue', signal), [], updateSeconds)
+  const { value, error } = useLoaded((signal) => get<WriteQueue>('queue', signal), [], updateSeconds)
   return (
     <section>
       <h2>Write queue of this node</h2>
@@ -159,7 +131,7 @@ function SettingsSection () {
 
 /** The rights of each user, as in the files of this node. */
 function PermissionsSection () {
-  const { value, error } = useLoaded((signal) => get<{ identities: Caller[] }>('access', signal), [])
+  const { value, error } = useLoaded((signal) => get<Callers>('access', signal), [])
   return (
     <section>
       <h2>Permissions</h2>

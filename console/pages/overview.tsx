@@ -1,5 +1,6 @@
 import { useRef } from 'preact/hooks'
-import { findFaults, type ClusterStatus, type Node } from '../../model/cluster-faults.ts'
+import type { Cluster, ClusterHealth } from '../../model/api/responses.ts'
+import { findFaults } from '../../model/cluster-faults.ts'
 import { describeUpgrade, findUpgrade } from '../../model/cluster-upgrade.ts'
 import type { ConsumerList } from '../../model/consumer.ts'
 import { findConsumerFaults } from '../../model/consumer-faults.ts'
@@ -17,15 +18,6 @@ const updateSeconds = 2
 const consumerSeconds = 10
 /** Certificates that expire earlier cause a warning. */
 const expiryDaysMin = 14
-
-interface Cluster extends ClusterStatus {
-  revision: number
-}
-
-interface ClusterHealth {
-  /** The health is null if the node does not respond. */
-  nodes: Pick<Node, 'id' | 'health' | 'authFiles'>[]
-}
 
 interface Point {
   time: number

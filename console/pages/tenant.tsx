@@ -1,4 +1,5 @@
 import { useState } from 'preact/hooks'
+import type { Usage } from '../../model/api/responses.ts'
 import { call, get, url } from '../api.ts'
 import { canWrite, useCaller } from '../caller.ts'
 import { bytesText, numberText } from '../format.ts'
@@ -13,10 +14,6 @@ import { Table } from '../parts/table.tsx'
 import { link } from '../route.ts'
 import { readCollections } from '../tenants.ts'
 import type { Written } from '../written.ts'
-
-interface Usage {
-  tenants: { collections: { name: string, keys: number, bytes: number, historyChanges: number }[] }[]
-}
 
 /** The own and inherited collections of a tenant with their sizes, and its consumers. */
 export function TenantPage ({ tenant }: { tenant: string }) {

@@ -1,5 +1,6 @@
 import type { ComponentChildren } from 'preact'
 import { useState } from 'preact/hooks'
+import type { WrittenKey } from '../../model/api/responses.ts'
 import { ApiError, call, url } from '../api.ts'
 import { canRead, canWrite, useCaller } from '../caller.ts'
 import { takeFocus } from '../focus.ts'
@@ -66,7 +67,7 @@ export function KeyValue ({ tenant, collection, name, title, onWritten, actions,
       const response = await (json === undefined
         ? call(url`tenants/${tenant}/collections/${collection}/keys/${name}`, { method: 'DELETE', headers })
         : save(json, headers))
-      const { revision } = await response.json() as { revision: number }
+      const { revision } = await response.json() as WrittenKey
       close()
       onWritten({ text: `${verb} ${name} in ${tenant}`, tenant, previous: revision - 1, revision })
     } catch (reason) {

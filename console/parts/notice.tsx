@@ -1,7 +1,7 @@
 import type { ComponentChildren } from 'preact'
 import { ApiError } from '../api.ts'
 import { placeOf } from '../change.ts'
-import type { Violation } from '../violations.ts'
+import type { Violation } from '../../model/schema-violation.ts'
 
 /** A message about an error, a warning or a success. */
 export function Notice ({ kind = 'error', children }: { kind?: 'error' | 'warning' | 'good', children: ComponentChildren }) {

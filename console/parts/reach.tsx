@@ -1,16 +1,11 @@
+import type { Reach as ReachResponse } from '../../model/api/responses.ts'
 import { call, url, type ApiError } from '../api.ts'
 import { countText, listText } from '../format.ts'
 import type { Place } from '../keys.ts'
 import { useLoaded } from '../load.ts'
 import { Failure, Notice } from './notice.tsx'
 
-interface KeyReach {
-  key: string
-  reaches: string[]
-  reachesCount: number
-  overriddenBy: string[]
-  overriddenByCount: number
-}
+type KeyReach = ReachResponse['keys'][number]
 
 /** More keys would hide the rest of the page. */
 const keysMax = 10
@@ -35,7 +30,7 @@ export async function readReach (
 ): Promise<KeyReach[]> {
   try {
     const response = await call(url`tenants/${tenant}/collections/${collection}/reach`, { method: 'POST', body: JSON.stringify({ keys }), signal })
-    const reach = await response.json() as { shared: boolean, keys: KeyReach[] }
+    const reach = await response.json() as ReachResponse
     return reach.shared ? reach.keys : []
   } catch (error) {
     // The write creates the collection or the tenant, or reports the rejected credentials itself.

@@ -24,7 +24,7 @@ const listQuery = Type.Object({
   consistency,
 }, { additionalProperties: false })
 
-const list = Type.Object({
+export const list = Type.Object({
   collections: Type.Array(collection),
   next: Type.Union([Type.String(), Type.Null()], { description: 'Value of `after` for the next page. Null on the last page.' }),
 }, { examples: [{ collections: [exampleCollection], next: null }] })

@@ -67,7 +67,7 @@ const body = Type.Object({
   examples: [{ changes: [{ type: 'put', tenant: 'acme', collection: 'settings', key: 'example', data: 3 }], message: 'Release 42', dryRun: true }],
 })
 
-const imported = Type.Object({
+export const imported = Type.Object({
   previous: Type.Integer({ minimum: 0, description: 'The revision before the import.' }),
   revision: Type.Integer({ minimum: 0, description: 'The revision after the import. Equals `previous` for a dry run.' }),
 }, { examples: [{ previous: 1042, revision: 1043 }] })

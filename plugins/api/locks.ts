@@ -28,7 +28,7 @@ const place = Type.Object({
   waiters: Type.Array(Type.Object(owner), { description: 'Writes that wait for the lock, in queue order.' }),
 })
 
-const locksReply = Type.Object({
+export const locksReply = Type.Object({
   leader: Type.String({ description: 'Id of the leader, which holds the locks of the cluster.' }),
   held: Type.Integer({ description: 'Number of writes that hold locks.' }),
   waiting: Type.Integer({ description: 'Number of writes that wait for locks.' }),

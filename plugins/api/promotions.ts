@@ -46,7 +46,7 @@ const listedKeys = Type.Array(Type.Object({
   key: Type.String({ description: 'Name of the key.' }),
 }), { description: `The first ${keptListedMax} of these keys.` })
 
-const promoted = Type.Object({
+export const promoted = Type.Object({
   previous: Type.Integer({ minimum: 0, description: 'The revision before the promotion.' }),
   revision: Type.Integer({ minimum: 0, description: 'The revision after the promotion. Equals `previous` if nothing was written.' }),
   plan: Type.String({ description: 'Identifies the changes. To make exactly these changes after a dry run, send it with the promotion.' }),

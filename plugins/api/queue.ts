@@ -7,7 +7,7 @@ import { problems } from '../http/schemas.ts'
 /** Limit for the writes in a response. */
 const shownMax = 100
 
-const queueSchema = Type.Object({
+export const queueSchema = Type.Object({
   writes: Type.Integer({ description: 'Number of writes in the queue.' }),
   bytes: Type.Integer({ description: 'Size of the queue in bytes.' }),
   waitsFor: Type.Union([Type.String(), Type.Null()], { description: 'Reason why the first write cannot be forwarded, or null.' }),

@@ -13,7 +13,7 @@ const body = Type.Object({
   keys: Type.Array(Type.String({ limits: keyLimits }), { minItems: 1, maxItems: 100, description: 'Names of the keys. The keys need not exist.' }),
 }, { additionalProperties: false, examples: [{ keys: ['checkout'] }] })
 
-const reach = Type.Object({
+export const reach = Type.Object({
   shared: Type.Boolean({ description: 'False if the collection is not shared. All lists are then empty.' }),
   keys: Type.Array(Type.Object({
     key: Type.String({ description: 'Name of the key.' }),

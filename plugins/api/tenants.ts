@@ -20,7 +20,7 @@ const listQuery = Type.Object({
   consistency,
 }, { additionalProperties: false })
 
-const list = Type.Object({
+export const list = Type.Object({
   tenants: Type.Array(tenant),
   next: Type.Union([Type.String(), Type.Null()], { description: 'Value of `after` for the next page. Null on the last page.' }),
 }, { examples: [{ tenants: [exampleTenant], next: null }] })

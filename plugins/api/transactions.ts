@@ -34,7 +34,7 @@ const body = Type.Object({
   }],
 })
 
-const result = Type.Object({
+export const result = Type.Object({
   succeeded: Type.Boolean({ description: 'True if every condition was true and `then` ran.' }),
   revision: Type.Integer({ minimum: 0, description: 'Revision of the database after the transaction.' }),
   changes: Type.Array(written, { description: 'Revision and timestamp of each change, in the order of the request.' }),

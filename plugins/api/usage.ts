@@ -33,7 +33,7 @@ const counters = {
 
 const example = { keys: 120, bytes: 48_000, historyChanges: 900, historyBytes: 410_000 }
 
-const usage = Type.Object({
+export const usage = Type.Object({
   total: Type.Optional(Type.Object(counters, {
     description: 'Usage of the requested tenant, or of the whole database. It includes the history of deleted tenants. Absent if the caller may not read all of this data.',
   })),

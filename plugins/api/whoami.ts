@@ -16,7 +16,7 @@ const caller = Type.Object({
   metrics: Type.Boolean({ description: 'True if the caller has the `metrics` role.' }),
 }, { examples: [{ identity: 'ann', read: ['acme'], write: ['acme/deployments'], admin: false, metrics: true }] })
 
-const everyone = Type.Object({
+export const everyone = Type.Object({
   identities: Type.Array(caller, { description: 'Anonymous callers, followed by all callers in the files of this node or with a `user:NAME` rule.' }),
 }, { examples: [{ identities: [{ identity: null, read: [], write: [], admin: false, metrics: true }] }] })
 

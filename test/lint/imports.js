@@ -2,6 +2,8 @@
 import { existsSync, readFileSync } from 'node:fs'
 import { posix, relative, sep } from 'node:path'
 
+const responses = 'model/api/responses.ts'
+
 const server = ['app/', 'plugins/', 'discovery/', 'storage/']
 
 /** Returns the layers that a part of the command line may import: the named parts, and none of the server. */
@@ -51,7 +53,9 @@ const layers = {
   'storage/engine/': ['storage/rows/', 'model/'],
   'storage/rows/': ['model/'],
   'storage/': [],
-  'model/': [],
+  'model/': [responses],
+  // Derives the types of responses from the schemas of the routes.
+  [responses]: ['plugins/api/', 'plugins/http/', 'model/'],
   'clients/node/src/': [],
   'console/': ['model/'],
   // This program starts a node with the helpers of the tests.
@@ -114,6 +118,7 @@ export default {
     function faultOf (name, isType) {
       if (name.includes('fastify') && withoutFastify.test(file)) return `${layer} must not use Fastify.`
       if (name === 'typebox' && !isType && file !== 'model/schema-type.ts') return 'Import Type from model/schema-type.ts, which the build bundles.'
+      if (file === responses && !isType) return `${responses} must import only types.`
       if (!name.startsWith('.')) return null
       const imported = posix.join(file, '..', name)
       if (!isAllowed(layer, imported)) return `${layer} must not import ${imported}. Move the shared code to a lower layer.`

@@ -29,6 +29,12 @@ test('refuses each kind of import from a higher layer', async (t) => {
   t.strictSame(await faultsOf('storage/rows/new.ts', "import type {} from 'fastify'"), ['storage/rows/ must not use Fastify.'])
 })
 
+test('lets the types of responses load no code of the server', async (t) => {
+  const file = 'model/api/responses.ts'
+  t.strictSame(await faultsOf(file, "import type { usage } from '../../plugins/api/usage.ts'"), [])
+  t.strictSame(await faultsOf(file, "import { type usage } from '../../plugins/api/usage.ts'"), [`${file} must import only types.`])
+})
+
 test('accepts imports from the same and from lower layers', async (t) => {
   t.strictSame(await faultsOf('plugins/api/new.ts', "import './tenants.ts'\nimport '../auth/index.ts'\nimport '../../model/names.ts'"), [])
 })

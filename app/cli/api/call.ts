@@ -9,10 +9,10 @@ import { explainCallFailure } from '../failures/call-failure.ts'
 import { explainRejection, type ProblemBody } from '../failures/rejection.ts'
 import { endpointOf, type Endpoint } from './connection.ts'
 
-export interface CallAnswer {
+export interface CallAnswer<Body> {
   status: number
   /** The parsed JSON; null for an empty body. */
-  body: unknown
+  body: Body
 }
 
 /** Thrown when a node rejects a request. The message contains the explanation from the node. */
@@ -34,7 +34,7 @@ export class RejectedError extends ExplainedError {
 }
 
 /** Sends a request with a JSON body. Rejects with RejectedError if the status is 400 or higher. */
-export type Call = (method: string, path: string, body?: object) => Promise<CallAnswer>
+export type Call = <Body = unknown>(method: string, path: string, body?: object) => Promise<CallAnswer<Body>>
 
 export interface StreamAnswer {
   status: number
@@ -80,6 +80,12 @@ export interface CallOptions {
  */
 export async function openCall (urls: string, options: CallOptions = {}): Promise<Call> {
   return callOf(await openStreamCall(urls, options))
+}
+
+/** Sends a single request, and returns the body of the response. */
+export async function callOnce<Body> (urls: string, method: string, path: string, body?: object): Promise<Body> {
+  const call = await openCall(urls)
+  return (await call<Body>(method, path, body)).body
 }
 
 export function callOf (send: StreamCall): Call {

@@ -7,7 +7,7 @@ import { tenantPath } from './paths.ts'
 export async function listConsumers (call: Call, tenant: string | undefined, query: string): Promise<ConsumerList> {
   const path = tenant === undefined ? `/consumers?${query}` : `${tenantPath(tenant)}/consumers?descendants=true&${query}`
   try {
-    return (await call('GET', path)).body as ConsumerList
+    return (await call<ConsumerList>('GET', path)).body
   } catch (error) {
     if (!(error instanceof RejectedError) || error.code !== 'ROUTE_NOT_FOUND') throw error
     if (tenant === undefined) throw new ExplainedError('the node runs a release that lists only the consumers of one tenant. Name a tenant.')

@@ -1,3 +1,4 @@
+import type { ChangePage, Tenant, TenantPage } from '../../../model/api/responses.ts'
 import { RejectedError, type StreamCall } from './call.ts'
 import { tenantPath } from './paths.ts'
 import { inheriting } from './inheritance.ts'
@@ -24,12 +25,6 @@ export interface Gap {
   children: number | undefined
 }
 
-interface FeedPage {
-  changes: Array<{ revision: number }>
-  lastRevision: number
-  atEnd: boolean
-}
-
 /** Returns the parameters of `GET /changes`, except `inherit`. */
 export function queryOf ({ tenant, collection, descendants }: Scope): string {
   return String(new URLSearchParams({ tenant, ...(collection !== undefined && { collection }), ...(descendants && { descendants: 'true' }) }))
@@ -38,9 +33,8 @@ export function queryOf ({ tenant, collection, descendants }: Scope): string {
 /** Returns the number of descendants at a revision. Returns undefined if it has changed, or exceeds one page. */
 export async function countChildren (send: StreamCall, scope: Scope, revision: number): Promise<number | undefined> {
   const atLeast: StreamCall = (method, path) => send(method, path, { 'changewell-min-revision': revision })
-  const { tenants, next } = await readJson<{ tenants: unknown[], next: string | null }>(
-    atLeast, `/tenants?parent=${scope.tenant}&limit=1000`)
-  const { changes, atEnd } = await readJson<FeedPage>(send, `/changes?${queryOf(scope)}&since=${revision}&limit=1`)
+  const { tenants, next } = await readJson<TenantPage>(atLeast, `/tenants?parent=${scope.tenant}&limit=1000`)
+  const { changes, atEnd } = await readJson<ChangePage>(send, `/changes?${queryOf(scope)}&since=${revision}&limit=1`)
   return next === null && atEnd && changes.length === 0 ? tenants.length : undefined
 }
 
@@ -100,11 +94,11 @@ async function unchangedTenants (send: StreamCall, scope: Scope, { since, until 
 /** Returns the first revision after `since` that can be a change of the scope. */
 async function nextChange (send: StreamCall, scope: Scope, since: number): Promise<number> {
   const path = `/changes?${queryOf(scope)}&since=${since}&limit=1`
-  const { changes, lastRevision } = await readJson<FeedPage>(inheriting(send, !scope.inherits), path)
+  const { changes, lastRevision } = await readJson<ChangePage>(inheriting(send, !scope.inherits), path)
   return changes[0]?.revision ?? lastRevision + 1
 }
 
 async function ancestorsOf (send: StreamCall, tenant: string): Promise<string[]> {
-  const { name } = await readJson<{ name: string }>(send, tenantPath(tenant))
+  const { name } = await readJson<Tenant>(send, tenantPath(tenant))
   return [...name.matchAll(/\//g)].map(({ index }) => name.slice(0, index))
 }

@@ -1,4 +1,5 @@
 import { Option } from 'commander'
+import type { CollectionPage, Key, KeyPage, Tenant } from '../../../model/api/responses.ts'
 import { isDecimal } from '../../../model/names.ts'
 import type { RawJson } from '../../../model/json/raw-json.ts'
 import { RejectedError, type StreamCall } from './call.ts'
@@ -14,13 +15,7 @@ export interface Origin {
   overrides?: string | undefined
 }
 
-export interface EffectiveValue extends Origin {
-  revision: number
-  data: RawJson
-  ttlSeconds?: number
-  expiresAt?: string
-  lease?: string
-}
+export type EffectiveValue = Key<RawJson> & { data: RawJson }
 
 export function ownOption (): Option {
   return new Option('--own', 'Ignore values that are inherited from shared collections')
@@ -58,7 +53,7 @@ export async function originFilter (
 ): Promise<<Value extends Origin>(value: Value) => Value> {
   const name = !isDecimal(tenant)
     ? tenant
-    : await readJson<{ name: string }>(send, tenantPath(tenant)).then(({ name }) => name, () => '')
+    : await readJson<Tenant>(send, tenantPath(tenant)).then(({ name }) => name, () => '')
   return (value) => {
     if (isAncestor(value.from, name)) return { ...value, overrides: undefined }
     return value.overrides === undefined ? { ...value, from: undefined } : value
@@ -99,9 +94,9 @@ export async function findSource (send: StreamCall, target: Target, key: string)
 export async function seemsToInherit (send: StreamCall, tenant: string): Promise<boolean> {
   if (isTopLevel(tenant)) return false
   try {
-    const { collections } = await readJson<{ collections: Array<{ name: string }> }>(inheriting(send), `${tenantPath(tenant)}/collections?limit=20`)
+    const { collections } = await readJson<CollectionPage>(inheriting(send), `${tenantPath(tenant)}/collections?limit=20`)
     for (const { name: collection } of collections) {
-      const { keys } = await readJson<{ keys: Origin[] }>(inheriting(send), `${collectionPath({ tenant, collection })}/keys?values=false`)
+      const { keys } = await readJson<KeyPage>(inheriting(send), `${collectionPath({ tenant, collection })}/keys?values=false`)
       if (keys.some(({ from }) => isAncestor(from, tenant))) return true
     }
   } catch {}

@@ -1,4 +1,5 @@
 import { count } from '../../../model/api/amounts.ts'
+import type { Reach as ReachResponse } from '../../../model/api/responses.ts'
 import { openCall, RejectedError } from './call.ts'
 import { collectionPath } from './paths.ts'
 import { inLine } from '../terminal/guard.ts'
@@ -7,13 +8,7 @@ import type { Target } from './target.ts'
 import { nameOf } from './item.ts'
 
 /** The tenants that a change of a shared key affects. */
-export interface KeyReach extends Target {
-  key: string
-  reaches: string[]
-  reachesCount: number
-  overriddenBy: string[]
-  overriddenByCount: number
-}
+type KeyReach = Target & ReachResponse['keys'][number]
 
 export interface Reach {
   /** Empty if no changed collection is shared. */
@@ -44,8 +39,7 @@ export async function readReach (
   for (const [at, { keys, total, ...target }] of sorted.entries()) {
     const body = at >= requestsMax
       ? { shared: true, keys: [] }
-      : await call('POST', `${collectionPath(target)}/reach`, { keys })
-        .then(({ body }) => body as { shared: boolean, keys: KeyReach[] }, nullIfRefused)
+      : await call<ReachResponse>('POST', `${collectionPath(target)}/reach`, { keys }).then(({ body }) => body, nullIfRefused)
     if (body?.shared !== true) continue
     reach.keys.push(...body.keys.map((key) => ({ ...target, ...key })))
     reach.omitted += total - body.keys.length

@@ -1,5 +1,5 @@
 import { json as jsonOf } from 'node:stream/consumers'
-import type { Violations } from '../../../model/schema-violation.ts'
+import type { WrittenSchema } from '../../../model/api/responses.ts'
 import type { StreamCall } from './call.ts'
 import { collectionPath } from './paths.ts'
 import type { Target } from './target.ts'
@@ -16,8 +16,8 @@ export function schemaPath (target: Target, pattern: string): string {
 export async function setSchema (
   send: StreamCall, target: Target, pattern: string, schema: string,
   { force = false, dryRun = false, message }: { force?: boolean, dryRun?: boolean, message?: string | undefined }
-): Promise<Partial<Violations> & { revision?: number }> {
+): Promise<WrittenSchema> {
   const content = `{"schema":${schema}${message === undefined ? '' : `,"message":${JSON.stringify(message)}`}}`
   const path = `${schemaPath(target, pattern)}?force=${force}&dryRun=${dryRun}`
-  return await jsonOf((await send('PUT', path, { 'content-type': 'application/json' }, content)).body) as object
+  return await jsonOf((await send('PUT', path, { 'content-type': 'application/json' }, content)).body) as WrittenSchema
 }

@@ -9,7 +9,7 @@ import { exampleMember, nodeId } from './schemas.ts'
 /** Time after which a node counts as not responding */
 const timeoutMs = 1500
 
-const clusterHealth = Type.Object({
+export const clusterHealth = Type.Object({
   nodes: Type.Array(Type.Object({
     id: nodeId,
     health: Type.Union([Health, Type.Null()], { description: 'Response of `GET /health` on this node. Null if the node does not respond to this node.' }),

@@ -30,11 +30,12 @@ const slowWrite = Type.Object({
   node: Type.String({ description: 'Id of the node that received the write from the client.' }),
   leader: Type.Union([Type.String(), Type.Null()], { description: 'Id of the leader that received the write. Null if there was no leader.' }),
   durationMs: Type.Integer({ minimum: 0, description: 'Duration of the write in milliseconds.' }),
-  slowestPhase: Type.Union(writePhases.map((phase) => Type.Literal(phase)), { description: 'The phase that took most of the time.' }),
+  slowestPhase: Type.Unsafe<WritePhase>(
+    Type.Union(writePhases.map((phase) => Type.Literal(phase)), { description: 'The phase that took most of the time.' })),
   phasesMs: Type.Object(phases, { description: 'Duration of each phase in milliseconds.' }),
 })
 
-const slowWrites = Type.Object({
+export const slowWrites = Type.Object({
   limitMs: Type.Integer({ minimum: 0, description: 'Duration above which this node lists a write, in milliseconds. 0 if its list is disabled.' }),
   writes: Type.Array(slowWrite, { description: 'The slow writes, from the newest to the oldest.' }),
   missingNodes: Type.Array(Type.String(), { description: 'Ids of nodes that did not respond. Their slow writes are missing.' }),

@@ -23,7 +23,7 @@ import {
 import { historyQuery, nextBefore, tenantHistoryRoute } from './tenant-history.ts'
 import { undoRoute } from './undo.ts'
 
-const history = Type.Object({
+export const history = Type.Object({
   changes: Type.Array(change),
   next: nextBefore,
 }, { examples: [{ changes: [exampleChange], next: null }] })
@@ -43,7 +43,7 @@ const revertBody = Type.Object({
   limits: () => ({ oneOf: [{ required: ['revision'] }, { required: ['at'] }], dependentRequired: { key: ['collection'] } }),
 })
 
-const reverted = Type.Object({
+export const reverted = Type.Object({
   from: Type.Integer({ minimum: 0, description: 'The revision whose data was restored.' }),
   previous: Type.Integer({ minimum: 0, description: 'The revision before the revert.' }),
   revision,

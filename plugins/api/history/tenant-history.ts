@@ -29,7 +29,7 @@ const query = Type.Object({
   ...historyQuery,
 }, { additionalProperties: false })
 
-const history = Type.Object({
+export const history = Type.Object({
   changes: Type.Array(Type.Object({
     ...change.properties,
     previous: Type.Integer({ minimum: 0, description: 'The revision before the atomic write that contains this change.' }),

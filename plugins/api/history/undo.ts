@@ -25,7 +25,7 @@ const body = Type.Object({
   message: Type.Optional(newMessage),
 }, { additionalProperties: false, examples: [{ dryRun: true }] })
 
-const undone = Type.Object({
+export const undone = Type.Object({
   undone: Type.Object({
     previous: Type.Integer({ minimum: 0, description: 'The revision before the write.' }),
     revision: Type.Integer({ minimum: 1, description: 'The last revision of the write.' }),

@@ -37,7 +37,7 @@ const listQuery = Type.Object({
   consistency,
 }, { additionalProperties: false })
 
-const list = Type.Object({
+export const list = Type.Object({
   keys: Type.Array(keyWithValue),
   next: Type.Union([Type.String(), Type.Null()], { description: 'Value of `after` for the next page. Null on the last page.' }),
 }, { examples: [{ keys: [exampleKey], next: null }] })

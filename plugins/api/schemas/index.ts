@@ -29,13 +29,13 @@ const listed = Type.Object({
   schema: jsonSchema,
 }, { examples: [exampleListed] })
 
-const list = Type.Object({ schemas: Type.Array(listed) }, { examples: [{ schemas: [exampleListed] }] })
+export const list = Type.Object({ schemas: Type.Array(listed) }, { examples: [{ schemas: [exampleListed] }] })
 
 const exampleViolation = {
   tenant: 'acme', collection: 'settings', key: 'checkout', pointer: '/retries', rule: 'maximum', message: 'must be at most 10', value: 30, pattern: 'checkout', from: 'acme',
 }
 
-const checked = Type.Object({ violations, truncated }, { examples: [{ violations: [exampleViolation] }] })
+export const checked = Type.Object({ violations, truncated }, { examples: [{ violations: [exampleViolation] }] })
 
 const noQuery = Type.Object({}, { additionalProperties: false })
 

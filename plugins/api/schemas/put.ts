@@ -20,7 +20,7 @@ const setQuery = Type.Object({
   dryRun: Type.Boolean({ default: false, description: 'Changes nothing, but fails if the request would fail. With `force`, returns the violations instead of failing.' }),
 }, { additionalProperties: false })
 
-const setResult = Type.Object({
+export const setResult = Type.Object({
   revision: Type.Optional(written.properties.revision),
   timestamp: Type.Optional(written.properties.timestamp),
   violations: Type.Optional(violations),

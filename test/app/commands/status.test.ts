@@ -77,7 +77,7 @@ test('leaves the sizes empty for a node that does not report them', async (t) =>
 })
 
 test('names a command for each problem', async (t) => {
-  const health = { status: 'up', reasons: [], version: '0.1.0', databaseBytes: 1, diskFreeBytes: 1 }
+  const health = { status: 'up' as const, reasons: [], version: '0.1.0', revision: 1, uptimeSeconds: 1, checks: {} }
   const node: Node = { id: 'a', role: 'voter', state: 'voter', apiAddress: 'a:1', url: 'http://a:1', health }
   const faultsOf = (...reasons: string[]) => findFaults('a', [{ ...node, health: { ...health, reasons } }])
   t.strictSame(faultsOf(), [])

@@ -1,5 +1,5 @@
+import type { Health } from '../../../../model/api/responses.ts'
 import { nodeTimeoutMs, openCall, RejectedError } from '../../api/call.ts'
-import type { Health } from '../../../../model/cluster-faults.ts'
 
 /**
  * Returns the health of a member, or null if this machine cannot connect to the member. On this machine, the address of
@@ -16,7 +16,7 @@ export async function healthAt (url: string, clusterId: string | null): Promise<
       throw error
     })
     if (reportedId !== undefined && reportedId !== clusterId) return null
-    return (await call('GET', '/health')).body as Health
+    return (await call<Health>('GET', '/health')).body
   } catch {
     return null
   }

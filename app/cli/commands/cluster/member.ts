@@ -1,6 +1,7 @@
 import { unescape } from 'node:querystring'
 import { Argument, InvalidArgumentError, Option, type Command } from 'commander'
-import { openCall } from '../../api/call.ts'
+import type { Cluster, Member } from '../../../../model/api/responses.ts'
+import { callOnce, openCall } from '../../api/call.ts'
 import { addNodeCommand } from '../../options/node-options.ts'
 import { integerOption } from '../../options/arguments.ts'
 import { table } from '../../terminal/table.ts'
@@ -23,28 +24,6 @@ interface AddOptions extends ChangeOptions {
 
 interface LeadOptions extends Options {
   ifLeader?: true
-}
-
-interface Member {
-  id: string
-  /** Older nodes do not return names. */
-  name?: string
-  role: string
-  state: string
-  /** Visible only to callers with the admin role. */
-  peerAddress?: string
-  apiAddress: string
-  reachable?: boolean
-  lastSeen?: string
-  entriesBehind?: number
-  waitsFor?: string
-}
-
-interface ClusterStatus {
-  leader: string | null
-  /** Visible only to callers with the admin role. */
-  reportedBy?: string
-  members: Member[]
 }
 
 const memberDescription = 'Name or id of the node'
@@ -120,8 +99,7 @@ function nodeId (text: string): string {
 }
 
 async function list ({ url, json }: Options): Promise<void> {
-  const call = await openCall(url)
-  const { leader, reportedBy, members } = (await call('GET', '/cluster')).body as ClusterStatus
+  const { leader, reportedBy, members } = await callOnce<Cluster>(url, 'GET', '/cluster')
   if (json) {
     process.stdout.write(`${JSON.stringify({ leader, reportedBy, members })}\n`)
     return
@@ -147,8 +125,7 @@ async function send (
   target: string, { url, wait, json }: ChangeOptions, method: string, path: string, content?: object
 ): Promise<void> {
   const call = await openCall(url)
-  const { status, body } = await call(method, `/cluster/members${path}?wait=${wait}`, content)
-  const member = body as Member | null
+  const { status, body: member } = await call<Member | null>(method, `/cluster/members${path}?wait=${wait}`, content)
   if (json) process.stdout.write(`${JSON.stringify(member)}\n`)
   else if (member === null) process.stdout.write(`removed ${target}\n`)
   else process.stdout.write(`${member.id}: ${member.state}${member.waitsFor === undefined ? '' : `, waiting for ${member.waitsFor}`}\n`)
@@ -157,8 +134,8 @@ async function send (
 
 async function lead (id: string | undefined, { url, json, ifLeader }: LeadOptions): Promise<void> {
   const call = await openCall(url)
-  const from = ifLeader ? { from: ((await call('GET', '/cluster')).body as { id: string }).id } : {}
+  const from = ifLeader ? { from: (await call<Cluster>('GET', '/cluster')).body.id } : {}
   const body = { ...from, ...(id === undefined ? {} : { id }) }
-  const { leader } = (await call('PUT', '/cluster/leader', body)).body as { leader: string | null }
+  const { leader } = (await call<Pick<Cluster, 'leader'>>('PUT', '/cluster/leader', body)).body
   process.stdout.write(json ? `${JSON.stringify({ leader })}\n` : `leader: ${leader ?? 'none'}\n`)
 }

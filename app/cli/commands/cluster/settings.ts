@@ -1,7 +1,8 @@
 import { stderr, stdout } from 'node:process'
 import { InvalidArgumentError, type Command } from 'commander'
+import type { Settings } from '../../../../model/api/responses.ts'
+import { callOnce } from '../../api/call.ts'
 import { printRows } from '../../terminal/print-rows.ts'
-import { openCall } from '../../api/call.ts'
 import { addNodeCommand } from '../../options/node-options.ts'
 
 interface Options {
@@ -21,12 +22,12 @@ Examples:
   changewell settings set historyDays=null`)
 
   addNodeCommand(command, 'list', 'List the settings', true).action(async ({ url, json }: Options) => {
-    print((await (await openCall(url))('GET', '/cluster/settings')).body, json)
+    print(await callOnce(url, 'GET', '/cluster/settings'), json)
   })
   addNodeCommand(command, 'set', 'Change settings on all nodes, without a restart')
     .argument('<settings...>', 'Settings such as historyDays=90 or history=90d. Values are JSON: null removes a limit.', addSetting)
     .action(async (changes: object, { url, json }: Options) => {
-      print((await (await openCall(url))('PUT', '/cluster/settings', changes)).body, json)
+      print(await callOnce(url, 'PUT', '/cluster/settings', changes), json)
     })
 }
 
@@ -50,8 +51,8 @@ function addSetting (text: string, others: object = {}): object {
   }
 }
 
-function print (body: unknown, json: true | undefined): void {
-  const { missingTenants = [], ...values } = body as { missingTenants?: string[], [name: string]: unknown }
+function print (body: Settings, json: true | undefined): void {
+  const { missingTenants = [], ...values } = body
   if (json) stdout.write(`${JSON.stringify(body)}\n`)
   else printRows(['SETTING', 'VALUE'], Object.entries(values).map(([name, value]) => [name, JSON.stringify(value)]))
   for (const name of missingTenants) stderr.write(`changewell: the tenant ${name} does not exist. Check its spelling.\n`)

@@ -1,10 +1,11 @@
 import { stderr, stdout } from 'node:process'
 import type { Command } from 'commander'
+import type { SlowWrites } from '../../../../model/api/responses.ts'
 import type { WritePhase } from '../../../../model/write-phases.ts'
+import { callOnce } from '../../api/call.ts'
 import { styled } from '../../terminal/guard.ts'
 import { printRows } from '../../terminal/print-rows.ts'
 import { timeText } from '../../terminal/time.ts'
-import { openCall } from '../../api/call.ts'
 import { addNodeOptions } from '../../options/node-options.ts'
 
 export default function slow (command: Command): void {
@@ -19,24 +20,7 @@ Examples:
   changewell slow --json | jq '.writes[] | select(.slowestPhase == "disk")'`)
 }
 
-/** The response of `GET /cluster/slow-writes`. */
-interface Report {
-  limitMs: number
-  writes: SlowWrite[]
-  missingNodes: string[]
-}
-
-interface SlowWrite {
-  time: string
-  tenant?: string
-  collection?: string
-  key?: string
-  changes: number
-  leader: string | null
-  durationMs: number
-  slowestPhase: WritePhase
-  phasesMs: Record<WritePhase, number>
-}
+type SlowWrite = SlowWrites['writes'][number]
 
 const rowsMax = 20
 
@@ -52,7 +36,7 @@ const advice: Record<WritePhase, string> = {
 }
 
 async function run ({ url, json }: { url: string, json?: true }): Promise<void> {
-  const report = (await (await openCall(url))('GET', '/cluster/slow-writes')).body as Report
+  const report = await callOnce<SlowWrites>(url, 'GET', '/cluster/slow-writes')
   const causes = causesOf(report.writes)
   if (json) stdout.write(`${JSON.stringify({ ...report, causes })}\n`)
   else print(report, causes)
@@ -73,7 +57,7 @@ function causesOf (writes: readonly SlowWrite[]): Cause[] {
     .sort((a, b) => b.writes - a.writes)
 }
 
-function print ({ limitMs, writes, missingNodes }: Report, causes: readonly Cause[]): void {
+function print ({ limitMs, writes, missingNodes }: SlowWrites, causes: readonly Cause[]): void {
   if (writes.length > 0) {
     printRows(['TIME', 'DURATION', 'WRITE', 'LEADER', 'PHASES'], writes.slice(0, rowsMax).map((write) => [
       timeText(write.time), milliseconds(write.durationMs), placeOf(write), write.leader ?? '', phasesOf(write),

@@ -1,5 +1,6 @@
 import { stderr, stdout } from 'node:process'
 import type { Command } from 'commander'
+import type { Cluster, ClusterHealth, Health } from '../../../../model/api/responses.ts'
 import { escapeLine } from '../../../../model/escape-controls.ts'
 import { styled } from '../../terminal/guard.ts'
 import { printRows } from '../../terminal/print-rows.ts'
@@ -8,7 +9,7 @@ import { ageText } from '../../terminal/time.ts'
 import { openCall, RejectedError, type Call } from '../../api/call.ts'
 import { addNodeOptions } from '../../options/node-options.ts'
 import { healthAt } from './health-at.ts'
-import { findFaults, type ClusterStatus, type Fault, type Health, type Node } from '../../../../model/cluster-faults.ts'
+import { findFaults, type Fault, type Node } from '../../../../model/cluster-faults.ts'
 import { describeUpgrade, findUpgrade } from '../../../../model/cluster-upgrade.ts'
 import type { ConsumerList } from '../../../../model/consumer.ts'
 import { findConsumerFaults } from '../../../../model/consumer-faults.ts'
@@ -28,7 +29,7 @@ Examples:
 
 async function run ({ url, json }: { url: string, json?: true }): Promise<void> {
   const call = await openCall(url)
-  const cluster = (await call('GET', '/cluster')).body as ClusterStatus
+  const cluster = (await call<Cluster>('GET', '/cluster')).body
   const authFiles = await authFilesOf(call, cluster)
   const protocol = url.startsWith('https:') ? 'https:' : 'http:'
   const nodes = await Promise.all(cluster.members.map(async (member): Promise<Node> => {
@@ -60,10 +61,10 @@ async function run ({ url, json }: { url: string, json?: true }): Promise<void> 
 }
 
 /** Returns an empty map if the caller lacks the admin role, or if the node is too old. */
-async function authFilesOf (call: Call, { members }: ClusterStatus): Promise<Map<string, Node['authFiles']>> {
+async function authFilesOf (call: Call, { members }: Cluster): Promise<Map<string, Node['authFiles']>> {
   if (members.length < 2) return new Map()
   try {
-    const { nodes } = (await call('GET', '/cluster/health')).body as { nodes: Array<Pick<Node, 'id' | 'authFiles'>> }
+    const { nodes } = (await call<ClusterHealth>('GET', '/cluster/health')).body
     return new Map(nodes.map(({ id, authFiles }) => [id, authFiles]))
   } catch (error) {
     if (error instanceof RejectedError && error.cause.status! < 500) return new Map()
@@ -74,7 +75,7 @@ async function authFilesOf (call: Call, { members }: ClusterStatus): Promise<Map
 /** Returns null if the caller can read no tenant, or if the node is too old or not ready. */
 async function consumersOf (call: Call): Promise<ConsumerList | null> {
   try {
-    return (await call('GET', '/consumers')).body as ConsumerList
+    return (await call<ConsumerList>('GET', '/consumers')).body
   } catch (error) {
     if (error instanceof RejectedError) return null
     throw error
@@ -82,7 +83,7 @@ async function consumersOf (call: Call): Promise<ConsumerList | null> {
 }
 
 async function healthOf (call: Call): Promise<Health> {
-  return (await call('GET', '/health')).body as Health
+  return (await call<Health>('GET', '/health')).body
 }
 
 function print (leader: string | null, nodes: readonly Node[], faults: Fault[]): void {

@@ -1,6 +1,7 @@
 import { stdout } from 'node:process'
 import { json as jsonOf } from 'node:stream/consumers'
 import type { Command } from 'commander'
+import type { Collection, Key, Usage, WrittenKey } from '../../../../model/api/responses.ts'
 import { ExplainedError } from '../../../../model/explained-error.ts'
 import { validateMessage } from '../../../../model/names.ts'
 import { count } from '../../../../model/api/amounts.ts'
@@ -13,7 +14,7 @@ import { inheriting, ownOption } from '../../api/inheritance.ts'
 import { readJson, readList } from '../../api/raw-json.ts'
 import { describeReach, readReach } from '../../api/reach.ts'
 import { collectionArgument, messageOption } from '../../options/arguments.ts'
-import { openCall, openStreamCall } from '../../api/call.ts'
+import { callOnce, openCall, openStreamCall } from '../../api/call.ts'
 import { addNodeCommand } from '../../options/node-options.ts'
 import { collectionPath, tenantPath } from '../../api/paths.ts'
 
@@ -23,20 +24,6 @@ interface Options {
   message?: string
   dryRun?: true
   json?: true
-}
-
-interface Collection {
-  id: string
-  name: string
-  tenant: string
-  revision: number
-  shared?: true
-  /** Set if the tenant only inherits the collection. */
-  from?: string
-}
-
-interface Usage {
-  tenants: Array<{ collections: Array<{ name: string, keys: number }> }>
 }
 
 export default function collections (command: Command): void {
@@ -55,7 +42,7 @@ Examples:
     .action(list)
   addNodeCommand(command, 'create', 'Create a collection').addArgument(collectionArgument())
     .action(async ({ tenant, collection: name }: Target, { url, json }: Options) => {
-      printRevision((await (await openCall(url))('POST', `${tenantPath(tenant)}/collections`, { name })).body, json)
+      printRevision(await callOnce<Collection>(url, 'POST', `${tenantPath(tenant)}/collections`, { name }), json)
     })
   addNodeCommand(command, 'share', 'Let all descendants of the tenant read and inherit the keys of a collection')
     .addArgument(collectionArgument()).addOption(messageOption())
@@ -91,12 +78,12 @@ async function setSharing (method: 'PUT' | 'DELETE', target: Target, { url, mess
   const headers = message === undefined ? {} : { 'changewell-message': Buffer.from(message).toString('latin1') }
   const send = await openStreamCall(url)
   const { body } = await send(method, `${collectionPath(target)}/sharing`, headers).catch(explainOldNode('shared collections'))
-  printRevision(await jsonOf(body), json)
+  printRevision(await jsonOf(body) as WrittenKey, json)
 }
 
 async function previewUnshare (target: Target, { url, json }: Options): Promise<void> {
   const keys: Array<Target & { key: string }> = []
-  const listed = readList<{ key: string }>(await openStreamCall(url), `${collectionPath(target)}/keys`)
+  const listed = readList<Key>(await openStreamCall(url), `${collectionPath(target)}/keys`)
   for await (const { key } of listed) keys.push({ ...target, key })
   const reach = await readReach(url, keys)
   stdout.write(json ? `${JSON.stringify({ reach: reach.keys })}\n` : `${describeReach(reach)}Nothing was written.\n`)
@@ -111,9 +98,9 @@ async function remove (target: Target, { url, json, yes }: Options & { yes?: tru
     .catch((): Partial<Collection> => ({}))
   if (from !== undefined) throw new ExplainedError(`${tenant} only inherits the collection ${collection} from ${from}, and cannot delete it.`)
   if (!yes) {
-    const { tenants } = (await call('GET', `/usage?tenant=${encodeURIComponent(tenant)}&limit=1`)).body as Usage
+    const { tenants } = (await call<Usage>('GET', `/usage?tenant=${encodeURIComponent(tenant)}&limit=1`)).body
     const keys = tenants[0]!.collections.find(({ name }) => name === collection)?.keys ?? 0
     await confirm(`Delete the ${shared ? 'shared ' : ''}collection ${tenant}/${collection} with ${count(keys, 'key')}?`, 'the deletion')
   }
-  printRevision((await call('DELETE', `${collectionPath(target)}?recursive=true`)).body, json)
+  printRevision((await call<WrittenKey>('DELETE', `${collectionPath(target)}?recursive=true`)).body, json)
 }

@@ -1,27 +1,11 @@
 import type { Command } from 'commander'
+import type { Usage } from '../../../../model/api/responses.ts'
 import { openCall, type Call } from '../../api/call.ts'
 import { addNodeOptions } from '../../options/node-options.ts'
 import { amount } from '../../../../model/api/amounts.ts'
 import { table } from '../../terminal/table.ts'
 
-interface Usage {
-  keys: number
-  bytes: number
-  historyChanges: number
-  historyBytes: number
-}
-
-interface Tenant extends Usage {
-  name: string
-  collections: Array<Usage & { name: string }>
-}
-
-interface Page {
-  /** Absent if the caller has no permission to read all data. */
-  total?: Usage
-  tenants: Tenant[]
-  next: string | null
-}
+type Counters = NonNullable<Usage['total']>
 
 export default function du (command: Command): void {
   addNodeOptions(command)
@@ -54,26 +38,26 @@ async function show (tenant: string | undefined, { url, json }: { url: string, j
 }
 
 /** Reads the usage of a tenant and its child tenants, or of all tenants. */
-async function readAll (call: Call, tenant: string | undefined): Promise<Omit<Page, 'next'>> {
+async function readAll (call: Call, tenant: string | undefined): Promise<Omit<Usage, 'next'>> {
   const query = new URLSearchParams(tenant === undefined ? {} : { tenant })
-  const tenants: Tenant[] = []
+  const tenants: Usage['tenants'] = []
   for (;;) {
-    const { total, tenants: found, next } = (await call('GET', `/usage?${query}`)).body as Page
+    const { total, tenants: found, next } = (await call<Usage>('GET', `/usage?${query}`)).body
     for (const one of found) tenants.push(one)
     if (next === null) return { ...(total === undefined ? {} : { total }), tenants }
     query.set('after', next)
   }
 }
 
-function sizeOf ({ bytes, historyBytes }: Usage): number {
+function sizeOf ({ bytes, historyBytes }: Counters): number {
   return bytes + historyBytes
 }
 
-function bySize (a: Usage, b: Usage): number {
+function bySize (a: Counters, b: Counters): number {
   return sizeOf(b) - sizeOf(a)
 }
 
-function cellsOf (usage: Usage): string[] {
+function cellsOf (usage: Counters): string[] {
   const { bytes, historyBytes, keys, historyChanges } = usage
   return [...[sizeOf(usage), bytes, historyBytes].map((size) => amount(size, 'bytes')), amount(keys, 'keys'), amount(historyChanges, 'changes')]
 }

@@ -1,5 +1,6 @@
 import { stdout } from 'node:process'
 import type { Command } from 'commander'
+import type { Key } from '../../../../model/api/responses.ts'
 import type { RawJson } from '../../../../model/json/raw-json.ts'
 import { printRows } from '../../terminal/print-rows.ts'
 import { timeText } from '../../terminal/time.ts'
@@ -12,7 +13,7 @@ import { addNodeOptions } from '../../options/node-options.ts'
 import { momentOption } from '../../options/moment.ts'
 import type { Moment } from '../../api/place.ts'
 import { collectionPath } from '../../api/paths.ts'
-import { endText, isTemporary, type Expiry } from '../../terminal/expiry.ts'
+import { endText, isTemporary } from '../../terminal/expiry.ts'
 
 interface Options {
   url: string
@@ -20,13 +21,6 @@ interface Options {
   at?: Moment
   own?: true
   json?: true
-}
-
-interface Key extends Origin, Expiry {
-  key: string
-  revision: number
-  timestamp: string
-  data?: RawJson
 }
 
 export default function ls (command: Command): void {
@@ -50,10 +44,10 @@ async function run (target: Target, { url, prefix, at, own, json }: Options): Pr
   // `isTTY` is undefined if standard output is not a terminal.
   const needsValues = Boolean(json ?? stdout.isTTY)
   const send = await openStreamCall(url)
-  const keys: Key[] = []
+  const keys: Array<Key<RawJson>> = []
   const query = { prefix, values: String(needsValues), ...at }
   const withOrigin = await originFilter(send, target.tenant)
-  for await (const key of readList<Key>(inheriting(send, own), `${collectionPath(target)}/keys`, query)) keys.push(withOrigin(key))
+  for await (const key of readList<Key<RawJson>>(inheriting(send, own), `${collectionPath(target)}/keys`, query)) keys.push(withOrigin(key))
   if (json) {
     stdout.write(`{"keys":[${keys.map(toJsonText).join()}]}\n`)
   } else if (stdout.isTTY) {

@@ -1,8 +1,10 @@
 import { stderr, stdout } from 'node:process'
 import { buffer } from 'node:stream/consumers'
 import type { Command } from 'commander'
+import type { Promotion, TenantPage } from '../../../../model/api/responses.ts'
 import { ExplainedError } from '../../../../model/explained-error.ts'
 import { count } from '../../../../model/api/amounts.ts'
+import type { RawJson } from '../../../../model/json/raw-json.ts'
 import { addWaitOptions, assertCanWait, waitForConsumers, type WaitOptions } from '../../writes/wait.ts'
 import { explainOldNode } from '../../api/old-node.ts'
 import { confirm } from '../../terminal/confirm.ts'
@@ -15,7 +17,7 @@ import { describeReach, readReach, withReach } from '../../api/reach.ts'
 import { messageOption } from '../../options/arguments.ts'
 import { callOf, openStreamCall, RejectedError, type Call, type StreamCall } from '../../api/call.ts'
 import { addNodeOptions } from '../../options/node-options.ts'
-import { describeChange, parseWithChanges, undoHint, type ListedChange } from '../../writes/listed-changes.ts'
+import { describeChange, parseWithChanges, undoHint } from '../../writes/listed-changes.ts'
 import { shellWord } from '../../terminal/shell-word.ts'
 
 interface Options extends WaitOptions {
@@ -27,19 +29,8 @@ interface Options extends WaitOptions {
   json?: true
 }
 
-interface Promotion {
-  /** The response as JSON. */
-  text: string
-  previous: number
-  revision: number
-  plan: string
-  unchanged: number
-  keptCount: number
-  kept: Array<{ collection: string, key: string }>
-  skippedCount: number
-  skipped: Promotion['kept']
-  changes: ListedChange[]
-}
+/** `text` is the response as JSON. */
+type Result = Promotion<RawJson> & { text: string }
 
 /** The output names this many child tenants. */
 const namesMax = 10
@@ -122,12 +113,12 @@ async function findTarget (call: Call, source: Place, name: string): Promise<Pla
   throw new ExplainedError(`the tenant ${missing} does not exist.${hint} To create the tenant, run: changewell tenants create ${shellWord(missing)}`)
 }
 
-async function post (send: StreamCall, request: object): Promise<Promotion> {
+async function post (send: StreamCall, request: object): Promise<Result> {
   const { body } = await send('POST', '/promotions', { 'content-type': 'application/json' }, JSON.stringify(request))
     .catch(explainOldNode('promotions'))
     .catch((error: unknown) => { throw error instanceof RejectedError ? explain(error) : error })
   const text = await buffer(body)
-  return { ...parseWithChanges<Promotion>(text), text: text.toString() }
+  return { ...parseWithChanges<Promotion<RawJson>>(text), text: text.toString() }
 }
 
 function explain (error: RejectedError): Error {
@@ -158,7 +149,6 @@ async function describeChildren (call: Call, source: Place, target: Place): Prom
 }
 
 async function descendantsOf (call: Call, { tenantId }: Place): Promise<{ names: string[], hasMore: boolean }> {
-  const { body } = await call('GET', `/tenants?parent=${tenantId}&limit=${namesMax}`)
-  const { tenants, next } = body as { tenants: Array<{ name: string }>, next: string | null }
+  const { tenants, next } = (await call<TenantPage>('GET', `/tenants?parent=${tenantId}&limit=${namesMax}`)).body
   return { names: tenants.map(({ name }) => name), hasMore: next !== null }
 }

@@ -1,5 +1,6 @@
 import { stderr } from 'node:process'
 import type { Command } from 'commander'
+import type { WrittenChanges } from '../../../../model/api/responses.ts'
 import { ExplainedError } from '../../../../model/explained-error.ts'
 import { addWaitOptions, assertCanWait, waitForConsumers } from '../../writes/wait.ts'
 import { ifLockOption, writeIfLocked } from '../../writes/if-lock.ts'
@@ -41,10 +42,10 @@ async function run (target: Target, keys: string[], options: WriteOptions): Prom
     if (dryRun) return await previewChanges(changes, options)
     if (options.ifLock) written = await writeIfLocked(send, changes, { tags: tag, message })
     else {
-      const { body } = await callOf(send)('POST', '/changes', { changes: changes.map((change) => ({ ...change, tags: tag, message })) })
-      written = (body as { changes: typeof written }).changes
+      const { body } = await callOf(send)<WrittenChanges>('POST', '/changes', { changes: changes.map((change) => ({ ...change, tags: tag, message })) })
+      written = body.changes!
     }
-    printRevision(written.at(-1), json)
+    printRevision(written.at(-1)!, json)
   } catch (error) {
     if (!(error instanceof RejectedError) || error.problem.status !== 404) throw error
     const key = error.problem.key ?? keys[0]!

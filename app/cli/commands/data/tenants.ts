@@ -1,28 +1,18 @@
 import { stdout } from 'node:process'
 import type { Command } from 'commander'
 import { count } from '../../../../model/api/amounts.ts'
+import type { Tenant, Usage, WrittenKey } from '../../../../model/api/responses.ts'
 import { confirm } from '../../terminal/confirm.ts'
 import { printRevision } from '../../terminal/print-revision.ts'
 import { printRows } from '../../terminal/print-rows.ts'
 import { readList } from '../../api/raw-json.ts'
-import { openCall, openStreamCall } from '../../api/call.ts'
+import { callOnce, openCall, openStreamCall } from '../../api/call.ts'
 import { addNodeCommand } from '../../options/node-options.ts'
 import { tenantPath } from '../../api/paths.ts'
 
 interface Options {
   url: string
   json?: true
-}
-
-interface Tenant {
-  id: string
-  name: string
-  revision: number
-}
-
-interface Usage {
-  total: { keys: number }
-  tenants: unknown[]
 }
 
 export default function tenants (command: Command): void {
@@ -40,12 +30,12 @@ Examples:
   addNodeCommand(command, 'list', 'List tenants', true).argument('[parent]', 'List only the tenants below this tenant').action(list)
   addNodeCommand(command, 'create', 'Create a tenant').argument('<name>', 'Name, such as acme/web. The parent must exist.')
     .action(async (name: string, { url, json }: Options) => {
-      printRevision((await (await openCall(url))('POST', '/tenants', { name })).body, json)
+      printRevision(await callOnce<Tenant>(url, 'POST', '/tenants', { name }), json)
     })
   addNodeCommand(command, 'rename', 'Rename a tenant. Its child tenants are renamed too.')
     .argument('<name>', 'Current name').argument('<new-name>', 'New name with the same parent, such as acme/website')
     .action(async (name: string, newName: string, { url, json }: Options) => {
-      printRevision((await (await openCall(url))('PUT', tenantPath(name), { name: newName })).body, json)
+      printRevision(await callOnce<Tenant>(url, 'PUT', tenantPath(name), { name: newName }), json)
     })
   addNodeCommand(command, 'delete', 'Delete a tenant with all its child tenants, collections and keys')
     .argument('<name>', 'Name of the tenant')
@@ -65,9 +55,9 @@ async function list (parent: string | undefined, { url, json }: Options): Promis
 async function remove (name: string, { url, json, yes }: Options & { yes?: true }): Promise<void> {
   const call = await openCall(url)
   if (!yes) {
-    const { total, tenants } = (await call('GET', `/usage?tenant=${encodeURIComponent(name)}`)).body as Usage
-    const content = `${count(tenants.length - 1, 'child tenant')} and ${count(total.keys, 'key')}`
+    const { total, tenants } = (await call<Usage>('GET', `/usage?tenant=${encodeURIComponent(name)}`)).body
+    const content = `${count(tenants.length - 1, 'child tenant')} and ${count(total!.keys, 'key')}`
     await confirm(`Delete the tenant ${name} with ${content}?`, 'the deletion')
   }
-  printRevision((await call('DELETE', `${tenantPath(name)}?recursive=true`)).body, json)
+  printRevision((await call<WrittenKey>('DELETE', `${tenantPath(name)}?recursive=true`)).body, json)
 }

@@ -1,6 +1,7 @@
 import { stdout } from 'node:process'
 import { buffer } from 'node:stream/consumers'
 import { Argument, InvalidArgumentError, type Command } from 'commander'
+import type { Key, SchemaList } from '../../../../model/api/responses.ts'
 import { ExplainedError } from '../../../../model/explained-error.ts'
 import { splitMembers } from '../../../../model/json/envelope.ts'
 import { indentJson } from '../../../../model/json/json-text.ts'
@@ -32,12 +33,6 @@ interface SetOptions extends Options {
   file?: string
   force?: true
   dryRun?: true
-}
-
-interface Listed {
-  pattern: string
-  from: string
-  revision: number
 }
 
 export default function schema (command: Command): void {
@@ -83,7 +78,7 @@ async function list (target: Target, { url, json }: Options): Promise<void> {
   const send = await openStreamCall(url)
   const text = (await buffer((await send('GET', `${collectionPath(target)}/schemas`).catch(explain(target))).body)).toString()
   if (json) return void stdout.write(`${text}\n`)
-  const { schemas } = JSON.parse(text) as { schemas: Listed[] }
+  const { schemas } = JSON.parse(text) as SchemaList
   printRows(['PATTERN', 'REVISION', 'FROM'], schemas.map(({ pattern, revision, from }) => [pattern, String(revision), from]))
 }
 
@@ -122,8 +117,8 @@ async function remove (target: Target, pattern: string, { url, json, message }: 
 async function infer (target: Target, pattern: string, { url }: Options): Promise<void> {
   const query = { prefix: prefixOfPattern(pattern), values: 'true', inherit: 'true' }
   const values: string[] = []
-  const keys = readList<{ key: string, data: RawJson }>(await openStreamCall(url), `${collectionPath(target)}/keys`, query)
-  for await (const { key, data } of keys) if (matchesPattern(pattern, key)) values.push(data.bytes.toString())
+  const keys = readList<Key<RawJson>>(await openStreamCall(url), `${collectionPath(target)}/keys`, query)
+  for await (const { key, data } of keys) if (matchesPattern(pattern, key)) values.push(data!.bytes.toString())
   if (values.length === 0) {
     throw new ExplainedError(`no key matches ${shellWord(pattern)}. To list all keys, run: changewell ls ${nameOf(target)}`)
   }

@@ -1,0 +1,75 @@
+/*
+ * The responses of the HTTP API, for the command line and the console. They are derived from the schemas of the routes,
+ * so the compiler finds each use of a renamed field. The imports are only types, and load no code of the server.
+ */
+import type { Static } from 'typebox'
+import type { reply } from '../../plugins/api/changes/body.ts'
+import type { clusterHealth } from '../../plugins/api/cluster/health.ts'
+import type { cluster, updatedSettings } from '../../plugins/api/cluster/schemas.ts'
+import type { slowWrites } from '../../plugins/api/cluster/slow-writes.ts'
+import type { list as collections } from '../../plugins/api/collections.ts'
+import type { Health as health } from '../../plugins/api/health/report.ts'
+import type { history, reverted } from '../../plugins/api/history/index.ts'
+import type { history as tenantHistory } from '../../plugins/api/history/tenant-history.ts'
+import type { undone } from '../../plugins/api/history/undo.ts'
+import type { imported } from '../../plugins/api/imports.ts'
+import type { list as keys } from '../../plugins/api/keys/index.ts'
+import type { locksReply } from '../../plugins/api/locks.ts'
+import type { promoted } from '../../plugins/api/promotions.ts'
+import type { queueSchema } from '../../plugins/api/queue.ts'
+import type { reach } from '../../plugins/api/reach.ts'
+import type { checked, list as schemas } from '../../plugins/api/schemas/index.ts'
+import type { setResult } from '../../plugins/api/schemas/put.ts'
+import type { list as tenants } from '../../plugins/api/tenants.ts'
+import type { result } from '../../plugins/api/transactions.ts'
+import type { usage } from '../../plugins/api/usage.ts'
+import type { everyone } from '../../plugins/api/whoami.ts'
+import type { changePage, writtenKey } from '../../plugins/http/schemas.ts'
+
+/** Makes the fields optional that nodes of earlier releases omit. */
+type Newer<Body, Fields extends keyof Body> = Omit<Body, Fields> & Partial<Pick<Body, Fields>>
+
+/** Numbers can lose digits, so programs keep stored values as text. `Value` is the type of this text. */
+type WithValues<Body, Value> = Body extends object
+  ? { [Field in keyof Body]: Field extends ValueField ? Value : WithValues<Body[Field], Value> }
+  : Body
+
+type ValueField = 'data' | 'before' | 'inherited' | 'schema'
+
+export type TenantPage = Static<typeof tenants>
+export type Tenant = TenantPage['tenants'][number]
+export type CollectionPage = Static<typeof collections>
+export type Collection = CollectionPage['collections'][number]
+export type KeyPage<Value = unknown> = WithValues<Static<typeof keys>, Value>
+export type Key<Value = unknown> = KeyPage<Value>['keys'][number]
+export type SchemaList<Value = unknown> = WithValues<Static<typeof schemas>, Value>
+export type Reach = Static<typeof reach>
+export type Usage = Static<typeof usage>
+
+export type ChangePage<Value = unknown> = WithValues<Static<typeof changePage>, Value>
+export type Change<Value = unknown> = ChangePage<Value>['changes'][number]
+export type KeyHistory<Value> = WithValues<Static<typeof history>, Value>
+export type TenantHistory<Value> = WithValues<Static<typeof tenantHistory>, Value>
+
+export type WrittenKey = Static<typeof writtenKey>
+export type WrittenChanges = Static<typeof reply>
+export type WrittenSchema = Static<typeof setResult>
+export type CheckedValue = Static<typeof checked>
+export type Transaction = Static<typeof result>
+export type Import = Static<typeof imported>
+export type Promotion<Value = unknown> = WithValues<Static<typeof promoted>, Value>
+export type Revert<Value = unknown> = Newer<WithValues<Static<typeof reverted>, Value>, 'notes'>
+export type Undo<Value = unknown> = WithValues<Static<typeof undone>, Value>
+
+type CurrentCluster = Static<typeof cluster>
+export type Member = Newer<CurrentCluster['members'][number], 'name'>
+export type Cluster = Newer<Omit<CurrentCluster, 'members'>, 'clusterVersion' | 'clusterVersionSupported'> & { members: Member[] }
+export type Health = Newer<Static<typeof health>, 'clusterVersionMax' | 'databaseBytes' | 'diskFreeBytes'>
+export type ClusterHealth = Static<typeof clusterHealth>
+export type Settings = Static<typeof updatedSettings>
+export type SlowWrites = Static<typeof slowWrites>
+export type WriteLocks = Static<typeof locksReply>
+export type WriteQueue = Static<typeof queueSchema>
+
+export type Callers = Static<typeof everyone>
+export type Caller = Callers['identities'][number]
