@@ -1,4 +1,5 @@
 /** The search of the documentation. It shows the results in place of the page. */
+import { countText } from '../model/api/amounts.ts'
 
 interface Section {
   /** Relative to the first page */
@@ -38,7 +39,7 @@ async function search (): Promise<void> {
     const found = sectionsWith(words, await sections)
     // The user has typed more in the meantime.
     if (text !== field.value) return
-    results.replaceChildren(element('p', 'muted', countText(found.length)), ...found.slice(0, resultsMax).map((section) => result(section, words)))
+    results.replaceChildren(element('p', 'muted', summaryOf(found.length)), ...found.slice(0, resultsMax).map((section) => result(section, words)))
   } catch {
     sections = undefined
     if (text !== field.value) return
@@ -47,10 +48,10 @@ async function search (): Promise<void> {
   page.replaceWith(results)
 }
 
-function countText (count: number): string {
+function summaryOf (count: number): string {
   if (count === 0) return 'No results'
   if (count > resultsMax) return `The first ${resultsMax} of ${count} results. Add a word to find fewer.`
-  return `${count} ${count === 1 ? 'result' : 'results'}`
+  return countText(count, 'result')
 }
 
 /** Returns the sections that contain all words. Sections with the words in their heading or title come first. */

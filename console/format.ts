@@ -1,22 +1,9 @@
+import { numberText } from '../model/api/amounts.ts'
+
 /** Formats a time in the time zone of the browser, without the time zone: 2026-12-17 18:23:03. */
 export function timeText (timestamp: string): string {
   const time = new Date(timestamp)
   return new Date(time.getTime() - time.getTimezoneOffset() * 60_000).toISOString().slice(0, 19).replace('T', ' ')
-}
-
-export function numberText (value: number): string {
-  return value.toLocaleString('en-GB')
-}
-
-/** Formats a number with a noun: 1 day, 2 days. */
-export function countText (value: number, noun: string): string {
-  return `${numberText(value)} ${noun}${value === 1 ? '' : 's'}`
-}
-
-export function bytesText (value: number): string {
-  const exponent = Math.min(Math.floor(Math.log10(Math.max(value, 1)) / 3), 4)
-  const scaled = value / 1000 ** exponent
-  return `${exponent > 0 && scaled < 10 ? scaled.toFixed(1) : Math.round(scaled)} ${['B', 'kB', 'MB', 'GB', 'TB'][exponent]}`
 }
 
 /** Formats a time difference: 45 s, 12 min, 3 h, 5 days. */

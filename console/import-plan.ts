@@ -1,7 +1,7 @@
 import type { Import } from '../model/api/responses.ts'
 import { importBytesMax, importChangesMax } from '../model/import-limits.ts'
 import { ApiError, call } from './api.ts'
-import { bytesText, numberText } from './format.ts'
+import { bytesText, numberText } from '../model/api/amounts.ts'
 import { readAllKeys, type Place, type StoredKey } from './keys.ts'
 import { OutdatedPlanError, type PlannedChange } from './parts/change-plan.tsx'
 import { isTemporary } from './parts/expiry.tsx'

@@ -1,7 +1,7 @@
 import { useLayoutEffect, useState } from 'preact/hooks'
 import { ApiError, call } from '../api.ts'
 import { canWrite, useCaller } from '../caller.ts'
-import { countText } from '../format.ts'
+import { countText } from '../../model/api/amounts.ts'
 import { ChangePlan, OutdatedPlanError, parsePlan, type Plan } from '../parts/change-plan.tsx'
 import { Failure } from '../parts/notice.tsx'
 import type { Written } from '../written.ts'

@@ -1,4 +1,4 @@
-import { numberText } from '../format.ts'
+import { numberText } from '../../model/api/amounts.ts'
 
 interface Props {
   label: string

@@ -1,7 +1,7 @@
 import { useLayoutEffect, useState } from 'preact/hooks'
 import type { Selection } from '../../model/files/parse/documents.ts'
 import { extensions } from '../../model/files/parse/format.ts'
-import { countText } from '../format.ts'
+import { countText } from '../../model/api/amounts.ts'
 import { planImport, sendImport, type ImportedChange } from '../import-plan.ts'
 import type { Place } from '../keys.ts'
 import type { Written } from '../written.ts'

@@ -1,6 +1,7 @@
 import type { Reach as ReachResponse } from '../../model/api/responses.ts'
 import { call, url, type ApiError } from '../api.ts'
-import { countText, listText } from '../format.ts'
+import { listText } from '../format.ts'
+import { countText } from '../../model/api/amounts.ts'
 import type { Place } from '../keys.ts'
 import { useLoaded } from '../load.ts'
 import { Failure, Notice } from './notice.tsx'

@@ -1,7 +1,7 @@
 import { useEffect, useState } from 'preact/hooks'
 import { gapsOf, type ConsumerList } from '../../model/consumer.ts'
 import { get, url } from '../api.ts'
-import { countText, numberText } from '../format.ts'
+import { countText, numberText } from '../../model/api/amounts.ts'
 import { useLoaded } from '../load.ts'
 import type { Written } from '../written.ts'
 import { Gaps, Name, Status, totalOf } from './consumers.tsx'

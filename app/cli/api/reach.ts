@@ -1,9 +1,8 @@
-import { count } from '../../../model/api/amounts.ts'
+import { count, shortList } from '../../../model/api/amounts.ts'
 import type { Reach as ReachResponse } from '../../../model/api/responses.ts'
 import { openCall, RejectedError } from './call.ts'
 import { collectionPath } from './paths.ts'
 import { inLine } from '../terminal/guard.ts'
-import { shortList } from '../terminal/short-list.ts'
 import type { Target } from './target.ts'
 import { nameOf } from './item.ts'
 

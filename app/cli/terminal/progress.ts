@@ -1,6 +1,6 @@
 import { stderr } from 'node:process'
 import { control } from './guard.ts'
-import { amount } from '../../../model/api/amounts.ts'
+import { bytesText, numberText } from '../../../model/api/amounts.ts'
 
 /** Minimum interval between updates of the terminal. */
 const drawMs = 100
@@ -48,14 +48,15 @@ export async function withProgress<T> (task: Task, run: (update: (done: number) 
 function describe ({ label, unit, total }: Task, done: number, seconds: number): string {
   const perSecond = done / Math.max(seconds, 0.001)
   const start = label.padEnd(10)
+  const amount = unit === 'bytes' ? bytesText : numberText
   const items = unit === 'bytes' ? '' : ` ${unit}`
-  const rate = `${amount(perSecond, unit)}${items}/s`
-  if (total === null) return `${start}${amount(done, unit)}${items}, ${rate}`
+  const rate = `${amount(perSecond)}${items}/s`
+  if (total === null) return `${start}${amount(done)}${items}, ${rate}`
   const share = total === 0 ? 1 : Math.min(done / total, 1)
   const filled = Math.round(share * barWidth)
   const bar = '█'.repeat(filled) + '░'.repeat(barWidth - filled)
   const left = done === 0 || share === 1 ? '' : `, ${duration((total - done) / perSecond)} left`
-  return `${start}${bar} ${Math.floor(share * 100)} %  ${amount(done, unit)} of ${amount(total, unit)}${items}, ${rate}${left}`
+  return `${start}${bar} ${Math.floor(share * 100)} %  ${amount(done)} of ${amount(total)}${items}, ${rate}${left}`
 }
 
 /** Formats a duration, such as `1:05` or `2:01:05`. */

@@ -1,4 +1,5 @@
 import { stdout } from 'node:process'
+import { count } from '../../../model/api/amounts.ts'
 
 const minuteMs = 60_000
 const daySeconds = 86_400
@@ -33,10 +34,9 @@ export function localTime (time: Date): string {
 export function relativeTime (time: Date, now: Date): string {
   const seconds = Math.max(0, Math.floor((now.getTime() - time.getTime()) / 1000))
   if (seconds >= daySeconds) return localTime(time)
-  const [count, unit] = seconds < 60
-    ? [seconds, 'second']
-    : seconds < 3600 ? [Math.floor(seconds / 60), 'minute'] : [Math.floor(seconds / 3600), 'hour']
-  return `${count} ${unit}${count === 1 ? '' : 's'} ago`
+  if (seconds >= 3600) return `${count(Math.floor(seconds / 3600), 'hour')} ago`
+  if (seconds >= 60) return `${count(Math.floor(seconds / 60), 'minute')} ago`
+  return `${count(seconds, 'second')} ago`
 }
 
 const units = [['d', daySeconds], ['h', 3600], ['m', 60], ['s', 1]] as const

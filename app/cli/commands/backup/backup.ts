@@ -2,6 +2,7 @@ import { access } from 'node:fs/promises'
 import { stderr, stdout } from 'node:process'
 import type { Readable } from 'node:stream'
 import { Option, type Command } from 'commander'
+import { count } from '../../../../model/api/amounts.ts'
 import { deleteInterruptedBackups, deleteOldBackups, findBackupOfDay, newBackupPath } from '../../../../model/backup/directory.ts'
 import { extendBackupFile, verifyParts, writeBackupFile, type LastPart } from '../../../../model/backup/file.ts'
 import { BackupError } from '../../../../model/backup/members.ts'
@@ -140,7 +141,7 @@ async function verify (path: string): Promise<void> {
     const summary = await readWithProgress('verifying', path, null, verifyBackup)
     const { parts, header: { tenant, clusterId } } = summary
     stdout.write(`The backup is complete: ${describeBackup(summary)} of cluster ${clusterId}, ` +
-      `in ${parts} ${parts === 1 ? 'part' : 'parts'}.\n` +
+      `in ${count(parts, 'part')}.\n` +
       `${tenant === undefined ? '' : `It contains only tenant ${tenant.name} and its child tenants.\n`}`)
     if (tenant !== undefined) warnOfOmittedInheritance('the backup', tenant.name)
   } catch (error) {

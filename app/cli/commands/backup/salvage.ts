@@ -2,6 +2,7 @@ import { mkdir, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { stderr, stdout } from 'node:process'
+import { numberText } from '../../../../model/api/amounts.ts'
 import { salvage } from '../../../../plugins/raft/recovery/salvage.ts'
 import { followLinks, newDraft } from '../../../../model/disk/draft.ts'
 import { openRocksStore } from '../../../../storage/engine/rocksdb.ts'
@@ -50,7 +51,7 @@ async function copyReadableData (dataDir: string, path: string): Promise<void> {
         throw new ExplainedError(`${resolve(dataDir)} contains no readable data, so nothing was saved. Restore a backup.${damagedParts}`)
       })))
     const report = isPrinted ? stderr : stdout
-    report.write(`Saved ${keys.toLocaleString('en-GB')} keys up to revision ${revision} in ${path}.\n`)
+    report.write(`Saved ${numberText(keys)} keys up to revision ${revision} in ${path}.\n`)
     if (database.access.isEnabled) {
       report.write('The file contains no tokens, rules or issuers. Before you load it into a new cluster, run: changewell auth enable\n')
     }

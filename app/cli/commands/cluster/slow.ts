@@ -1,5 +1,6 @@
 import { stderr, stdout } from 'node:process'
 import type { Command } from 'commander'
+import { count } from '../../../../model/api/amounts.ts'
 import type { SlowWrites } from '../../../../model/api/responses.ts'
 import type { WritePhase } from '../../../../model/write-phases.ts'
 import { callOnce } from '../../api/call.ts'
@@ -66,8 +67,8 @@ function print ({ limitMs, writes, missingNodes }: SlowWrites, causes: readonly 
   } else if (stdout.isTTY) {
     stdout.write(limitMs === 0 ? 'The node does not list slow writes, because CHANGEWELL_SLOW_WRITE_MS is 0.\n' : `No slow writes since the nodes started (threshold: ${limitMs} ms).\n`)
   }
-  for (const { phase, writes: count, advice: text } of causes) {
-    stdout.write(`${styled('bold', `${phase} (${count} ${count === 1 ? 'write' : 'writes'}):`)} ${text}\n`)
+  for (const { phase, writes: total, advice: text } of causes) {
+    stdout.write(`${styled('bold', `${phase} (${count(total, 'write')}):`)} ${text}\n`)
   }
   for (const id of missingNodes) stderr.write(`Node ${id} does not respond, so its slow writes are missing.\n`)
 }

@@ -4,7 +4,7 @@ import type { Cluster, ClusterHealth, Health } from '../../../../model/api/respo
 import { escapeLine } from '../../../../model/escape-controls.ts'
 import { styled } from '../../terminal/guard.ts'
 import { printRows } from '../../terminal/print-rows.ts'
-import { amount } from '../../../../model/api/amounts.ts'
+import { bytesText } from '../../../../model/api/amounts.ts'
 import { ageText } from '../../terminal/time.ts'
 import { openCall, RejectedError, type Call } from '../../api/call.ts'
 import { addNodeOptions } from '../../options/node-options.ts'
@@ -96,8 +96,8 @@ function print (leader: string | null, nodes: readonly Node[], faults: Fault[]):
     String(entriesBehind ?? ''),
     lastSeen === undefined ? '' : ageText(lastSeen),
     health?.version ?? '',
-    health?.databaseBytes === undefined ? '' : amount(health.databaseBytes, 'bytes'),
-    health?.diskFreeBytes == null ? '' : amount(health.diskFreeBytes, 'bytes'),
+    health?.databaseBytes === undefined ? '' : bytesText(health.databaseBytes),
+    health?.diskFreeBytes == null ? '' : bytesText(health.diskFreeBytes),
   ]))
   for (const { problem, solution } of faults) stdout.write(`\n${styled('red', problem)}\n${solution}\n`)
 }

@@ -2,7 +2,7 @@ import type { Command } from 'commander'
 import type { Usage } from '../../../../model/api/responses.ts'
 import { openCall, type Call } from '../../api/call.ts'
 import { addNodeOptions } from '../../options/node-options.ts'
-import { amount } from '../../../../model/api/amounts.ts'
+import { bytesText, numberText } from '../../../../model/api/amounts.ts'
 import { table } from '../../terminal/table.ts'
 
 type Counters = NonNullable<Usage['total']>
@@ -59,5 +59,5 @@ function bySize (a: Counters, b: Counters): number {
 
 function cellsOf (usage: Counters): string[] {
   const { bytes, historyBytes, keys, historyChanges } = usage
-  return [...[sizeOf(usage), bytes, historyBytes].map((size) => amount(size, 'bytes')), amount(keys, 'keys'), amount(historyChanges, 'changes')]
+  return [...[sizeOf(usage), bytes, historyBytes].map(bytesText), numberText(keys), numberText(historyChanges)]
 }

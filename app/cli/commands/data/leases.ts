@@ -3,8 +3,8 @@ import type { Command } from 'commander'
 import type { ListedLease } from '../../../../model/expiry.ts'
 import { explainOldNode } from '../../api/old-node.ts'
 import { printRows } from '../../terminal/print-rows.ts'
-import { shortList } from '../../terminal/short-list.ts'
 import { shownAuthor } from '../../terminal/shown-author.ts'
+import { count, shortList } from '../../../../model/api/amounts.ts'
 import { durationText } from '../../terminal/time.ts'
 import { nameOf } from '../../api/item.ts'
 import { openCall } from '../../api/call.ts'
@@ -54,7 +54,7 @@ Examples:
     .action(async (id: string, { url, json }: Options) => {
       const result = await request<{ deleted: number }>(url, 'DELETE', pathOf(id))
       if (json) printJson(result)
-      else stdout.write(`revoked ${id}, deleted ${result.deleted} ${result.deleted === 1 ? 'key' : 'keys'}\n`)
+      else stdout.write(`revoked ${id}, deleted ${count(result.deleted, 'key')}\n`)
     })
 }
 
