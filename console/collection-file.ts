@@ -5,8 +5,7 @@ import { flatten } from '../model/files/parse/dotted-keys.ts'
 import { extensions, formatOf, type Format } from '../model/files/parse/format.ts'
 import { jsonOf, treeOf } from '../model/files/parse/tree.ts'
 import { renderFile } from '../model/files/render/render.ts'
-import { compactJson } from '../model/json/json-text.ts'
-import { membersOf } from './json-parts.ts'
+import { compactJson, membersOf } from '../model/json/json-text.ts'
 import type { StoredKey } from './keys.ts'
 
 export interface ReadOptions {

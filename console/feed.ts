@@ -1,5 +1,6 @@
 import { ApiError, call } from './api.ts'
-import { parseWithData, type Change } from './change.ts'
+import type { Change } from './change.ts'
+import { parseExact } from './exact.ts'
 import { linesOf } from './lines.ts'
 
 export interface FeedOptions {
@@ -71,7 +72,7 @@ export async function follow ({ filter, position, signal, onChanges, onConnected
         const facts = (JSON.parse(line) as { problem: Record<string, unknown> }).problem
         problem = new ApiError(Number(facts.status), facts)
       } else {
-        const change = parseWithData<Change>(line)
+        const change = parseExact<Change>(line)
         position.revision = change.revision
         changes.push(change)
       }

@@ -1,6 +1,8 @@
 /** Searches the history from new to old changes. The feed of all tenants reads only from old to new ones. */
-import { ApiError, call, get } from './api.ts'
-import { parseArrayWithData, type Change } from './change.ts'
+import type { ChangePage } from '../model/api/responses.ts'
+import { ApiError, get } from './api.ts'
+import type { Change } from './change.ts'
+import { callExact } from './exact.ts'
 
 /** Query parameters of `GET /changes` that select changes */
 export type Filter = Record<string, string>
@@ -21,7 +23,7 @@ const pageSize = 100
 const rangeChangesMax = 1000
 
 export async function newestRevision (signal: AbortSignal): Promise<number> {
-  return (await get<{ lastRevision: number }>('changes?since=now&limit=1', signal)).lastRevision
+  return (await get<ChangePage>('changes?since=now&limit=1', signal)).lastRevision
 }
 
 /** Reads the changes after a revision, or after the nearest revision that the node still has. */
@@ -30,9 +32,8 @@ async function readPage (
 ): Promise<Page> {
   try {
     const query = new URLSearchParams({ ...filter, since: String(since), limit: String(limit) })
-    const text = await (await call(`changes?${query}`, { signal })).text()
-    const { lastRevision } = JSON.parse(`{${text.slice(text.lastIndexOf('"lastRevision":'))}`) as Pick<Page, 'lastRevision'>
-    return { changes: parseArrayWithData<Change>(text), since, lastRevision, isTrimmed }
+    const { changes, lastRevision } = await callExact<ChangePage<string>>(`changes?${query}`, { signal })
+    return { changes, since, lastRevision, isTrimmed }
   } catch (error) {
     if (!(error instanceof ApiError)) throw error
     const { code, facts } = error

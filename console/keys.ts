@@ -1,41 +1,24 @@
+import type { Key, KeyPage } from '../model/api/responses.ts'
 import { call, url, type ApiError, type CallOptions } from './api.ts'
-import { parseArrayWithData, parseWithData } from './change.ts'
+import { callExact, parseExact } from './exact.ts'
 
 export interface Place {
   tenant: string
   collection: string
 }
 
-export interface StoredKey {
-  key: string
-  revision: number
-  timestamp: string
-  /** With `inherit=true`: the tenant that has the value */
-  from?: string
-  /** With `inherit=true`: the tenant whose shared value this one hides */
-  overrides?: string
-  /** The key is not deleted before this time. */
-  expiresAt?: string
-  lease?: string
-  /** JSON text */
-  data: string
-}
+/** A key with its value as JSON text. */
+export type StoredKey = Key<string> & { data: string }
 
-interface KeyPage {
-  keys: StoredKey[]
-  /** Value of `after` for the next page, or null after the last page */
-  next: string | null
-  /** Revision of the database */
-  revision: string
-}
+/** `revision` is the revision of the database. */
+type Page = Pick<KeyPage, 'next'> & { keys: StoredKey[], revision: string }
 
 /** Reads the own or inherited value of a key. Returns null if there is none. */
 export async function readKey (
   { tenant, collection }: Place, key: string, signal: AbortSignal
 ): Promise<StoredKey | null> {
   try {
-    const response = await call(url`tenants/${tenant}/collections/${collection}/keys/${key}?inherit=true`, { signal })
-    return parseWithData<StoredKey>(await response.text())
+    return await callExact<StoredKey>(url`tenants/${tenant}/collections/${collection}/keys/${key}?inherit=true`, { signal })
   } catch (error) {
     if (['KEY_NOT_FOUND', 'COLLECTION_NOT_FOUND'].includes((error as ApiError).code)) return null
     throw error
@@ -60,11 +43,10 @@ export async function callInCollection (place: Place, path: string, options: Cal
 /** Reads one page of the keys of a collection. */
 export async function readKeys (
   { tenant, collection }: Place, query: Record<string, string>, options: CallOptions = {}
-): Promise<KeyPage> {
+): Promise<Page> {
   const response = await call(`${url`tenants/${tenant}/collections/${collection}/keys`}?${new URLSearchParams(query)}`, options)
-  const text = await response.text()
-  const { next } = JSON.parse(`{${text.slice(text.lastIndexOf('],"next":') + 2)}`) as Pick<KeyPage, 'next'>
-  return { keys: parseArrayWithData<StoredKey>(text), next, revision: response.headers.get('changewell-revision')! }
+  const { keys, next } = parseExact<KeyPage<string>>(await response.text())
+  return { keys: keys as StoredKey[], next, revision: response.headers.get('changewell-revision')! }
 }
 
 /** Reads all keys of a collection at one revision. */

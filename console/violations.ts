@@ -1,5 +1,6 @@
 /** Violations of schemas, and their places in the text of an editor. */
 import type { CheckedValue } from '../model/api/responses.ts'
+import { stringOr } from '../model/json/json-text.ts'
 import type { Violation } from '../model/schema-violation.ts'
 import { call, url } from './api.ts'
 import { fromMarkers } from './invisible.ts'
@@ -31,7 +32,7 @@ export function spansOf (text: string, pointers: string[]): Span[] {
   /** For each open bracket: its pointer, and the index or name of the current value. Null before a name. */
   const open: { pointer: string, step: number | string | null }[] = []
   let line = 1
-  for (const { 0: token, index } of text.matchAll(/"[^"\\]*(?:\\.[^"\\]*)*"|[[\]{},\n]|[\w.+-]+/g)) {
+  for (const { 0: token, index } of text.matchAll(stringOr(/[[\]{},\n]|[\w.+-]+/))) {
     const parent = open.at(-1)
     if (token === '\n') line++
     else if (token === ']' || token === '}') open.pop()

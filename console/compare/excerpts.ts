@@ -1,5 +1,5 @@
 /** Shortens the values of a row to the parts in which they differ. */
-import { membersOf } from '../json-parts.ts'
+import { membersOf } from '../../model/json/json-text.ts'
 import { oneLineOf, textOf } from '../text-value.ts'
 
 export interface Line {

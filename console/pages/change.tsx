@@ -1,10 +1,12 @@
 import { useState } from 'preact/hooks'
+import type { TenantHistory } from '../../model/api/responses.ts'
 import { authorText } from '../../model/author-text.ts'
-import { ApiError, call, url } from '../api.ts'
+import { ApiError, url } from '../api.ts'
 import { canWrite, useCaller } from '../caller.ts'
-import { parseWithData, placeOf, updateText, type Change } from '../change.ts'
+import { placeOf, updateText, type Change } from '../change.ts'
+import { callExact } from '../exact.ts'
 import { timeText } from '../format.ts'
-import { membersOf, partsOf } from '../json-parts.ts'
+import { membersOf } from '../../model/json/json-text.ts'
 import { useLoaded } from '../load.ts'
 import { DiffView } from '../parts/diff-view.tsx'
 import { ExpiryNote } from '../parts/expiry.tsx'
@@ -16,8 +18,7 @@ import { link } from '../route.ts'
 
 /** One change of the history. */
 export function ChangePage ({ revision }: { revision: string }) {
-  const { value: change, error } = useLoaded(async (signal) => (
-    parseWithData<Change>(await (await call(url`changes/${revision}`, { signal })).text())), [])
+  const { value: change, error } = useLoaded((signal) => callExact<Change>(url`changes/${revision}`, { signal }), [])
   if (change === undefined) return <Failure error={error} />
   const { tenant, collection, key, type, timestamp, author, message, writeEnd, tags = [], promotedFrom } = change
   const update = updateText(change)
@@ -85,10 +86,9 @@ interface Earlier {
 /** Returns null if the names of the change lead to another place, or to none, because of a rename. */
 async function readEarlier ({ tenant, collection, revision }: Change, signal: AbortSignal): Promise<Earlier | null> {
   try {
-    const response = await call(url`tenants/${tenant}/history?collection=${collection}&before=${revision + 1}&limit=1`, { signal })
-    const [found] = partsOf(membersOf(await response.text()).get('changes')!).map(membersOf)
-    if (found?.get('revision') !== String(revision)) return null
-    return { data: found.get('before'), revision: Number(found.get('previous')) }
+    const address = url`tenants/${tenant}/history?collection=${collection}&before=${revision + 1}&limit=1`
+    const { changes: [found] } = await callExact<TenantHistory<string>>(address, { signal })
+    return found?.revision === revision ? { data: found.before, revision: found.previous } : null
   } catch (error) {
     if (error instanceof ApiError && [403, 404].includes(error.status)) return null
     throw error

@@ -1,6 +1,7 @@
 import { useEffect, useState } from 'preact/hooks'
 import { call } from '../api.ts'
-import { parseWithData, placeOf } from '../change.ts'
+import { placeOf } from '../change.ts'
+import { parseExact } from '../exact.ts'
 import { takeFocus } from '../focus.ts'
 import { numberText } from '../../model/api/amounts.ts'
 import { linesOf } from '../lines.ts'
@@ -76,12 +77,11 @@ async function search (
 ): Promise<void> {
   const wanted = text.toLowerCase()
   const response = await call(`snapshot${tenant === '' ? '' : `?tenant=${encodeURIComponent(tenant)}`}`, { signal })
-  const start = '{"entry":'
   let found: Entry[] = []
   let searched = 0
   for await (const lines of linesOf(response)) {
-    const entries = lines.filter((line) => line.startsWith(start))
-      .map((line) => parseWithData<Entry>(line.slice(start.length, -1)))
+    const entries = lines.filter((line) => line.startsWith('{"entry":'))
+      .map((line) => parseExact<{ entry: Entry }>(line).entry)
     searched += entries.length
     const matches = entries.filter(({ collection, key, data }) => (
       `${collection}/${key}\n${textOf(data) ?? data}`.toLowerCase().includes(wanted)))

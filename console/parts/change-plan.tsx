@@ -3,7 +3,7 @@ import { describeNotes, type PlanNotes } from '../../model/plan-note.ts'
 import { describeViolation, type Violations } from '../../model/schema-violation.ts'
 import { placeOf, updateText } from '../change.ts'
 import { countText, numberText } from '../../model/api/amounts.ts'
-import { membersOf, partsOf } from '../json-parts.ts'
+import { parseExact } from '../exact.ts'
 import type { Place } from '../keys.ts'
 import { Details } from './details.tsx'
 import { DiffView } from './diff-view.tsx'
@@ -46,10 +46,7 @@ export interface Plan {
 }
 
 export function parsePlan (json: string): Plan {
-  const changes = partsOf(membersOf(json).get('changes')!).map((text): PlannedChange => {
-    const members = membersOf(text)
-    return { ...JSON.parse(text) as PlannedChange, before: members.get('before'), data: members.get('data'), inherited: members.get('inherited') }
-  })
+  const { changes } = parseExact<Plan>(json)
   const { plan: id, ...fields } = JSON.parse(json) as Plan & Remarks & { plan: string }
   return { ...fields, id, changes, warnings: warningsOf(fields) }
 }

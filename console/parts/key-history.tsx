@@ -1,7 +1,9 @@
 import { useState } from 'preact/hooks'
+import type { KeyHistory as Versions } from '../../model/api/responses.ts'
 import { authorText } from '../../model/author-text.ts'
-import { call, url, type ApiError } from '../api.ts'
-import { parseArrayWithData, type Change } from '../change.ts'
+import { url, type ApiError } from '../api.ts'
+import type { Change } from '../change.ts'
+import { callExact } from '../exact.ts'
 import { timeText } from '../format.ts'
 import { usePages } from '../load.ts'
 import type { Written } from '../written.ts'
@@ -28,14 +30,13 @@ export function KeyHistory ({ tenant, collection, name, mayWrite, revision: curr
   const [reverted, setReverted] = useState<number>()
   const address = url`tenants/${tenant}/collections/${collection}/keys/${name}/history`
   const { items, isComplete, error, more } = usePages<Change, number>(async (before, signal) => {
-    const text = await call(`${address}?limit=${pageSize}${before === null ? '' : `&before=${before}`}`, { signal })
-      .then((response) => response.text(), (reason: ApiError) => {
-        // A new or inherited key has no history in this tenant.
-        if (['KEY_NOT_FOUND', 'COLLECTION_NOT_FOUND'].includes(reason.code)) return ''
-        throw reason
-      })
-    const next = /"next":(\d+)\}$/.exec(text)?.[1]
-    return { items: parseArrayWithData<Change>(text), next: next === undefined ? null : Number(next) }
+    const query = `limit=${pageSize}${before === null ? '' : `&before=${before}`}`
+    const { changes, next } = await callExact<Versions<string>>(`${address}?${query}`, { signal }).catch((reason: ApiError) => {
+      // A new or inherited key has no history in this tenant.
+      if (['KEY_NOT_FOUND', 'COLLECTION_NOT_FOUND'].includes(reason.code)) return { changes: [], next: null }
+      throw reason
+    })
+    return { items: changes, next }
   }, [current])
   // The last item of a page is only the previous value for the item before it.
   const shown = isComplete ? items : items.slice(0, -1)

@@ -1,8 +1,9 @@
 import { useState } from 'preact/hooks'
+import type { SchemaList } from '../../model/api/responses.ts'
 import { ApiError, call, url } from '../api.ts'
 import { canWrite, useCaller } from '../caller.ts'
+import { callExact } from '../exact.ts'
 import { toMarkers } from '../invisible.ts'
-import { membersOf, partsOf } from '../json-parts.ts'
 import { callInCollection, type Place } from '../keys.ts'
 import { useLoaded } from '../load.ts'
 import { link } from '../route.ts'
@@ -11,23 +12,14 @@ import { Failure } from './notice.tsx'
 import { ValueEditor } from './value-editor.tsx'
 import { ValueView } from './value-view.tsx'
 
-interface Schema {
-  pattern: string
-  /** The tenant that has the schema */
-  from: string
-  revision: number
-  /** JSON text */
-  schema: string
-}
+type Schema = SchemaList<string>['schemas'][number]
 
 /** The schemas that the values of a collection must match. Callers with the write role can change the tenant's own. */
 export function Schemas ({ tenant, collection, onClose }: Place & { onClose: () => void }) {
   const mayWrite = canWrite(useCaller(), tenant)
   const address = url`tenants/${tenant}/collections/${collection}/schemas`
-  const { value: schemas, error, reload } = useLoaded(async (signal) => {
-    const list = membersOf(await (await call(address, { signal })).text()).get('schemas')!
-    return partsOf(list).map((text) => ({ ...JSON.parse(text) as Schema, schema: membersOf(text).get('schema')! }))
-  }, [])
+  const { value, error, reload } = useLoaded((signal) => callExact<SchemaList<string>>(address, { signal }), [])
+  const schemas = value?.schemas
   /** Null for a new schema. Undefined if the editor is closed. */
   const [edited, setEdited] = useState<Schema | null>()
   const [writeError, setWriteError] = useState<Error>()

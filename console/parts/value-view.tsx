@@ -1,8 +1,11 @@
-import { indentJson } from '../../model/json/json-text.ts'
+import { indentJson, stringOr } from '../../model/json/json-text.ts'
 import { layoutOf, layoutText, textOf, withoutLayout } from '../text-value.ts'
 
 /** Colors would make the page slow for longer texts. */
 const coloredLengthMax = 200_000
+
+/** The group makes `split` return the tokens too. */
+const tokens = new RegExp(`(${stringOr(/[\w.+-]+/).source})`)
 
 /** Shows a string as text, and other values as JSON with line breaks and colors. */
 export function ValueView ({ json }: { json: string }) {
@@ -25,10 +28,11 @@ function JsonView ({ text }: { text: string }) {
 }
 
 function colored (text: string) {
-  const parts = text.split(/("[^"\\]*(?:\\.[^"\\]*)*"(?::(?= ))?|[\w.+-]+)/)
+  const parts = text.split(tokens)
   return parts.map((part, at) => {
     if (at % 2 === 0) return part
-    const kind = part.endsWith(':') ? 'name' : part.startsWith('"') ? 'string' : 'number'
-    return <span key={at} class={`json-${kind}`}>{part}</span>
+    const kind = part.startsWith('"') ? 'string' : 'number'
+    const isName = parts[at + 1]!.startsWith(':')
+    return <span key={at} class={`json-${isName ? 'name' : kind}`}>{part}</span>
   })
 }

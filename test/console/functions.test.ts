@@ -3,8 +3,10 @@ import fc from 'fast-check'
 import { test } from 'tap'
 import { excerptsOf } from '../../console/compare/excerpts.ts'
 import { familyOf } from '../../console/compare/family.ts'
+import { parseExact } from '../../console/exact.ts'
 import { fromMarkers, toMarkers } from '../../console/invisible.ts'
 import { spansOf } from '../../console/violations.ts'
+import { membersOf } from '../../model/json/json-text.ts'
 
 test('chooses the environments around a tenant as columns', async (t) => {
   const names = ['a', 'b', 'b/eu', 'b/prod', 'b/prod/canary', 'b/qa', 'c']
@@ -40,4 +42,16 @@ test('finds the value and the line of each JSON Pointer', async (t) => {
     }
   }), { numRuns: 200 })
   t.pass()
+})
+
+test('keeps the text of each value in a response', async (t) => {
+  const hard = fc.constantFrom('12345678901234567890.0', '{"data":1,"data":{"before":[]}}', '",\\"data\\":}]"', '"\\\\"', '{}')
+  const value = fc.oneof(hard, fc.json())
+  fc.assert(fc.property(value, value, fc.oneof(hard, fc.string()), (before, data, key) => {
+    const change = `{"before":${before},"key":${JSON.stringify(key)},"data":${data}}`
+    assert.deepEqual(parseExact(`{"changes":[${change},{}],"next":7}`), { changes: [{ before, key, data }, {}], next: 7 })
+    assert.deepEqual([...membersOf(change)], [['before', before], ['key', JSON.stringify(key)], ['data', data]])
+  }))
+  t.strictSame(membersOf('{}'), new Map())
+  t.throws(() => membersOf('{"a":1,"\\u0061":2}'), /appears twice/)
 })

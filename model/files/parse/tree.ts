@@ -1,3 +1,5 @@
+import { stringOr } from '../../json/json-text.ts'
+
 /**
  * A JSON value. Strings, numbers, booleans and null are JSON texts, because JavaScript numbers lose digits. Objects are
  * maps, because JavaScript objects change the order of some names.
@@ -12,13 +14,15 @@ export function jsonOf (tree: Tree): string {
   return `{${[...tree].map(([name, member]) => `${JSON.stringify(name)}:${jsonOf(member)}`).join()}}`
 }
 
+const treeTokens = stringOr(/[[\]{}]|[^[\]{},:]+/)
+
 /**
  * Parses valid JSON text without white space.
  *
  * @throws Error if an object has the same name twice
  */
 export function treeOf (json: string): Tree {
-  const tokens = json.matchAll(/"[^"\\]*(?:\\.[^"\\]*)*"|[[\]{}]|[^[\]{},:]+/g)
+  const tokens = json.matchAll(treeTokens)
   const next = (): string => tokens.next().value![0]
   function read (first: string): Tree {
     if (first === '[') {

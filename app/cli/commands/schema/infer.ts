@@ -1,13 +1,21 @@
+import { stringOr } from '../../../../model/json/json-text.ts'
+
+const tokens = stringOr(/-?\d[\d.eE+-]*/)
+
 /**
  * Returns a JSON Schema that accepts all values. It has their types, and requires the members that all of them have.
  *
  * @param values JSON texts, at least one
  */
 export function inferSchema (values: readonly string[]): object {
-  // A number such as 1.0 shows that fractions are allowed.
-  const parsed = values.map((text): unknown => JSON.parse(text.replace(/"[^"\\]*(?:\\.[^"\\]*)*"|(-?\d[\d.eE+-]*)/g,
-    (token, number?: string) => number === undefined ? token : /^-?\d+$/.test(number) ? '0' : '0.5')))
+  const parsed = values.map((text): unknown => JSON.parse(text.replace(tokens, keepFraction)))
   return { $schema: 'https://json-schema.org/draft/2020-12/schema', ...schemaOf(parsed) }
+}
+
+/** A number such as 1.0 shows that fractions are allowed, but would be parsed as an integer. */
+function keepFraction (token: string): string {
+  if (token.startsWith('"')) return token
+  return /^-?\d+$/.test(token) ? '0' : '0.5'
 }
 
 function schemaOf (values: readonly unknown[]): object {
@@ -19,7 +27,8 @@ function schemaOf (values: readonly unknown[]): object {
   const objects = values.filter((value) => typeOf(value) === 'object') as object[]
   const members = new Map<string, unknown[]>()
   for (const [name, value] of objects.flatMap((object) => Object.entries(object))) {
-    if (members.get(name)?.push(value) === undefined) members.set(name, [value])
+    if (!members.has(name)) members.set(name, [])
+    members.get(name)!.push(value)
   }
   const required = [...members].filter(([, all]) => all.length === objects.length).map(([name]) => name)
   return {
