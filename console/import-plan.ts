@@ -2,7 +2,7 @@ import type { Import } from '../model/api/responses.ts'
 import { importBytesMax, importChangesMax } from '../model/import-limits.ts'
 import { ApiError, call } from './api.ts'
 import { bytesText, numberText } from '../model/api/amounts.ts'
-import { readAllKeys, type Place, type StoredKey } from './keys.ts'
+import { readAllKeys, type Place } from './keys.ts'
 import { OutdatedPlanError, type PlannedChange } from './parts/change-plan.tsx'
 import { isTemporary } from './parts/expiry.tsx'
 
@@ -20,9 +20,11 @@ export interface ImportedChange extends PlannedChange {
  */
 export async function planImport (place: Place, values: Map<string, string>): Promise<ImportedChange[]> {
   const current = new Map((await readAllKeys(place)).map((stored) => [stored.key, stored]))
-  const isStored = (data: string, stored?: StoredKey): boolean => stored?.data === data && !isTemporary(stored)
-  return [...values].filter(([key, data]) => !isStored(data, current.get(key))).map(([key, data]) => (
-    { type: 'put', ...place, key, ifRevision: current.get(key)?.revision ?? 0, before: current.get(key)?.data, data }))
+  return [...values].flatMap(([key, data]) => {
+    const stored = current.get(key)
+    if (stored?.data === data && !isTemporary(stored)) return []
+    return { type: 'put', ...place, key, ifRevision: stored?.revision ?? 0, ...stored && { before: stored.data }, data }
+  })
 }
 
 /**

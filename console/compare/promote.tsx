@@ -1,8 +1,8 @@
 import { useLayoutEffect, useState } from 'preact/hooks'
-import { ApiError, call } from '../api.ts'
+import type { Promotion } from '../../model/api/responses.ts'
 import { canWrite, useCaller } from '../caller.ts'
 import { countText } from '../../model/api/amounts.ts'
-import { ChangePlan, OutdatedPlanError, parsePlan, type Plan } from '../parts/change-plan.tsx'
+import { ChangePlan, postPlan, refreshWith } from '../parts/change-plan.tsx'
 import { Failure } from '../parts/notice.tsx'
 import type { Written } from '../written.ts'
 import type { Comparison } from './comparison.ts'
@@ -27,15 +27,14 @@ export function Promote ({ comparison, source, keys, onDone, onCancel }: Props) 
   const [{ from, to }, setPair] = useState(() => pairOf(tenants, targets, source))
   const [scope, setScope] = useState<Scope>(keys.length > 0 ? 'keys' : 'collection')
   const [deletes, setDeletes] = useState(false)
-  const [{ plan, error }, setPreview] = useState<{ plan?: Plan, error?: Error }>({})
+  const [{ plan, error }, setPreview] = useState<{ plan?: Promotion<string>, error?: Error }>({})
   // The node rejects a key that neither tenant sets itself.
   const unset = new Set(rows.filter(({ cells }) => (
     [from, to].every((tenant) => cells[tenants.indexOf(tenant)]?.value?.from !== tenant))).map(({ key }) => key))
   const sent = keys.filter((key) => !unset.has(key))
   const isEmpty = scope === 'keys' && sent.length === 0
   const request = { from, to, ...scope !== 'tenant' && { collection }, ...scope === 'keys' && { keys: sent }, delete: deletes }
-  const send = async (fields: object): Promise<Plan> => (
-    parsePlan(await (await call('promotions', { method: 'POST', body: JSON.stringify({ ...request, ...fields }) })).text()))
+  const send = (fields: object): Promise<Promotion<string>> => postPlan('promotions', { ...request, ...fields })
 
   useLayoutEffect(() => {
     let isCurrent = true
@@ -47,15 +46,10 @@ export function Promote ({ comparison, source, keys, onDone, onCancel }: Props) 
   }, [JSON.stringify(request)])
 
   const confirm = async (message: string): Promise<void> => {
-    try {
-      const { previous, revision, changes } = await send({ plan: plan!.id, ...message !== '' && { message } })
-      const count = countText(changes.filter(({ key }) => key !== undefined).length, 'key')
-      onDone({ text: `Promoted ${count} from ${from} to ${to}`, tenant: to, previous, revision })
-    } catch (reason) {
-      if (!(reason instanceof ApiError) || reason.code !== 'PLAN_OUTDATED') throw reason
-      setPreview({ plan: await send({ dryRun: true }) })
-      throw new OutdatedPlanError()
-    }
+    const { previous, revision, changes } = await send({ plan: plan!.plan, ...message !== '' && { message } })
+      .catch(refreshWith(async () => setPreview({ plan: await send({ dryRun: true }) })))
+    const count = countText(changes.filter(({ key }) => key !== undefined).length, 'key')
+    onDone({ text: `Promoted ${count} from ${from} to ${to}`, tenant: to, previous, revision })
   }
   return (
     <>

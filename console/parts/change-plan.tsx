@@ -1,59 +1,38 @@
 import { useState } from 'preact/hooks'
-import { describeNotes, type PlanNotes } from '../../model/plan-note.ts'
-import { describeViolation, type Violations } from '../../model/schema-violation.ts'
+import { deletionsText, isDeletion, keysByCollection } from '../../model/api/differences.ts'
+import type { Promotion, Undo } from '../../model/api/responses.ts'
+import { describeNotes } from '../../model/plan-note.ts'
+import { describeViolation } from '../../model/schema-violation.ts'
+import { ApiError, call } from '../api.ts'
 import { placeOf, updateText } from '../change.ts'
 import { countText, numberText } from '../../model/api/amounts.ts'
 import { parseExact } from '../exact.ts'
-import type { Place } from '../keys.ts'
 import { Details } from './details.tsx'
 import { DiffView } from './diff-view.tsx'
 import { Failure, Notice } from './notice.tsx'
 import { Reach } from './reach.tsx'
 
-/** A change that has not been made yet. */
-export interface PlannedChange {
-  type: string
-  tenant: string
-  collection?: string
-  key?: string
-  /** The name that an undo gives back to a tenant */
-  name?: string
-  /** Current value as JSON text, undefined if there is none */
-  before?: string | undefined
-  /** New value as JSON text, undefined if there is none */
-  data?: string | undefined
-  /** The shared value that a new key hides, or that a deletion uncovers, as JSON text */
-  inherited?: string | undefined
-  inheritedFrom?: string
+/** A change that has not been made yet, with its values as JSON text. */
+export type PlannedChange = Undo<string>['changes'][number] & Promotion<string>['changes'][number]
+
+/** Sends a revert, an undo or a promotion. */
+export async function postPlan<Body extends Pick<Undo, 'changes'>> (address: string, request: object): Promise<Body> {
+  const json = await (await call(address, { method: 'POST', body: JSON.stringify(request) })).text()
+  // The values in violations are not exact.
+  return { ...JSON.parse(json) as Body, changes: parseExact<Body>(json).changes }
 }
 
-/** The response to a revert, an undo or a promotion. */
-export interface Plan {
-  /** Identifies the changes */
-  id: string
-  changes: PlannedChange[]
-  /** The revision to revert to. Only a revert has it. */
-  from: number
-  /** Number of keys that stay although the source lacks them. Only a promotion has it. */
-  keptCount: number
-  /** Number of keys that a promotion leaves out, because they expire or have a lease */
-  skippedCount: number
-  /** Sentences about effects and limits that the changes do not show */
-  warnings: string[]
-  /** The revisions before and after the write */
-  previous: number
-  revision: number
+/** Returns an error handler for the write after a preview. If the plan is outdated, it makes a new preview. */
+export function refreshWith (preview: () => Promise<void>): (reason: unknown) => Promise<never> {
+  return async (reason) => {
+    if (!(reason instanceof ApiError) || reason.code !== 'PLAN_OUTDATED') throw reason
+    await preview()
+    throw new OutdatedPlanError()
+  }
 }
 
-export function parsePlan (json: string): Plan {
-  const { changes } = parseExact<Plan>(json)
-  const { plan: id, ...fields } = JSON.parse(json) as Plan & Remarks & { plan: string }
-  return { ...fields, id, changes, warnings: warningsOf(fields) }
-}
-
-type Remarks = Partial<PlanNotes & Violations> & { undone?: { events: number } }
-
-function warningsOf ({ violations = [], truncated, undone, ...notes }: Remarks): string[] {
+/** Returns sentences about effects and limits that the changes do not show. */
+export function warningsOf ({ violations = [], truncated, undone, ...notes }: Partial<Undo>): string[] {
   const warnings = describeNotes(notes)
   for (const violation of violations) warnings.push(`A restored value violates a schema: ${describeViolation(violation)}`)
   if (truncated) warnings.push('Not all restored values were checked against their schemas.')
@@ -120,7 +99,7 @@ export function ChangePlan ({ changes, warnings = [], label, refusal, onConfirm,
         </Details>
       ))}
       {changes.length > shownMax && <p class='muted'>and {numberText(changes.length - shownMax)} more</p>}
-      {keysByCollection(changes).slice(0, reachesMax).map(([name, place]) => <Reach key={name} {...place} />)}
+      {keysByCollection(changes).slice(0, reachesMax).map((place) => <Reach key={placeOf(place)} {...place} />)}
       <Failure error={refusal ?? error} />
       {isPossible && <input name='message' aria-label='Message' placeholder='Message (optional)' />}
       <div class='actions'>
@@ -136,29 +115,4 @@ function Summary ({ change }: { change: PlannedChange }) {
   const rename = name === undefined ? undefined : `to ${name}`
   const inheritance = inheritedFrom === undefined ? undefined : `${type === 'put' ? 'overrides' : 'then inherits'} the value of ${inheritedFrom}`
   return <><span class={`badge ${type.split('-').at(-1)}`}>{type}</span> {placeOf(change)} <span class='source note'>{updateText(change) ?? rename ?? inheritance}</span></>
-}
-
-function keysByCollection (changes: readonly PlannedChange[]): [string, Place & { keys: string[] }][] {
-  const places = new Map<string, Place & { keys: string[] }>()
-  for (const { tenant, collection, key } of changes) {
-    if (collection === undefined || key === undefined) continue
-    const name = `${tenant}\n${collection}`
-    if (!places.has(name)) places.set(name, { tenant, collection, keys: [] })
-    places.get(name)!.keys.push(key)
-  }
-  return [...places]
-}
-
-function isDeletion ({ type }: PlannedChange): boolean {
-  return type.endsWith('delete')
-}
-
-/** Counts deletions, such as `2 keys and 1 collection with all its data`. */
-function deletionsText (deletions: PlannedChange[]): string {
-  const texts = Object.entries({ delete: 'key', 'collection-delete': 'collection', 'tenant-delete': 'tenant' }).flatMap(([type, noun]) => {
-    const count = deletions.filter((change) => change.type === type).length
-    if (count === 0) return []
-    return countText(count, noun) + (noun === 'key' ? '' : ` with all ${count === 1 ? 'its' : 'their'} data`)
-  })
-  return new Intl.ListFormat('en-GB').format(texts)
 }

@@ -28,13 +28,15 @@ function Countdown ({ until }: { until: string }) {
 }
 
 /** Marks an expiry, the end of a lease, and the put of a temporary value. */
-export function ExpiryNote ({ change: { type, ttlSeconds, lease, expired } }: { change: Change }) {
-  const text = expired === true
-    ? `${lease === undefined ? '' : 'lease '}expired`
-    : lease !== undefined
-      ? type === 'delete' ? 'lease revoked' : 'with a lease'
-      : ttlSeconds === undefined ? undefined : `for ${ageText(ttlSeconds)}`
+export function ExpiryNote ({ change }: { change: Change }) {
+  const text = noteOf(change)
   return text === undefined ? null : <span class='source expiry'> {text}</span>
+}
+
+function noteOf ({ type, ttlSeconds, lease, expired }: Change): string | undefined {
+  if (expired === true) return lease === undefined ? 'expired' : 'lease expired'
+  if (lease !== undefined) return type === 'delete' ? 'lease revoked' : 'with a lease'
+  return ttlSeconds === undefined ? undefined : `for ${ageText(ttlSeconds)}`
 }
 
 /** Seconds until a saved value expires. `same` keeps the time or the lease of the replaced value. */

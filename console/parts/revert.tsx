@@ -1,8 +1,9 @@
 import { useEffect, useState } from 'preact/hooks'
+import type { Revert as Plan } from '../../model/api/responses.ts'
 import { instantsOf } from '../../model/local-time.ts'
-import { ApiError, call, url } from '../api.ts'
+import { url } from '../api.ts'
 import type { Written } from '../written.ts'
-import { ChangePlan, OutdatedPlanError, parsePlan, type Plan } from './change-plan.tsx'
+import { ChangePlan, postPlan, refreshWith, warningsOf } from './change-plan.tsx'
 import { Failure } from './notice.tsx'
 
 interface Props {
@@ -18,38 +19,27 @@ interface Props {
 
 /** Reverts a tenant, a collection or a key to an earlier revision, after a preview. */
 export function Revert ({ tenant, collection, name, revision, onDone, onCancel }: Props) {
-  const [plan, setPlan] = useState<Plan>()
+  const [plan, setPlan] = useState<Plan<string>>()
   const [error, setError] = useState<Error>()
-  const send = async (body: object): Promise<Plan> => {
-    const response = await call(url`tenants/${tenant}/revert`, { method: 'POST', body: JSON.stringify({ collection, key: name, ...body }) })
-    return parsePlan(await response.text())
-  }
-  const preview = (target: { revision: number } | { at: string }): void => {
-    send({ ...target, dryRun: true }).then(setPlan, setError)
-  }
-  useEffect(() => { if (revision !== undefined) preview({ revision }) }, [])
+  const send = (body: object): Promise<Plan<string>> => postPlan(url`tenants/${tenant}/revert`, { collection, key: name, ...body })
+  const preview = (target: { revision: number } | { at: string }): Promise<void> => (
+    send({ ...target, dryRun: true }).then(setPlan))
+  useEffect(() => { if (revision !== undefined) preview({ revision }).catch(setError) }, [])
+
   if (plan !== undefined) {
-    return (
-      <ChangePlan
-        label={`Revert to revision ${plan.from}`} changes={plan.changes} warnings={plan.warnings} onCancel={onCancel}
-        onConfirm={async (message) => {
-          try {
-            const { previous, revision: last } = await send({ revision: plan.from, plan: plan.id, ...(message === '' ? {} : { message }) })
-            onDone({ text: `Reverted ${name ?? collection ?? tenant}`, tenant, previous, revision: last })
-          } catch (reason) {
-            if (!(reason instanceof ApiError) || reason.code !== 'PLAN_OUTDATED') throw reason
-            setPlan(await send({ revision: plan.from, dryRun: true }))
-            throw new OutdatedPlanError()
-          }
-        }}
-      />
-    )
+    const target = { revision: plan.from }
+    const confirm = async (message: string): Promise<void> => {
+      const { previous, revision: last } = await send({ ...target, plan: plan.plan, ...message !== '' && { message } })
+        .catch(refreshWith(() => preview(target)))
+      onDone({ text: `Reverted ${name ?? collection ?? tenant}`, tenant, previous, revision: last })
+    }
+    return <ChangePlan label={`Revert to revision ${plan.from}`} changes={plan.changes} warnings={warningsOf(plan)} onConfirm={confirm} onCancel={onCancel} />
   }
   const onSubmit = (event: SubmitEvent): void => {
     event.preventDefault()
     const time = String(new FormData(event.currentTarget as HTMLFormElement).get('time'))
     const instants = instantsOf(Date.parse(`${time}Z`))
-    if (instants.length === 1) preview({ at: instants[0]!.toISOString() })
+    if (instants.length === 1) preview({ at: instants[0]!.toISOString() }).catch(setError)
     else setError(new Error('A change of the clocks has skipped or repeated this time. Choose another time, or a change in the history.'))
   }
   return (

@@ -1,6 +1,7 @@
 import { useEffect, useState } from 'preact/hooks'
-import { ApiError, call, url } from '../api.ts'
-import { ChangePlan, OutdatedPlanError, parsePlan, type Plan } from './change-plan.tsx'
+import type { Undo as Plan } from '../../model/api/responses.ts'
+import { url } from '../api.ts'
+import { ChangePlan, postPlan, refreshWith, warningsOf } from './change-plan.tsx'
 import { Failure } from './notice.tsx'
 
 interface Props {
@@ -13,11 +14,11 @@ interface Props {
 
 /** Takes back one write, after a preview. */
 export function Undo ({ revision, onDone, onCancel }: Props) {
-  const [plan, setPlan] = useState<Plan>()
+  const [plan, setPlan] = useState<Plan<string>>()
   const [error, setError] = useState<Error>()
-  const send = async (body: object): Promise<Plan> => (
-    parsePlan(await (await call(url`changes/${revision}/undo`, { method: 'POST', body: JSON.stringify(body) })).text()))
-  useEffect(() => { send({ dryRun: true }).then(setPlan, setError) }, [])
+  const send = (body: object): Promise<Plan<string>> => postPlan(url`changes/${revision}/undo`, body)
+  const preview = (): Promise<void> => send({ dryRun: true }).then(setPlan)
+  useEffect(() => { preview().catch(setError) }, [])
   if (plan === undefined) {
     return (
       <div class='panel plan'>
@@ -27,13 +28,8 @@ export function Undo ({ revision, onDone, onCancel }: Props) {
     )
   }
   const confirm = async (message: string): Promise<void> => {
-    try {
-      onDone((await send({ plan: plan.id, ...message !== '' && { message } })).revision)
-    } catch (reason) {
-      if (!(reason instanceof ApiError) || reason.code !== 'PLAN_OUTDATED') throw reason
-      setPlan(await send({ dryRun: true }))
-      throw new OutdatedPlanError()
-    }
+    const undo = await send({ plan: plan.plan, ...message !== '' && { message } }).catch(refreshWith(preview))
+    onDone(undo.revision)
   }
-  return <ChangePlan label='Undo the write' changes={plan.changes} warnings={plan.warnings} onConfirm={confirm} onCancel={onCancel} />
+  return <ChangePlan label='Undo the write' changes={plan.changes} warnings={warningsOf(plan)} onConfirm={confirm} onCancel={onCancel} />
 }

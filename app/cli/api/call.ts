@@ -33,6 +33,12 @@ export class RejectedError extends ExplainedError {
   }
 }
 
+/** An error handler that returns null if the node refuses a request, and throws all other errors. */
+export function nullIfRefused (error: unknown): null {
+  if (error instanceof RejectedError && error.problem.status! < 500) return null
+  throw error
+}
+
 /** Sends a request with a JSON body. Rejects with RejectedError if the status is 400 or higher. */
 export type Call = <Body = unknown>(method: string, path: string, body?: object) => Promise<CallAnswer<Body>>
 

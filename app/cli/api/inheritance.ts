@@ -2,7 +2,7 @@ import { Option } from 'commander'
 import type { CollectionPage, Key, KeyPage, Tenant } from '../../../model/api/responses.ts'
 import { isDecimal } from '../../../model/names.ts'
 import type { RawJson } from '../../../model/json/raw-json.ts'
-import { RejectedError, type StreamCall } from './call.ts'
+import { nullIfRefused, RejectedError, type StreamCall } from './call.ts'
 import { collectionPath, keyPath, tenantPath } from './paths.ts'
 import type { Target } from './target.ts'
 import { readJson } from './raw-json.ts'
@@ -78,10 +78,7 @@ export async function readEffective (send: StreamCall, target: Target, key: stri
 
 /** Like `readEffective`, but returns null if the node refuses the read, for example because the key does not exist. */
 export function findEffective (send: StreamCall, target: Target, key: string): Promise<EffectiveValue | null> {
-  return readEffective(send, target, key).catch((error: unknown) => {
-    if (error instanceof RejectedError && error.problem.status! < 500) return null
-    throw error
-  })
+  return readEffective(send, target, key).catch(nullIfRefused)
 }
 
 /** Returns the tenant from which a key is inherited. The result only improves a message, so errors are ignored. */

@@ -1,6 +1,7 @@
 import { count, shortList } from '../../../model/api/amounts.ts'
+import { keysByCollection } from '../../../model/api/differences.ts'
 import type { Reach as ReachResponse } from '../../../model/api/responses.ts'
-import { openCall, RejectedError } from './call.ts'
+import { nullIfRefused, openCall } from './call.ts'
 import { collectionPath } from './paths.ts'
 import { inLine } from '../terminal/guard.ts'
 import type { Target } from './target.ts'
@@ -23,33 +24,21 @@ const [requestsMax, keysMax] = [100, 100]
 export async function readReach (
   url: string, changes: Iterable<{ tenant: string, collection?: string, key?: string }>
 ): Promise<Reach> {
-  const places = new Map<string, Target & { keys: string[], total: number }>()
-  for (const { tenant, collection, key } of changes) {
-    if (collection === undefined || key === undefined) continue
-    const id = JSON.stringify([tenant, collection])
-    if (!places.has(id)) places.set(id, { tenant, collection, keys: [], total: 0 })
-    const place = places.get(id)!
-    if (place.total++ < keysMax) place.keys.push(key)
-  }
   const call = await openCall(url)
   const reach: Reach = { keys: [], omitted: 0 }
   // Shared collections are usually near the top.
-  const sorted = [...places.values()].sort((a, b) => a.tenant.split('/').length - b.tenant.split('/').length)
-  for (const [at, { keys, total, ...target }] of sorted.entries()) {
+  const sorted = keysByCollection(changes).sort((a, b) => a.tenant.split('/').length - b.tenant.split('/').length)
+  for (const [at, { keys, ...target }] of sorted.entries()) {
+    // The collection can be new, and the node can run an earlier release. The dry run itself reports invalid names.
     const body = at >= requestsMax
       ? { shared: true, keys: [] }
-      : await call<ReachResponse>('POST', `${collectionPath(target)}/reach`, { keys }).then(({ body }) => body, nullIfRefused)
+      : await call<ReachResponse>('POST', `${collectionPath(target)}/reach`, { keys: keys.slice(0, keysMax) })
+        .then(({ body }) => body, nullIfRefused)
     if (body?.shared !== true) continue
     reach.keys.push(...body.keys.map((key) => ({ ...target, ...key })))
-    reach.omitted += total - body.keys.length
+    reach.omitted += keys.length - body.keys.length
   }
   return reach
-}
-
-/** The collection can be new, and the node can run an earlier release. The dry run itself reports invalid names. */
-function nullIfRefused (error: unknown): null {
-  if (error instanceof RejectedError && error.problem.status! < 500) return null
-  throw error
 }
 
 /** Returns an empty text if nothing is shared. */

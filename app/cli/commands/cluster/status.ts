@@ -6,7 +6,7 @@ import { styled } from '../../terminal/guard.ts'
 import { printRows } from '../../terminal/print-rows.ts'
 import { bytesText } from '../../../../model/api/amounts.ts'
 import { ageText } from '../../terminal/time.ts'
-import { openCall, RejectedError, type Call } from '../../api/call.ts'
+import { nullIfRefused, openCall, RejectedError, type Call } from '../../api/call.ts'
 import { addNodeOptions } from '../../options/node-options.ts'
 import { healthAt } from './health-at.ts'
 import { findFaults, type Fault, type Node } from '../../../../model/cluster-faults.ts'
@@ -63,13 +63,8 @@ async function run ({ url, json }: { url: string, json?: true }): Promise<void> 
 /** Returns an empty map if the caller lacks the admin role, or if the node is too old. */
 async function authFilesOf (call: Call, { members }: Cluster): Promise<Map<string, Node['authFiles']>> {
   if (members.length < 2) return new Map()
-  try {
-    const { nodes } = (await call<ClusterHealth>('GET', '/cluster/health')).body
-    return new Map(nodes.map(({ id, authFiles }) => [id, authFiles]))
-  } catch (error) {
-    if (error instanceof RejectedError && error.cause.status! < 500) return new Map()
-    throw error
-  }
+  const answer = await call<ClusterHealth>('GET', '/cluster/health').catch(nullIfRefused)
+  return new Map(answer?.body.nodes.map(({ id, authFiles }) => [id, authFiles]))
 }
 
 /** Returns null if the caller can read no tenant, or if the node is too old or not ready. */
