@@ -4,6 +4,12 @@ import { variableName } from '../../read-settings.ts'
 import { connect } from '../api/connection.ts'
 import { profileOption } from '../api/profile.ts'
 
+/** The options that most commands get. */
+export interface NodeOptions {
+  url: string
+  json?: true
+}
+
 /** The options of `addNodeOptions`, except `--profile`. Each one replaces an environment variable. */
 const connectionFlags = {
   url: '--url <url>',

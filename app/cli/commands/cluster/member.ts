@@ -2,16 +2,12 @@ import { unescape } from 'node:querystring'
 import { Argument, InvalidArgumentError, Option, type Command } from 'commander'
 import type { Cluster, Member } from '../../../../model/api/responses.ts'
 import { callOnce, openCall } from '../../api/call.ts'
-import { addNodeCommand } from '../../options/node-options.ts'
+import { addNodeCommand, type NodeOptions } from '../../options/node-options.ts'
 import { integerOption } from '../../options/arguments.ts'
+import { printJson } from '../../terminal/print-json.ts'
 import { table } from '../../terminal/table.ts'
 
-interface Options {
-  url: string
-  json?: true
-}
-
-interface ChangeOptions extends Options {
+interface ChangeOptions extends NodeOptions {
   /** Seconds. */
   wait: number
 }
@@ -22,7 +18,7 @@ interface AddOptions extends ChangeOptions {
   role: string
 }
 
-interface LeadOptions extends Options {
+interface LeadOptions extends NodeOptions {
   ifLeader?: true
 }
 
@@ -98,12 +94,9 @@ function nodeId (text: string): string {
   throw new InvalidArgumentError('A node id has 16 hex digits.')
 }
 
-async function list ({ url, json }: Options): Promise<void> {
+async function list ({ url, json }: NodeOptions): Promise<void> {
   const { leader, reportedBy, members } = await callOnce<Cluster>(url, 'GET', '/cluster')
-  if (json) {
-    process.stdout.write(`${JSON.stringify({ leader, reportedBy, members })}\n`)
-    return
-  }
+  if (json) return printJson({ leader, reportedBy, members })
   const rows = members.map((member) => {
     const { id, name = '', role, state, peerAddress = '', apiAddress, lastSeen = '', entriesBehind = '' } = member
     return [id, name, role, state, peerAddress, apiAddress, lastSeen.replace(/\.\d+/, ''), String(entriesBehind), statusOf(member, leader)]
@@ -126,7 +119,7 @@ async function send (
 ): Promise<void> {
   const call = await openCall(url)
   const { status, body: member } = await call<Member | null>(method, `/cluster/members${path}?wait=${wait}`, content)
-  if (json) process.stdout.write(`${JSON.stringify(member)}\n`)
+  if (json) printJson(member)
   else if (member === null) process.stdout.write(`removed ${target}\n`)
   else process.stdout.write(`${member.id}: ${member.state}${member.waitsFor === undefined ? '' : `, waiting for ${member.waitsFor}`}\n`)
   if (status === 202) process.exitCode = 1

@@ -1,14 +1,10 @@
-import { stderr, stdout } from 'node:process'
+import { stderr } from 'node:process'
 import { InvalidArgumentError, type Command } from 'commander'
 import type { Settings } from '../../../../model/api/responses.ts'
 import { callOnce } from '../../api/call.ts'
+import { printJson } from '../../terminal/print-json.ts'
 import { printRows } from '../../terminal/print-rows.ts'
-import { addNodeCommand } from '../../options/node-options.ts'
-
-interface Options {
-  url: string
-  json?: true
-}
+import { addNodeCommand, type NodeOptions } from '../../options/node-options.ts'
 
 export default function settings (command: Command): void {
   command
@@ -21,12 +17,12 @@ Examples:
   changewell settings set heartbeat=50ms history=90d
   changewell settings set historyDays=null`)
 
-  addNodeCommand(command, 'list', 'List the settings', true).action(async ({ url, json }: Options) => {
+  addNodeCommand(command, 'list', 'List the settings', true).action(async ({ url, json }: NodeOptions) => {
     print(await callOnce(url, 'GET', '/cluster/settings'), json)
   })
   addNodeCommand(command, 'set', 'Change settings on all nodes, without a restart')
     .argument('<settings...>', 'Settings such as historyDays=90 or history=90d. Values are JSON: null removes a limit.', addSetting)
-    .action(async (changes: object, { url, json }: Options) => {
+    .action(async (changes: object, { url, json }: NodeOptions) => {
       print(await callOnce(url, 'PUT', '/cluster/settings', changes), json)
     })
 }
@@ -53,7 +49,7 @@ function addSetting (text: string, others: object = {}): object {
 
 function print (body: Settings, json: true | undefined): void {
   const { missingTenants = [], ...values } = body
-  if (json) stdout.write(`${JSON.stringify(body)}\n`)
+  if (json) printJson(body)
   else printRows(['SETTING', 'VALUE'], Object.entries(values).map(([name, value]) => [name, JSON.stringify(value)]))
   for (const name of missingTenants) stderr.write(`changewell: the tenant ${name} does not exist. Check its spelling.\n`)
 }

@@ -5,9 +5,10 @@ import type { SlowWrites } from '../../../../model/api/responses.ts'
 import type { WritePhase } from '../../../../model/write-phases.ts'
 import { callOnce } from '../../api/call.ts'
 import { styled } from '../../terminal/guard.ts'
+import { printJson } from '../../terminal/print-json.ts'
 import { printRows } from '../../terminal/print-rows.ts'
 import { timeText } from '../../terminal/time.ts'
-import { addNodeOptions } from '../../options/node-options.ts'
+import { addNodeOptions, type NodeOptions } from '../../options/node-options.ts'
 
 export default function slow (command: Command): void {
   addNodeOptions(command)
@@ -36,10 +37,10 @@ const advice: Record<WritePhase, string> = {
   apply: 'The CPU or the disk of the leader is overloaded. Use smaller batches, or a faster machine.',
 }
 
-async function run ({ url, json }: { url: string, json?: true }): Promise<void> {
+async function run ({ url, json }: NodeOptions): Promise<void> {
   const report = await callOnce<SlowWrites>(url, 'GET', '/cluster/slow-writes')
   const causes = causesOf(report.writes)
-  if (json) stdout.write(`${JSON.stringify({ ...report, causes })}\n`)
+  if (json) printJson({ ...report, causes })
   else print(report, causes)
 }
 

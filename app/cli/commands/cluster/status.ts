@@ -3,11 +3,12 @@ import type { Command } from 'commander'
 import type { Cluster, ClusterHealth, Health } from '../../../../model/api/responses.ts'
 import { escapeLine } from '../../../../model/escape-controls.ts'
 import { styled } from '../../terminal/guard.ts'
+import { printJson } from '../../terminal/print-json.ts'
 import { printRows } from '../../terminal/print-rows.ts'
 import { bytesText } from '../../../../model/api/amounts.ts'
 import { ageText } from '../../terminal/time.ts'
 import { nullIfRefused, openCall, RejectedError, type Call } from '../../api/call.ts'
-import { addNodeOptions } from '../../options/node-options.ts'
+import { addNodeOptions, type NodeOptions } from '../../options/node-options.ts'
 import { healthAt } from './health-at.ts'
 import { findFaults, type Fault, type Node } from '../../../../model/cluster-faults.ts'
 import { describeUpgrade, findUpgrade } from '../../../../model/cluster-upgrade.ts'
@@ -27,7 +28,7 @@ Examples:
   changewell status --json | jq .faults`)
 }
 
-async function run ({ url, json }: { url: string, json?: true }): Promise<void> {
+async function run ({ url, json }: NodeOptions): Promise<void> {
   const call = await openCall(url)
   const cluster = (await call<Cluster>('GET', '/cluster')).body
   const authFiles = await authFilesOf(call, cluster)
@@ -45,7 +46,7 @@ async function run ({ url, json }: { url: string, json?: true }): Promise<void> 
   const { clusterVersion, upgrade } = findUpgrade(cluster, nodes)
   const list = await consumersOf(call)
   const consumers = list && { counts: list.counts, faults: findConsumerFaults(list) }
-  if (json) stdout.write(`${JSON.stringify({ leader: cluster.leader, nodes, faults, clusterVersion, upgrade, consumers })}\n`)
+  if (json) printJson({ leader: cluster.leader, nodes, faults, clusterVersion, upgrade, consumers })
   else {
     print(cluster.leader, nodes, faults)
     // Scripts use the rows and the exit code to decide whether the cluster works.

@@ -7,6 +7,7 @@ import { validateMessage } from '../../../../model/names.ts'
 import { count } from '../../../../model/api/amounts.ts'
 import { explainOldNode } from '../../api/old-node.ts'
 import { confirm } from '../../terminal/confirm.ts'
+import { printJson } from '../../terminal/print-json.ts'
 import { printRevision } from '../../terminal/print-revision.ts'
 import { printRows } from '../../terminal/print-rows.ts'
 import type { Target } from '../../api/target.ts'
@@ -60,7 +61,7 @@ async function list (tenant: string, { url, own, json }: Options): Promise<void>
   const all: Collection[] = []
   const send = inheriting(await openStreamCall(url), own)
   for await (const found of readList<Collection>(send, `${tenantPath(tenant)}/collections`)) all.push(found)
-  if (json) stdout.write(`${JSON.stringify({ collections: all })}\n`)
+  if (json) printJson({ collections: all })
   else if (stdout.isTTY) printTable(all)
   else for (const { name } of all) stdout.write(`${name}\n`)
 }

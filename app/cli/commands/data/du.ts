@@ -1,8 +1,9 @@
 import type { Command } from 'commander'
 import type { Usage } from '../../../../model/api/responses.ts'
 import { openCall, type Call } from '../../api/call.ts'
-import { addNodeOptions } from '../../options/node-options.ts'
+import { addNodeOptions, type NodeOptions } from '../../options/node-options.ts'
 import { bytesText, numberText } from '../../../../model/api/amounts.ts'
+import { printJson } from '../../terminal/print-json.ts'
 import { table } from '../../terminal/table.ts'
 
 type Counters = NonNullable<Usage['total']>
@@ -20,14 +21,11 @@ Examples:
   changewell du acme --json`)
 }
 
-async function show (tenant: string | undefined, { url, json }: { url: string, json?: true }): Promise<void> {
+async function show (tenant: string | undefined, { url, json }: NodeOptions): Promise<void> {
   const { total, tenants } = await readAll(await openCall(url), tenant)
   tenants.sort(bySize)
   for (const { collections } of tenants) collections.sort(bySize)
-  if (json) {
-    process.stdout.write(`${JSON.stringify({ total, tenants })}\n`)
-    return
-  }
+  if (json) return printJson({ total, tenants })
   const places = tenants.flatMap(({ name, collections, ...usage }) => [
     { ...usage, tenant: name, collection: '' },
     ...collections.map(({ name: collection, ...part }) => ({ ...part, tenant: name, collection })),

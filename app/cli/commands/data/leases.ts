@@ -2,20 +2,16 @@ import { stdout } from 'node:process'
 import type { Command } from 'commander'
 import type { ListedLease } from '../../../../model/expiry.ts'
 import { explainOldNode } from '../../api/old-node.ts'
+import { printJson } from '../../terminal/print-json.ts'
 import { printRows } from '../../terminal/print-rows.ts'
 import { shownAuthor } from '../../terminal/shown-author.ts'
 import { count, shortList } from '../../../../model/api/amounts.ts'
 import { durationText } from '../../terminal/time.ts'
 import { nameOf } from '../../api/item.ts'
 import { openCall } from '../../api/call.ts'
-import { addNodeCommand } from '../../options/node-options.ts'
+import { addNodeCommand, type NodeOptions } from '../../options/node-options.ts'
 import { durationOption } from '../../options/duration.ts'
 import { parseLeaseId } from '../../options/arguments.ts'
-
-interface Options {
-  url: string
-  json?: true
-}
 
 export default function leases (command: Command): void {
   command
@@ -31,7 +27,7 @@ Examples:
   addNodeCommand(command, 'list', 'List your leases with their time left and their keys. An administrator sees all leases.', true)
     .action(list)
   addNodeCommand(command, 'show', 'List all keys of a lease').argument('<id>', 'Id of the lease', parseLeaseId)
-    .action(async (id: string, { url, json }: Options) => {
+    .action(async (id: string, { url, json }: NodeOptions) => {
       const lease = await request<ListedLease>(url, 'GET', pathOf(id))
       if (json) printJson(lease)
       else printRows(['TENANT', 'COLLECTION', 'KEY'], lease.keys.map(({ tenant, collection, key }) => [tenant, collection, key]))
@@ -39,26 +35,26 @@ Examples:
   addNodeCommand(command, 'grant', 'Create a lease, and print its id')
     .addOption(durationOption('--ttl <duration>', 'The lease ends after this time without a renewal').makeOptionMandatory())
     .option('--description <text>', 'Tells other people what the lease is for')
-    .action(async ({ url, json, ttl, description }: Options & { ttl: number, description?: string }) => {
+    .action(async ({ url, json, ttl, description }: NodeOptions & { ttl: number, description?: string }) => {
       const lease = await request<ListedLease>(url, 'POST', '/leases', { ttlSeconds: ttl, description })
       if (json) printJson(lease)
       else stdout.write(`${lease.id}\n`)
     })
   addNodeCommand(command, 'renew', 'Give a lease its full time again, once').argument('<id>', 'Id of the lease', parseLeaseId)
-    .action(async (id: string, { url, json }: Options) => {
+    .action(async (id: string, { url, json }: NodeOptions) => {
       const lease = await request<ListedLease>(url, 'POST', `${pathOf(id)}/renew`)
       if (json) printJson(lease)
       else stdout.write(`renewed ${lease.id} for ${durationText(lease.ttlSeconds)}\n`)
     })
   addNodeCommand(command, 'revoke', 'End a lease, and delete its keys').argument('<id>', 'Id of the lease', parseLeaseId)
-    .action(async (id: string, { url, json }: Options) => {
+    .action(async (id: string, { url, json }: NodeOptions) => {
       const result = await request<{ deleted: number }>(url, 'DELETE', pathOf(id))
       if (json) printJson(result)
       else stdout.write(`revoked ${id}, deleted ${count(result.deleted, 'key')}\n`)
     })
 }
 
-async function list ({ url, json }: Options): Promise<void> {
+async function list ({ url, json }: NodeOptions): Promise<void> {
   const all: ListedLease[] = []
   for (let query: string | null = ''; query !== null;) {
     const page: { leases: ListedLease[], next?: string | null } = await request(url, 'GET', `/leases${query}`)
@@ -83,8 +79,4 @@ async function request<Body> (url: string, method: 'GET' | 'POST' | 'DELETE', pa
 
 function pathOf (id: string): string {
   return `/leases/${id}`
-}
-
-function printJson (body: unknown): void {
-  stdout.write(`${JSON.stringify(body)}\n`)
 }

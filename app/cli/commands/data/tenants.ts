@@ -3,17 +3,13 @@ import type { Command } from 'commander'
 import { count } from '../../../../model/api/amounts.ts'
 import type { Tenant, Usage, WrittenKey } from '../../../../model/api/responses.ts'
 import { confirm } from '../../terminal/confirm.ts'
+import { printJson } from '../../terminal/print-json.ts'
 import { printRevision } from '../../terminal/print-revision.ts'
 import { printRows } from '../../terminal/print-rows.ts'
 import { readList } from '../../api/raw-json.ts'
 import { callOnce, openCall, openStreamCall } from '../../api/call.ts'
-import { addNodeCommand } from '../../options/node-options.ts'
+import { addNodeCommand, type NodeOptions } from '../../options/node-options.ts'
 import { tenantPath } from '../../api/paths.ts'
-
-interface Options {
-  url: string
-  json?: true
-}
 
 export default function tenants (command: Command): void {
   command
@@ -29,12 +25,12 @@ Examples:
 
   addNodeCommand(command, 'list', 'List tenants', true).argument('[parent]', 'List only the tenants below this tenant').action(list)
   addNodeCommand(command, 'create', 'Create a tenant').argument('<name>', 'Name, such as acme/web. The parent must exist.')
-    .action(async (name: string, { url, json }: Options) => {
+    .action(async (name: string, { url, json }: NodeOptions) => {
       printRevision(await callOnce<Tenant>(url, 'POST', '/tenants', { name }), json)
     })
   addNodeCommand(command, 'rename', 'Rename a tenant. Its child tenants are renamed too.')
     .argument('<name>', 'Current name').argument('<new-name>', 'New name with the same parent, such as acme/website')
-    .action(async (name: string, newName: string, { url, json }: Options) => {
+    .action(async (name: string, newName: string, { url, json }: NodeOptions) => {
       printRevision(await callOnce<Tenant>(url, 'PUT', tenantPath(name), { name: newName }), json)
     })
   addNodeCommand(command, 'delete', 'Delete a tenant with all its child tenants, collections and keys')
@@ -43,16 +39,16 @@ Examples:
     .action(remove)
 }
 
-async function list (parent: string | undefined, { url, json }: Options): Promise<void> {
+async function list (parent: string | undefined, { url, json }: NodeOptions): Promise<void> {
   const all: Tenant[] = []
   const send = await openStreamCall(url)
   for await (const tenant of readList<Tenant>(send, '/tenants', parent === undefined ? {} : { parent })) all.push(tenant)
-  if (json) stdout.write(`${JSON.stringify({ tenants: all })}\n`)
+  if (json) printJson({ tenants: all })
   else if (stdout.isTTY) printRows(['TENANT', 'ID'], all.map(({ name, id }) => [name, id]))
   else for (const { name } of all) stdout.write(`${name}\n`)
 }
 
-async function remove (name: string, { url, json, yes }: Options & { yes?: true }): Promise<void> {
+async function remove (name: string, { url, json, yes }: NodeOptions & { yes?: true }): Promise<void> {
   const call = await openCall(url)
   if (!yes) {
     const { total, tenants } = (await call<Usage>('GET', `/usage?tenant=${encodeURIComponent(name)}`)).body
