@@ -57,8 +57,7 @@ const rejectedWrite = [
 /** The tutorial needs two users. The other pages use a node without authentication. */
 const pages: Array<{ path: string, tokens: string[], section?: string, setup?: string[] }> = [
   { path: 'docs/concepts/data-model.md', tokens: [], section: 'Text values' },
-  { path: 'docs/concepts/expiry.md', tokens: [], section: 'Keys with a time' },
-  { path: 'docs/concepts/expiry.md', tokens: [], section: 'Leases' },
+  { path: 'docs/concepts/expiry.md', tokens: [] },
   { path: 'docs/concepts/inheritance.md', tokens: [] },
   { path: 'docs/concepts/promotions.md', tokens: [] },
   { path: 'docs/concepts/schemas.md', tokens: [] },
