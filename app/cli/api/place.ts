@@ -1,5 +1,6 @@
 import { existsSync } from 'node:fs'
 import type { Readable } from 'node:stream'
+import type { Tenant } from '../../../model/api/responses.ts'
 import { RejectedError, type Call, type StreamCall } from './call.ts'
 import { collectionPath, tenantPath } from './paths.ts'
 import { ExplainedError } from '../../../model/explained-error.ts'
@@ -122,7 +123,7 @@ export async function findRenamed (call: Call, { tenantId }: Place): Promise<str
 export async function findTenant (call: Call, name: string): Promise<Place | null> {
   const answer = await unlessMissing(call('GET', tenantPath(name)))
   if (answer === null) return null
-  const tenant = answer.body as { id: string, name: string }
+  const tenant = answer.body as Tenant
   return { tenant: tenant.name, tenantId: tenant.id }
 }
 

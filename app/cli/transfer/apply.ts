@@ -1,11 +1,12 @@
 import { stderr, stdout } from 'node:process'
 import type { Command } from 'commander'
+import type { Import } from '../../../model/api/responses.ts'
 import { validateMessage } from '../../../model/names.ts'
 import { ExplainedError } from '../../../model/explained-error.ts'
 import { messageOption } from '../options/arguments.ts'
 import { addNodeOptions } from '../options/node-options.ts'
 import { confirm } from '../terminal/confirm.ts'
-import { collectChanges, isDenied, NotAtomicError, OldNodeError, writeAtomically, type Revisions } from './atomic-write.ts'
+import { collectChanges, isDenied, NotAtomicError, OldNodeError, writeAtomically } from './atomic-write.ts'
 import type { Change } from '../api/change.ts'
 import { listUpdates, writeUpdates } from './collection-updates.ts'
 import { compareWithCluster } from './compare-with-cluster.ts'
@@ -43,7 +44,7 @@ export function addApplyOptions (command: Command): Command {
  * @returns the revisions before and after the write, or null if there was no atomic write
  * @throws ExplainedError, before anything is written if the source is invalid
  */
-export async function apply (source: Source, options: ApplyOptions): Promise<Revisions | null> {
+export async function apply (source: Source, options: ApplyOptions): Promise<Import | null> {
   const { url, dryRun, yes, message, inParts, onKey } = options
   const fault = message === undefined ? null : validateMessage(message)
   if (fault !== null) throw new ExplainedError(`--message ${fault}`, 2)

@@ -1,4 +1,5 @@
 import { json } from 'node:stream/consumers'
+import type { Import } from '../../../model/api/responses.ts'
 import { importBytesMax, importChangesMax } from '../../../model/import-limits.ts'
 import { ExplainedError } from '../../../model/explained-error.ts'
 import { openStreamCall, RejectedError } from '../api/call.ts'
@@ -16,12 +17,6 @@ export class NotAtomicError extends ExplainedError {
 
 /** Thrown before anything is written, if the node runs a release without `POST /imports`. */
 export class OldNodeError extends Error {}
-
-/** The revisions before and after a write. */
-export interface Revisions {
-  previous: number
-  revision: number
-}
 
 /** Room for the message and the other fields of the body. */
 const envelopeBytes = 16 * 1024
@@ -59,14 +54,14 @@ export async function collectChanges (comparison: Comparison, source: Source, co
  */
 export async function writeAtomically (
   url: string, changes: Change[], options: { message?: string | undefined, dryRun?: true | undefined }
-): Promise<Revisions | null> {
+): Promise<Import | null> {
   if (changes.length === 0) return null
   const fields = JSON.stringify({ message: options.message, dryRun: options.dryRun ?? false }).slice(0, -1)
   const send = await openStreamCall(url)
   try {
     const content = `${fields},"changes":[${changes.map(renderChange).join()}]}`
     const { body } = await send('POST', '/imports', { 'content-type': 'application/json' }, content)
-    return await json(body) as Revisions
+    return await json(body) as Import
   } catch (error) {
     throw error instanceof RejectedError ? explain(error, changes) : error
   }

@@ -1,6 +1,7 @@
 import { createReadStream } from 'node:fs'
 import { stat } from 'node:fs/promises'
 import { stderr, stdin } from 'node:process'
+import { numberText } from '../../../model/api/amounts.ts'
 import type { LastPart } from '../../../model/backup/file.ts'
 import type { BackupSummary } from '../../../model/backup/read.ts'
 import { incompleteExitCode } from '../../../model/explained-error.ts'
@@ -50,5 +51,5 @@ export function completeBytes (name: string, { offset, fileBytes, end }: LastPar
 }
 
 export function describeBackup ({ changes, header: { revision, timestamp } }: BackupSummary): string {
-  return `${changes.toLocaleString('en-GB')} changes up to revision ${revision} (${timestamp})`
+  return `${numberText(changes)} changes up to revision ${revision} (${timestamp})`
 }

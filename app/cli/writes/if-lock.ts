@@ -3,6 +3,7 @@ import { json as jsonOf } from 'node:stream/consumers'
 import { Option } from 'commander'
 import type { LeaseInfo } from '../../../clients/node/src/lease.ts'
 import { findLoss, type LossPage } from '../../../clients/node/src/lock-loss.ts'
+import type { Transaction } from '../../../model/api/responses.ts'
 import { ExplainedError } from '../../../model/explained-error.ts'
 import { loadLockSettings } from '../../config.ts'
 import { callOf, type StreamCall } from '../api/call.ts'
@@ -14,11 +15,6 @@ interface Comparison {
   collection: string
   key: string
   revision: number
-}
-
-interface Result {
-  succeeded: boolean
-  changes: Array<{ revision: number }>
 }
 
 export function ifLockOption (): Option {
@@ -34,24 +30,24 @@ export function ifLockOption (): Option {
  */
 export async function writeIfLocked (
   send: StreamCall, changes: Change[], notes: { tags: string[] | undefined, message: string | undefined }
-): Promise<Result['changes']> {
+): Promise<Transaction['changes']> {
   const lock = lockCondition()
   const others = changes.flatMap(({ tenant, collection, key, ifRevision: revision }) => (
     revision === undefined ? [] : { tenant, collection, key, revision }))
   const then = changes.map(({ ifRevision, ...change }) => renderChange({ ...change, ...notes }))
   const content = `{"compare":${JSON.stringify([lock, ...others])},"then":[${then.join()}]}`
   const { body } = await send('POST', '/transactions', { 'content-type': 'application/json' }, content)
-  const result = await jsonOf(body) as Result
+  const result = await jsonOf(body) as Transaction
   if (result.succeeded) return result.changes
   const call = callOf(send)
   // The response does not name the comparison that has failed.
-  if (others.length > 0 && ((await call('POST', '/transactions', { compare: [lock] })).body as Result).succeeded) {
+  if (others.length > 0 && (await call<Transaction>('POST', '/transactions', { compare: [lock] })).body.succeeded) {
     throw new ExplainedError(`the key ${others[0]!.key} is not at revision ${others[0]!.revision}. Nothing was written.`)
   }
   const leaseId = lock.key.slice(lock.key.lastIndexOf('/') + 1)
   const cause = await findLoss(lock, {
-    lease: async () => (await call('GET', `/leases/${encodeURIComponent(leaseId)}`)).body as LeaseInfo,
-    page: async (path) => (await call('GET', path)).body as LossPage,
+    lease: async () => (await call<LeaseInfo>('GET', `/leases/${encodeURIComponent(leaseId)}`)).body,
+    page: async (path) => (await call<LossPage>('GET', path)).body,
   })
   throw new ExplainedError(`the lock is no longer held. Nothing was written. ${cause}`, exitCodes.lost)
 }

@@ -1,6 +1,7 @@
 import { stdout } from 'node:process'
 import { json as jsonOf } from 'node:stream/consumers'
 import { Option } from 'commander'
+import type { WrittenKey } from '../../../model/api/responses.ts'
 import { ExplainedError } from '../../../model/explained-error.ts'
 import type { PatchType } from '../../../model/json/patch/index.ts'
 import { RawJson } from '../../../model/json/raw-json.ts'
@@ -50,11 +51,11 @@ export async function putValue (target: Target, key: string, data: Buffer, optio
   await assertCanWait(options, target.tenant)
   if (options.ifLock) {
     const [written] = await writeIfLocked(send, [change], { tags: tag, message })
-    return await finishWrite(target, written, options)
+    return await finishWrite(target, written!, options)
   }
   const { body } = await send('PUT', keyPath(target, key), headers, `{"data":${data.toString()}${notes === '}' ? '' : ','}${notes}`)
     .catch(explainUnknownExpiry)
-  await finishWrite(target, await jsonOf(body), options)
+  await finishWrite(target, await jsonOf(body) as WrittenKey, options)
 }
 
 /** People can expect that the replaced value returns after the expiry. */
@@ -84,8 +85,8 @@ export function explainUnknownExpiry (error: unknown): never {
 }
 
 /** Prints the response to the write of one key, and waits for the consumers if the options ask for it. */
-export async function finishWrite (target: Target, response: unknown, options: WriteOptions): Promise<void> {
-  const { revision, expiresAt } = response as { revision: number, expiresAt?: string }
+export async function finishWrite (target: Target, response: WrittenKey, options: WriteOptions): Promise<void> {
+  const { revision, expiresAt } = response
   printRevision(response, options.json)
   if (expiresAt !== undefined && stdout.isTTY && !options.json) stdout.write(`expires at ${timeText(expiresAt)}\n`)
   await waitForConsumers(options, { ...target, previous: revision - 1, revision })
@@ -137,5 +138,5 @@ export async function patchValue (
     if (!(error instanceof RejectedError) || error.code !== 'METHOD_NOT_ALLOWED') throw error
     throw new ExplainedError('the node runs a release without patches. Upgrade it, or run: changewell edit')
   })
-  await finishWrite(target, await jsonOf(body), options)
+  await finishWrite(target, await jsonOf(body) as WrittenKey, options)
 }

@@ -1,3 +1,4 @@
+import type { Promotion, Undo } from '../../../model/api/responses.ts'
 import { decodeCollectionUpdate } from '../../../model/collection-update.ts'
 import { splitMembers } from '../../../model/json/envelope.ts'
 import { OpaqueReader } from '../../../model/json/opaque-reader.ts'
@@ -12,21 +13,10 @@ import { nameOf } from '../api/item.ts'
 import type { PlaceName } from '../api/place.ts'
 import { expiryNote, withNote, type Expiry } from '../terminal/expiry.ts'
 
+type PlannedChange = Undo<RawJson>['changes'][number] & Promotion<RawJson>['changes'][number]
+
 /** A change in the response to a revert, an undo or a promotion, or in the history of a tenant. */
-export interface ListedChange extends Expiry {
-  type: string
-  tenant: string
-  collection?: string
-  key?: string
-  /** The name that an undo gives back to a tenant. */
-  name?: string
-  /** Undefined if the key did not exist. */
-  before?: RawJson
-  data?: RawJson
-  /** The tenant whose shared value a new key overrides, or whose value applies again after a deletion. */
-  inheritedFrom?: string
-  inherited?: RawJson
-}
+export type ListedChange = Omit<PlannedChange, keyof Expiry> & Expiry
 
 /** Parses a response with the member `changes`. Keeps the text of their values, because numbers would lose digits. */
 export function parseWithChanges<Body extends { changes: ListedChange[] }> (text: Buffer): Body {

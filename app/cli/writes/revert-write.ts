@@ -1,25 +1,11 @@
 import { stringify } from 'node:querystring'
+import type { Change, ChangePage, Revert } from '../../../model/api/responses.ts'
 import { ExplainedError } from '../../../model/explained-error.ts'
 import type { Call } from '../api/call.ts'
 import { tenantPath } from '../api/paths.ts'
 
 /** Thrown if no revert takes back exactly the write. */
 export class NoExactRevertError extends ExplainedError {}
-
-interface Change {
-  revision: number
-  type: string
-  tenant: string
-  collection?: string
-  key?: string
-}
-
-interface Revert {
-  from: number
-  revision: number
-  plan: string
-  changes: Change[]
-}
 
 /**
  * Takes back a write on a node of release 0.2, which has no undo. This works for keys without a lease in one
@@ -39,10 +25,10 @@ export async function revertWrite (
   const keys = new Set(changes.map(({ key }) => key))
   const scope = { collection: first.collection!, ...keys.size === 1 && { key: first.key! } }
   const revert = async (fields: object): Promise<Revert> => (
-    await call('POST', `${tenantPath(first.tenant)}/revert`, { revision: previous, ...scope, ...fields })).body as never
+    await call<Revert>('POST', `${tenantPath(first.tenant!)}/revert`, { revision: previous, ...scope, ...fields })).body
   const preview = await revert({ dryRun: true })
   // The plan guards against changes after this check.
-  const [later] = await readChanges(call, { tenant: first.tenant, ...scope }, revision, preview.revision)
+  const [later] = await readChanges(call, { tenant: first.tenant!, ...scope }, revision, preview.revision)
   if (later !== undefined) throw new NoExactRevertError(`a revert would also undo the later revision ${later.revision}.`)
   // `from` differs if `previous` is inside the write. Changes are missing if keys have a lease.
   if (preview.from !== previous || preview.changes.length !== keys.size) throw unsupported
@@ -55,8 +41,7 @@ export async function readChanges (
 ): Promise<Change[]> {
   const found: Change[] = []
   for (let since = after; since < until;) {
-    const { body } = await call('GET', `/changes?${stringify({ ...filter, since })}`)
-    const { changes, lastRevision } = body as { changes: Change[], lastRevision: number }
+    const { changes, lastRevision } = (await call<ChangePage>('GET', `/changes?${stringify({ ...filter, since })}`)).body
     found.push(...changes.filter((change) => change.revision <= until))
     since = lastRevision
   }

@@ -1,7 +1,7 @@
 import { isUncertain } from '../../../clients/node/src/error.ts'
+import type { Undo } from '../../../model/api/responses.ts'
 import { ExplainedError } from '../../../model/explained-error.ts'
-import { describeNotes, type PlanNotes } from '../../../model/plan-note.ts'
-import type { Violations } from '../../../model/schema-violation.ts'
+import { describeNotes } from '../../../model/plan-note.ts'
 import { count } from '../../../model/api/amounts.ts'
 import { escapeLine } from '../../../model/escape-controls.ts'
 import { RejectedError, type Call } from '../api/call.ts'
@@ -18,11 +18,6 @@ export interface Write {
   previous: number
   /** The last revision of the write. Equals `previous` if the command changed nothing. */
   revision: number
-}
-
-/** The parts of the response to an undo that say more than its changes. */
-interface Remarks extends PlanNotes, Violations {
-  undone: { events: number }
 }
 
 /** Takes back a write that its consumers did not confirm. Returns sentences with the result. */
@@ -42,8 +37,7 @@ export async function undoWrite (call: Call, write: Write): Promise<string> {
 }
 
 async function undoInNode (call: Call, { revision }: Write, message: string): Promise<string> {
-  const { body } = await call('POST', `/changes/${revision}/undo`, { message })
-  const undo = body as Remarks & { revision: number, changes: unknown[] }
+  const { body: undo } = await call<Undo>('POST', `/changes/${revision}/undo`, { message })
   const result = undo.changes.length === 0
     ? 'Nothing was undone, because an undo would change nothing. The same values may have existed before the write.'
     : `The write was undone at revision ${undo.revision}.`
@@ -51,7 +45,7 @@ async function undoInNode (call: Call, { revision }: Write, message: string): Pr
 }
 
 /** Returns the texts that tell people what an undo leaves, and which schemas its values violate. */
-export function warningsOf (undo: Remarks): string[] {
+export function warningsOf (undo: Undo): string[] {
   const { undone: { events }, violations, truncated } = undo
   const warnings = describeNotes(undo).map(escapeLine)
   if (events > 0) warnings.push(`The write has ${count(events, 'event')}, which no undo takes back.`)

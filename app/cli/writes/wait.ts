@@ -2,6 +2,7 @@ import { stderr } from 'node:process'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { InvalidArgumentError, Option, type Command } from 'commander'
 import { count } from '../../../model/api/amounts.ts'
+import type { ChangePage, Tenant } from '../../../model/api/responses.ts'
 import { gapsOf, type ConsumerList } from '../../../model/consumer.ts'
 import { ExplainedError } from '../../../model/explained-error.ts'
 import { callOf, openCall, openStreamCall, RejectedError, type Call } from '../api/call.ts'
@@ -132,7 +133,7 @@ export async function waitForConsumers (
 
 async function newestRevision (call: Call, tenant: string): Promise<number> {
   const query = new URLSearchParams({ tenant, since: 'now' })
-  return ((await call('GET', `/changes?${query}`)).body as { lastRevision: number }).lastRevision
+  return (await call<ChangePage>('GET', `/changes?${query}`)).body.lastRevision
 }
 
 /** Returns null if all consumers have applied the write, and still run with it after `--bake`. */
@@ -236,7 +237,7 @@ async function list ({ call, write, tenantIds }: Watch, filter = ''): Promise<Co
 
 async function idOf (call: Call, tenant: string, { previous, revision }: Write): Promise<string | null> {
   try {
-    return ((await call('GET', `${tenantPath(tenant)}?consistency=linearizable`)).body as { id: string }).id
+    return (await call<Tenant>('GET', `${tenantPath(tenant)}?consistency=linearizable`)).body.id
   } catch (error) {
     const changes = isMissingTenant(error) ? await readChanges(call, {}, previous, revision) : []
     if (changes.some((change) => change.type === 'tenant-delete' && `${tenant}/`.startsWith(`${change.tenant}/`))) return null

@@ -1,5 +1,6 @@
 import { stdout } from 'node:process'
 import type { Command } from 'commander'
+import { numberText } from '../../../../model/api/amounts.ts'
 import { mayInherit, warnOfOmittedInheritance } from '../../api/omitted-inheritance.ts'
 import { readDumpLines } from '../../api/read-dump.ts'
 import { isStandardOutput, saveOrPrint } from '../../files/standard-output.ts'
@@ -47,7 +48,7 @@ async function run (path: string, { url, tenant, at }: Options): Promise<void> {
       }
       return saveOrPrint(path, body, check)
     }).finally(() => body.destroy())
-    if (!isStandardOutput(path)) stdout.write(`Saved ${keys.toLocaleString('en-GB')} keys in ${path}.\n`)
+    if (!isStandardOutput(path)) stdout.write(`Saved ${numberText(keys)} keys in ${path}.\n`)
   } catch (error) {
     throw explainPathFailure(error, path)
   }

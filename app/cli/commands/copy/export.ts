@@ -1,5 +1,6 @@
 import { stdout } from 'node:process'
 import { Option, type Command } from 'commander'
+import { numberText } from '../../../../model/api/amounts.ts'
 import { isTemporary } from '../../terminal/expiry.ts'
 import { FaultList } from '../../transfer/fault-list.ts'
 import { extensions, formatOf } from '../../files/format.ts'
@@ -73,5 +74,5 @@ async function run (target: Target, path: string, options: Options, command: Com
     printWarning(`${inherited} of the keys ${inherited === 1 ? 'is' : 'are'} inherited. An import would turn them into overrides. To leave them out, add --own`)
   }
   if (temporary > 0) printWarning(`${temporary} of the keys ${temporary === 1 ? 'expires' : 'expire'}. An import would make them permanent`)
-  if (!isStandardOutput(path)) stdout.write(`Saved ${count.toLocaleString('en-GB')} keys in ${path}.\n`)
+  if (!isStandardOutput(path)) stdout.write(`Saved ${numberText(count)} keys in ${path}.\n`)
 }

@@ -1,8 +1,10 @@
 import { stdin, stdout } from 'node:process'
 import { buffer } from 'node:stream/consumers'
 import type { Command } from 'commander'
+import { deletionsText, isDeletion } from '../../../../model/api/differences.ts'
+import type { Revert } from '../../../../model/api/responses.ts'
+import type { RawJson } from '../../../../model/json/raw-json.ts'
 import { isDecimal } from '../../../../model/names.ts'
-import type { PlanNotes } from '../../../../model/plan-note.ts'
 import { count } from '../../../../model/api/amounts.ts'
 import { ExplainedError } from '../../../../model/explained-error.ts'
 import { addWaitOptions, assertCanWait, waitForConsumers, type WaitOptions } from '../../writes/wait.ts'
@@ -17,9 +19,7 @@ import { callOf, openStreamCall, RejectedError, type Call, type StreamCall } fro
 import { addNodeOptions } from '../../options/node-options.ts'
 import { momentOption } from '../../options/moment.ts'
 import { tenantPath } from '../../api/paths.ts'
-import {
-  createsPlace, describeChange, parseWithChanges, printNotes, undoHint, type ListedChange,
-} from '../../writes/listed-changes.ts'
+import { createsPlace, describeChange, parseWithChanges, printNotes, undoHint } from '../../writes/listed-changes.ts'
 
 interface Options extends WaitOptions {
   at: Moment
@@ -35,14 +35,7 @@ interface Result {
   place: PlaceName
   /** The response as JSON. */
   text: Buffer
-  answer: Partial<PlanNotes> & {
-    from: number
-    /** The revision before the revert. */
-    previous: number
-    revision: number
-    plan: string
-    changes: ListedChange[]
-  }
+  answer: Revert<RawJson>
   /** True if the changes were printed before the revert. */
   isShown?: boolean
 }
@@ -96,7 +89,7 @@ async function print (
   const reach = await readReach(url, dryRun ? changes : [])
   if (json) return void stdout.write(`${withReach(text.toString(), reach)}\n`)
   if (!isShown) printChanges(answer, reach, options.at)
-  const total = `${changes.length} ${changes.length === 1 ? 'change' : 'changes'}`
+  const total = count(changes.length, 'change')
   if (changes.length === 0 && notes.length > 0) stdout.write(`Nothing was written, but the data may still differ from revision ${from}.\n`)
   else if (changes.length === 0) stdout.write(`Nothing to do: the data is the same as at revision ${from}.\n`)
   else if (dryRun) stdout.write(`Nothing was written. Without --dry-run, this command makes ${total}.\n`)
@@ -131,11 +124,10 @@ async function revertAfterQuestion (
     const preview = await post({ dryRun: true })
     if (preview === null) return null
     const { changes, from, plan } = preview.answer
-    const deletions = changes.filter(({ type }) => type.endsWith('delete'))
-    const isShown = deletions.length > 0
+    const isShown = changes.some(isDeletion)
     if (isShown) {
       printChanges(preview.answer, await readReach(url, changes), at)
-      await confirm(`This deletes ${describeDeletions(deletions)}. Continue?`, 'the revert')
+      await confirm(`This deletes ${deletionsText(changes)}. Continue?`, 'the revert')
     }
     try {
       const result = await post({ at: undefined, revision: from, plan })
@@ -145,14 +137,6 @@ async function revertAfterQuestion (
       if (!isOutdated || isShown || attempt === attemptsMax) throw error
     }
   }
-}
-
-function describeDeletions (deletions: ListedChange[]): string {
-  const kinds = [['tenant-delete', 'tenant', ' with all data'], ['collection-delete', 'collection', ' with all keys'], ['delete', 'key', '']] as const
-  return kinds.flatMap(([kind, noun, content]) => {
-    const { length } = deletions.filter(({ type }) => type === kind)
-    return length === 0 ? [] : [count(length, noun) + content]
-  }).join(', ')
 }
 
 async function explainMissing (

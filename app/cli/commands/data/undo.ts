@@ -1,9 +1,9 @@
 import { stderr, stdin, stdout } from 'node:process'
 import { buffer } from 'node:stream/consumers'
 import { InvalidArgumentError, type Command } from 'commander'
-import type { PlanNotes } from '../../../../model/plan-note.ts'
-import type { Violations } from '../../../../model/schema-violation.ts'
+import type { Undo } from '../../../../model/api/responses.ts'
 import { count } from '../../../../model/api/amounts.ts'
+import type { RawJson } from '../../../../model/json/raw-json.ts'
 import { warningsOf } from '../../writes/undo-write.ts'
 import { addWaitOptions, assertCanWait, waitForConsumers, type WaitOptions } from '../../writes/wait.ts'
 import { explainOldNode } from '../../api/old-node.ts'
@@ -13,7 +13,7 @@ import { describeReach, readReach, withReach } from '../../api/reach.ts'
 import { messageOption } from '../../options/arguments.ts'
 import { openStreamCall, type StreamCall } from '../../api/call.ts'
 import { addNodeOptions } from '../../options/node-options.ts'
-import { describeChange, parseWithChanges, undoHint, type ListedChange } from '../../writes/listed-changes.ts'
+import { describeChange, parseWithChanges, undoHint } from '../../writes/listed-changes.ts'
 
 interface Options extends WaitOptions {
   dryRun?: true
@@ -22,15 +22,8 @@ interface Options extends WaitOptions {
   json?: true
 }
 
-interface Undo extends PlanNotes, Violations {
-  /** The response as JSON. */
-  text: string
-  undone: { revision: number, events: number, tenants: string[] }
-  previous: number
-  revision: number
-  plan: string
-  changes: ListedChange[]
-}
+/** `text` is the response as JSON. */
+type Result = Undo<RawJson> & { text: string }
 
 export default function undo (command: Command): void {
   addWaitOptions(addNodeOptions(command))
@@ -80,11 +73,11 @@ async function run (revision: number, options: Options): Promise<void> {
   await waitForConsumers(options, written)
 }
 
-async function post (send: StreamCall, revision: number, request: object): Promise<Undo> {
+async function post (send: StreamCall, revision: number, request: object): Promise<Result> {
   const { body } = await send('POST', `/changes/${revision}/undo`, { 'content-type': 'application/json' }, JSON.stringify(request))
     .catch(explainOldNode('undo'))
   const text = await buffer(body)
-  return { ...parseWithChanges<Undo>(text), text: text.toString() }
+  return { ...parseWithChanges<Undo<RawJson>>(text), text: text.toString() }
 }
 
 function describeResult ({ undone, revision, changes }: Undo, isDryRun: boolean): string {

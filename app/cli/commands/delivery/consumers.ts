@@ -1,9 +1,10 @@
-import { stderr, stdout } from 'node:process'
+import { stderr } from 'node:process'
 import type { Command } from 'commander'
 import { gapsOf, type Consumer } from '../../../../model/consumer.ts'
 import { escapeLine } from '../../../../model/escape-controls.ts'
 import { openCall } from '../../api/call.ts'
-import { addNodeOptions } from '../../options/node-options.ts'
+import { addNodeOptions, type NodeOptions } from '../../options/node-options.ts'
+import { printJson } from '../../terminal/print-json.ts'
 import { printRows } from '../../terminal/print-rows.ts'
 import { ageText } from '../../terminal/time.ts'
 import { listConsumers } from '../../api/consumers.ts'
@@ -23,12 +24,9 @@ Examples:
   changewell consumers acme --json | jq .counts`)
 }
 
-async function run (tenant: string | undefined, { url, json }: { url: string, json?: true }): Promise<void> {
+async function run (tenant: string | undefined, { url, json }: NodeOptions): Promise<void> {
   const list = await listConsumers(await openCall(url), tenant, 'limit=100000')
-  if (json) {
-    stdout.write(`${JSON.stringify(list)}\n`)
-    return
-  }
+  if (json) return printJson(list)
   if (list.consumers.length === 0) stderr.write(`No program has reported${tenant === undefined ? '' : ' for this tenant'}. Replicas, sync and run report by default.\n`)
   else {
     printRows(['TENANT', 'NAME', 'INSTANCE', 'STATE', 'REVISION', 'LAG', 'LAST REPORT', 'REJECTED'], list.consumers.map((consumer) => {
