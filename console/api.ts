@@ -1,4 +1,5 @@
 /** Requests to the node that serves this page. URLs are relative, because a proxy can add a path prefix. */
+import type { Granted, SignOut } from '../model/api/responses.ts'
 
 /** An error response of the node (RFC 9457). The status is 0 if there was no response. */
 export class ApiError extends Error {
@@ -30,12 +31,6 @@ export interface Session {
   refreshToken?: string | undefined
 }
 
-/** The response of `POST /auth/sso/{issuer}/token`. */
-export interface Granted {
-  token: string
-  refreshToken?: string
-}
-
 /**
  * Replaces the credentials at once, even if the issuer is unavailable. Resolves to a warning if an earlier sign-in with
  * single sign-on stays valid, and otherwise to null.
@@ -54,7 +49,7 @@ async function revoke ({ issuer, refreshToken }: Session): Promise<string | null
   if (refreshToken === undefined) return 'Nothing was revoked. A copy of your sign-in stays valid until it expires.'
   const remedy = 'A copy of your sign-in stays valid until you end your sessions at the issuer.'
   try {
-    const { revoked } = await post<{ revoked: boolean }>(url`auth/sso/${issuer}/revoke`, { refreshToken })
+    const { revoked } = await post<SignOut>(url`auth/sso/${issuer}/revoke`, { refreshToken })
     return revoked ? null : `Nothing was revoked, because the issuer ${issuer} does not support this. ${remedy}`
   } catch (error) {
     return `The revocation failed. ${(error as Error).message} ${remedy}`

@@ -1,6 +1,7 @@
 import { useEffect, useState } from 'preact/hooks'
 import { ApiError, get, hasCredentials, setCredentials, signedOutEvent } from './api.ts'
-import { CallerContext, type Caller } from './caller.ts'
+import { CallerContext } from './caller.ts'
+import type { Caller } from '../model/api/responses.ts'
 import { toMarkers } from './invisible.ts'
 import { ChangePage } from './pages/change.tsx'
 import { ChangesPage } from './pages/changes.tsx'

@@ -3,8 +3,6 @@ import { useContext } from 'preact/hooks'
 import type { Caller } from '../model/api/responses.ts'
 import { patternCovers } from '../model/tenant-pattern.ts'
 
-export type { Caller }
-
 const nobody: Caller = { identity: null, read: [], write: [], admin: false, metrics: false }
 
 export const CallerContext = createContext(nobody)

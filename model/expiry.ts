@@ -1,4 +1,3 @@
-import type { Responsible } from './author-text.ts'
 import type { Operation, WriteProposal } from './types.ts'
 
 /** Limits of keys that expire, and of leases. See docs/concepts/expiry.md. */
@@ -15,17 +14,6 @@ export const leaseIdPattern = /^[0-9a-f]{16}$/
 export const leaseKeysMax = 1000
 export const leasesMax = 100_000
 export const leasedKeysMax = 250_000
-
-/** A lease in the responses of `/leases`. */
-export interface ListedLease extends Responsible {
-  id: string
-  ttlSeconds: number
-  secondsLeft: number
-  holder?: string
-  description?: string
-  keyCount: number
-  keys: Array<{ tenant: string, collection: string, key: string }>
-}
 
 /** Returns true if the leader must add its expiry clock to a write. */
 export function needsExpiryClock ({ then, else: otherwise }: WriteProposal): boolean {

@@ -1,21 +1,14 @@
+import type { AuditPage } from '../../model/api/responses.ts'
 import { get } from '../api.ts'
 import { timeText } from '../format.ts'
 import { usePages } from '../load.ts'
 import { Failure } from '../parts/notice.tsx'
 import { Table } from '../parts/table.tsx'
 
-interface AuditRecord {
-  timestamp: string
-  identity: string | null
-  action: string
-  target: string
-  details: Record<string, unknown>
-}
-
 /** Changes of tokens, rules, issuers, settings, members and hooks, newest first, for administrators. */
 export function Audit () {
-  const { items, isComplete, error, more } = usePages<AuditRecord, number>(async (before, signal) => {
-    const { records, next } = await get<{ records: AuditRecord[], next: number | null }>(`audit?limit=100${before === null ? '' : `&before=${before}`}`, signal)
+  const { items, isComplete, error, more } = usePages<AuditPage['records'][number], number>(async (before, signal) => {
+    const { records, next } = await get<AuditPage>(`audit?limit=100${before === null ? '' : `&before=${before}`}`, signal)
     return { items: records, next }
   }, [])
   return (

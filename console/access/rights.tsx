@@ -1,4 +1,4 @@
-import type { Caller } from '../caller.ts'
+import type { Caller } from '../../model/api/responses.ts'
 
 export type Rights = Pick<Caller, 'read' | 'write' | 'admin' | 'metrics'>
 

@@ -1,19 +1,16 @@
 import { useState } from 'preact/hooks'
+import type { Rule, RuleList } from '../../model/api/responses.ts'
 import { call, get, url } from '../api.ts'
 import { toMarkers } from '../invisible.ts'
 import { useLoaded } from '../load.ts'
 import { Failure, Warnings } from '../parts/notice.tsx'
 import { Table } from '../parts/table.tsx'
 import { FormDialog } from './form-dialog.tsx'
-import { RightsFields, rightsOf, RightsView, type Rights } from './rights.tsx'
-
-interface Rule extends Rights {
-  subject: string
-}
+import { RightsFields, rightsOf, RightsView } from './rights.tsx'
 
 /** The rights of people and groups, for administrators. */
 export function Rules () {
-  const { value, error, reload } = useLoaded((signal) => get<{ rules: Rule[] }>('rules', signal), [])
+  const { value, error, reload } = useLoaded((signal) => get<RuleList>('rules', signal), [])
   /** Null for a new rule. Undefined if the dialog is closed. */
   const [edited, setEdited] = useState<Rule | null>()
   const [writeError, setWriteError] = useState<Error>()
@@ -28,7 +25,7 @@ export function Rules () {
     const subject = edited?.subject ?? String(form.get('subject'))
     if (edited === null && value?.rules.some((rule) => rule.subject === subject)) throw new Error('This subject has a rule. Edit that rule.')
     const response = await call(url`rules/${subject}`, { method: 'PUT', body: JSON.stringify(rightsOf(form)) })
-    const saved = await response.json() as { warnings?: string[] }
+    const saved = await response.json() as Rule
     finish()
     setWarnings(saved.warnings ?? [])
   }

@@ -1,4 +1,5 @@
 import { useState } from 'preact/hooks'
+import type { IssuedToken, RevokedTokens, Token, TokenPage } from '../../model/api/responses.ts'
 import { call, get, url } from '../api.ts'
 import { useCaller } from '../caller.ts'
 import { listText } from '../format.ts'
@@ -9,20 +10,9 @@ import { Moment } from '../parts/moment.tsx'
 import { Failure, Warnings } from '../parts/notice.tsx'
 import { Table } from '../parts/table.tsx'
 import { FormDialog } from './form-dialog.tsx'
-import { RightsFields, rightsOf, RightsView, type Rights } from './rights.tsx'
+import { RightsFields, rightsOf, RightsView } from './rights.tsx'
 
-interface Token extends Rights {
-  name: string
-  creator: string | null
-  expiresAt: string | null
-  /** End of the secret before the last rotation */
-  previousExpiresAt: string | null
-  lastUsedAt: string | null
-}
-
-type Issued = Token & { secret: string, warnings?: string[] }
-
-type Task = { type: 'create' } | { type: 'rotate', name: string } | { type: 'secret', token: Issued }
+type Task = { type: 'create' } | { type: 'rotate', name: string } | { type: 'secret', token: IssuedToken }
 
 const day = 86_400
 const lifetimes = { '1 day': day, '30 days': 30 * day, '90 days': 90 * day, '1 year': 365 * day }
@@ -35,7 +25,7 @@ export function Tokens () {
   const [attempt, setAttempt] = useState(0)
   const [writeError, setWriteError] = useState<Error>()
   const { items, isComplete, error, more } = usePages<Token, string>(async (after, signal) => {
-    const { tokens, next } = await get<{ tokens: Token[], next: string | null }>(`tokens?limit=100${after === null ? '' : url`&after=${after}`}`, signal)
+    const { tokens, next } = await get<TokenPage>(`tokens?limit=100${after === null ? '' : url`&after=${after}`}`, signal)
     return { items: tokens, next }
   }, [attempt])
   const close = (): void => setTask(undefined)
@@ -46,10 +36,10 @@ export function Tokens () {
   const issue = async (address: string, fields: object, form: FormData): Promise<void> => {
     const lifetime = form.get('lifetime')
     const body = JSON.stringify({ ...fields, ...lifetime !== '' && { expiresSeconds: Number(lifetime) } })
-    setTask({ type: 'secret', token: await (await call(address, { method: 'POST', body })).json() as Issued })
+    setTask({ type: 'secret', token: await (await call(address, { method: 'POST', body })).json() as IssuedToken })
   }
   const revoke = async (name: string): Promise<void> => {
-    const { revoked } = await (await call(url`tokens/${name}?dryRun=true`, { method: 'DELETE' })).json() as { revoked: string[] }
+    const { revoked } = await (await call(url`tokens/${name}?dryRun=true`, { method: 'DELETE' })).json() as RevokedTokens
     const others = revoked.filter((other) => other !== name)
     const question = [
       `Revoke ${name}? Programs that use it lose access at once.`,
@@ -125,7 +115,7 @@ function Duration ({ label, name, choices, chosen }: { label: string, name: stri
   )
 }
 
-function Secret ({ token, onClose }: { token: Issued, onClose: () => void }) {
+function Secret ({ token, onClose }: { token: IssuedToken, onClose: () => void }) {
   const [copy, setCopy] = useState('')
   const onCopy = async (): Promise<void> => {
     try {

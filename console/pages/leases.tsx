@@ -1,6 +1,6 @@
 import { useState } from 'preact/hooks'
+import type { Lease, LeasePage } from '../../model/api/responses.ts'
 import { authorText } from '../../model/author-text.ts'
-import type { ListedLease } from '../../model/expiry.ts'
 import { call, get, url } from '../api.ts'
 import { placeOf } from '../change.ts'
 import { ageText } from '../format.ts'
@@ -15,9 +15,9 @@ const updateSeconds = 2
 /** The leases of the caller, or all leases for an administrator. Locks and elections appear here with their keys. */
 export function LeasesPage ({ after }: { after: string | null }) {
   const { value, error, reload } = useLoaded((signal) => (
-    get<{ leases: ListedLease[], next?: string | null }>(after === null ? 'leases' : url`leases?after=${after}`, signal)), [after], updateSeconds)
+    get<LeasePage>(after === null ? 'leases' : url`leases?after=${after}`, signal)), [after], updateSeconds)
   const [failure, setFailure] = useState<Error>()
-  const revoke = async ({ id, keyCount }: ListedLease): Promise<void> => {
+  const revoke = async ({ id, keyCount }: Lease): Promise<void> => {
     if (!confirm(`Revoke the lease ${id}, and delete its ${countText(keyCount, 'key')}? If it holds a lock, another program can get the lock while the holder still runs.`)) return
     await call(url`leases/${id}`, { method: 'DELETE' })
     setFailure(undefined)
@@ -45,7 +45,7 @@ export function LeasesPage ({ after }: { after: string | null }) {
   )
 }
 
-function Keys ({ keys, keyCount }: Pick<ListedLease, 'keys' | 'keyCount'>) {
+function Keys ({ keys, keyCount }: Pick<Lease, 'keys' | 'keyCount'>) {
   return (
     <>
       {keys.map((place) => (

@@ -1,4 +1,5 @@
 import { useState } from 'preact/hooks'
+import type { SignInIssuers } from '../../model/api/responses.ts'
 import { currentSession, get, hasCredentials, type ApiError } from '../api.ts'
 import { useLoaded } from '../load.ts'
 import { Failure, Notice } from '../parts/notice.tsx'
@@ -18,7 +19,7 @@ interface Props {
 export function SignInPage ({ error, onSignIn }: Props) {
   const schemes = error?.facts.schemes as string[] | undefined ?? ['Basic', 'Bearer']
   const [scheme, setScheme] = useState(schemes[0])
-  const issuers = useLoaded((signal) => get<{ issuers: Array<{ name: string }> }>('auth/sso', signal), []).value?.issuers ?? []
+  const issuers = useLoaded((signal) => get<SignInIssuers>('auth/sso', signal), []).value?.issuers ?? []
   const [failure, setFailure] = useState(lastFailure)
   const onSubmit = (event: SubmitEvent): void => {
     event.preventDefault()

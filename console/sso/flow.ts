@@ -1,15 +1,10 @@
 /** The authorization code flow. The node talks to the issuer, and this tab keeps the state between the steps. */
 
-import { post, setSession, url, type Granted } from '../api.ts'
+import { post, setSession, url } from '../api.ts'
+import type { Authorization, Granted } from '../../model/api/responses.ts'
 import { link } from '../route.ts'
 
-interface Attempt {
-  issuer: string
-  /** The sign-in page of the issuer */
-  url: string
-  state: string
-  verifier: string
-}
+type Attempt = Authorization & { issuer: string }
 
 const attemptKey = 'sso-attempt'
 
@@ -75,7 +70,7 @@ async function handOver (callbackUrl: string): Promise<boolean> {
 async function start (issuer: string): Promise<Attempt> {
   // Only the browser knows the address of the console behind a proxy.
   const redirectUrl = location.origin + location.pathname
-  return { issuer, ...await post<Omit<Attempt, 'issuer'>>(url`auth/sso/${issuer}/authorize`, { redirectUrl }) }
+  return { issuer, ...await post<Authorization>(url`auth/sso/${issuer}/authorize`, { redirectUrl }) }
 }
 
 async function finish ({ issuer, state, verifier }: Attempt, callbackUrl: string): Promise<void> {

@@ -3,17 +3,27 @@
  * so the compiler finds each use of a renamed field. The imports are only types, and load no code of the server.
  */
 import type { Static } from 'typebox'
+import type { auditPage } from '../../plugins/api/access/audit.ts'
+import type { issuerList } from '../../plugins/api/access/issuers.ts'
+import type { loginToken } from '../../plugins/api/access/login.ts'
+import type { ruleList, writtenRule } from '../../plugins/api/access/rules.ts'
+import type {
+  authorization, deviceFlow, pending, session, signInIssuers, signOut,
+} from '../../plugins/api/access/sso.ts'
+import type { created, revokedTokens, tokenPage } from '../../plugins/api/access/tokens.ts'
 import type { reply } from '../../plugins/api/changes/body.ts'
 import type { clusterHealth } from '../../plugins/api/cluster/health.ts'
 import type { cluster, updatedSettings } from '../../plugins/api/cluster/schemas.ts'
 import type { slowWrites } from '../../plugins/api/cluster/slow-writes.ts'
 import type { list as collections } from '../../plugins/api/collections.ts'
+import type { list as consumers } from '../../plugins/api/consumers.ts'
 import type { Health as health } from '../../plugins/api/health/report.ts'
 import type { history, reverted } from '../../plugins/api/history/index.ts'
 import type { history as tenantHistory } from '../../plugins/api/history/tenant-history.ts'
 import type { undone } from '../../plugins/api/history/undo.ts'
 import type { imported } from '../../plugins/api/imports.ts'
 import type { list as keys } from '../../plugins/api/keys/index.ts'
+import type { leasePage, revokedLease } from '../../plugins/api/leases/index.ts'
 import type { locksReply } from '../../plugins/api/locks.ts'
 import type { promoted } from '../../plugins/api/promotions.ts'
 import type { queueSchema } from '../../plugins/api/queue.ts'
@@ -25,6 +35,10 @@ import type { result } from '../../plugins/api/transactions.ts'
 import type { usage } from '../../plugins/api/usage.ts'
 import type { everyone } from '../../plugins/api/whoami.ts'
 import type { changePage, writtenKey } from '../../plugins/http/schemas.ts'
+import type { Responsible } from '../author-text.ts'
+import type { Consumer, ConsumerList } from '../consumer.ts'
+import type { PlanNote, PlanNotes } from '../plan-note.ts'
+import type { Violation, Violations } from '../schema-violation.ts'
 
 /** Makes the fields optional that nodes of earlier releases omit. */
 type Newer<Body, Fields extends keyof Body> = Omit<Body, Fields> & Partial<Pick<Body, Fields>>
@@ -44,6 +58,9 @@ export type KeyPage<Value = unknown> = WithValues<Static<typeof keys>, Value>
 export type Key<Value = unknown> = KeyPage<Value>['keys'][number]
 export type SchemaList<Value = unknown> = WithValues<Static<typeof schemas>, Value>
 export type Reach = Static<typeof reach>
+export type LeasePage = Static<typeof leasePage>
+export type Lease = LeasePage['leases'][number]
+export type RevokedLease = Static<typeof revokedLease>
 export type Usage = Static<typeof usage>
 
 export type ChangePage<Value = unknown> = WithValues<Static<typeof changePage>, Value>
@@ -73,3 +90,31 @@ export type WriteQueue = Static<typeof queueSchema>
 
 export type Callers = Static<typeof everyone>
 export type Caller = Callers['identities'][number]
+export type TokenPage = Static<typeof tokenPage>
+export type Token = TokenPage['tokens'][number]
+export type IssuedToken = Static<typeof created>
+export type RevokedTokens = Static<typeof revokedTokens>
+export type RuleList = Static<typeof ruleList>
+export type Rule = Static<typeof writtenRule>
+export type IssuerList = Static<typeof issuerList>
+export type Issuer = IssuerList['issuers'][number]
+export type AuditPage = Static<typeof auditPage>
+
+export type LoginToken = Static<typeof loginToken>
+export type SignInIssuers = Static<typeof signInIssuers>
+export type Authorization = Static<typeof authorization>
+export type DeviceFlow = Static<typeof deviceFlow>
+export type PendingSignIn = Static<typeof pending>
+export type Granted = Static<typeof session>
+export type SignOut = Static<typeof signOut>
+
+/** Compiles only if `Body` has each field of `Own`. */
+type HasFields<Body, Own extends { [Field in keyof Own]: Field extends keyof Body ? unknown : never }> = Own
+
+/** The server declares these parts of responses itself, and the programs use its types. */
+export type SharedWithServer = [
+  HasFields<Static<typeof consumers>, ConsumerList>, HasFields<Static<typeof consumers>['consumers'][number], Consumer>,
+  HasFields<Undo, PlanNotes>, HasFields<Undo['notes'][number], PlanNote>,
+  HasFields<CheckedValue, Violations>, HasFields<CheckedValue['violations'][number], Violation>,
+  HasFields<Change, Responsible>
+]

@@ -54,7 +54,7 @@ const listQuery = Type.Object({
   limit,
 }, { additionalProperties: false })
 
-const list = Type.Object({
+export const list = Type.Object({
   consumers: Type.Array(Type.Object({
     tenant: Type.String({ description: 'Name of the tenant.' }),
     tenantId: Type.Optional(Type.String({ description: 'Id of the tenant.' })),

@@ -1,4 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises'
+import type { Granted } from '../../../model/api/responses.ts'
 import { ExplainedError } from '../../../model/explained-error.ts'
 import { defaultProfile, readProfile, saveProfile, withProfileLock, type Profile } from './profile.ts'
 
@@ -13,13 +14,6 @@ const firstWaitMs = 1000
 
 /** Pause after a failed renewal, while the token is still valid. */
 const retryPauseMs = 5000
-
-/** The response of `POST /auth/sso/{issuer}/token`. */
-export interface Granted {
-  token: string
-  expiresInSeconds: number
-  refreshToken?: string
-}
 
 /** Sends a POST request without credentials to the nodes of the profile, and returns the body of the response. */
 export type AnonymousPost = (urls: string, path: string, body: object) => Promise<unknown>

@@ -1,13 +1,8 @@
+import type { Change } from '../../../model/api/responses.ts'
 import { durationText } from './time.ts'
 
 /** The fields of a value or a change that is not permanent. */
-export interface Expiry {
-  ttlSeconds?: number | undefined
-  expiresAt?: string | undefined
-  lease?: string | undefined
-  /** Only for a change: an expiry has caused it. */
-  expired?: boolean | undefined
-}
+export type Expiry = { [Field in 'ttlSeconds' | 'expiresAt' | 'lease' | 'expired']?: Change[Field] | undefined }
 
 export function isTemporary ({ ttlSeconds, lease }: Expiry): boolean {
   return ttlSeconds !== undefined || lease !== undefined

@@ -26,6 +26,11 @@ const record = Type.Object({
   details: Type.Record(Type.String(), Type.Any(), { description: 'The new state, without secrets. Large values are shortened.' }),
 }, { examples: [example] })
 
+export const auditPage = Type.Object({
+  records: Type.Array(record),
+  next: Type.Union([Type.Integer(), Type.Null()], { description: 'Pass it as `before` to get the next page. Null on the last page.' }),
+}, { examples: [{ records: [example], next: 7 }] })
+
 /** Route for the audit log. */
 export function auditRoute (instance: FastifyInstance): void {
   const app = instance.withTypeProvider<TypeBoxTypeProvider>()
@@ -44,13 +49,7 @@ export function auditRoute (instance: FastifyInstance): void {
         limit: Type.Integer({ minimum: 1, maximum: 1000, default: 100, description: 'Maximum number of records.' }),
         consistency,
       }, { additionalProperties: false }),
-      response: {
-        200: Type.Object({
-          records: Type.Array(record),
-          next: Type.Union([Type.Integer(), Type.Null()], { description: 'Pass it as `before` to get the next page. Null on the last page.' }),
-        }, { examples: [{ records: [example], next: 7 }] }),
-        ...problems,
-      },
+      response: { 200: auditPage, ...problems },
     },
   }, async (request) => {
     const { before, limit } = request.query

@@ -80,6 +80,8 @@ const issuer = Type.Object({
   }, { description: 'The keys on this node.' }),
 }, { examples: [exampleIssuer] })
 
+export const issuerList = Type.Object({ issuers: Type.Array(issuer) }, { examples: [{ issuers: [exampleIssuer] }] })
+
 /** Routes for the issuers of JWTs. */
 export function issuerRoutes (instance: FastifyInstance): void {
   const app = instance.withTypeProvider<TypeBoxTypeProvider>()
@@ -109,9 +111,7 @@ export function issuerRoutes (instance: FastifyInstance): void {
       description: 'Returns the issuers whose JWTs the cluster accepts, ordered by name.',
       tags,
       querystring: consistencyQuery,
-      response: {
-        200: Type.Object({ issuers: Type.Array(issuer) }, { examples: [{ issuers: [exampleIssuer] }] }), ...problems,
-      },
+      response: { 200: issuerList, ...problems },
     },
   }, async (request) => {
     if (request.query.consistency === 'linearizable') await raft.readBarrier()

@@ -6,6 +6,8 @@ import { Type } from '../../../model/schema-type.ts'
 import { createLoginToken } from '../../auth/login-token.ts'
 import { problems } from '../../http/schemas.ts'
 
+export const loginToken = Type.Object({ token: Type.String({ description: 'Bearer token.' }) }, { examples: [{ token: 'cwl_YW5u.1795470310057.hV3kq8' }] })
+
 /** The route that exchanges a password for a token. */
 export function loginRoute (instance: FastifyInstance): void {
   const app = instance.withTypeProvider<TypeBoxTypeProvider>()
@@ -22,10 +24,7 @@ export function loginRoute (instance: FastifyInstance): void {
       body: Type.Object({
         expiresSeconds: Type.Optional(Type.Integer({ minimum: 1, maximum: 3650 * 86_400, description: 'Lifetime. By default, the token lasts as long as the password.' })),
       }, { additionalProperties: false, examples: [{ expiresSeconds: 3600 }] }),
-      response: {
-        200: Type.Object({ token: Type.String({ description: 'Bearer token.' }) }, { examples: [{ token: 'cwl_YW5u.1795470310057.hV3kq8' }] }),
-        ...problems,
-      },
+      response: { 200: loginToken, ...problems },
     },
   }, async (request) => {
     const principal = request.caller?.principal

@@ -25,6 +25,10 @@ const params = Type.Object({
   }),
 })
 
+export const ruleList = Type.Object({ rules: Type.Array(rule) }, { examples: [{ rules: [example] }] })
+
+export const writtenRule = Type.Object({ ...rule.properties, warnings }, { examples: [example] })
+
 /** Routes for the rules that give rights to people and groups. */
 export function ruleRoutes (instance: FastifyInstance): void {
   const app = instance.withTypeProvider<TypeBoxTypeProvider>()
@@ -39,7 +43,7 @@ export function ruleRoutes (instance: FastifyInstance): void {
       description: 'Returns all rules, ordered by subject. A caller has the rights of all rules for its subjects.',
       tags,
       querystring: consistencyQuery,
-      response: { 200: Type.Object({ rules: Type.Array(rule) }, { examples: [{ rules: [example] }] }), ...problems },
+      response: { 200: ruleList, ...problems },
     },
   }, async (request) => {
     if (request.query.consistency === 'linearizable') await raft.readBarrier()
@@ -59,7 +63,7 @@ export function ruleRoutes (instance: FastifyInstance): void {
       tags,
       params,
       body: Type.Object(newRights.properties, { additionalProperties: false, examples: [{ read: [missing] }] }),
-      response: { 200: Type.Object({ ...rule.properties, warnings }, { examples: [example] }), ...problems },
+      response: { 200: writtenRule, ...problems },
     },
   }, async (request) => {
     const { subject } = request.params

@@ -24,14 +24,14 @@ const proof = Type.Object({
   refreshToken: Type.Optional(refreshToken),
 }, { additionalProperties: false, examples: [{ refreshToken: missing }] })
 
-const session = Type.Object({
+export const session = Type.Object({
   token: Type.String({ description: 'ID token of the issuer. If the issuer has the setting `userinfo`, further claims can follow it. Send it as a bearer token.' }),
   identity: Type.String({ description: 'Identity of the callers with this token.' }),
   expiresInSeconds: Type.Integer({ description: 'Time until the token expires.' }),
   refreshToken: Type.Optional(Type.String({ description: 'Gets the next token. If it is absent, an earlier refresh token stays valid.' })),
 }, { examples: [{ token: 'eyJhbGciOiJSUzI1NiJ9.e30.c2ln', identity: 'corp:ann@example.com', expiresInSeconds: 3600, refreshToken: '8xLOxBtZp8' }] })
 
-const pending = Type.Object({
+export const pending = Type.Object({
   slowDown: Type.Boolean({ description: 'If true, add 5 seconds to the interval.' }),
 }, { description: 'The user has not yet confirmed the device.', examples: [{ slowDown: false }] })
 
@@ -40,6 +40,26 @@ const runningMax = 32
 
 const failures = 'Returns 404 if the issuer does not exist, 422 if it rejects the request, 503 during its outage, ' +
   `and 429 while the node has ${runningMax} such requests in progress. A quarter more is reserved for other addresses.`
+
+export const signInIssuers = Type.Object({
+  issuers: Type.Array(Type.Object({ name: Type.String({ description: 'Short name of the issuer.' }) }), { description: 'Sorted by name.' }),
+}, { examples: [{ issuers: [{ name: 'corp' }] }] })
+
+export const authorization = Type.Object({
+  url: Type.String({ description: 'Sign-in page of the issuer.' }),
+  state: Type.String({ description: 'Identifies this sign-in.' }),
+  verifier: Type.String({ description: 'Secret for getting the token.' }),
+}, { examples: [{ url: 'https://login.example.com/authorize?client_id=changewell', state: 'af0ifjsldkj', verifier: 'dBjftJeZ4CVP' }] })
+
+export const deviceFlow = Type.Object({
+  deviceCode: Type.String({ description: 'Secret for getting the token.' }),
+  userCode: Type.String({ description: 'Code that the user enters or confirms.' }),
+  url: Type.String({ description: 'Page of the issuer that the user opens.' }),
+  intervalSeconds: Type.Number({ description: 'Time between two requests for the token.' }),
+  expiresInSeconds: Type.Number({ description: 'Time until the codes expire.' }),
+}, { examples: [{ deviceCode: 'GmRhmhcxhwAz', userCode: 'WDJB-MJHT', url: 'https://login.example.com/device', intervalSeconds: 5, expiresInSeconds: 600 }] })
+
+export const signOut = Type.Object({ revoked: Type.Boolean({ description: 'False if the issuer cannot revoke tokens.' }) }, { examples: [{ revoked: true }] })
 
 /** Routes for single sign-on. They need no credentials. */
 export function ssoRoutes (instance: FastifyInstance): void {
@@ -64,12 +84,7 @@ export function ssoRoutes (instance: FastifyInstance): void {
       summary: 'List the issuers for single sign-on',
       description: 'Returns the issuers that have a client id. People can sign in at these issuers.',
       tags: ['access'],
-      response: {
-        200: Type.Object({
-          issuers: Type.Array(Type.Object({ name: Type.String({ description: 'Short name of the issuer.' }) }), { description: 'Sorted by name.' }),
-        }, { examples: [{ issuers: [{ name: 'corp' }] }] }),
-        ...problems,
-      },
+      response: { 200: signInIssuers, ...problems },
     },
   }, async () => ({ issuers: signIn.issuerNames.map((name) => ({ name })) }))
 
@@ -83,14 +98,7 @@ export function ssoRoutes (instance: FastifyInstance): void {
       body: Type.Object({
         redirectUrl: address('Page to which the issuer sends the browser afterwards. It must be registered with the issuer.'),
       }, { additionalProperties: false, examples: [{ redirectUrl: 'https://config.example.com/' }] }),
-      response: {
-        200: Type.Object({
-          url: Type.String({ description: 'Sign-in page of the issuer.' }),
-          state: Type.String({ description: 'Identifies this sign-in.' }),
-          verifier: Type.String({ description: 'Secret for getting the token.' }),
-        }, { examples: [{ url: 'https://login.example.com/authorize?client_id=changewell', state: 'af0ifjsldkj', verifier: 'dBjftJeZ4CVP' }] }),
-        ...problems,
-      },
+      response: { 200: authorization, ...problems },
     },
   }, (request) => limited(request, () => signIn.authorize(request.params.name, request.body.redirectUrl)))
 
@@ -102,16 +110,7 @@ export function ssoRoutes (instance: FastifyInstance): void {
       summary: 'Start a sign-in without a browser',
       description: `Starts the device flow. Show \`url\` and \`userCode\` to the user, and ask for the token with \`deviceCode\`. ${failures}`,
       body: Type.Object({}, { additionalProperties: false, examples: [{}] }),
-      response: {
-        200: Type.Object({
-          deviceCode: Type.String({ description: 'Secret for getting the token.' }),
-          userCode: Type.String({ description: 'Code that the user enters or confirms.' }),
-          url: Type.String({ description: 'Page of the issuer that the user opens.' }),
-          intervalSeconds: Type.Number({ description: 'Time between two requests for the token.' }),
-          expiresInSeconds: Type.Number({ description: 'Time until the codes expire.' }),
-        }, { examples: [{ deviceCode: 'GmRhmhcxhwAz', userCode: 'WDJB-MJHT', url: 'https://login.example.com/device', intervalSeconds: 5, expiresInSeconds: 600 }] }),
-        ...problems,
-      },
+      response: { 200: deviceFlow, ...problems },
     },
   }, (request) => limited(request, () => signIn.authorizeDevice(request.params.name)))
 
@@ -141,10 +140,7 @@ export function ssoRoutes (instance: FastifyInstance): void {
       summary: 'Revoke a refresh token',
       description: `Asks the issuer to revoke a refresh token. The current ID token stays valid until it expires. ${failures}`,
       body: Type.Object({ refreshToken }, { additionalProperties: false, examples: [{ refreshToken: missing }] }),
-      response: {
-        200: Type.Object({ revoked: Type.Boolean({ description: 'False if the issuer cannot revoke tokens.' }) }, { examples: [{ revoked: true }] }),
-        ...problems,
-      },
+      response: { 200: signOut, ...problems },
     },
   }, async (request) => {
     const { params, body } = request

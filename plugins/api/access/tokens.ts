@@ -51,7 +51,16 @@ const issued = Type.Object({
   secret: Type.String({ description: 'Send it as a bearer token. The cluster stores only its hash, and cannot show it again.' }),
 }, { examples: [{ ...example, secret: 'cw_EXAMPLE' }] })
 
-const created = Type.Object({ ...issued.properties, warnings }, { examples: [{ ...example, secret: 'cw_EXAMPLE' }] })
+export const created = Type.Object({ ...issued.properties, warnings }, { examples: [{ ...example, secret: 'cw_EXAMPLE' }] })
+
+export const tokenPage = Type.Object({
+  tokens: Type.Array(token),
+  next: Type.Union([Type.String(), Type.Null()], { description: 'Pass it as `after` to get the next page. Null on the last page.' }),
+}, { examples: [{ tokens: [example], next: null }] })
+
+export const revokedTokens = Type.Object({
+  revoked: Type.Array(Type.String(), { description: 'The name of the token, and those of its descendants when the request was checked.' }),
+}, { examples: [{ revoked: ['deploy'] }] })
 
 /** Routes for tokens, and for the first token of a cluster. */
 export function tokenRoutes (instance: FastifyInstance): void {
@@ -100,13 +109,7 @@ export function tokenRoutes (instance: FastifyInstance): void {
         limit: Type.Integer({ minimum: 1, maximum: 1000, default: 1000, description: 'Maximum number of tokens.' }),
         consistency,
       }, { additionalProperties: false }),
-      response: {
-        200: Type.Object({
-          tokens: Type.Array(token),
-          next: Type.Union([Type.String(), Type.Null()], { description: 'Pass it as `after` to get the next page. Null on the last page.' }),
-        }, { examples: [{ tokens: [example], next: null }] }),
-        ...problems,
-      },
+      response: { 200: tokenPage, ...problems },
     },
   }, async (request) => {
     const { after = '', limit } = request.query
@@ -197,12 +200,7 @@ export function tokenRoutes (instance: FastifyInstance): void {
       querystring: Type.Object({
         dryRun: Type.Boolean({ default: false, description: 'If true, only returns the tokens that would be revoked.' }),
       }, { additionalProperties: false }),
-      response: {
-        200: Type.Object({
-          revoked: Type.Array(Type.String(), { description: 'The name of the token, and those of its descendants when the request was checked.' }),
-        }, { examples: [{ revoked: ['deploy'] }] }),
-        ...problems,
-      },
+      response: { 200: revokedTokens, ...problems },
     },
   }, async (request) => {
     rejectConditions(request)

@@ -72,6 +72,16 @@ const renewed = Type.Object({ id, ttlSeconds }, { examples: [{ id: example.id, t
 const params = Type.Object({ id })
 const noQuery = Type.Object({}, { additionalProperties: false })
 
+export const leasePage = Type.Object({
+  leases: Type.Array(lease),
+  next: Type.Optional(Type.String({ description: 'Value of `after` for the next page. Absent on the last page.' })),
+}, { examples: [{ leases: [example] }] })
+
+export const revokedLease = Type.Object({
+  revision: Type.Integer({ minimum: 0, description: 'Revision of the database after the deletions.' }),
+  deleted: Type.Integer({ minimum: 0, description: 'Number of deleted keys.' }),
+}, { examples: [{ revision: 1043, deleted: 1 }] })
+
 async function leases (instance: FastifyInstance): Promise<void> {
   const app = instance.withTypeProvider<TypeBoxTypeProvider>()
   const { database, raft, leaseTimers } = app
@@ -124,13 +134,7 @@ async function leases (instance: FastifyInstance): Promise<void> {
         after: Type.Optional({ ...leaseId, description: 'Starts the page after this id.' }),
         limit: Type.Integer({ minimum: 1, maximum: 1000, default: 100, description: 'Maximum number of leases on the page.' }),
       }, { additionalProperties: false }),
-      response: {
-        200: Type.Object({
-          leases: Type.Array(lease),
-          next: Type.Optional(Type.String({ description: 'Value of `after` for the next page. Absent on the last page.' })),
-        }, { examples: [{ leases: [example] }] }),
-        ...problems,
-      },
+      response: { 200: leasePage, ...problems },
     },
   }, async (request) => {
     const { after = '', limit } = request.query
@@ -192,13 +196,7 @@ async function leases (instance: FastifyInstance): Promise<void> {
       tags,
       params,
       querystring: noQuery,
-      response: {
-        200: Type.Object({
-          revision: Type.Integer({ minimum: 0, description: 'Revision of the database after the deletions.' }),
-          deleted: Type.Integer({ minimum: 0, description: 'Number of deleted keys.' }),
-        }, { examples: [{ revision: 1043, deleted: 1 }] }),
-        ...problems,
-      },
+      response: { 200: revokedLease, ...problems },
     },
   }, async (request) => {
     rejectConditions(request)

@@ -2,7 +2,8 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import t, { test } from 'tap'
 import { saveProfile } from '../../../app/cli/api/profile.ts'
-import { Session, sessionOf, type Granted } from '../../../app/cli/api/session.ts'
+import { Session, sessionOf } from '../../../app/cli/api/session.ts'
+import type { Granted } from '../../../model/api/responses.ts'
 import { startJwtNode } from '../../auth/jwt/node.ts'
 import { matches } from '../../support/matches.ts'
 import { MockProvider } from '../../support/mock-provider.ts'
@@ -17,7 +18,7 @@ const url = 'http://127.0.0.1:1'
 
 /** Returns a session whose renewals wait for the test. */
 async function sessionWith (name: string, seconds: number, changes = {}) {
-  const profile = { url, ...sessionOf('corp', { token: 'old', expiresInSeconds: seconds, refreshToken: 'r' }), ...changes }
+  const profile = { url, ...sessionOf('corp', { token: 'old', identity: 'corp:ann', expiresInSeconds: seconds, refreshToken: 'r' }), ...changes }
   await saveProfile(name, profile)
   const renewals: Array<{ resolve: (granted: Granted) => void, reject: (error: Error) => void }> = []
   const session = new Session(name, profile)
@@ -30,7 +31,7 @@ test('uses a valid token while its renewal gets no response', async (t) => {
   t.strictSame([await token(), await token(), await token()], ['old', 'old', 'old'])
   await waitFor(() => renewals.length > 0, 'the renewal')
   t.equal(renewals.length, 1)
-  renewals[0]!.resolve({ token: 'new', expiresInSeconds: 3600 })
+  renewals[0]!.resolve({ token: 'new', identity: 'corp:ann', expiresInSeconds: 3600 })
   await waitFor(async () => await token() === 'new', 'the new token')
 })
 
@@ -42,7 +43,7 @@ test('waits for the renewal of an expired token, and reports its failure', async
   await failed
   const tokens = Promise.all([token(), token()])
   await waitFor(() => renewals.length === 2, 'the second renewal')
-  renewals[1]!.resolve({ token: 'new', expiresInSeconds: 3600 })
+  renewals[1]!.resolve({ token: 'new', identity: 'corp:ann', expiresInSeconds: 3600 })
   t.strictSame(await tokens, ['new', 'new'])
 })
 

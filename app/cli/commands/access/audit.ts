@@ -1,17 +1,12 @@
 import { stdout } from 'node:process'
 import type { Command } from 'commander'
-import { auditRecordsMax, type AuditRecord } from '../../../../model/access.ts'
+import { auditRecordsMax } from '../../../../model/access.ts'
+import type { AuditPage } from '../../../../model/api/responses.ts'
 import { integerOption } from '../../options/arguments.ts'
 import { openCall } from '../../api/call.ts'
-import { addNodeOptions } from '../../options/node-options.ts'
+import { addNodeOptions, type NodeOptions } from '../../options/node-options.ts'
 import { printRows } from '../../terminal/print-rows.ts'
 import { timeText } from '../../terminal/time.ts'
-import type { Options } from './options.ts'
-
-interface Page {
-  records: Array<Omit<AuditRecord, 'timestamp'> & { timestamp: string }>
-  next: number | null
-}
 
 const pageRecordsMax = 1000
 
@@ -27,11 +22,11 @@ Examples:
   changewell audit --limit 100000 --json`)
 }
 
-async function run ({ url, json, limit }: Options & { limit: number }): Promise<void> {
+async function run ({ url, json, limit }: NodeOptions & { limit: number }): Promise<void> {
   const call = await openCall(url)
-  const records: Page['records'] = []
+  const records: AuditPage['records'] = []
   for (let before: number | null = Number.MAX_SAFE_INTEGER; before !== null && records.length < limit;) {
-    const page = (await call('GET', `/audit?before=${before}&limit=${Math.min(pageRecordsMax, limit - records.length)}`)).body as Page
+    const page: AuditPage = (await call<AuditPage>('GET', `/audit?before=${before}&limit=${Math.min(pageRecordsMax, limit - records.length)}`)).body
     records.push(...page.records)
     before = page.next
   }

@@ -1,10 +1,10 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Command } from 'commander'
+import type { IssuedToken } from '../../../../model/api/responses.ts'
 import { openCall, RejectedError } from '../../api/call.ts'
-import { addNodeCommand } from '../../options/node-options.ts'
+import { addNodeCommand, type NodeOptions } from '../../options/node-options.ts'
 import { ExplainedError } from '../../../../model/explained-error.ts'
 import { printIssuedToken } from './issued-token.ts'
-import type { Options } from './options.ts'
 
 /** A restored or upgraded cluster needs a moment to raise its version. */
 const attemptsMax = 3
@@ -21,11 +21,11 @@ Examples:
     .action(enable)
 }
 
-async function enable ({ url, json }: Options): Promise<void> {
+async function enable ({ url, json }: NodeOptions): Promise<void> {
   const call = await openCall(url)
   for (let attempt = 1; ; attempt++) {
     try {
-      return printIssuedToken((await call('POST', '/auth/enable', {})).body, json)
+      return printIssuedToken((await call<IssuedToken>('POST', '/auth/enable', {})).body, json)
     } catch (error) {
       const code = error instanceof RejectedError ? error.code : undefined
       if (code === 'UNAUTHENTICATED') {

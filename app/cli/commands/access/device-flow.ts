@@ -1,19 +1,12 @@
 import { stderr } from 'node:process'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { ChangewellError, isTemporary } from '../../../../clients/node/src/error.ts'
+import type { DeviceFlow, Granted, PendingSignIn, SignInIssuers } from '../../../../model/api/responses.ts'
 import { ExplainedError } from '../../../../model/explained-error.ts'
 import { escapeLine } from '../../../../model/escape-controls.ts'
 import { RejectedError, type Call } from '../../api/call.ts'
 import type { Profile } from '../../api/profile.ts'
-import { sessionOf, type Granted } from '../../api/session.ts'
-
-interface Started {
-  deviceCode: string
-  userCode: string
-  url: string
-  intervalSeconds: number
-  expiresInSeconds: number
-}
+import { sessionOf } from '../../api/session.ts'
 
 /** RFC 8628, section 3.5 */
 const slowDownSeconds = 5
@@ -26,7 +19,7 @@ const slowDownSeconds = 5
 export async function signInWithDevice (call: Call, wanted: string | undefined): Promise<Omit<Profile, 'url'>> {
   const issuer = await selectIssuer(call, wanted)
   const path = `/auth/sso/${encodeURIComponent(issuer)}`
-  const started = (await call('POST', `${path}/device`, {})).body as Started
+  const started = (await call<DeviceFlow>('POST', `${path}/device`, {})).body
   stderr.write(`To sign in, open this page and confirm the code ${escapeLine(started.userCode)}:\n\n  ${escapeLine(started.url)}\n\n`)
   const deadline = performance.now() + started.expiresInSeconds * 1000
   for (let seconds = Math.max(1, started.intervalSeconds); performance.now() < deadline;) {
@@ -36,7 +29,7 @@ export async function signInWithDevice (call: Call, wanted: string | undefined):
       throw error
     })
     if (answer?.status === 200) return sessionOf(issuer, answer.body as Granted)
-    if (answer === null || (answer.body as { slowDown: boolean }).slowDown) seconds += slowDownSeconds
+    if (answer === null || (answer.body as PendingSignIn).slowDown) seconds += slowDownSeconds
   }
   throw new ExplainedError('the code has expired. Run the command again.')
 }
@@ -44,7 +37,7 @@ export async function signInWithDevice (call: Call, wanted: string | undefined):
 /** Returns the issuers at which people can sign in. */
 export async function signInIssuers (call: Call): Promise<string[]> {
   try {
-    return ((await call('GET', '/auth/sso')).body as { issuers: Array<{ name: string }> }).issuers.map(({ name }) => name)
+    return (await call<SignInIssuers>('GET', '/auth/sso')).body.issuers.map(({ name }) => name)
   } catch (error) {
     // The node is too old.
     if (error instanceof RejectedError && error.code === 'ROUTE_NOT_FOUND') return []

@@ -1,17 +1,9 @@
 import { stderr, stdout } from 'node:process'
-import type { Grant } from '../../../../model/access.ts'
-
-export interface Token extends Grant {
-  name: string
-  creator: string | null
-  expiresAt: string | null
-  previousExpiresAt: string | null
-  lastUsedAt: string | null
-}
+import type { IssuedToken } from '../../../../model/api/responses.ts'
 
 /** Prints only the secret on standard output, so that a script can store it. */
-export function printIssuedToken (body: unknown, json: true | undefined): void {
-  const { name, secret, expiresAt, previousExpiresAt } = body as Token & { secret: string }
+export function printIssuedToken (body: IssuedToken, json: true | undefined): void {
+  const { name, secret, expiresAt, previousExpiresAt } = body
   stdout.write(`${json ? JSON.stringify(body) : secret}\n`)
   if (json) return
   stderr.write(`The token ${name} ${expiresAt === null ? 'does not expire' : `expires at ${expiresAt}`}. Store the secret: it is not shown again.\n`)

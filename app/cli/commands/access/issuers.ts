@@ -3,20 +3,17 @@ import { readFile } from 'node:fs/promises'
 import { stderr, stdin, stdout } from 'node:process'
 import { buffer } from 'node:stream/consumers'
 import { InvalidArgumentError, type Command } from 'commander'
+import type { Issuer, IssuerList } from '../../../../model/api/responses.ts'
 import { ExplainedError } from '../../../../model/explained-error.ts'
-import { openCall, type Call } from '../../api/call.ts'
-import { addNodeCommand } from '../../options/node-options.ts'
+import { callOnce, openCall, type Call } from '../../api/call.ts'
+import { addNodeCommand, type NodeOptions } from '../../options/node-options.ts'
 import { explainPathFailure } from '../../failures/path-failure.ts'
+import { printJson } from '../../terminal/print-json.ts'
 import { printRows } from '../../terminal/print-rows.ts'
 import { decodePem } from '../../../../model/files/parse/decode-pem.ts'
 import { decodeText } from '../../../../model/files/parse/decode-text.ts'
 
-interface Options {
-  url: string
-  json?: true
-}
-
-interface SetOptions extends Options {
+interface SetOptions extends NodeOptions {
   audience?: string
   nameClaim?: string
   groupsClaim?: string
@@ -29,14 +26,6 @@ interface SetOptions extends Options {
   scopes?: string
   userinfo?: true
   tokenDaysMax?: number
-}
-
-interface Issuer {
-  name: string
-  url: string
-  audience: string
-  clientId?: string
-  status: { keys: number, failure: string | null }
 }
 
 export default function issuers (command: Command): void {
@@ -52,10 +41,10 @@ Examples:
   changewell issuers set prod https://kubernetes.default.svc --audience changewell --keys jwks.json
   changewell issuers delete github`)
 
-  addNodeCommand(command, 'list', 'List the issuers, and the number of their keys on the node', true).action(async ({ url, json }: Options) => {
-    const { body } = await (await openCall(url))('GET', '/issuers')
-    if (json) stdout.write(`${JSON.stringify(body)}\n`)
-    else print((body as { issuers: Issuer[] }).issuers)
+  addNodeCommand(command, 'list', 'List the issuers, and the number of their keys on the node', true).action(async ({ url, json }: NodeOptions) => {
+    const body = await callOnce<IssuerList>(url, 'GET', '/issuers')
+    if (json) printJson(body)
+    else print(body.issuers)
   })
   addNodeCommand(command, 'set', 'Add an issuer, or replace all its settings')
     .argument('<name>', 'Short name. It is the first part of each identity, as in corp:ann@example.com.')
@@ -75,14 +64,14 @@ Examples:
     .action(set)
   addNodeCommand(command, 'refresh', 'Load the keys of an issuer on one node now')
     .argument('<name>', 'Short name of the issuer')
-    .action(async (name: string, { url, json }: Options) => {
+    .action(async (name: string, { url, json }: NodeOptions) => {
       const { status: { failure } } = await refresh(await openCall(url), name, json)
       if (failure !== null) throw new ExplainedError(`the node cannot load the keys: ${failure}`)
     })
   addNodeCommand(command, 'delete', 'Delete an issuer. Its tokens stop working at once. Its rules remain.')
     .argument('<name>', 'Short name of the issuer')
-    .action(async (name: string, { url, json }: Options) => {
-      await (await openCall(url))('DELETE', pathOf(name))
+    .action(async (name: string, { url, json }: NodeOptions) => {
+      await callOnce(url, 'DELETE', pathOf(name))
       stdout.write(json ? `${JSON.stringify({ deleted: name })}\n` : `deleted the issuer ${name}\n`)
     })
 }
@@ -112,8 +101,8 @@ async function set (name: string, issuerUrl: string, options: SetOptions): Promi
 
 /** Loads the keys, and prints the issuer. */
 async function refresh (call: Call, name: string, json: true | undefined): Promise<Issuer> {
-  const issuer = (await call('POST', `${pathOf(name)}/refresh`, {})).body as Issuer
-  if (json) stdout.write(`${JSON.stringify(issuer)}\n`)
+  const issuer = (await call<Issuer>('POST', `${pathOf(name)}/refresh`, {})).body
+  if (json) printJson(issuer)
   else print([issuer])
   return issuer
 }

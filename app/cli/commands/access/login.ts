@@ -2,11 +2,12 @@ import { resolve } from 'node:path'
 import { stderr, stdin, stdout } from 'node:process'
 import { text } from 'node:stream/consumers'
 import { Option, type Command } from 'commander'
+import type { Caller, LoginToken } from '../../../../model/api/responses.ts'
 import { defaultUrl, loadCallSettings } from '../../../config.ts'
 import { ExplainedError } from '../../../../model/explained-error.ts'
 import { variableName } from '../../../read-settings.ts'
 import { ask } from '../../terminal/ask.ts'
-import { openCall, RejectedError } from '../../api/call.ts'
+import { callOnce, openCall, RejectedError } from '../../api/call.ts'
 import { connectWith } from '../../api/connection.ts'
 import {
   defaultProfile, profileOption, readProfile, saveProfile, withProfileLock, type PartialSettings, type Profile,
@@ -21,12 +22,6 @@ interface Options extends Omit<PartialSettings, 'url'> {
 }
 
 type CredentialFlags = Pick<Options, 'user' | 'token' | 'tokenFile' | 'sso' | 'issuer'>
-
-interface Caller {
-  /** Null for an anonymous caller. */
-  identity: string | null
-  admin: boolean
-}
 
 const loginDays = 30
 
@@ -89,7 +84,7 @@ async function exchange (url: string, user: string, identity: string | null): Pr
   // A script that logs in only once must keep working.
   const expiresSeconds = stdin.isTTY ? loginDays * 86_400 : undefined
   try {
-    const { token } = (await (await openCall(url))('POST', '/auth/login', { expiresSeconds })).body as { token: string }
+    const { token } = await callOnce<LoginToken>(url, 'POST', '/auth/login', { expiresSeconds })
     if (expiresSeconds === undefined) return { token }
     return { token, expiresAt: new Date(Date.now() + expiresSeconds * 1000).toISOString() }
   } catch (error) {
@@ -148,5 +143,5 @@ async function needsCredentials (url: string): Promise<boolean> {
 }
 
 async function whoami (url: string): Promise<Caller> {
-  return (await (await openCall(url))('GET', '/whoami')).body as Caller
+  return await callOnce(url, 'GET', '/whoami')
 }

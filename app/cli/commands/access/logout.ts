@@ -1,5 +1,6 @@
 import { stderr, stdout } from 'node:process'
 import type { Command } from 'commander'
+import type { SignOut } from '../../../../model/api/responses.ts'
 import { ExplainedError } from '../../../../model/explained-error.ts'
 import { loginPrefix } from '../../../../model/access.ts'
 import { postAnonymously } from '../../api/call.ts'
@@ -42,7 +43,7 @@ async function revoke (profile: Profile): Promise<string | null> {
   }
   if (refreshToken === undefined) return hasExpired ? null : `nothing was revoked. A copy of the profile stays valid until ${expiresAt}.`
   connectWith(profile)
-  const { revoked } = await postAnonymously(url, `/auth/sso/${encodeURIComponent(issuer)}/revoke`, { refreshToken }) as { revoked: boolean }
+  const { revoked } = await postAnonymously(url, `/auth/sso/${encodeURIComponent(issuer)}/revoke`, { refreshToken }) as SignOut
   if (revoked) return null
   return `nothing was revoked, because the issuer ${issuer} does not support this. ` +
     'A copy of the profile stays valid until you end your sessions at the issuer.'

@@ -1,11 +1,7 @@
 import { Option, type Command } from 'commander'
 import type { Grant } from '../../../../model/access.ts'
+import type { Rule } from '../../../../model/api/responses.ts'
 import { printWarning } from '../../terminal/print-warning.ts'
-
-export interface Options {
-  url: string
-  json?: true
-}
 
 /** Adds the options for a set of rights. */
 export function addRightsOptions (command: Command): Command {
@@ -28,8 +24,8 @@ export function rightsOf (command: Command): Grant {
 }
 
 /** Prints the warnings in the response to a grant. */
-export function printGrantWarnings (body: unknown): void {
-  for (const warning of (body as { warnings?: string[] }).warnings ?? []) printWarning(warning)
+export function printGrantWarnings ({ warnings = [] }: Pick<Rule, 'warnings'>): void {
+  for (const warning of warnings) printWarning(warning)
 }
 
 export function rightsText ({ read, write, admin, metrics }: Grant): string {

@@ -1,14 +1,13 @@
 import { stderr, stdout } from 'node:process'
 import type { Command } from 'commander'
-import type { Grant } from '../../../../model/access.ts'
+import type { IssuerList, Rule, RuleList } from '../../../../model/api/responses.ts'
 import { patternCovers } from '../../../../model/tenant-pattern.ts'
-import { openCall, type Call } from '../../api/call.ts'
-import { addNodeCommand } from '../../options/node-options.ts'
+import { callOnce, openCall, type Call } from '../../api/call.ts'
+import { addNodeCommand, type NodeOptions } from '../../options/node-options.ts'
+import { printJson } from '../../terminal/print-json.ts'
 import { printRows } from '../../terminal/print-rows.ts'
 import { printWarning } from '../../terminal/print-warning.ts'
-import { addRightsOptions, printGrantWarnings, rightsOf, rightsText, type Options } from './options.ts'
-
-type Rule = Grant & { subject: string }
+import { addRightsOptions, printGrantWarnings, rightsOf, rightsText } from './options.ts'
 
 const subjects = 'user:NAME (files and certificates), user:ISSUER:NAME, group:ISSUER:GROUP or claim:ISSUER:CLAIM=VALUE'
 
@@ -22,24 +21,24 @@ Examples:
   changewell rules set user:ann --write acme
   changewell rules delete user:ann`)
 
-  addNodeCommand(command, 'list', 'List all rules', true).action(async ({ url, json }: Options) => {
-    const { body } = await (await openCall(url))('GET', '/rules')
-    print(body, (body as { rules: Rule[] }).rules, json)
+  addNodeCommand(command, 'list', 'List all rules', true).action(async ({ url, json }: NodeOptions) => {
+    const body = await callOnce<RuleList>(url, 'GET', '/rules')
+    print(body, body.rules, json)
   })
   addRightsOptions(addNodeCommand(command, 'set', 'Replace the rights of a subject, and print those that it loses')).argument('<subject>', subjects)
-    .action(async (subject: string, { url, json }: Options, set: Command) => {
+    .action(async (subject: string, { url, json }: NodeOptions, set: Command) => {
       const rights = rightsOf(set)
       const call = await openCall(url)
-      const { rules: before } = (await call('GET', '/rules')).body as { rules: Rule[] }
-      const { body } = await call('PUT', pathOf(subject), rights)
-      print(body, [body as Rule], json)
-      printRemoved(before.find((rule) => rule.subject === subject), body as Rule)
+      const { rules: before } = (await call<RuleList>('GET', '/rules')).body
+      const { body } = await call<Rule>('PUT', pathOf(subject), rights)
+      print(body, [body], json)
+      printRemoved(before.find((rule) => rule.subject === subject), body)
       printGrantWarnings(body)
       await warnAboutIssuer(call, subject)
     })
   addNodeCommand(command, 'delete', 'Delete the rule of a subject').argument('<subject>', subjects)
-    .action(async (subject: string, { url, json }: Options) => {
-      await (await openCall(url))('DELETE', pathOf(subject))
+    .action(async (subject: string, { url, json }: NodeOptions) => {
+      await callOnce(url, 'DELETE', pathOf(subject))
       stdout.write(json ? `${JSON.stringify({ deleted: subject })}\n` : `deleted ${subject}\n`)
     })
 }
@@ -61,7 +60,7 @@ function printRemoved (before: Rule | undefined, after: Rule): void {
 
 /** A rule can come before its issuer, but a missing issuer is more often a typo. */
 async function warnAboutIssuer (call: Call, subject: string): Promise<void> {
-  const { issuers } = (await call('GET', '/issuers')).body as { issuers: Array<{ name: string }> }
+  const { issuers } = (await call<IssuerList>('GET', '/issuers')).body
   const [, issuer] = /^\w+:([^:]+):/.exec(subject) ?? []
   if (issuer !== undefined && !issuers.some(({ name }) => name === issuer)) {
     printWarning(`there is no issuer ${issuer} yet. To list the issuers, run: changewell issuers`)
@@ -75,6 +74,6 @@ function pathOf (subject: string): string {
 }
 
 function print (body: unknown, list: Rule[], json: true | undefined): void {
-  if (json) stdout.write(`${JSON.stringify(body)}\n`)
+  if (json) printJson(body)
   else printRows(['SUBJECT', 'RIGHTS'], list.map((rule) => [rule.subject, rightsText(rule)]))
 }

@@ -1,14 +1,16 @@
 import { stdin, stdout } from 'node:process'
 import type { Command } from 'commander'
-import { count } from '../../../../model/api/amounts.ts'
-import { openCall } from '../../api/call.ts'
-import { addNodeCommand } from '../../options/node-options.ts'
+import { count, shortList } from '../../../../model/api/amounts.ts'
+import type { Caller, IssuedToken, RevokedTokens, Token, TokenPage } from '../../../../model/api/responses.ts'
+import { callOnce, openCall } from '../../api/call.ts'
+import { addNodeCommand, type NodeOptions } from '../../options/node-options.ts'
 import { durationOption } from '../../options/duration.ts'
 import { confirm } from '../../terminal/confirm.ts'
+import { printJson } from '../../terminal/print-json.ts'
 import { printRows } from '../../terminal/print-rows.ts'
 import { ageText, timeText } from '../../terminal/time.ts'
-import { printIssuedToken, type Token } from './issued-token.ts'
-import { addRightsOptions, printGrantWarnings, rightsOf, rightsText, type Options } from './options.ts'
+import { printIssuedToken } from './issued-token.ts'
+import { addRightsOptions, printGrantWarnings, rightsOf, rightsText } from './options.ts'
 
 const lifetimes: [number, number] = [1, 36_500]
 
@@ -26,9 +28,9 @@ Examples:
   addRightsOptions(addNodeCommand(command, 'create', 'Create a token, and print its secret'))
     .argument('<name>', 'Name of the token, such as deploy')
     .addOption(durationOption('--expires <duration>', 'Lifetime, such as 12h or 90d (default: as long as you can grant rights)', lifetimes))
-    .action(async (name: string, { url, json, expires }: Options & { expires?: number }, create: Command) => {
+    .action(async (name: string, { url, json, expires }: NodeOptions & { expires?: number }, create: Command) => {
       const body = { name, ...rightsOf(create), expiresSeconds: expires }
-      const { body: created } = await (await openCall(url))('POST', '/tokens', body)
+      const created = await callOnce<IssuedToken>(url, 'POST', '/tokens', body)
       printIssuedToken(created, json)
       printGrantWarnings(created)
     })
@@ -36,9 +38,10 @@ Examples:
     .argument('<name>', 'Name of the token')
     .addOption(durationOption('--overlap <duration>', 'Time for which the previous secret still works, or 0 (default: 1h)', [0, 365]))
     .addOption(durationOption('--expires <duration>', 'New lifetime, from now (default: the expiry stays the same)', lifetimes))
-    .action(async (name: string, { url, json, overlap, expires }: Options & { overlap?: number, expires?: number }) => {
+    .action(async (name: string, options: NodeOptions & { overlap?: number, expires?: number }) => {
+      const { url, json, overlap, expires } = options
       const body = { overlapSeconds: overlap, expiresSeconds: expires }
-      printIssuedToken((await (await openCall(url))('POST', `${pathOf(name)}/rotate`, body)).body, json)
+      printIssuedToken(await callOnce(url, 'POST', `${pathOf(name)}/rotate`, body), json)
     })
   addNodeCommand(command, 'revoke', 'Revoke a token, and all tokens that it has created')
     .argument('<name>', 'Name of the token')
@@ -50,18 +53,15 @@ function pathOf (name: string): string {
   return `/tokens/${encodeURIComponent(name)}`
 }
 
-async function list ({ url, json }: Options): Promise<void> {
+async function list ({ url, json }: NodeOptions): Promise<void> {
   const call = await openCall(url)
   const all: Token[] = []
   for (let after: string | null = ''; after !== null;) {
-    const page = (await call('GET', `/tokens?after=${encodeURIComponent(after)}`)).body as { tokens: Token[], next: string | null }
+    const page: TokenPage = (await call<TokenPage>('GET', `/tokens?after=${encodeURIComponent(after)}`)).body
     all.push(...page.tokens)
     after = page.next
   }
-  if (json) {
-    stdout.write(`${JSON.stringify({ tokens: all })}\n`)
-    return
-  }
+  if (json) return printJson({ tokens: all })
   printRows(['NAME', 'CREATOR', 'EXPIRES', 'LAST USE', 'RIGHTS'], all.map((token) => {
     const { name, creator, expiresAt, lastUsedAt } = token
     return [name, creator ?? '-', expiryText(expiresAt), lastUsedAt === null ? 'never' : ageText(lastUsedAt), rightsText(token)]
@@ -73,19 +73,18 @@ function expiryText (expiresAt: string | null): string {
   return `${timeText(expiresAt)}${stdout.isTTY && Date.parse(expiresAt) <= Date.now() ? ' (expired)' : ''}`
 }
 
-async function revoke (name: string, { url, json, yes }: Options & { yes?: true }): Promise<void> {
+async function revoke (name: string, { url, json, yes }: NodeOptions & { yes?: true }): Promise<void> {
   const call = await openCall(url)
   const send = async (query: string): Promise<string[]> => (
-    (await call('DELETE', pathOf(name) + query)).body as { revoked: string[] }).revoked
+    (await call<RevokedTokens>('DELETE', pathOf(name) + query)).body.revoked)
   // A script that revokes a leaked token must not fail for lack of a terminal.
   const asks = !yes && stdin.isTTY
   const [, ...others] = asks ? await send('?dryRun=true') : []
-  if (asks && ((await call('GET', '/whoami')).body as { identity: string }).identity === `token:${name}`) {
+  if (asks && (await call<Caller>('GET', '/whoami')).body.identity === `token:${name}`) {
     await confirm(`This command uses the token ${name}, so you lose your access. Continue?`, 'the revocation')
   }
   if (others.length > 0) {
-    const names = `${others.slice(0, 10).join(', ')}${others.length > 10 ? ', ...' : ''}`
-    await confirm(`This also revokes ${count(others.length, 'token')} that ${name} has created: ${names}. Continue?`, 'the revocation')
+    await confirm(`This also revokes ${count(others.length, 'token')} that ${name} has created: ${shortList(others)}. Continue?`, 'the revocation')
   }
   const revoked = await send('')
   stdout.write(json ? `${JSON.stringify({ revoked })}\n` : revoked.map((each) => `revoked ${each}\n`).join(''))

@@ -1,16 +1,9 @@
-import { stdout } from 'node:process'
 import type { Command } from 'commander'
+import type { Caller } from '../../../../model/api/responses.ts'
+import { callOnce } from '../../api/call.ts'
+import { printJson } from '../../terminal/print-json.ts'
 import { printRows } from '../../terminal/print-rows.ts'
-import { openCall } from '../../api/call.ts'
-import { addNodeOptions } from '../../options/node-options.ts'
-
-interface Caller {
-  identity: string | null
-  read: string[]
-  write: string[]
-  admin: boolean
-  metrics: boolean
-}
+import { addNodeOptions, type NodeOptions } from '../../options/node-options.ts'
 
 export default function whoami (command: Command): void {
   addNodeOptions(command)
@@ -23,13 +16,10 @@ Examples:
   CHANGEWELL_TOKEN=$token changewell whoami --json`)
 }
 
-async function run ({ url, json }: { url: string, json?: true }): Promise<void> {
-  const { body } = await (await openCall(url))('GET', '/whoami')
-  if (json) {
-    stdout.write(`${JSON.stringify(body)}\n`)
-    return
-  }
-  const { identity, read, write, admin, metrics } = body as Caller
+async function run ({ url, json }: NodeOptions): Promise<void> {
+  const body = await callOnce<Caller>(url, 'GET', '/whoami')
+  if (json) return printJson(body)
+  const { identity, read, write, admin, metrics } = body
   printRows(null, [
     ['identity', identity ?? 'anonymous'],
     ['read', read.join(', ') || 'no'],

@@ -1,9 +1,8 @@
 import { stdout } from 'node:process'
 import type { Command } from 'commander'
-import type { Responsible } from '../../../../model/author-text.ts'
+import type { Change, KeyHistory } from '../../../../model/api/responses.ts'
 import type { RawJson } from '../../../../model/json/raw-json.ts'
 import { ExplainedError } from '../../../../model/explained-error.ts'
-import type { PromotionSource } from '../../../../model/types.ts'
 import { describeTexts } from '../../terminal/line-differences.ts'
 import { printRows } from '../../terminal/print-rows.ts'
 import { shownAuthor } from '../../terminal/shown-author.ts'
@@ -17,7 +16,7 @@ import { integerOption, placeArgument } from '../../options/arguments.ts'
 import { openStreamCall, RejectedError, type StreamCall } from '../../api/call.ts'
 import { addNodeOptions } from '../../options/node-options.ts'
 import { keyPath } from '../../api/paths.ts'
-import { expiryNote, isTemporary, withNote, type Expiry } from '../../terminal/expiry.ts'
+import { expiryNote, isTemporary, withNote } from '../../terminal/expiry.ts'
 import { describePromotion } from '../../writes/listed-changes.ts'
 import { printLog } from './log.ts'
 
@@ -27,23 +26,7 @@ interface Options {
   json?: true
 }
 
-interface Change extends Expiry, Responsible {
-  revision: number
-  timestamp: string
-  type: string
-  key?: string
-  author?: string
-  message?: string
-  promotedFrom?: PromotionSource
-  /** Undefined if the key was deleted. */
-  data?: RawJson
-}
-
-interface Page {
-  changes: Change[]
-  /** Null on the last page. */
-  next: number | null
-}
+type Version = Change<RawJson>
 
 export default function history (command: Command): void {
   addNodeOptions(command)
@@ -89,16 +72,16 @@ async function printKeyHistory (target: Target, key: string, { url, limit, json 
   printRows(['REVISION', 'TIME', 'AUTHOR', 'MESSAGE', 'CHANGE'], rows, described.map(({ details = '' }) => details))
 }
 
-function noteOf (change: Change, previous: Change | undefined): string | undefined {
+function noteOf (change: Version, previous: Version | undefined): string | undefined {
   const replacesTemporary = change.data !== undefined && previous?.data !== undefined && isTemporary(previous)
   return expiryNote(change, change.data === undefined) ?? (replacesTemporary ? 'permanent' : undefined)
 }
 
-function messageOf ({ message = '', promotedFrom }: Change): string {
+function messageOf ({ message = '', promotedFrom }: Version): string {
   return promotedFrom === undefined ? message : `${message} (${describePromotion(promotedFrom)})`.trimStart()
 }
 
-function describe ({ data }: Change, previous: Change | undefined): { cell: string, details?: string } {
+function describe ({ data }: Version, previous: Version | undefined): { cell: string, details?: string } {
   if (data === undefined) return { cell: 'deleted' }
   if (previous?.data === undefined) return { cell: startOf(data.bytes.toString()) }
   const { lines, texts } = valueChanges(previous.data.bytes, data.bytes, Boolean(stdout.isTTY))
@@ -107,11 +90,11 @@ function describe ({ data }: Change, previous: Change | undefined): { cell: stri
 }
 
 /** Returns the newest changes of a key, newest first. */
-async function readNewest (send: StreamCall, path: string, limit: number): Promise<Change[]> {
-  const changes: Change[] = []
+async function readNewest (send: StreamCall, path: string, limit: number): Promise<Version[]> {
+  const changes: Version[] = []
   for (let before: number | null | undefined; before !== null && changes.length < limit;) {
     const query = new URLSearchParams(before === undefined ? {} : { before: String(before) })
-    const page: Page = await readJson(send, `${path}?${query}`)
+    const page: KeyHistory<RawJson> = await readJson(send, `${path}?${query}`)
     changes.push(...page.changes)
     before = page.next
   }

@@ -1,6 +1,6 @@
 import { stdout } from 'node:process'
 import type { Command } from 'commander'
-import type { ListedLease } from '../../../../model/expiry.ts'
+import type { Lease, LeasePage, RevokedLease } from '../../../../model/api/responses.ts'
 import { explainOldNode } from '../../api/old-node.ts'
 import { printJson } from '../../terminal/print-json.ts'
 import { printRows } from '../../terminal/print-rows.ts'
@@ -28,7 +28,7 @@ Examples:
     .action(list)
   addNodeCommand(command, 'show', 'List all keys of a lease').argument('<id>', 'Id of the lease', parseLeaseId)
     .action(async (id: string, { url, json }: NodeOptions) => {
-      const lease = await request<ListedLease>(url, 'GET', pathOf(id))
+      const lease = await request<Lease>(url, 'GET', pathOf(id))
       if (json) printJson(lease)
       else printRows(['TENANT', 'COLLECTION', 'KEY'], lease.keys.map(({ tenant, collection, key }) => [tenant, collection, key]))
     })
@@ -36,28 +36,28 @@ Examples:
     .addOption(durationOption('--ttl <duration>', 'The lease ends after this time without a renewal').makeOptionMandatory())
     .option('--description <text>', 'Tells other people what the lease is for')
     .action(async ({ url, json, ttl, description }: NodeOptions & { ttl: number, description?: string }) => {
-      const lease = await request<ListedLease>(url, 'POST', '/leases', { ttlSeconds: ttl, description })
+      const lease = await request<Lease>(url, 'POST', '/leases', { ttlSeconds: ttl, description })
       if (json) printJson(lease)
       else stdout.write(`${lease.id}\n`)
     })
   addNodeCommand(command, 'renew', 'Give a lease its full time again, once').argument('<id>', 'Id of the lease', parseLeaseId)
     .action(async (id: string, { url, json }: NodeOptions) => {
-      const lease = await request<ListedLease>(url, 'POST', `${pathOf(id)}/renew`)
+      const lease = await request<Lease>(url, 'POST', `${pathOf(id)}/renew`)
       if (json) printJson(lease)
       else stdout.write(`renewed ${lease.id} for ${durationText(lease.ttlSeconds)}\n`)
     })
   addNodeCommand(command, 'revoke', 'End a lease, and delete its keys').argument('<id>', 'Id of the lease', parseLeaseId)
     .action(async (id: string, { url, json }: NodeOptions) => {
-      const result = await request<{ deleted: number }>(url, 'DELETE', pathOf(id))
+      const result = await request<RevokedLease>(url, 'DELETE', pathOf(id))
       if (json) printJson(result)
       else stdout.write(`revoked ${id}, deleted ${count(result.deleted, 'key')}\n`)
     })
 }
 
 async function list ({ url, json }: NodeOptions): Promise<void> {
-  const all: ListedLease[] = []
+  const all: Lease[] = []
   for (let query: string | null = ''; query !== null;) {
-    const page: { leases: ListedLease[], next?: string | null } = await request(url, 'GET', `/leases${query}`)
+    const page: LeasePage = await request(url, 'GET', `/leases${query}`)
     all.push(...page.leases)
     query = typeof page.next === 'string' ? `?after=${page.next}` : null
   }
@@ -68,7 +68,7 @@ async function list ({ url, json }: NodeOptions): Promise<void> {
   ]))
 }
 
-function keysText ({ keys, keyCount }: ListedLease): string {
+function keysText ({ keys, keyCount }: Lease): string {
   return shortList(keys.map(({ tenant, collection, key }) => nameOf(tenant, collection, key)), keyCount)
 }
 

@@ -1,8 +1,8 @@
 import { stderr, stdout } from 'node:process'
 import { buffer } from 'node:stream/consumers'
-import type { Responsible } from '../../../../model/author-text.ts'
+import type { TenantHistory } from '../../../../model/api/responses.ts'
 import { decodeCollectionUpdate } from '../../../../model/collection-update.ts'
-import type { PromotionSource } from '../../../../model/types.ts'
+import type { RawJson } from '../../../../model/json/raw-json.ts'
 import { inLine, styled } from '../../terminal/guard.ts'
 import { shownAuthor } from '../../terminal/shown-author.ts'
 import { timeText } from '../../terminal/time.ts'
@@ -10,23 +10,11 @@ import { findCurrentPlace, meaningsOf, throwMissing, unlessMissing, type PlaceNa
 import { toJsonText } from '../../api/raw-json.ts'
 import { openCall, openStreamCall, type StreamCall } from '../../api/call.ts'
 import { tenantPath } from '../../api/paths.ts'
-import { createsPlace, describeChange, describePromotion, parseWithChanges, type ListedChange } from '../../writes/listed-changes.ts'
+import { createsPlace, describeChange, describePromotion, parseWithChanges } from '../../writes/listed-changes.ts'
 
-interface Change extends ListedChange, Responsible {
-  revision: number
-  /** The revision before the write. */
-  previous: number
-  timestamp: string
-  author?: string
-  message?: string
-  promotedFrom?: PromotionSource
-}
-
-interface Page {
-  changes: Change[]
-  next: number | null
-  trimmed: boolean
-}
+/** Each change in the history of a tenant names a tenant. */
+type Change = TenantHistory<RawJson>['changes'][number] & { tenant: string }
+type Page = Omit<TenantHistory<RawJson>, 'changes'> & { changes: Change[] }
 
 /** Every node accepts this page size. */
 const pageSizeMax = 100
