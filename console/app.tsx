@@ -1,8 +1,8 @@
 import { useEffect, useState } from 'preact/hooks'
-import { ApiError, get, hasCredentials, setCredentials, signedOutEvent } from './api.ts'
-import { CallerContext } from './caller.ts'
+import { ApiError, get, hasCredentials, setCredentials, signedOutEvent } from './api/call.ts'
+import { CallerContext } from './api/caller.ts'
 import type { Caller } from '../model/api/responses.ts'
-import { toMarkers } from './invisible.ts'
+import { toMarkers } from './parts/text/invisible.ts'
 import { ChangePage } from './pages/change.tsx'
 import { ChangesPage } from './pages/changes.tsx'
 import { DataPage } from './pages/data.tsx'
@@ -11,8 +11,8 @@ import { SearchPage } from './pages/search.tsx'
 import { SignInPage } from './pages/sign-in.tsx'
 import { lazy } from './parts/lazy.tsx'
 import { Failure, Notice } from './parts/notice.tsx'
-import { link, useRoute, type Route } from './route.ts'
-import { SignInAgain } from './sso/sign-in-again.tsx'
+import { link, useRoute, type Route } from './parts/route.ts'
+import { SignInAgain } from './parts/sso/sign-in-again.tsx'
 
 const AccessPage = lazy(async () => (await import('./pages/access.tsx')).AccessPage)
 const ComparePage = lazy(async () => (await import('./pages/compare.tsx')).ComparePage)

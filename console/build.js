@@ -6,7 +6,7 @@ import { readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { build } from 'esbuild'
-import { buildDocumentation } from './documentation.js'
+import { buildDocumentation } from './manual/documentation.js'
 
 const source = fileURLToPath(new URL('.', import.meta.url))
 
@@ -15,7 +15,7 @@ export async function buildConsole (directory) {
   // Otherwise, the bundles of earlier builds would remain.
   rmSync(directory, { recursive: true, force: true })
   const { metafile } = await build({
-    entryPoints: ['main.tsx', 'main.css', 'icon.svg', 'documentation-search.ts'].map((name) => join(source, name)),
+    entryPoints: ['main.tsx', 'main.css', 'icon.svg', 'manual/documentation-search.ts'].map((name) => join(source, name)),
     outdir: directory,
     entryNames: '[name]-[hash]',
     loader: { '.svg': 'copy' },

@@ -1,7 +1,7 @@
 import { render } from 'preact'
 import { App } from './app.tsx'
-import { markAllText } from './invisible.ts'
-import { finishSignIn } from './sso/flow.ts'
+import { markAllText } from './parts/text/invisible.ts'
+import { finishSignIn } from './parts/sso/flow.ts'
 
 markAllText()
 const isDone = await finishSignIn()

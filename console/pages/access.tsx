@@ -1,9 +1,9 @@
-import { Audit } from '../access/audit.tsx'
-import { Rules } from '../access/rules.tsx'
-import { Tokens } from '../access/tokens.tsx'
-import { useCaller } from '../caller.ts'
+import { Audit } from './access/audit.tsx'
+import { Rules } from './access/rules.tsx'
+import { Tokens } from './access/tokens.tsx'
+import { useCaller } from '../api/caller.ts'
 import { Notice } from '../parts/notice.tsx'
-import { link } from '../route.ts'
+import { link } from '../parts/route.ts'
 
 const parts = { tokens: 'Tokens', rules: 'Rules', audit: 'Audit log' }
 

@@ -1,14 +1,14 @@
 import { useState } from 'preact/hooks'
 import { authorText } from '../../model/author-text.ts'
 import { instantsOf } from '../../model/local-time.ts'
-import { listedMax, useChangeList, type ChangeList, type Selection } from '../change-list.ts'
-import { placeOf, type Change } from '../change.ts'
-import { timeText } from '../format.ts'
+import { listedMax, useChangeList, type ChangeList, type Selection } from './change-list.ts'
+import { placeOf, type Change } from '../api/change.ts'
+import { timeText } from '../parts/text/format.ts'
 import { countText, numberText } from '../../model/api/amounts.ts'
 import { ExpiryNote } from '../parts/expiry.tsx'
 import { Failure } from '../parts/notice.tsx'
 import { VirtualList } from '../parts/virtual-list.tsx'
-import { link } from '../route.ts'
+import { link } from '../parts/route.ts'
 
 const filters = { tenant: 'Tenant', collection: 'Collection', key: 'Key', tag: 'Tag', author: 'Author' }
 

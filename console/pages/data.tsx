@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks'
-import { link } from '../route.ts'
+import { link } from '../parts/route.ts'
 import { CollectionPage } from './collection.tsx'
 import { KeyPage } from './key.tsx'
 import { TenantPage } from './tenant.tsx'

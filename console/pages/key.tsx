@@ -1,10 +1,10 @@
 import { useState } from 'preact/hooks'
-import { canWrite, useCaller } from '../caller.ts'
-import type { Place } from '../keys.ts'
+import { canWrite, useCaller } from '../api/caller.ts'
+import type { Place } from '../api/keys.ts'
 import { KeyHistory } from '../parts/key-history.tsx'
 import { KeyValue } from '../parts/key-value.tsx'
 import { Spread } from '../parts/spread.tsx'
-import type { Written } from '../written.ts'
+import type { Written } from '../api/written.ts'
 
 /** The value of a key and its history. */
 export function KeyPage ({ tenant, collection, name }: Place & { name: string }) {

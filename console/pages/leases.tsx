@@ -1,14 +1,14 @@
 import { useState } from 'preact/hooks'
 import type { Lease, LeasePage } from '../../model/api/responses.ts'
 import { authorText } from '../../model/author-text.ts'
-import { call, get, url } from '../api.ts'
-import { placeOf } from '../change.ts'
-import { ageText } from '../format.ts'
+import { call, get, url } from '../api/call.ts'
+import { placeOf } from '../api/change.ts'
+import { ageText } from '../parts/text/format.ts'
 import { countText, numberText } from '../../model/api/amounts.ts'
-import { useLoaded } from '../load.ts'
+import { useLoaded } from '../api/load.ts'
 import { Failure } from '../parts/notice.tsx'
 import { Table } from '../parts/table.tsx'
-import { link } from '../route.ts'
+import { link } from '../parts/route.ts'
 
 const updateSeconds = 2
 

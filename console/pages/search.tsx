@@ -1,14 +1,14 @@
 import { useEffect, useState } from 'preact/hooks'
-import { call } from '../api.ts'
-import { placeOf } from '../change.ts'
-import { parseExact } from '../exact.ts'
-import { takeFocus } from '../focus.ts'
+import { call } from '../api/call.ts'
+import { placeOf } from '../api/change.ts'
+import { parseExact } from '../api/exact.ts'
+import { takeFocus } from '../parts/focus.ts'
 import { numberText } from '../../model/api/amounts.ts'
-import { linesOf } from '../lines.ts'
+import { linesOf } from '../api/lines.ts'
 import { Failure } from '../parts/notice.tsx'
 import { VirtualList } from '../parts/virtual-list.tsx'
-import { link } from '../route.ts'
-import { oneLineOf, textOf } from '../text-value.ts'
+import { link } from '../parts/route.ts'
+import { oneLineOf, textOf } from '../parts/text/text-value.ts'
 
 interface Entry {
   tenant: string

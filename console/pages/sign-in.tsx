@@ -1,9 +1,9 @@
 import { useState } from 'preact/hooks'
 import type { SignInIssuers } from '../../model/api/responses.ts'
-import { currentSession, get, hasCredentials, type ApiError } from '../api.ts'
-import { useLoaded } from '../load.ts'
+import { currentSession, get, hasCredentials, type ApiError } from '../api/call.ts'
+import { useLoaded } from '../api/load.ts'
 import { Failure, Notice } from '../parts/notice.tsx'
-import { lastFailure, signInHere } from '../sso/flow.ts'
+import { lastFailure, signInHere } from '../parts/sso/flow.ts'
 
 interface Props {
   /** The response to the last request without valid credentials */

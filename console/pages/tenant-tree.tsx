@@ -1,11 +1,11 @@
 import { useMemo, useState } from 'preact/hooks'
-import { call } from '../api.ts'
-import { canWrite, useCaller } from '../caller.ts'
+import { call } from '../api/call.ts'
+import { canWrite, useCaller } from '../api/caller.ts'
 import { NameForm } from '../parts/name-form.tsx'
 import { Failure } from '../parts/notice.tsx'
 import { VirtualList } from '../parts/virtual-list.tsx'
-import { link } from '../route.ts'
-import { useTenants } from '../tenants.ts'
+import { link } from '../parts/route.ts'
+import { useTenants } from '../api/tenants.ts'
 
 interface Props {
   selected: string | undefined

@@ -1,5 +1,5 @@
 import { useLayoutEffect, useRef, useState } from 'preact/hooks'
-import { spansOf, type Span } from '../violations.ts'
+import { spansOf, type Span } from './text/violations.ts'
 import type { Violation } from '../../model/schema-violation.ts'
 
 export type Check = (json: string, signal: AbortSignal) => Promise<Violation[]>

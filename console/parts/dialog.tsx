@@ -1,8 +1,8 @@
 import type { ComponentChildren } from 'preact'
 import { useLayoutEffect, useRef } from 'preact/hooks'
-import { expiredEvent } from '../api.ts'
-import { toMarkers } from '../invisible.ts'
-import { mayLeavePage } from '../route.ts'
+import { expiredEvent } from '../api/call.ts'
+import { toMarkers } from './text/invisible.ts'
+import { mayLeavePage } from './route.ts'
 
 interface Props {
   label: string

@@ -1,7 +1,7 @@
 import { structuredPatch } from 'diff'
 import { useMemo } from 'preact/hooks'
 import { indentJson } from '../../model/json/json-text.ts'
-import { layoutOf, textOf, withoutLayout } from '../text-value.ts'
+import { layoutOf, textOf, withoutLayout } from './text/text-value.ts'
 
 const kinds: Record<string, string> = { '+': 'added', '-': 'removed', ' ': 'same', '\\': 'muted' }
 

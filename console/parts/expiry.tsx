@@ -1,8 +1,8 @@
 import { useEffect, useState } from 'preact/hooks'
-import type { Change } from '../change.ts'
-import { ageText, timeText } from '../format.ts'
-import type { StoredKey } from '../keys.ts'
-import { link } from '../route.ts'
+import type { Change } from '../api/change.ts'
+import { ageText, timeText } from './text/format.ts'
+import type { StoredKey } from '../api/keys.ts'
+import { link } from './route.ts'
 
 type Ending = Pick<StoredKey, 'expiresAt' | 'lease'>
 

@@ -1,6 +1,6 @@
 import { useState } from 'preact/hooks'
 import type { Format } from '../../model/files/parse/format.ts'
-import { readAllKeys, type Place } from '../keys.ts'
+import { readAllKeys, type Place } from '../api/keys.ts'
 import { Failure, Warnings } from './notice.tsx'
 
 const formats: Record<Format, string> = { json: 'JSON', yaml: 'YAML', toml: 'TOML', properties: '.properties', env: '.env' }
@@ -9,7 +9,7 @@ const formats: Record<Format, string> = { json: 'JSON', yaml: 'YAML', toml: 'TOM
 export function Export ({ tenant, collection, onClose }: Place & { onClose: () => void }) {
   const [{ warnings = [], error }, setResult] = useState<{ warnings?: string[], error?: Error }>({})
   const download = async (format: Format, nest: boolean): Promise<void> => {
-    const [keys, { renderValues }] = await Promise.all([readAllKeys({ tenant, collection }), import('../collection-file.ts')])
+    const [keys, { renderValues }] = await Promise.all([readAllKeys({ tenant, collection }), import('./collection-file.ts')])
     const rendered = await renderValues(keys, format, nest)
     const href = URL.createObjectURL(rendered.content)
     Object.assign(document.createElement('a'), { href, download: `${collection}.${format}` }).click()

@@ -2,9 +2,9 @@ import { useLayoutEffect, useState } from 'preact/hooks'
 import type { Selection } from '../../model/files/parse/documents.ts'
 import { extensions } from '../../model/files/parse/format.ts'
 import { countText } from '../../model/api/amounts.ts'
-import { planImport, sendImport, type ImportedChange } from '../import-plan.ts'
-import type { Place } from '../keys.ts'
-import type { Written } from '../written.ts'
+import { planImport, sendImport, type ImportedChange } from './import-plan.ts'
+import type { Place } from '../api/keys.ts'
+import type { Written } from '../api/written.ts'
 import { ChangePlan, OutdatedPlanError } from './change-plan.tsx'
 import { Failure, Warnings } from './notice.tsx'
 
@@ -35,7 +35,7 @@ export function Import ({ tenant, collection, onDone, onClose }: Props) {
     setError(undefined)
     if (file === undefined) return
     let isCurrent = true
-    import('../collection-file.ts')
+    import('./collection-file.ts')
       .then(({ readValues }) => readValues(file.name, file.bytes, { documents: selectionOf(documents), isFlat }))
       .then((content) => previewOf(place, content))
       .then((found) => { if (isCurrent) setPreview(found) }, (reason: Error) => { if (isCurrent) setError(reason) })

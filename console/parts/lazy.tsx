@@ -1,5 +1,5 @@
 import type { FunctionComponent } from 'preact'
-import { useLoaded } from '../load.ts'
+import { useLoaded } from '../api/load.ts'
 import { Notice } from './notice.tsx'
 
 /** Returns a component whose code is loaded when it first appears. */

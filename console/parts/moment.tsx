@@ -1,4 +1,4 @@
-import { ageText, timeText } from '../format.ts'
+import { ageText, timeText } from './text/format.ts'
 
 /** Shows a time as its distance from now: 3 min ago, in 90 days. */
 export function Moment ({ time }: { time: string }) {

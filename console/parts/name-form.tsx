@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks'
-import { takeFocus } from '../focus.ts'
+import { takeFocus } from './focus.ts'
 import { Failure } from './notice.tsx'
 
 interface Props {

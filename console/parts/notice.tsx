@@ -1,6 +1,6 @@
 import type { ComponentChildren } from 'preact'
-import { ApiError } from '../api.ts'
-import { placeOf } from '../change.ts'
+import { ApiError } from '../api/call.ts'
+import { placeOf } from '../api/change.ts'
 import type { Violation } from '../../model/schema-violation.ts'
 
 /** A message about an error, a warning or a success. */

@@ -1,9 +1,9 @@
 import type { Reach as ReachResponse } from '../../model/api/responses.ts'
-import { call, url, type ApiError } from '../api.ts'
-import { listText } from '../format.ts'
+import { call, url, type ApiError } from '../api/call.ts'
+import { listText } from './text/format.ts'
 import { countText } from '../../model/api/amounts.ts'
-import type { Place } from '../keys.ts'
-import { useLoaded } from '../load.ts'
+import type { Place } from '../api/keys.ts'
+import { useLoaded } from '../api/load.ts'
 import { Failure, Notice } from './notice.tsx'
 
 type KeyReach = ReachResponse['keys'][number]

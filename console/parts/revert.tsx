@@ -1,8 +1,8 @@
 import { useEffect, useState } from 'preact/hooks'
 import type { Revert as Plan } from '../../model/api/responses.ts'
 import { instantsOf } from '../../model/local-time.ts'
-import { url } from '../api.ts'
-import type { Written } from '../written.ts'
+import { url } from '../api/call.ts'
+import type { Written } from '../api/written.ts'
 import { ChangePlan, postPlan, refreshWith, warningsOf } from './change-plan.tsx'
 import { Failure } from './notice.tsx'
 

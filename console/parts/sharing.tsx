@@ -1,7 +1,7 @@
 import { useState } from 'preact/hooks'
-import { call, url } from '../api.ts'
-import { takeFocus } from '../focus.ts'
-import { callInCollection, type Place } from '../keys.ts'
+import { call, url } from '../api/call.ts'
+import { takeFocus } from './focus.ts'
+import { callInCollection, type Place } from '../api/keys.ts'
 import { Failure } from './notice.tsx'
 
 interface Props extends Place {

@@ -1,4 +1,4 @@
-import type { StoredKey } from '../keys.ts'
+import type { StoredKey } from '../api/keys.ts'
 
 type Origin = Pick<StoredKey, 'from' | 'overrides'>
 

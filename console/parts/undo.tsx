@@ -1,6 +1,6 @@
 import { useEffect, useState } from 'preact/hooks'
 import type { Undo as Plan } from '../../model/api/responses.ts'
-import { url } from '../api.ts'
+import { url } from '../api/call.ts'
 import { ChangePlan, postPlan, refreshWith, warningsOf } from './change-plan.tsx'
 import { Failure } from './notice.tsx'
 

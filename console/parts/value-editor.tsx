@@ -1,9 +1,9 @@
 import type { ComponentChildren } from 'preact'
 import { useLayoutEffect, useState } from 'preact/hooks'
 import { compactJson, indentJson } from '../../model/json/json-text.ts'
-import { fromMarkers, toMarkers } from '../invisible.ts'
-import { holdPage } from '../route.ts'
-import { layoutOf, layoutText, textOf, withLayout, withoutLayout, type Layout } from '../text-value.ts'
+import { fromMarkers, toMarkers } from './text/invisible.ts'
+import { holdPage } from './route.ts'
+import { layoutOf, layoutText, textOf, withLayout, withoutLayout, type Layout } from './text/text-value.ts'
 import { CheckedText, useViolations, type Check } from './checked-text.tsx'
 import { DiffView } from './diff-view.tsx'
 

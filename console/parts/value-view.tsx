@@ -1,5 +1,5 @@
 import { indentJson, stringOr } from '../../model/json/json-text.ts'
-import { layoutOf, layoutText, textOf, withoutLayout } from '../text-value.ts'
+import { layoutOf, layoutText, textOf, withoutLayout } from './text/text-value.ts'
 
 /** Colors would make the page slow for longer texts. */
 const coloredLengthMax = 200_000

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict'
 import fc from 'fast-check'
 import { test } from 'tap'
-import { excerptsOf } from '../../console/compare/excerpts.ts'
-import { familyOf } from '../../console/compare/family.ts'
-import { parseExact } from '../../console/exact.ts'
-import { fromMarkers, toMarkers } from '../../console/invisible.ts'
-import { spansOf } from '../../console/violations.ts'
+import { excerptsOf } from '../../console/pages/compare/excerpts.ts'
+import { familyOf } from '../../console/pages/compare/family.ts'
+import { parseExact } from '../../console/api/exact.ts'
+import { fromMarkers, toMarkers } from '../../console/parts/text/invisible.ts'
+import { spansOf } from '../../console/parts/text/violations.ts'
 import { membersOf } from '../../model/json/json-text.ts'
 
 test('chooses the environments around a tenant as columns', async (t) => {

@@ -1,0 +1,20 @@
+import { createContext } from 'preact'
+import { useContext } from 'preact/hooks'
+import type { Caller } from '../../model/api/responses.ts'
+import { patternCovers } from '../../model/tenant-pattern.ts'
+
+const nobody: Caller = { identity: null, read: [], write: [], admin: false, metrics: false }
+
+export const CallerContext = createContext(nobody)
+
+export function useCaller (): Caller {
+  return useContext(CallerContext)
+}
+
+export function canRead ({ read }: Caller, tenant: string): boolean {
+  return read.some((pattern) => patternCovers(pattern, tenant))
+}
+
+export function canWrite ({ write }: Caller, tenant: string): boolean {
+  return write.some((pattern) => patternCovers(pattern, tenant))
+}

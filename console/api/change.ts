@@ -1,0 +1,17 @@
+import type { Change as ChangeResponse } from '../../model/api/responses.ts'
+
+/** A change with its value as JSON text. */
+export type Change = ChangeResponse<string>
+
+/** Describes a change of the sharing or the schemas of a collection. Returns undefined for other changes. */
+export function updateText ({ type, data }: { type: string, data?: string | undefined }): string | undefined {
+  if (type !== 'collection-update' || data === undefined) return undefined
+  const { shared, pattern, schema } = JSON.parse(data) as { shared?: boolean, pattern?: string, schema?: unknown }
+  if (shared !== undefined) return shared ? 'Start sharing' : 'Stop sharing'
+  return `${schema === null ? 'Delete' : 'Set'} the schema for ${pattern}`
+}
+
+/** Describes what a change affects, such as `acme › settings › checkout`. */
+export function placeOf ({ tenant, collection, key }: Pick<Change, 'tenant' | 'collection' | 'key'>): string {
+  return [tenant, collection, key].filter((name) => name !== undefined).join(' › ') || 'event without a tenant'
+}

@@ -1,0 +1,105 @@
+import { useLayoutEffect, useState } from 'preact/hooks'
+import type { Promotion } from '../../../model/api/responses.ts'
+import { canWrite, useCaller } from '../../api/caller.ts'
+import { countText } from '../../../model/api/amounts.ts'
+import { ChangePlan, postPlan, refreshWith } from '../../parts/change-plan.tsx'
+import { Failure } from '../../parts/notice.tsx'
+import type { Written } from '../../api/written.ts'
+import type { Comparison } from './comparison.ts'
+
+interface Props {
+  comparison: Comparison
+  /** The first choice for the source. The default is the last column but one. */
+  source?: string | undefined
+  keys: string[]
+  onDone: (written: Written) => void
+  onCancel: () => void
+}
+
+type Scope = 'keys' | 'collection' | 'tenant'
+
+/** Copies the own values of one tenant to another. Each choice makes a new preview. */
+export function Promote ({ comparison, source, keys, onDone, onCancel }: Props) {
+  const { collection, columns, rows } = comparison
+  const tenants = columns.map(({ tenant }) => tenant)
+  const caller = useCaller()
+  const targets = tenants.filter((tenant) => canWrite(caller, tenant))
+  const [{ from, to }, setPair] = useState(() => pairOf(tenants, targets, source))
+  const [scope, setScope] = useState<Scope>(keys.length > 0 ? 'keys' : 'collection')
+  const [deletes, setDeletes] = useState(false)
+  const [{ plan, error }, setPreview] = useState<{ plan?: Promotion<string>, error?: Error }>({})
+  // The node rejects a key that neither tenant sets itself.
+  const unset = new Set(rows.filter(({ cells }) => (
+    [from, to].every((tenant) => cells[tenants.indexOf(tenant)]?.value?.from !== tenant))).map(({ key }) => key))
+  const sent = keys.filter((key) => !unset.has(key))
+  const isEmpty = scope === 'keys' && sent.length === 0
+  const request = { from, to, ...scope !== 'tenant' && { collection }, ...scope === 'keys' && { keys: sent }, delete: deletes }
+  const send = (fields: object): Promise<Promotion<string>> => postPlan('promotions', { ...request, ...fields })
+
+  useLayoutEffect(() => {
+    let isCurrent = true
+    setPreview({})
+    if (isEmpty) return
+    send({ dryRun: true }).then((found) => ({ plan: found }), (reason: Error) => ({ error: reason }))
+      .then((preview) => { if (isCurrent) setPreview(preview) })
+    return () => { isCurrent = false }
+  }, [JSON.stringify(request)])
+
+  const confirm = async (message: string): Promise<void> => {
+    const { previous, revision, changes } = await send({ plan: plan!.plan, ...message !== '' && { message } })
+      .catch(refreshWith(async () => setPreview({ plan: await send({ dryRun: true }) })))
+    const count = countText(changes.filter(({ key }) => key !== undefined).length, 'key')
+    onDone({ text: `Promoted ${count} from ${from} to ${to}`, tenant: to, previous, revision })
+  }
+  return (
+    <>
+      <div class='heading'><h2>Promote</h2></div>
+      <div class='fields'>
+        <label>
+          From
+          <select value={from} onChange={({ currentTarget }) => setPair({ from: currentTarget.value, to })}>
+            {tenants.map(option)}
+          </select>
+        </label>
+        <label>
+          To
+          <select value={to} onChange={({ currentTarget }) => setPair({ from, to: currentTarget.value })}>
+            {targets.map(option)}
+          </select>
+        </label>
+        <label>
+          Keys
+          <select value={scope} onChange={({ currentTarget }) => setScope(currentTarget.value as Scope)}>
+            {keys.length > 0 && <option value='keys'>{keys.length === 1 ? keys[0] : countText(keys.length, 'chosen key')}</option>}
+            <option value='collection'>All keys of {collection}</option>
+            <option value='tenant'>All collections</option>
+          </select>
+        </label>
+      </div>
+      <label class='choice'>
+        <input type='checkbox' checked={deletes} onChange={({ currentTarget }) => setDeletes(currentTarget.checked)} />
+        Also delete the keys that {from} does not set itself
+      </label>
+      <p class='hint muted'>
+        A promotion copies the own values of {from} in one atomic write. It does not copy inherited values.
+        {plan !== undefined && plan.keptCount > 0 && ` ${to} keeps ${countText(plan.keptCount, 'other key')}.`}
+        {plan !== undefined && plan.skippedCount > 0 && ` It leaves out ${countText(plan.skippedCount, 'key')} with a time or a lease.`}
+      </p>
+      {isEmpty && <p>Nothing would change, because {from} does not set these keys itself.</p>}
+      <Failure error={error} />
+      {plan !== undefined && <ChangePlan label={`Promote to ${to}`} changes={plan.changes} onConfirm={confirm} onCancel={onCancel} />}
+    </>
+  )
+}
+
+function option (tenant: string) {
+  return <option key={tenant} value={tenant}>{tenant}</option>
+}
+
+/** Changes usually move from a column to the next one on its right. */
+function pairOf (tenants: string[], targets: string[], source: string | undefined): { from: string, to: string } {
+  const others = targets.filter((tenant) => tenant !== source)
+  const later = source === undefined ? [] : tenants.slice(tenants.indexOf(source) + 1)
+  const to = later.find((tenant) => others.includes(tenant)) ?? others.at(-1)!
+  return { from: source ?? tenants[tenants.indexOf(to) - 1] ?? tenants[1]!, to }
+}
