@@ -57,7 +57,11 @@ const layers = {
   // Derives the types of responses from the schemas of the routes.
   [responses]: ['plugins/api/', 'plugins/http/', 'model/'],
   'clients/node/src/': [],
-  'console/': ['model/'],
+  'console/': ['console/', 'model/'],
+  'console/pages/': ['console/parts/', 'console/api/', 'model/'],
+  'console/parts/': ['console/api/', 'model/'],
+  'console/api/': ['model/'],
+  'console/manual/': ['model/'],
   // This program starts a node with the helpers of the tests.
   'console/screenshots.ts': ['console/', 'test/'],
 }

@@ -24,6 +24,10 @@ test('refuses each kind of import from a higher layer', async (t) => {
     ['model/new.ts', "import '../storage/rows/keys.ts'"],
     ['clients/node/src/new.ts', "import '../../../model/names.ts'"],
     ['console/new.ts', "import '../app/version.ts'"],
+    ['console/api/new.ts', "import '../parts/notice.tsx'"],
+    ['console/parts/new.ts', "import '../pages/key.tsx'"],
+    ['console/pages/new.ts', "import '../app.tsx'"],
+    ['console/manual/new.ts', "import '../api/call.ts'"],
     ['plugins/api/new.ts', "import '../../test/support/node.ts'"],
   ] as const) t.match((await faultsOf(file, text)).join(), /must not import/, file)
   t.strictSame(await faultsOf('storage/rows/new.ts', "import type {} from 'fastify'"), ['storage/rows/ must not use Fastify.'])
