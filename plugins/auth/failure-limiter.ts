@@ -1,3 +1,5 @@
+import { BoundedMap } from '../../model/bounded-map.ts'
+
 /** Maximum number of buckets. This number of buckets uses about one megabyte of memory. */
 const bucketCountMax = 10_000
 
@@ -14,7 +16,7 @@ interface Bucket {
 export class FailureLimiter {
   readonly #max: number
   readonly #now: () => number
-  readonly #buckets = new Map<string, Bucket>()
+  readonly #buckets = new BoundedMap<string, Bucket>(bucketCountMax)
 
   /**
    * @param max failures allowed in a burst, and per minute
@@ -38,10 +40,6 @@ export class FailureLimiter {
   /** Counts a failure. Call this before a slow check, so that concurrent attempts are limited too. */
   add (key: string): void {
     const failures = this.#failures(key) + 1
-    // Inserts the key again at the end, so that the first key always has the oldest failure.
-    this.#buckets.delete(key)
-    const [oldest] = this.#buckets.keys()
-    if (this.#buckets.size >= bucketCountMax && oldest !== undefined) this.#buckets.delete(oldest)
     this.#buckets.set(key, { failures, updatedAt: this.#now() })
   }
 

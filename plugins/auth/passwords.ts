@@ -2,6 +2,7 @@ import { createHmac, randomBytes } from 'node:crypto'
 import { verify } from '@node-rs/bcrypt'
 import { runBackgroundJob } from '../../model/thread-pool.ts'
 import { identityFault, linesOf, type Parsed } from './parsing.ts'
+import { BoundedMap } from '../../model/bounded-map.ts'
 
 /** Bcrypt hashes by user name. */
 export type Hashes = ReadonlyMap<string, string>
@@ -29,7 +30,7 @@ export class Passwords {
   readonly #hashes: () => Hashes
   readonly #secret = randomBytes(32)
   /** Expiry times of verified passwords, ordered by last use. */
-  readonly #cache = new Map<string, number>()
+  readonly #cache = new BoundedMap<string, number>(cacheSizeMax)
   readonly #pending = new Map<string, Promise<boolean>>()
   readonly #waiting: (() => void)[] = []
   #running = 0
@@ -81,7 +82,7 @@ export class Passwords {
     else this.#running++
     try {
       const isValid = await runBackgroundJob(() => verify(password, hash ?? this.#dummyHash())) && hash !== undefined
-      if (isValid) this.#addToCache(key)
+      if (isValid) this.#cache.set(key, performance.now() + cacheMs)
       return isValid
     } finally {
       this.#pending.delete(key)
@@ -99,14 +100,6 @@ export class Passwords {
   #dummyHash (): string {
     const [example = '$2b$10$'] = this.#hashes().values()
     return example.slice(0, '$2b$10$'.length) + '.'.repeat(53)
-  }
-
-  #addToCache (key: string): void {
-    if (this.#cache.size >= cacheSizeMax) {
-      const [oldest] = this.#cache.keys()
-      if (oldest !== undefined) this.#cache.delete(oldest)
-    }
-    this.#cache.set(key, performance.now() + cacheMs)
   }
 
   #cacheKey (name: string, hash: string, password: string): string {

@@ -3,6 +3,7 @@ import { indexesOf, type Indexes, type KnownIndex } from './indexes.ts'
 import { keyPrefixIn, type Selection } from './paths.ts'
 import { scanScope, type Item } from './scan.ts'
 import { Scope } from './scope.ts'
+import { BoundedMap } from '../../model/bounded-map.ts'
 
 /** The selected keys at one revision. */
 export interface Listing extends Indexes {
@@ -16,7 +17,7 @@ const knownMax = 20_000
 export class Reader {
   readonly #app: FastifyInstance
   /** By the id of the scope, least recently read first. */
-  readonly #known = new Map<string, KnownIndex>()
+  readonly #known = new BoundedMap<string, KnownIndex>(knownMax)
   readonly #running = new Map<string, Promise<Listing>>()
 
   constructor (app: FastifyInstance) {
@@ -63,8 +64,6 @@ export class Reader {
 
   #remember ({ id, revision }: Scope, index: number): void {
     const other = this.#known.get(id) ?? { index, revision }
-    this.#known.delete(id)
     this.#known.set(id, { index: Math.max(index, other.index), revision: Math.max(revision, other.revision) })
-    if (this.#known.size > knownMax) this.#known.delete(this.#known.keys().next().value!)
   }
 }

@@ -5,6 +5,7 @@ import { serialLookup } from '../../discovery/names.ts'
 import { altNamesOf } from './certificates.ts'
 import type { Credentials } from './credentials.ts'
 import { peerHandshakeFailure } from './handshake-failure.ts'
+import { BoundedMap } from '../../model/bounded-map.ts'
 
 /** Maximum number of cached TLS sessions. */
 const sessionsMax = 100
@@ -23,7 +24,7 @@ export interface PeerClaim {
 export class PeerTls {
   readonly #credentials: Credentials
   readonly #identity: PeerIdentity
-  readonly #sessions = new Map<string, Buffer>()
+  readonly #sessions = new BoundedMap<string, Buffer>(sessionsMax)
   #context: SecureContext
 
   constructor (credentials: Credentials, identity: PeerIdentity) {
@@ -70,7 +71,7 @@ export class PeerTls {
     })
     // Register this listener first, so that all later listeners get the improved message.
     socket.once('error', (error) => { error.message = peerHandshakeFailure(error) ?? error.message })
-    socket.on('session', (session: Buffer) => this.#cacheSession(key, session))
+    socket.on('session', (session: Buffer) => this.#sessions.set(key, session))
     return socket
   }
 
@@ -88,12 +89,6 @@ export class PeerTls {
   ownMismatch (claim: { id: string, host: string | null }): string | null {
     const [own] = this.#credentials.certificates
     return mismatchOf(this.#identity, own!.certificate, claim)
-  }
-
-  #cacheSession (key: string, session: Buffer): void {
-    this.#sessions.delete(key)
-    this.#sessions.set(key, session)
-    if (this.#sessions.size > sessionsMax) this.#sessions.delete(this.#sessions.keys().next().value!)
   }
 }
 

@@ -12,6 +12,7 @@ import { InstanceRegistry } from './instance-registry.ts'
 import type { CompleteOptions } from './options.ts'
 import { PendingConnections } from './pending-connections.ts'
 import { hostOf } from './security.ts'
+import { BoundedMap } from '../../../model/bounded-map.ts'
 
 export interface InboundOptions extends CompleteOptions {
   /** Called when a peer has connected to this node. */
@@ -243,14 +244,12 @@ class InboundConnection {
 
 /** Remembers the last rejection reason of each peer or address, so that a repeated rejection is logged only once. */
 class Deduplicator {
-  readonly #last = new Map<string, string>()
+  /** Port scans can come from many addresses. */
+  readonly #last = new BoundedMap<string, string>(1000)
 
   isNew (source: string, message: string): boolean {
     if (this.#last.get(source) === message) return false
-    this.delete(source)
     this.#last.set(source, message)
-    // Keeps at most 1000 messages in memory, because port scans can come from many addresses.
-    if (this.#last.size > 1000) this.#last.delete(this.#last.keys().next().value!)
     return true
   }
 
