@@ -17,7 +17,9 @@ export class Scope {
   readonly named: number
   /** Deletions and changes of sharing up to this revision may have left no trace, because the history is trimmed. */
   readonly trimmed: number
-  /** By id. Among collections of the same name, the nearest one comes first. */
+  /** The collections of each name, nearest first. */
+  readonly sources = new Map<string, CollectionRow[]>()
+  /** By id. */
   readonly collections = new Map<number, CollectionRow>()
 
   /** @throws Problem CONSUL_TENANT_MISSING */
@@ -35,7 +37,9 @@ export class Scope {
       : [splitFlatPath(selection.path).collection]
     for (const name of names) {
       if (keyPrefixIn(selection, name) === null) continue
-      for (const { collection } of sourcesOf(catalog, tenant, name)) this.collections.set(collection.id, collection)
+      const collections = sourcesOf(catalog, tenant, name).map(({ collection }) => collection)
+      this.sources.set(name, collections)
+      for (const collection of collections) this.collections.set(collection.id, collection)
     }
   }
 

@@ -2,7 +2,7 @@ import { encodeChange, type Scope, type StoredChange } from '../rows/change.ts'
 import {
   expectedCollection, rowOf, updatedCollection, type Catalog, type CollectionRow, type TenantNode,
 } from '../rows/catalog.ts'
-import { sourcesOf } from '../rows/sources.ts'
+import { nearestValue, sourcesOf } from '../rows/sources.ts'
 import { valueRevision, headerBytes } from '../rows/value.ts'
 import {
   catalogRevisionKey, collectionRange, collectionRowKey, tenantChangeKey, tenantRange, tenantRowKey,
@@ -132,13 +132,15 @@ function holds (staging: Staging, compare: Compare): boolean {
  */
 function revisionOf (staging: Staging, { tenant, collection, key, revision: wanted }: Compare): number {
   const node = staging.catalog.tenant(tenant)
-  for (const source of node === null ? [] : sourcesOf(staging.catalog, node, collection)) {
-    if (source.tenant !== node && (wanted === 0 || wanted === 'exists')) break
+  if (node === null) return 0
+  const seesInherited = wanted !== 0 && wanted !== 'exists'
+  const nearest = nearestValue(sourcesOf(staging.catalog, node, collection), (source) => {
+    if (source.tenant !== node && !seesInherited) return null
     const row = { tenant: source.tenant.id, collection: source.collection.id, key }
     const { revision, dataBytes } = staging.keyState(row)
-    if (dataBytes > 0) return revision
-  }
-  return 0
+    return dataBytes > 0 ? revision : null
+  })
+  return nearest?.value ?? 0
 }
 
 /** Executes the operations of one write. */

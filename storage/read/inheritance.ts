@@ -2,7 +2,7 @@ import { Problem } from '../../model/problem.ts'
 import type { CollectionIds, StoredValue } from '../../model/types.ts'
 import type { RowCache } from '../engine/row-cache.ts'
 import type { CollectionRow } from '../rows/catalog.ts'
-import type { Source } from '../rows/sources.ts'
+import { nearestValue, type Source } from '../rows/sources.ts'
 import type { View } from '../rows/store.ts'
 import { decodeValue, isLive, valueRevision } from '../rows/value.ts'
 import { pastValues, readPastValue } from './past-values.ts'
@@ -25,18 +25,9 @@ export interface EffectiveValue extends StoredValue {
 export function peekEffectiveValue (
   cache: RowCache, sources: readonly Source[], key: string
 ): EffectiveValue | null | undefined {
-  let found: EffectiveValue | null = null
-  for (const { tenant, collection } of sources) {
-    const row = cache.peek({ tenant: tenant.id, collection: collection.id, key })
-    if (row === undefined) return undefined
-    if (row === null || !isLive(row)) continue
-    if (found !== null) {
-      found.overrides = tenant.name
-      break
-    }
-    found = effective(decodeValue(key, row), tenant.name)
-  }
-  return found
+  const rows = sources.map((source) => cache.peek({ tenant: source.tenant.id, collection: source.collection.id, key }))
+  if (rows.includes(undefined)) return undefined
+  return effective(rows.map((row) => row && isLive(row) ? decodeValue(key, row) : null), namesOf(sources))
 }
 
 /**
@@ -52,9 +43,7 @@ export async function readEffectiveValue (
   if (cached !== undefined) return cached
   const names = namesOf(sources)
   const values = await Promise.all(sources.map(({ collection }) => readValueAt(database, collection, key, revision)))
-  const [first, second] = values.flatMap((value, at) => value === null ? [] : [effective(value, names[at]!)])
-  if (first !== undefined) first.overrides = second?.from
-  return first ?? null
+  return effective(values, names)
 }
 
 /** Like `readEffectiveValue`, at the current revision. */
@@ -104,25 +93,36 @@ export function effectiveValues (
 }
 
 async function * merge (lists: Array<AsyncGenerator<StoredValue>>, names: string[]): AsyncGenerator<EffectiveValue> {
-  const next = async (at: number): Promise<Array<{ at: number, order: Buffer, value: StoredValue }>> => {
-    const { done, value } = await lists[at]!.next()
-    return done === true ? [] : [{ at, order: Buffer.from(value.key), value }]
-  }
+  for await (const values of zipByKey(lists)) yield effective(values, names)!
+}
+
+/** Yields the item of each list, or null, for each key. The lists are ordered by the UTF-8 bytes of their keys. */
+export async function * zipByKey<Item extends { key: string }> (
+  lists: Array<AsyncGenerator<Item>>
+): AsyncGenerator<Array<Item | null>> {
+  const next = async (list: AsyncGenerator<Item>): Promise<Item | null> => (await list.next()).value ?? null
   try {
-    const heads = (await Promise.all(lists.map((_, at) => next(at)))).flat()
-    while (heads.length > 0) {
-      heads.sort((a, b) => a.order.compare(b.order) || a.at - b.at)
-      const { key } = heads[0]!.value
-      const same = heads.splice(0, heads.findLastIndex(({ value }) => value.key === key) + 1)
-      yield effective(same[0]!.value, names[same[0]!.at]!, same[1] === undefined ? undefined : names[same[1].at])
-      for (const { at } of same) heads.push(...await next(at))
+    const heads: Array<Item | null> = await Promise.all(lists.map(next))
+    for (;;) {
+      const [key] = heads.flatMap((head) => head?.key ?? []).sort((a, b) => Buffer.from(a).compare(Buffer.from(b)))
+      if (key === undefined) return
+      const items = heads.map((head) => head?.key === key ? head : null)
+      yield items
+      for (const [at, item] of items.entries()) if (item !== null) heads[at] = await next(lists[at]!)
     }
   } finally {
     await Promise.all(lists.map((list) => list.return(undefined)))
   }
 }
 
-function effective (value: StoredValue, from: string, overrides?: string): EffectiveValue {
+/** @param values the value of one key in each source */
+function effective (values: Array<StoredValue | null>, names: string[]): EffectiveValue | null {
+  const nearest = nearestValue(values, (value) => value)
+  if (nearest === null) return null
+  const overridden = nearestValue(values, (value) => value, nearest.at + 1)
+  const { value } = nearest
+  const from = names[nearest.at]!
+  const overrides = overridden === null ? undefined : names[overridden.at]
   const { key, revision, timestamp, data, expiresAt, lease } = value
   // A spread takes several times as long, and most values are permanent.
   if (expiresAt === undefined && lease === undefined) return { key, revision, timestamp, data, from, overrides }

@@ -18,6 +18,23 @@ export function sourcesOf (catalog: Catalog, tenant: TenantNode, name: string): 
   return sources
 }
 
+/**
+ * The nearest tenant wins: returns the value of the first source that has one, and the position of this source.
+ *
+ * @param sources one item for each source, nearest first
+ * @param valueOf returns null if a source lacks the key, or has deleted it
+ * @param start skips the sources before this position, to find the value that a nearer one overrides
+ */
+export function nearestValue<Item, Value> (
+  sources: readonly Item[], valueOf: (source: Item, at: number) => Value | null, start = 0
+): { value: Value, at: number } | null {
+  for (let at = start; at < sources.length; at++) {
+    const value = valueOf(sources[at]!, at)
+    if (value !== null) return { value, at }
+  }
+  return null
+}
+
 /** Returns the nearest source of each collection that a tenant has or inherits, sorted by name. */
 export function effectiveCollections (catalog: Catalog, tenant: TenantNode): Source[] {
   const nearest = new Map<string, Source>()

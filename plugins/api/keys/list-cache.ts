@@ -1,7 +1,7 @@
 import type { Database } from '../../../storage/database/database.ts'
 import { currentValues, type KeysQuery } from '../../../storage/read/values.ts'
 import type { Change } from '../../../storage/rows/change.ts'
-import type { Source } from '../../../storage/rows/sources.ts'
+import { nearestValue, type Source } from '../../../storage/rows/sources.ts'
 import { decodeValue, encodeValue, headerBytes } from '../../../storage/rows/value.ts'
 import { binaryOf, listedKey, originText, textOf, type ListedKey, type ListPage } from './list-page.ts'
 
@@ -17,6 +17,9 @@ const heapBytesMax = 128 * 1024 * 1024
 
 /** A copy is dropped after this many writes without a list. This also limits the work for one large write. */
 const unreadWritesMax = 1000
+
+/** No UTF-8 text contains this byte. */
+const afterAllNames = '\xff'
 
 /** The state of a listed collection. */
 class Copy {
@@ -158,7 +161,7 @@ function firstFrom (keys: readonly ListedKey[], name: string): number {
 }
 
 /**
- * Returns the page that the store would return without deleted keys. The first list that has a key supplies it.
+ * Returns the page that the store would return without deleted keys.
  *
  * @param sources the source of each list, or null for the tenant's own keys
  */
@@ -166,30 +169,34 @@ function merge (lists: ListedKey[][], query: KeysQuery, sources: readonly Source
   const prefix = binaryOf(query.prefix)
   const after = query.after === null ? '' : `${binaryOf(query.after)}\0`
   const places = lists.map((keys) => firstFrom(keys, after > prefix ? after : prefix))
-  // No UTF-8 text contains this byte.
-  const ends = lists.map((keys) => firstFrom(keys, `${prefix}\xff`))
+  const ends = lists.map((keys) => firstFrom(keys, prefix + afterAllNames))
   const limit = sources === null ? Math.min(query.limit, query.scanMax) : query.limit
   const page: ListPage = { keys: [], origins: [], next: null }
+  function headOf (keys: ListedKey[], at: number): ListedKey | null {
+    return places[at]! < ends[at]! ? keys[places[at]!]! : null
+  }
+  /** The first name that is not yet on the page. */
+  let name: string
+  function keyIn (keys: ListedKey[], at: number): ListedKey | null {
+    const head = headOf(keys, at)
+    return head?.name === name ? head : null
+  }
   for (let bytes = 0; ;) {
-    let key: ListedKey | undefined
-    let from = 0
+    name = afterAllNames
     for (let at = 0; at < lists.length; at++) {
-      const head = places[at]! < ends[at]! ? lists[at]![places[at]!] : undefined
-      if (head === undefined || (key !== undefined && key.name <= head.name)) continue
-      key = head
-      from = at
+      const head = headOf(lists[at]!, at)
+      if (head !== null && head.name < name) name = head.name
     }
-    if (key === undefined) return page
+    const nearest = nearestValue(lists, keyIn)
+    if (nearest === null) return page
     if (page.keys.length === limit || bytes >= query.bytesMax) return { ...page, next: textOf(page.keys.at(-1)!.name) }
-    places[from]!++
-    let overrides: string | undefined
-    for (let at = from + 1; at < lists.length; at++) {
-      if (lists[at]![places[at]!]?.name !== key.name) continue
-      places[at]!++
-      overrides ??= sources![at]!.tenant.name
+    page.keys.push(nearest.value)
+    bytes += nearest.value.dataBytes + (sources === null ? headerBytes : 0)
+    if (sources !== null) {
+      const overridden = nearestValue(lists, keyIn, nearest.at + 1)
+      const overrides = overridden === null ? undefined : sources[overridden.at]!.tenant.name
+      page.origins.push(originText({ from: sources[nearest.at]!.tenant.name, overrides }))
     }
-    page.keys.push(key)
-    if (sources !== null) page.origins.push(originText({ from: sources[from]!.tenant.name, overrides }))
-    bytes += key.dataBytes + (sources === null ? headerBytes : 0)
+    for (let at = nearest.at; at < lists.length; at++) if (keyIn(lists[at]!, at) !== null) places[at]!++
   }
 }
