@@ -2,11 +2,12 @@ import { neededRequests, neededRows } from '../apply/command.ts'
 import { commandsOf, executeDryRun, executeEntries, lastTrimmed, splitRuns, type CommittedEntry } from '../apply/entries.ts'
 import type { AccessRecords } from '../rows/access-records.ts'
 import type { Catalog } from '../rows/catalog.ts'
-import { StoredChange } from '../rows/change.ts'
+import type { StoredChange } from '../rows/change.ts'
 import { Cluster } from '../apply/cluster.ts'
 import { advanceClocks, type AppliedConfiguration, checkFormat, encodePosition, type Position } from '../rows/meta.ts'
 import { checksumText } from '../../model/crc32c.ts'
 import { writeCatalogCache } from './catalog-cache.ts'
+import { WriteBehind } from './write-behind.ts'
 import { readState, incompleteState, type DatabaseState } from './state.ts'
 import { GatedStore } from '../engine/gated-store.ts'
 import { buildHistoryIndex } from './history-indexing.ts'
@@ -21,7 +22,7 @@ import { CatalogWatch } from '../read/catalog-watch.ts'
 import { RowCache } from '../engine/row-cache.ts'
 import { Staging, type ExpiryNews } from '../apply/staging.ts'
 import { PendingValues } from '../engine/pending-values.ts'
-import { RowOperations, type RowOperation, type Store } from '../rows/store.ts'
+import { RowOperations, type Store } from '../rows/store.ts'
 import type { Outcome, Settings, SingleCommand, WriteCommand, WriteProposal } from '../../model/types.ts'
 import { UndoIndex } from '../rows/undo-index.ts'
 import type { UsageCounters } from '../rows/usage-counters.ts'
@@ -31,19 +32,7 @@ export type { CommittedEntry } from '../apply/entries.ts'
 export type { ExpiryNews } from '../apply/staging.ts'
 export type { NodeRecord } from '../apply/nodes.ts'
 
-/** Maximum size of unfinished writes to the store. Above this limit, `apply` waits. */
-const writingBytesMax = 16 * 1024 * 1024
-
 const cacheBytesDefault = 32 * 1024 * 1024
-
-/** Limit for `PendingValues.bytes`. A recovery reads at most this much of the history. */
-const pendingBytesMax = 16 * 1024 * 1024
-
-/** Number of pending values that one write stores. The store does not delay a write of this size. */
-const valuesPerStep = 512
-
-/** A batch counts as a bulk load if it has more values than this share of `pendingValuesMax`. */
-const bulkShare = 1 / 32
 
 /** Prefetching pauses after this many changes without a cache miss. */
 const prefetchChanges = 10_000
@@ -76,16 +65,16 @@ const notReadyReason = 'a snapshot is being installed'
  */
 export class Database {
   /** Tenants and collections as of `revision`. A restore replaces this object. */
-  catalog: Catalog
+  catalog!: Catalog
   readonly catalogWatch = new CatalogWatch()
   /** Number and size of keys and changes. Can be ahead of `catalog`: see `betweenBatches`. A restore replaces it. */
-  usage: UsageCounters
+  usage!: UsageCounters
   /** A restore replaces this object. */
-  undoIndex: UndoIndex
+  undoIndex!: UndoIndex
   /** Gaps in the history of each tenant, by tenant id. A restore replaces this object. */
-  gaps: Map<number, HistoryGap>
+  gaps!: Map<number, HistoryGap>
   /** A restore replaces this object. */
-  leases: Leases
+  leases!: Leases
   /** Reads reject with the problem NOT_READY while `isIncomplete` is true. */
   readonly store: Store
   /** Recently used rows of the families `entries` and `requests`. */
@@ -93,25 +82,21 @@ export class Database {
   readonly #gate: GatedStore
   readonly #cluster: Cluster
   readonly #pending = new PendingValues()
-  readonly #pendingValuesMax: number
-  /** Number of reads that need all values in the store. */
-  #valueReaders = 0
+  readonly #writer: WriteBehind
   /** True while a batch has effects that readers must not see yet. */
   #isStaging = false
   /** The revision at which a write last needed a row from the store. */
   #missedAt = 0
-  #working: Catalog
-  #position: Position
-  #outcomes: OutcomeChunks
-  #tenantLists: TenantLists
-  #isIncomplete: boolean
+  #working!: Catalog
+  #position!: Position
+  #outcomes!: OutcomeChunks
+  #tenantLists!: TenantLists
+  #isIncomplete!: boolean
   readonly #onUsageProgress: (rows: number) => void
   #failure: Error | null = null
   #applying: Promise<unknown> = Promise.resolve()
   /** A task that must not overlap with `apply`. */
   #exclusive: Promise<void> | null = null
-  #writing: Promise<void> = Promise.resolve()
-  #writingBytes = 0
   readonly #changesListeners: Array<(changes: StoredChange[]) => void> = []
   #expiryListener: (news: ExpiryNews) => void = () => {}
   readonly #nodesListeners: Array<() => void> = []
@@ -125,21 +110,19 @@ export class Database {
   ) {
     const gate = new GatedStore(store, notReadyReason, (read) => this.#withAllValues(read))
     this.store = gate
-    this.#pendingValuesMax = pendingValuesMax
     this.cache = new RowCache(gate, this.#pending, cacheBytes)
-    this.catalog = content.catalogs[0]
-    this.usage = content.usage
-    this.undoIndex = content.undoIndex
-    this.gaps = content.gaps
-    this.leases = content.leases
+    this.#writer = new WriteBehind({
+      store: gate,
+      cache: this.cache,
+      pending: this.#pending,
+      pendingValuesMax,
+      addTotals: this.#addTotals,
+      onFailure: (error) => { this.#failure ??= error },
+    })
     this.#onUsageProgress = onUsageProgress
     this.#gate = gate
     this.#cluster = new Cluster(content.cluster)
-    this.#working = content.catalogs[1]
-    this.#position = content.position
-    this.#outcomes = content.outcomes
-    this.#tenantLists = content.tenantLists
-    this.#isIncomplete = content.isIncomplete
+    this.#setState(content)
     if (content.isIncomplete) gate.block()
     else this.cache.clear(this.revision)
   }
@@ -331,25 +314,26 @@ export class Database {
 
   /** Resolves when the store has all applied entries, except for pending values. Rejects if a write failed. */
   waitForWrites (): Promise<void> {
-    return this.#writing
+    return this.#writer.written
   }
 
   /** Stores the pending values up to the revision `until`, in steps. Entries can be applied at the same time. */
   async storeValues (until = Number.MAX_SAFE_INTEGER): Promise<void> {
     while (this.#pending.since <= until) {
       if (this.#failure !== null) throw new Problem('STORAGE_FAILED', { reason: this.#failure.message }, { cause: this.#failure })
-      if (!this.#isStaging) this.#write([], valuesPerStep, until)
-      if (this.#pending.since <= until) await (this.#isStaging ? this.#applying : this.#writing).catch(() => {})
+      if (!this.#isStaging) this.#writer.storeValues(until)
+      const progress = this.#isStaging ? this.#applying : this.#writer.written
+      if (this.#pending.since <= until) await progress.catch(() => {})
     }
   }
 
   async #withAllValues<Result> (read: () => Promise<Result>): Promise<Result> {
-    this.#valueReaders++
+    this.#writer.valueReaders++
     try {
       if (this.#pending.size > 0) await this.storeValues()
       return await read()
     } finally {
-      this.#valueReaders--
+      this.#writer.valueReaders--
     }
   }
 
@@ -414,7 +398,7 @@ export class Database {
   }
 
   async #apply (batch: CommittedEntry[]): Promise<Array<Outcome | null>> {
-    if (this.#writingBytes > writingBytesMax) await this.#writing
+    if (this.#writer.isBehind) await this.#writer.written
     // A recovery needs the changes of all pending values.
     const trimmed = lastTrimmed(batch[0]!)
     if (this.#pending.since <= trimmed) await this.storeValues(trimmed)
@@ -467,40 +451,11 @@ export class Database {
     return staging
   }
 
-  #store ({ effects, outcomes, changes, values, droppedCollections }: Staging): void {
-    for (const outcome of outcomes) this.#outcomes.add(outcome)
-    const operations = new RowOperations(effects)
-    this.#tenantLists.add(operations, changes)
+  #store (staging: Staging): void {
+    for (const outcome of staging.outcomes) this.#outcomes.add(outcome)
+    this.#tenantLists.add(new RowOperations(staging.effects), staging.changes)
     this.usage.commit()
-    this.#pending.publish(values, changes.reduce((bytes, { start, end }) => bytes + end - start, 0))
-    for (const collection of droppedCollections) this.#pending.dropCollection(collection)
-    // A bulk load writes each key only once, so a delay would save no rows.
-    if (values.length > this.#pendingValuesMax * bulkShare) this.#pending.storeNewKeys(values, operations, this.cache)
-    this.#write(effects, this.#valueReaders > 0 ? values.length + valuesPerStep : 0, this.revision)
-  }
-
-  /**
-   * Writes the effects of a batch, and the pending values that exceed the limits. The store calls `#addTotals` just
-   * before it writes one or several batches.
-   *
-   * @param count also writes this many pending values, up to the revision `until`
-   */
-  #write (effects: RowOperation[], count: number, until: number): void {
-    const pending = this.#pending
-    const operations = new RowOperations(effects)
-    for (let left = count; left > 0 && pending.since <= until; left--) pending.storeOldest(operations, this.cache)
-    while (pending.size > this.#pendingValuesMax || pending.bytes > pendingBytesMax) {
-      pending.storeOldest(operations, this.cache)
-    }
-    let bytes = 0
-    for (const effect of effects) {
-      if (effect instanceof StoredChange) bytes += effect.end - effect.start
-      else if ('value' in effect) bytes += effect.value?.length ?? 0
-    }
-    const written = this.store.writeLater(effects, this.#addTotals)
-    this.#writing = written
-    this.#writingBytes += bytes
-    written.then(() => { this.#writingBytes -= bytes }, (error: Error) => { this.#failure ??= error })
+    this.#writer.storeBatch(staging)
   }
 
   /** Adds the rows that almost every batch changes, as of the last batch. */
@@ -544,7 +499,7 @@ export class Database {
       await this.#exclusive
       if (this.#failure !== null) throw this.#failure
       await this.storeValues()
-      await this.#writing
+      await this.#writer.written
       return await open()
     } catch (error) {
       this.#isIncomplete = wasIncomplete
