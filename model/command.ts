@@ -13,7 +13,7 @@ import {
  * The decoder rejects everything that it does not know. A new kind or field therefore needs a new cluster version.
  */
 const kinds = [
-  'bootstrap', 'write', 'expire', 'trim', 'settings', 'node', 'node-remove', 'receipted-write', 'reject', 'write-parts',
+  'bootstrap', 'write', 'forget', 'trim', 'settings', 'node', 'node-remove', 'receipted-write', 'reject', 'write-parts',
   'trim-tenants', 'writes', 'cluster-version', 'authored', 'access', 'tokens-used', 'expiry', 'lease-grant', 'lease-revoke',
 ] as const
 
@@ -86,7 +86,7 @@ export function encodeCommand (command: Command): Buffer {
       writeReceipt(out, command.receipt)
       out.bytes(Buffer.from(JSON.stringify({ code: command.code, params: command.params })))
       break
-    case 'expire': break
+    case 'forget': break
     case 'node':
       out.text(command.id).u8(roles.indexOf(command.role)).text(command.peerAddress).text(command.apiAddress)
       if (command.name !== undefined) out.text(command.name)
@@ -155,7 +155,7 @@ function readCommand (from: BinaryReader): Command {
       assertKnownFields(problem, { code: 1, params: 1 })
       return { kind, timestamp, receipt, ...problem }
     }
-    case 'expire': return { kind, timestamp }
+    case 'forget': return { kind, timestamp }
     case 'node': {
       const [id, role] = [from.text(), choiceAt(from.u8(), roles, 'role')]
       const node = { kind, timestamp, id, role, peerAddress: from.text(), apiAddress: from.text() }

@@ -188,8 +188,8 @@ export interface RejectCommand {
   params: Problems[ProblemCode]
 }
 
-export interface ExpireCommand {
-  kind: 'expire'
+export interface ForgetCommand {
+  kind: 'forget'
   timestamp: number
 }
 
@@ -323,7 +323,7 @@ export type Command = SingleCommand | WritesCommand
 
 /** A command with a single outcome. */
 export type SingleCommand =
-  BootstrapCommand | WriteCommand | RejectCommand | ExpireCommand | TrimCommand | TrimTenantsCommand |
+  BootstrapCommand | WriteCommand | RejectCommand | ForgetCommand | TrimCommand | TrimTenantsCommand |
   SettingsCommand | NodeCommand | NodeRemoveCommand | ClusterVersionCommand | AccessCommand | TokensUsedCommand |
   ExpiryCommand | LeaseGrantCommand | LeaseRevokeCommand
 

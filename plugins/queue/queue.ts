@@ -49,7 +49,7 @@ interface Item extends QueuedWrite {
 /** Delay before a write is sent again. This delay does not include the wait for a leader. */
 const retryMs = 200
 
-/** Minimum interval between `expire` commands, because each command adds an entry to the Raft log of every node. */
+/** Minimum interval between `forget` commands, because each command adds an entry to the Raft log of every node. */
 const expireIntervalMs = 2000
 
 /**
@@ -67,7 +67,7 @@ export class Queue {
   #isSending = false
   /** Reason why the first write cannot be sent. */
   #waitsFor: string | null = null
-  /** Earliest time for the next `expire` command, as a `performance.now()` time. */
+  /** Earliest time for the next `forget` command, as a `performance.now()` time. */
   #nextExpire = 0
 
   constructor (options: QueueOptions) {
@@ -198,14 +198,14 @@ export class Queue {
 
   /**
    * Returns true if the clock of the database has passed the deadline. The outcome is then final. The clock of this
-   * node may be wrong, so it only triggers an `expire` command, which advances the clock of the database.
+   * node may be wrong, so it only triggers a `forget` command, which advances the clock of the database.
    */
   async #isExpired ({ proposal: { receipt: { deadline } } }: Item): Promise<boolean> {
     const { raft, database } = this.#options
     const isDue = performance.now() >= this.#nextExpire
     if (isDue && database.timestamp <= deadline && raft.receipts.clock > deadline) {
       this.#nextExpire = performance.now() + expireIntervalMs
-      await raft.propose({ kind: 'expire' }).catch(() => {})
+      await raft.propose({ kind: 'forget' }).catch(() => {})
     }
     return database.timestamp > deadline
   }

@@ -61,7 +61,7 @@ export class Housekeeping {
         const sweep = this.#tokens.next(clock.timestamp)
         if (sweep !== null) await propose(sweep)
         if (await this.#hasExpired()) {
-          await propose({ kind: 'expire' })
+          await propose({ kind: 'forget' })
           continue
         }
         const before = database.usage.total().historyChanges

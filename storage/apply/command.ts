@@ -10,7 +10,7 @@ import { advanceClocks } from '../rows/meta.ts'
 import { decodeRequest, encodeRequest, isTemporaryRejection, type StoredRequest } from '../rows/outcomes.ts'
 import type { Cluster } from './cluster.ts'
 import { executeExpiry, neededKeys } from './expiry.ts'
-import { expire, trim, trimTenants } from './retention.ts'
+import { forget, trim, trimTenants } from './retention.ts'
 import { MissingRows, type Staging } from './staging.ts'
 import { executeWrite, neededValues } from './write.ts'
 
@@ -54,7 +54,7 @@ function execute (staging: Staging, cluster: Cluster, command: SingleCommand): O
     case 'lease-revoke':
       return toOutcome(staging, () => ({ branch: 'then', written: executeExpiry(staging, cluster.access, command) }))
     case 'reject': return executeRejection(staging, command)
-    case 'expire': expire(staging); break
+    case 'forget': forget(staging); break
     case 'trim': trim(staging, command.firstRevision); break
     case 'trim-tenants': trimTenants(staging, command.revisions); break
     default: return toOutcome(staging, () => {

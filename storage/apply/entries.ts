@@ -30,7 +30,7 @@ export function commandsOf ({ command }: CommittedEntry): SingleCommand[] {
 
 /**
  * Splits a batch into runs of consecutive entries. A run can contain several writes, and entries without a command.
- * Every other entry is the only entry of its run, for two reasons. The range scans of `expire` and `trim` can miss rows
+ * Every other entry is the only entry of its run, for two reasons. The range scans of `forget` and `trim` can miss rows
  * that earlier entries of the same run have written. A cluster command does not see the effects of earlier cluster
  * commands in the same run.
  */

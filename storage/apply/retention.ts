@@ -22,7 +22,7 @@ const rowsMax = 1000
 const bytesMax = 8 * 1024 * 1024
 
 /** Removes expired idempotency keys and outcomes. */
-export function expire (staging: Staging): void {
+export function forget (staging: Staging): void {
   const { timestamp, retentionTime } = staging.position
   const expiries = staging.range('requests', expiredRange(retentionTime), 0, { limit: rowsMax })
   const chunks = staging.range('requests', closedChunks(staging.lastOutcomes), chunkHeadBytes, { limit: rowsMax })

@@ -230,7 +230,7 @@ export class Staging {
 
   /**
    * Deletes all rows of a range. Later commands of the same batch must not read the range. Writes never read a deleted
-   * range, because ids are not reused. The commands `expire` and `trim` run in their own batches.
+   * range, because ids are not reused. The commands `forget` and `trim` run in their own batches.
    */
   deleteRange (family: Family, range: Range): void {
     this.effects.push({ family, range })

@@ -93,8 +93,8 @@ t.test('a restored database answers like the original, also after the same write
 
     original = await Database.open(new MemoryStore(rows))
     const restored = await Database.open(new MemoryStore(copy))
-    // The original database can still contain expired idempotency keys and outcomes. The `expire` command removes them.
-    for (const list of [[{ kind: 'expire', timestamp: 1 } as const], after]) {
+    // The original database can still contain expired idempotency keys and outcomes. The `forget` command removes them.
+    for (const list of [[{ kind: 'forget', timestamp: 1 } as const], after]) {
       for (const database of [original, restored]) await applySteps(database, list)
       same(await answersOf(restored), await answersOf(original))
       same(await comparableRows(restored.store), await comparableRows(original.store))

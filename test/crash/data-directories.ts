@@ -37,7 +37,7 @@ export async function start (t: Test, overrides: Partial<Config> = {}): Promise<
       if (flushing > 0) return false
       if (segments(dataDir).length <= 2) return true
       // The log can grow by several segments during a slow flush. The next flush starts only after another entry.
-      await app.raft.propose({ kind: 'expire' })
+      await app.raft.propose({ kind: 'forget' })
       return false
     }, 'flushes and log removal to finish')
     return consistentCopyOf(t, dataDir)

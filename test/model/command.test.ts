@@ -21,7 +21,7 @@ const commands: Command[] = [
   { kind: 'reject', timestamp, receipt, code: 'NOT_READY', params: { reason: 'r' } },
   { kind: 'bootstrap', timestamp, clusterId: id },
   { kind: 'cluster-version', timestamp, version: supportedClusterVersion },
-  { kind: 'expire', timestamp },
+  { kind: 'forget', timestamp },
   { kind: 'trim', timestamp, firstRevision: 1 },
   { kind: 'trim-tenants', timestamp, revisions: [1] },
   { kind: 'settings', timestamp, settings: { tenants: [{ tenant: 't', keysMax: 1 }] } },
@@ -75,7 +75,7 @@ t.test('rejects settings and cluster versions of a later release', async (t) => 
 })
 
 t.test('rejects unknown bytes in a forwarded proposal', async (t) => {
-  const bytes = encodeForwarded({ proposal: { kind: 'expire' }, waitFor: 'appended', origin: undefined })
+  const bytes = encodeForwarded({ proposal: { kind: 'forget' }, waitFor: 'appended', origin: undefined })
   t.equal(decodeForwarded(bytes).waitFor, 'appended')
   t.throws(() => decodeForwarded(Buffer.concat([bytes, Buffer.of(0)])), /unknown fields/)
   t.throws(() => decodeForwarded(Buffer.concat([bytes.subarray(0, -1), Buffer.of(2)])), /unknown fields/)

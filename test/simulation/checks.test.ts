@@ -151,7 +151,7 @@ async function receiptViolation ({ knownOutcome, applied, feed, clock = 11 }: Re
   const database = await Database.open(new MemoryStore())
   const then = [{ type: 'put' as const, tags: ['a', 'a/1.1'] }]
   if (applied) await database.apply([{ index: 1, term: 1, command: { kind: 'write', timestamp: 5, receipt, compare: [], then } }])
-  else await database.apply([{ index: 1, term: 1, command: { kind: 'expire', timestamp: clock } }])
+  else await database.apply([{ index: 1, term: 1, command: { kind: 'forget', timestamp: clock } }])
   try {
     issued.knownOutcome = knownOutcome
     await checkReceipts(history, committedLog, [database], readReceipt)

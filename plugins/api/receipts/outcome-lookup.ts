@@ -8,7 +8,7 @@ type App = Pick<FastifyInstance, 'database' | 'raft' | 'config' | 'responses'>
 /** Looks up the outcome of writes in the local database, then in the cluster. */
 export class OutcomeLookup {
   readonly #app: App
-  /** The pending `expire` command, shared by concurrent lookups. */
+  /** The pending `forget` command, shared by concurrent lookups. */
   #advancing: Promise<unknown> | null = null
 
   constructor (app: App) {
@@ -54,7 +54,7 @@ export class OutcomeLookup {
 
   /** Advances the clock of the database with an empty command, because an idle cluster has no other commands. */
   #advanceClock (): Promise<unknown> {
-    this.#advancing ??= this.#app.raft.propose({ kind: 'expire' }).finally(() => { this.#advancing = null })
+    this.#advancing ??= this.#app.raft.propose({ kind: 'forget' }).finally(() => { this.#advancing = null })
     return this.#advancing
   }
 }

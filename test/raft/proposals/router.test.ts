@@ -166,7 +166,7 @@ t.test('reports an unknown outcome when a retry fails after a lost response', as
 t.test('proposes nothing on the leader until the pipeline is open', async (t) => {
   const { router, local, setLeader } = await build(t, 30, false)
   setLeader('self')
-  const own = [router.propose(plain), router.propose({ kind: 'expire' })]
+  const own = [router.propose(plain), router.propose({ kind: 'forget' })]
   const forwarded = router.answer({ proposal: plain, waitFor: 'applied', origin: undefined })
   t.equal(local.length, 0)
   t.equal((await forwarded).result, 'not-leader')

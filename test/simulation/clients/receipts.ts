@@ -61,8 +61,8 @@ export async function queryOutcome (
     if (ready === null) return reply(null)
     const found = await readReceipt(ready.machine.database, receipt)
     if (found !== null || clockOf(ready, events.now) <= receipt.deadline || !ready.isUp) return reply(found)
-    const expire = (leader: SimNode) => ({ kind: 'expire' as const, timestamp: clockOf(leader, events.now) })
-    forwardCommand(env, cluster, ready, expire, () => {
+    const forget = (leader: SimNode) => ({ kind: 'forget' as const, timestamp: clockOf(leader, events.now) })
+    forwardCommand(env, cluster, ready, forget, () => {
       const isResent = ready.isUp && ready.requestRead(async (caughtUp) => {
         reply(caughtUp === null ? null : await readReceipt(caughtUp.machine.database, receipt))
       })

@@ -90,7 +90,7 @@ export const receiptMutants: readonly Mutant[] = [
     edits: [{
       file: 'storage/apply/command.ts',
       find: 'advanceClocks(staging.position, command.timestamp)',
-      replace: 'if (command.kind !== \'expire\') advanceClocks(staging.position, command.timestamp)',
+      replace: 'if (command.kind !== \'forget\') advanceClocks(staging.position, command.timestamp)',
     }],
     seed: 88,
   },

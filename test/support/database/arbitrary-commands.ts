@@ -110,7 +110,7 @@ const hook: Webhook = { name: 'h', url: 'https://h', headers: { a: 'b' }, timeou
 /** Commands that the leader proposes itself. */
 export const housekeeping: fc.Arbitrary<Command> = fc.oneof(
   fc.record({ kind: fc.constant('trim' as const), timestamp: fc.constant(1), firstRevision: fc.integer({ min: 1, max: 40 }) }),
-  fc.record({ kind: fc.constant('expire' as const), timestamp: fc.constant(1) }),
+  fc.record({ kind: fc.constant('forget' as const), timestamp: fc.constant(1) }),
   fc.record({
     kind: fc.constant('settings' as const),
     timestamp: fc.constant(1),
