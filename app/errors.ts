@@ -1,6 +1,6 @@
 import { patchTypes } from '../model/json/patch/index.ts'
 import { describeViolation } from '../model/schema-violation.ts'
-import { describeRole } from '../plugins/auth/rights.ts'
+import { describeRole } from '../plugins/auth/rights/rights.ts'
 import { referenceTo } from '../plugins/http/references.ts'
 import type { ErrorTable } from '../plugins/http/problems/render.ts'
 import {

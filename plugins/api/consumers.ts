@@ -6,7 +6,7 @@ import { collectionBytesMax } from '../../model/names.ts'
 import { Problem } from '../../model/problem.ts'
 import { Type } from '../../model/schema-type.ts'
 import type { TenantNode } from '../../storage/rows/catalog.ts'
-import { anonymous, type Principal } from '../auth/principal.ts'
+import { anonymous, type Principal } from '../auth/credentials/principal.ts'
 import { lagMax } from '../consumers/backlog.ts'
 import { problems, tenantParams } from '../http/schemas.ts'
 

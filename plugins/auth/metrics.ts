@@ -1,6 +1,6 @@
 import type { Registry } from 'prom-client'
 import { counter } from '../metrics/collectors.ts'
-import type { ReloadCounts } from './files.ts'
+import type { ReloadCounts } from './files/auth-files.ts'
 
 /** Number of rejected requests for each error code. */
 export type DeniedCounts = Record<'UNAUTHENTICATED' | 'CREDENTIAL_EXPIRED' | 'FORBIDDEN' | 'TOO_MANY_ATTEMPTS' | 'HOST_NOT_ALLOWED', number>

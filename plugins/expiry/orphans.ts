@@ -1,6 +1,6 @@
 import { Slices } from '../../model/slices.ts'
 import type { Lease } from '../../storage/rows/leases.ts'
-import type { Permissions } from '../auth/permissions.ts'
+import type { Permissions } from '../auth/rights/permissions.ts'
 
 /** Calls `onOrphan` for each lease that must end because its token has ended (docs/decisions/0145). */
 export async function findOrphans (

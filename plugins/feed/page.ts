@@ -1,6 +1,6 @@
 import type { Page } from '../../storage/read/history.ts'
 import type { Change } from '../../storage/rows/change.ts'
-import type { View } from '../auth/view.ts'
+import type { View } from '../auth/visibility/feed-view.ts'
 
 export interface PageParts {
   changes: Change[]

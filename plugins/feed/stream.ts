@@ -1,7 +1,7 @@
 import type { ServerResponse } from 'node:http'
 import { Problem } from '../../model/problem.ts'
 import { onStalled } from '../http/stalled-clients/index.ts'
-import type { View } from '../auth/view.ts'
+import type { View } from '../auth/visibility/feed-view.ts'
 import { endAtAccessChange } from './page.ts'
 import type { Source } from './source.ts'
 import { encodeChanges, encodeProgress, type Framing, type Tail } from './tail.ts'

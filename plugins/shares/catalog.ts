@@ -7,7 +7,7 @@ import type { Operation } from '../../model/types.ts'
 import type { Catalog, CatalogSize } from '../../storage/rows/catalog.ts'
 import { sourcesOf } from '../../storage/rows/sources.ts'
 import { Tally } from '../../storage/rows/tally.ts'
-import { Rights } from '../auth/rights.ts'
+import { Rights } from '../auth/rights/rights.ts'
 import { heapBytes } from './heap.ts'
 
 /** The approximate memory for a tenant and a collection, with their usage counters. */

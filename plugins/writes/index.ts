@@ -11,8 +11,8 @@ import type {
 } from '../../model/types.ts'
 import { validateCollectionName, validateMessage, validateReference, validateTenantName } from '../../model/names.ts'
 import { rejectConditions, checkFault, checkKey, checkTag, keyFault } from '../http/checks.ts'
-import type { Access } from '../auth/access.ts'
-import { keyWithIdentity, redactParams } from '../auth/redaction.ts'
+import type { Access } from '../auth/rights/caller.ts'
+import { keyWithIdentity, redactParams } from '../auth/visibility/redaction.ts'
 import { referenceTo } from '../http/references.ts'
 import { serverTiming } from './server-timing.ts'
 

@@ -1,5 +1,5 @@
 import { test } from 'tap'
-import { noRights, Rights } from '../../plugins/auth/rights.ts'
+import { noRights, Rights } from '../../plugins/auth/rights/rights.ts'
 import { LockManager } from '../../plugins/locks/manager.ts'
 import { Catalog } from '../../storage/rows/catalog.ts'
 

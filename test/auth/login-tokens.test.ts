@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { test } from 'tap'
-import { createLoginToken } from '../../plugins/auth/login-token.ts'
+import { createLoginToken } from '../../plugins/auth/credentials/login-token.ts'
 import { matches } from '../support/matches.ts'
 import { startNode } from '../support/node.ts'
 import { tempDir } from '../support/temp-dir.ts'

@@ -1,7 +1,7 @@
 import fc from 'fast-check'
 import t from 'tap'
 import { patternCovers } from '../../model/tenant-pattern.ts'
-import { noRights, Rights } from '../../plugins/auth/rights.ts'
+import { noRights, Rights } from '../../plugins/auth/rights/rights.ts'
 import { StreamReader } from '../feeds/stream-reader.ts'
 import { matches } from '../support/matches.ts'
 import { startNode, type ApiResponse } from '../support/node.ts'

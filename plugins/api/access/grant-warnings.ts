@@ -2,7 +2,7 @@ import type { Grant } from '../../../model/access.ts'
 import { Type } from '../../../model/schema-type.ts'
 import type { Catalog } from '../../../storage/rows/catalog.ts'
 import { sourcesOf } from '../../../storage/rows/sources.ts'
-import type { Access } from '../../auth/access.ts'
+import type { Access } from '../../auth/rights/caller.ts'
 
 export const warnings = Type.Optional(Type.Array(Type.String(), {
   description: 'Explains to people which names in `read` and `write` refer to a collection instead of a tenant. Absent if there are none.',

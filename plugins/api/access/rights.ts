@@ -3,7 +3,7 @@ import type { Grant } from '../../../model/access.ts'
 import { Type } from '../../../model/schema-type.ts'
 import { validateTenantPattern } from '../../../model/tenant-pattern.ts'
 import { Problem } from '../../../model/problem.ts'
-import { Rights } from '../../auth/rights.ts'
+import { Rights } from '../../auth/rights/rights.ts'
 import { checkFault } from '../../http/checks.ts'
 import { tenantNameLimits } from '../../http/limits.ts'
 

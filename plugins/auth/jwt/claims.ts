@@ -1,4 +1,4 @@
-import { identityFault } from '../parsing.ts'
+import { identityFault } from '../files/parsing.ts'
 import type { IssuerSettings } from './settings.ts'
 
 /** A JWT is invalid. The message is the reason. It can contain claims, but never the token. */

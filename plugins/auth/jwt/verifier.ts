@@ -1,6 +1,6 @@
 import { setMaxListeners } from 'node:events'
 import type { JWSHeaderParameters, JWTPayload } from 'jose'
-import type { Credential } from '../principal.ts'
+import type { Credential } from '../credentials/principal.ts'
 import { bearerOf, InvalidToken } from './claims.ts'
 import { audiencesOf, Issuer, shown, type IssuerContext } from './issuer.ts'
 import type { IssuerSettings } from './settings.ts'

@@ -1,6 +1,6 @@
 import type { Command } from 'commander'
 import { firstTokenName } from '../../../../model/access.ts'
-import { newSecret } from '../../../../plugins/auth/secret.ts'
+import { newSecret } from '../../../../plugins/auth/credentials/secret.ts'
 import type { TakenOver, TakeOverOptions } from '../../../../storage/database/take-over.ts'
 import { count } from '../../../../model/api/amounts.ts'
 

@@ -2,10 +2,10 @@ import { hash } from 'node:crypto'
 import { readFile, stat } from 'node:fs/promises'
 import type { FastifyBaseLogger } from 'fastify'
 import { encodingFault, linesOf, type Fault, type Parsed } from './parsing.ts'
-import { parseHtpasswd, type Hashes } from './passwords.ts'
-import { defaultPolicy, parsePolicy, type Policy } from './policy.ts'
-import { parseTokens, Tokens } from './tokens.ts'
-import { encodingOf } from '../../model/files/parse/decode-text.ts'
+import { parseHtpasswd, type Hashes } from './password-file.ts'
+import { defaultPolicy, parsePolicy, type Policy } from './policy-file.ts'
+import { parseTokens, Tokens } from './token-file.ts'
+import { encodingOf } from '../../../model/files/parse/decode-text.ts'
 
 export interface AuthFilePaths {
   authHtpasswd: string

@@ -1,9 +1,9 @@
 import { createHash } from 'node:crypto'
-import type { Grant } from '../../model/access.ts'
-import { segmentsMax } from '../../model/names.ts'
-import { intersectPatterns, patternCovers } from '../../model/tenant-pattern.ts'
+import type { Grant } from '../../../model/access.ts'
+import { segmentsMax } from '../../../model/names.ts'
+import { intersectPatterns, patternCovers } from '../../../model/tenant-pattern.ts'
 
-export { allRights, type Grant } from '../../model/access.ts'
+export { allRights, type Grant } from '../../../model/access.ts'
 
 /** Roles that are granted on tenants. */
 export type DataRole = 'read' | 'write'

@@ -1,4 +1,4 @@
-import { Problem } from '../../model/problem.ts'
+import { Problem } from '../../../model/problem.ts'
 
 /** The parts of the Raft node that access control needs. */
 export interface LeaseCluster {

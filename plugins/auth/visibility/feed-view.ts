@@ -1,7 +1,7 @@
-import type { Catalog } from '../../storage/rows/catalog.ts'
-import type { Change } from '../../storage/rows/change.ts'
-import { Problem } from '../../model/problem.ts'
-import type { Rights } from './rights.ts'
+import type { Catalog } from '../../../storage/rows/catalog.ts'
+import type { Change } from '../../../storage/rows/change.ts'
+import { Problem } from '../../../model/problem.ts'
+import type { Rights } from '../rights/rights.ts'
 import { Visibility } from './visibility.ts'
 
 /** The part of the change feed that one reader can see. */

@@ -1,15 +1,15 @@
 import type { TLSSocket } from 'node:tls'
 import type { FastifyRequest } from 'fastify'
-import { loginPrefix, secretPrefix, tokenIdentity } from '../../model/access.ts'
-import { Problem } from '../../model/problem.ts'
-import { authorizationOf } from '../http/feed-cookie.ts'
-import type { ClientCertificate } from '../tls/client-certificate.ts'
+import { loginPrefix, secretPrefix, tokenIdentity } from '../../../model/access.ts'
+import { Problem } from '../../../model/problem.ts'
+import { authorizationOf } from '../../http/feed-cookie.ts'
+import type { ClientCertificate } from '../../tls/client-certificate.ts'
 import { clientNetwork, FailureLimiter } from './failure-limiter.ts'
 import { readLoginToken } from './login-token.ts'
-import { Passwords, type Hashes } from './passwords.ts'
-import type { Permissions } from './permissions.ts'
+import { Passwords, type Hashes } from '../files/password-file.ts'
+import type { Permissions } from '../rights/permissions.ts'
 import { anonymous, type Credential, type Principal, type Verifier } from './principal.ts'
-import { digestOf, type Tokens } from './tokens.ts'
+import { digestOf, type Tokens } from '../files/token-file.ts'
 
 export interface AuthenticatorOptions {
   /** Returns the current password hashes. Null without a password file. */

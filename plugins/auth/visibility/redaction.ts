@@ -1,6 +1,6 @@
-import type { ProblemCode, Problems } from '../../model/problem.ts'
-import type { Authored } from '../../model/types.ts'
-import type { Access } from './access.ts'
+import type { ProblemCode, Problems } from '../../../model/problem.ts'
+import type { Authored } from '../../../model/types.ts'
+import type { Access } from '../rights/caller.ts'
 
 type Params = Problems[ProblemCode]
 

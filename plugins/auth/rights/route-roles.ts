@@ -47,7 +47,7 @@ export function ruleOf ({ method, url, config }: RouteOptions): RouteWithRule {
   const allowed = role === undefined ? undefined : tenantOptions[role]
   if (allowed?.includes(tenant) !== true) {
     throw new Error(`route ${String(method)} ${url} has no valid access rule; set config.role (${Object.keys(tenantOptions).join(', ')}), ` +
-      'and for read and write also config.tenant (path, parent, visible or body); see plugins/auth/rules.ts')
+      'and for read and write also config.tenant (path, parent, visible or body); see plugins/auth/rights/route-roles.ts')
   }
   if ((tenant === 'path' || tenant === 'parent') && !url.includes('/:tenant')) throw new Error(`route ${String(method)} ${url} has no :tenant parameter in its path`)
   return { method: String(method), url, role, tenant } as RouteWithRule

@@ -1,9 +1,9 @@
-import { tokenIdentity, type Attribution, type Sponsor, type TokenRecord } from '../../model/access.ts'
-import { Problem } from '../../model/problem.ts'
-import type { AccessRecords } from '../../storage/rows/access-records.ts'
-import type { AuthFiles } from './files.ts'
-import type { Lease } from './lease.ts'
-import { localSubject, type Credential, type Principal } from './principal.ts'
+import { tokenIdentity, type Attribution, type Sponsor, type TokenRecord } from '../../../model/access.ts'
+import { Problem } from '../../../model/problem.ts'
+import type { AccessRecords } from '../../../storage/rows/access-records.ts'
+import type { AuthFiles } from '../files/auth-files.ts'
+import type { Lease } from './trust.ts'
+import { localSubject, type Credential, type Principal } from '../credentials/principal.ts'
 import { mergeGrants, noRights, Rights, type Grant } from './rights.ts'
 
 /** The current rights of a caller. */

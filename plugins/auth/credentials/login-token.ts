@@ -1,5 +1,5 @@
 import { createHmac, timingSafeEqual } from 'node:crypto'
-import { loginPrefix } from '../../model/access.ts'
+import { loginPrefix } from '../../../model/access.ts'
 
 /*
  * A login token replaces a password on the disk of a user (docs/decisions/0110). Its signature covers the hash of the

@@ -1,6 +1,6 @@
-import type { TokenRecord } from '../../model/access.ts'
-import type { TokensUsedCommand } from '../../model/types.ts'
-import type { AccessRecords } from '../../storage/rows/access-records.ts'
+import type { TokenRecord } from '../../../model/access.ts'
+import type { TokensUsedCommand } from '../../../model/types.ts'
+import type { AccessRecords } from '../../../storage/rows/access-records.ts'
 
 /** The stored time of the last use is at most about this much too old. */
 export const usePrecisionMs = 3_600_000

@@ -1,8 +1,8 @@
-import type { Database } from '../../../storage/database/database.ts'
-import { currentValues, type KeysQuery } from '../../../storage/read/values.ts'
-import type { Change } from '../../../storage/rows/change.ts'
-import { nearestValue, type Source } from '../../../storage/rows/sources.ts'
-import { decodeValue, encodeValue, headerBytes } from '../../../storage/rows/value.ts'
+import type { Database } from '../../../../storage/database/database.ts'
+import { currentValues, type KeysQuery } from '../../../../storage/read/values.ts'
+import type { Change } from '../../../../storage/rows/change.ts'
+import { nearestValue, type Source } from '../../../../storage/rows/sources.ts'
+import { decodeValue, encodeValue, headerBytes } from '../../../../storage/rows/value.ts'
 import { binaryOf, listedKey, originText, textOf, type ListedKey, type ListPage } from './list-page.ts'
 
 /** Approximate memory for the objects of a key or a collection. */

@@ -1,4 +1,4 @@
-import { Problem } from '../../model/problem.ts'
+import { Problem } from '../../../model/problem.ts'
 
 /** A token of an issuer, after its verification. */
 export interface Credential {

@@ -1,7 +1,7 @@
-import { patternIsBelow } from '../../model/tenant-pattern.ts'
-import type { Catalog } from '../../storage/rows/catalog.ts'
-import { previousNameOf, tenantNameOf, type Change } from '../../storage/rows/change.ts'
-import type { Rights } from './rights.ts'
+import { patternIsBelow } from '../../../model/tenant-pattern.ts'
+import type { Catalog } from '../../../storage/rows/catalog.ts'
+import { previousNameOf, tenantNameOf, type Change } from '../../../storage/rows/change.ts'
+import type { Rights } from '../rights/rights.ts'
 
 /** A tenant at one revision. */
 export interface TenantAtRevision {

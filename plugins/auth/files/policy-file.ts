@@ -1,7 +1,7 @@
 import { parse, type MemberNode, type ObjectNode, type ValueNode } from '@humanwhocodes/momoa'
-import { validateTenantName } from '../../model/names.ts'
+import { validateTenantName } from '../../../model/names.ts'
 import { identityFault, type Fault, type Parsed } from './parsing.ts'
-import { allRights, mergeGrants, noRights, Rights, type Grant } from './rights.ts'
+import { allRights, mergeGrants, noRights, Rights, type Grant } from '../rights/rights.ts'
 
 /** The rights of each identity. */
 export class Policy {

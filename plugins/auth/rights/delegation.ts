@@ -1,6 +1,6 @@
-import type { Sponsor, TokenRecord } from '../../model/access.ts'
-import { Problem } from '../../model/problem.ts'
-import type { Caller } from './access.ts'
+import type { Sponsor, TokenRecord } from '../../../model/access.ts'
+import { Problem } from '../../../model/problem.ts'
+import type { Caller } from './caller.ts'
 import type { Permissions } from './permissions.ts'
 import { Rights, type Grant } from './rights.ts'
 

@@ -1,5 +1,5 @@
 import { hash } from 'node:crypto'
-import { keyHead, originOf, type Origin, type ShownValue } from './render.ts'
+import { keyHead, originOf, type Origin, type ShownValue } from '../render.ts'
 
 /**
  * A key, ready for a response. Its strings are binary: each character is one byte of UTF-8. Such strings have the order
