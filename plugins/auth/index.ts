@@ -8,7 +8,7 @@ import { Alarm } from './alarm.ts'
 import { Authenticator } from './credentials/authenticator.ts'
 import { AuthFiles } from './files/auth-files.ts'
 import { hostCheck, isLocal } from './host-check.ts'
-import { Lease } from './rights/trust.ts'
+import { Trust } from './rights/trust.ts'
 import { authMetrics, type DeniedCounts } from './metrics.ts'
 import { Permissions } from './rights/permissions.ts'
 import { anonymous, localIdentity, type Principal, type Verifier } from './credentials/principal.ts'
@@ -65,10 +65,10 @@ async function auth (app: FastifyInstance): Promise<void> {
   }
   const files = new AuthFiles(config, app.log, onRightsChange)
   const { passwords, tokens, isConfigured: hasFiles } = files
-  const lease = new Lease(config.authStaleSeconds)
-  const permissions = new Permissions(files, () => database.access, lease)
-  const alarm = new Alarm(() => lease.now, recheckReaders)
-  const isReplicated = (): boolean => database.access.isEnabled || lease.cluster?.hasJoinedSecured === true
+  const trust = new Trust(config.authStaleSeconds)
+  const permissions = new Permissions(files, () => database.access, trust)
+  const alarm = new Alarm(() => trust.now, recheckReaders)
+  const isReplicated = (): boolean => database.access.isEnabled || trust.cluster?.hasJoinedSecured === true
   const isOn = (): boolean => hasFiles || isReplicated()
   const authenticator = new Authenticator({
     hashes: passwords.isConfigured ? () => passwords.value : null,
@@ -169,7 +169,7 @@ function addAuthHooks (app: FastifyInstance, authenticator: Authenticator, conte
     // Another node may have issued the first token of the cluster a moment ago.
     const mayBeBehind = !access.isReplicated && request.headers.authorization?.startsWith(`Bearer ${secretPrefix}`) === true &&
       !isOpen(request) && authenticator.schemes.length === 0
-    if (mayBeBehind) context.permissions.lease.renew().then(start, next)
+    if (mayBeBehind) context.permissions.trust.renew().then(start, next)
     else start()
 
     function start (): void {

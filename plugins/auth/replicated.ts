@@ -22,14 +22,14 @@ declare module 'fastify' {
 }
 
 const attemptsMax = 20
-const leaseIntervalMs = 500
+const trustIntervalMs = 500
 const useIntervalMs = 5000
 
 /** Connects access control with Raft. */
 async function replicatedAccess (app: FastifyInstance): Promise<void> {
   const { access, database, raft } = app
-  const { lease } = access.permissions
-  lease.cluster = raft
+  const { trust } = access.permissions
+  trust.cluster = raft
   let retries: Promise<unknown> = Promise.resolve()
 
   function authorOf (request: FastifyRequest): Audited {
@@ -71,13 +71,13 @@ async function replicatedAccess (app: FastifyInstance): Promise<void> {
     return new Problem('UNAUTHENTICATED', { reason: `anonymous callers do not have the ${role} role`, schemes: ['Bearer'] })
   })
 
-  let hadLease = false
+  let hadTrust = false
   const timers = [
-    repeat(leaseIntervalMs, async () => { if (access.isReplicated) await lease.renew() }),
-    repeat(leaseIntervalMs, async () => {
-      if (!access.isReplicated || lease.isValid === hadLease) return
-      hadLease = !hadLease
-      if (!hadLease) app.log.warn('no leader confirms the tokens and rules, accepting only the credentials in the files')
+    repeat(trustIntervalMs, async () => { if (access.isReplicated) await trust.renew() }),
+    repeat(trustIntervalMs, async () => {
+      if (!access.isReplicated || trust.isValid === hadTrust) return
+      hadTrust = !hadTrust
+      if (!hadTrust) app.log.warn('no leader confirms the tokens and rules, accepting only the credentials in the files')
       access.recheckReaders()
     }),
     repeat(useIntervalMs, async () => {

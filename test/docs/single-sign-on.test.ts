@@ -68,7 +68,7 @@ test('watch continues through the expiry of the token in its file, and ends with
   const fixed = start(t, ['watch', 'acme', '--token', token], { CHANGEWELL_URL: node.url, CHANGEWELL_TOKEN_FILE: path })
   await waitFor(() => [watch, fixed].every(({ output }) => output.stderr.includes('Watching')), 'the streams')
   const { access } = node.app
-  t.intercept(access.permissions.lease, 'now', { value: Date.now() + 700_000 })
+  t.intercept(access.permissions.trust, 'now', { value: Date.now() + 700_000 })
   access.recheckReaders()
   matches(t, await fixed.ended, { code: 1, stderr: /The token expired at .* Use a new token/ })
   await waitFor(() => /expired.* Reconnecting/.test(watch.output.stderr), 'the warning about the late file')

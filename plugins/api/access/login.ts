@@ -35,7 +35,7 @@ export function loginRoute (instance: FastifyInstance): void {
       await app.changeAccess(request, () => ({ action: 'login-key-create', key: randomBytes(32).toString('hex') }))
     }
     const { expiresSeconds } = request.body
-    const now = Math.floor(access.permissions.lease.now)
+    const now = Math.floor(access.permissions.trust.now)
     const expiresAt = expiresSeconds === undefined ? null : now + expiresSeconds * 1000
     const login = { user: principal.identity, expiresAt }
     return { token: createLoginToken(login, principal.passwordHash, database.access.loginKey!) }

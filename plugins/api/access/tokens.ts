@@ -90,7 +90,7 @@ export function tokenRoutes (instance: FastifyInstance): void {
     const change = await app.changeAccess(request, () => {
       if (database.access.isEnabled) throw new Problem('AUTH_ALREADY_ENABLED', { command: 'changewell tokens create' })
       if (access.isOn) delegationOf(request).assertHas(allRights)
-      const first = firstToken(hash, access.of(request).identity, permissions.lease.now)
+      const first = firstToken(hash, access.of(request).identity, permissions.trust.now)
       return { action: 'auth-enable', token: withTokenId(first, database.clusterVersion) }
     })
     return reply.code(201).send({ ...render(change.token), secret })
@@ -230,7 +230,7 @@ export function tokenRoutes (instance: FastifyInstance): void {
       creator,
       createdAt: timeText(createdAt)!,
       expiresAt: timeText(expiresAt),
-      previousExpiresAt: overlapEnd > permissions.lease.now ? timeText(overlapEnd) : null,
+      previousExpiresAt: overlapEnd > permissions.trust.now ? timeText(overlapEnd) : null,
       lastUsedAt: timeText(access.uses.lastOf(record)),
     }
   }

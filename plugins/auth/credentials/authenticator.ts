@@ -83,14 +83,14 @@ export class Authenticator {
   }
 
   #bearer (token: string, address: string): Principal | Promise<Principal> {
-    const { tokens, permissions: { lease }, isReplicated } = this.#options
+    const { tokens, permissions: { trust }, isReplicated } = this.#options
     const digest = digestOf(token)
     const identity = tokens?.().identityOf(digest) ?? null
     if (identity !== null) return { kind: 'file', identity, isValid: () => tokens!().identityOf(digest) === identity }
     if (token.startsWith(secretPrefix)) {
       const hash = digest.toString('hex')
       // This node may not have applied the creation of the token yet.
-      return (lease.isValid ? this.#replicated(hash) : null) ??
+      return (trust.isValid ? this.#replicated(hash) : null) ??
         this.#whenCurrent(() => this.#replicated(hash) ?? this.#accept(null, address))
     }
     if (token.startsWith(loginPrefix)) {
@@ -98,13 +98,13 @@ export class Authenticator {
       const hasKey = this.#options.permissions.records.loginKey !== null
       return hasKey ? this.#login(token, address) : this.#whenCurrent(() => this.#login(token, address))
     }
-    const needsLease = isReplicated() && !lease.isValid
-    return needsLease ? this.#whenCurrent(() => this.#verify(token, address)) : this.#verify(token, address)
+    const needsTrust = isReplicated() && !trust.isValid
+    return needsTrust ? this.#whenCurrent(() => this.#verify(token, address)) : this.#verify(token, address)
   }
 
   async #whenCurrent (identify: () => Principal | Promise<Principal>): Promise<Principal> {
-    const { lease } = this.#options.permissions
-    if (!await lease.renew()) throw lease.problem
+    const { trust } = this.#options.permissions
+    if (!await trust.renew()) throw trust.problem
     return identify()
   }
 
@@ -114,13 +114,13 @@ export class Authenticator {
   }
 
   #login (token: string, address: string): Principal {
-    const { hashes, permissions: { records: { loginKey }, lease } } = this.#options
+    const { hashes, permissions: { records: { loginKey }, trust } } = this.#options
     const hashOf = (user: string): string | undefined => hashes?.().get(user)
     const login = loginKey === null ? null : readLoginToken(token, hashOf, loginKey)
     if (login === null) throw this.#countFailure(address, 'the login is invalid, for example because the password has changed')
     const [hash, expiresAt] = [hashOf(login.user), login.expiresAt ?? Infinity]
-    if (lease.now >= expiresAt) throw new Problem('CREDENTIAL_EXPIRED', { expiredAt: new Date(expiresAt).toISOString() })
-    return { kind: 'file', identity: login.user, isValid: () => hashOf(login.user) === hash && lease.now < expiresAt }
+    if (trust.now >= expiresAt) throw new Problem('CREDENTIAL_EXPIRED', { expiredAt: new Date(expiresAt).toISOString() })
+    return { kind: 'file', identity: login.user, isValid: () => hashOf(login.user) === hash && trust.now < expiresAt }
   }
 
   #verify (token: string, address: string): Principal | Promise<Principal> {

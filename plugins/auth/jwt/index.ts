@@ -25,7 +25,7 @@ async function jwt (app: FastifyInstance): Promise<void> {
   const { permissions } = access
   const verifier = new JwtVerifier({
     log,
-    now: () => permissions.lease.now,
+    now: () => permissions.trust.now,
     isInFiles: (identity) => permissions.isInFiles(identity),
     onRevoked: access.recheckReaders,
   })

@@ -113,7 +113,7 @@ export interface CallerContext {
  * The caller of one request, when access control is enabled. Each check uses the current credentials and policy,
  * because they can change while a request sends its body or waits for a revision.
  *
- * The end of a credential or of the lease causes errors, but hides no data. A response would otherwise be incomplete.
+ * The end of a credential or of `Trust` causes errors, but hides no data. A response would otherwise be incomplete.
  */
 export class Caller implements Access {
   readonly identity: string | null
@@ -146,7 +146,7 @@ export class Caller implements Access {
   recheckAtExpiry (): void {
     const expiresAt = this.standing?.expiresAt ?? 0
     if (expiresAt === Infinity) return
-    const { permissions: { lease: { now } }, recheckAt } = this.#context
+    const { permissions: { trust: { now } }, recheckAt } = this.#context
     if (expiresAt > now) recheckAt(Math.min(expiresAt, now + usePrecisionMs))
   }
 
@@ -156,17 +156,17 @@ export class Caller implements Access {
 
   #rightsOf (standing: Standing | null): Rights {
     if (standing === null) return revokedRights
-    const { rights, withoutLease } = standing
-    return withoutLease === null || this.#context.permissions.lease.isValid ? rights : withoutLease
+    const { rights, withoutTrust } = standing
+    return withoutTrust === null || this.#context.permissions.trust.isValid ? rights : withoutTrust
   }
 
-  /** Returns the problem if a token has expired or needs the lease. Otherwise, records the use of the token. */
+  /** Returns the problem if a token has expired or needs the trust. Otherwise, records the use of the token. */
   #endProblem (standing: Standing | null): Problem | null {
-    if (standing === null || standing.withoutLease !== null) return null
-    const { permissions: { lease }, uses } = this.#context
-    const { now } = lease
+    if (standing === null || standing.withoutTrust !== null) return null
+    const { permissions: { trust }, uses } = this.#context
+    const { now } = trust
     if (now >= standing.expiresAt) return new Problem('CREDENTIAL_EXPIRED', { expiredAt: new Date(standing.expiresAt).toISOString() })
-    if (!lease.isValid) return lease.problem
+    if (!trust.isValid) return trust.problem
     if (standing.token !== undefined) uses.add(standing.token, now)
     return null
   }
@@ -180,7 +180,7 @@ export class Caller implements Access {
     throw problem
   }
 
-  /** True if a rule gives the caller more than the files, but does not apply because the lease has ended. */
+  /** True if a rule gives the caller more than the files, but does not apply because the trust has ended. */
   get #lacksRule (): boolean {
     const { standing } = this
     return standing !== null && !standing.rights.equals(this.#rightsOf(standing))
@@ -272,21 +272,21 @@ export class Caller implements Access {
   /** @param rights the rights at the start of the read */
   #readerProblem (rights: Rights): Problem | null {
     const { standing } = this
-    const { permissions: { lease }, recheckAt } = this.#context
+    const { permissions: { trust }, recheckAt } = this.#context
     if (standing === null || !this.#rightsOf(standing).equals(rights)) {
-      return this.#lacksRule ? lease.problem : new Problem('RIGHTS_CHANGED', { identity: this.identity })
+      return this.#lacksRule ? trust.problem : new Problem('RIGHTS_CHANGED', { identity: this.identity })
     }
     const problem = this.#endProblem(standing)
     // An open stream also counts as a use of its token.
-    if (problem === null && standing.withoutLease === null) {
-      recheckAt(Math.min(standing.expiresAt, lease.now + usePrecisionMs))
+    if (problem === null && standing.withoutTrust === null) {
+      recheckAt(Math.min(standing.expiresAt, trust.now + usePrecisionMs))
     }
     return problem
   }
 
   #denied (role: string, tenant: string | null, pointer?: string): Problem {
     const { permissions, onDenied } = this.#context
-    if (this.#lacksRule) return permissions.lease.problem
+    if (this.#lacksRule) return permissions.trust.problem
     const schemes = this.#context.schemes()
     const certificate = this.principal.kind === 'anonymous' ? this.principal.certificate : undefined
     const reason = this.identity === null

@@ -64,7 +64,7 @@ export class Delegation {
    * @throws Problem GRANT_REFUSED
    */
   create (name: string, rights: Grant, seconds: number | undefined, hash: string): TokenRecord {
-    const { now } = this.#permissions.lease
+    const { now } = this.#permissions.trust
     this.#assertCanOwn(1)
     this.assertHas(rights)
     const expiresAt = this.#checkedExpiry(seconds === undefined ? this.#grantsUntil : now + seconds * 1000)
@@ -79,7 +79,7 @@ export class Delegation {
    * @throws Problem GRANT_REFUSED
    */
   rotate (token: TokenRecord, seconds: number | undefined, overlapSeconds: number, hash: string): TokenRecord {
-    const { records, lease: { now } } = this.#permissions
+    const { records, trust: { now } } = this.#permissions
     const { creator, parent, sponsor, ...kept } = token
     const { principal } = this.#caller
     const isOwn = token === this.#line[0]
@@ -115,7 +115,7 @@ export class Delegation {
 
   /** A descendant can have a later expiry than an expired token, and would work again. */
   #assertExtendsNone (token: TokenRecord): void {
-    const { records, lease: { now } } = this.#permissions
+    const { records, trust: { now } } = this.#permissions
     const unexpired = records.descendantsOf(token.name)
       .find(({ parent, expiresAt }) => parent === token.name && (expiresAt ?? Infinity) > now)
     if (unexpired === undefined) return

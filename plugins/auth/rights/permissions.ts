@@ -2,7 +2,7 @@ import { tokenIdentity, type Attribution, type Sponsor, type TokenRecord } from 
 import { Problem } from '../../../model/problem.ts'
 import type { AccessRecords } from '../../../storage/rows/access-records.ts'
 import type { AuthFiles } from '../files/auth-files.ts'
-import type { Lease } from './trust.ts'
+import type { Trust } from './trust.ts'
 import { localSubject, type Credential, type Principal } from '../credentials/principal.ts'
 import { mergeGrants, noRights, Rights, type Grant } from './rights.ts'
 
@@ -11,8 +11,8 @@ export interface Standing {
   rights: Rights
   /** Milliseconds since 1970, or Infinity. */
   expiresAt: number
-  /** The rights while the lease has ended. Null if the caller is then not accepted. */
-  withoutLease: Rights | null
+  /** The rights while the trust has ended. Null if the caller is then not accepted. */
+  withoutTrust: Rights | null
   /** The name of the caller's token. */
   token?: string
   attribution?: Attribution
@@ -29,12 +29,12 @@ export class Permissions {
   /** By the hash of a secret. */
   readonly #tokens = new Map<string, Standing>()
   #credentials = new WeakMap<Credential, Standing>()
-  readonly lease: Lease
+  readonly trust: Trust
 
-  constructor (files: AuthFiles, records: () => AccessRecords, lease: Lease) {
+  constructor (files: AuthFiles, records: () => AccessRecords, trust: Trust) {
     this.#files = files
     this.#records = records
-    this.lease = lease
+    this.trust = trust
   }
 
   get records (): AccessRecords {
@@ -66,7 +66,7 @@ export class Permissions {
       const own = this.#files.isConfigured ? this.#files.policy.value.rightsOf(identity) : none
       const subjects = identity === null ? [] : [localSubject(identity)]
       const rights = new Rights(mergeGrants(own.grant, this.#ofSubjects(subjects)))
-      standing = { rights, expiresAt: Infinity, withoutLease: own }
+      standing = { rights, expiresAt: Infinity, withoutTrust: own }
       this.#local.set(identity, standing)
     }
     return standing
@@ -92,7 +92,7 @@ export class Permissions {
    * @param id see `Attribution.tokenId`
    */
   writerProblem (identity: string, id: string): Problem | null {
-    const ended = this.records.endProblem(identity, id, this.lease.now)
+    const ended = this.records.endProblem(identity, id, this.trust.now)
     if (ended !== null) return ended
     const { hash } = this.records.tokenOf(identity, id)!
     const { rights } = this.standingOf({ kind: 'token', identity, hash })!
@@ -117,7 +117,7 @@ export class Permissions {
     const standing = {
       rights: this.withAnonymous(grant),
       expiresAt: hash === token.hash ? expiresAt : Math.min(expiresAt, token.previous!.expiresAt),
-      withoutLease: null,
+      withoutTrust: null,
       token: token.name,
       attribution: { tokenId: token.id ?? '', ...(root !== identity && { root }) },
     }
@@ -129,7 +129,7 @@ export class Permissions {
     let standing = this.#credentials.get(credential)
     if (standing === undefined) {
       const { subjects, expiresAt, actor } = credential
-      standing = { rights: this.withAnonymous(this.#ofSubjects(subjects)), expiresAt, withoutLease: null }
+      standing = { rights: this.withAnonymous(this.#ofSubjects(subjects)), expiresAt, withoutTrust: null }
       if (actor !== undefined) standing.attribution = { actor }
       this.#credentials.set(credential, standing)
     }

@@ -1,7 +1,7 @@
 import { Problem } from '../../../model/problem.ts'
 
 /** The parts of the Raft node that access control needs. */
-export interface LeaseCluster {
+export interface TrustCluster {
   readBarrier: () => Promise<void>
   /** True if this node is the only voter. */
   readonly isCurrent: boolean
@@ -10,12 +10,12 @@ export interface LeaseCluster {
 }
 
 /**
- * Limits the time for which a node trusts its copy of the tokens and rules. Each read barrier renews the lease, because
+ * Limits the time for which a node trusts its copy of the tokens and rules. Each read barrier renews the trust, because
  * the copy then contains all revocations before the start of the barrier.
  */
-export class Lease {
+export class Trust {
   /** Null until Raft has started. */
-  cluster: LeaseCluster | null = null
+  cluster: TrustCluster | null = null
   readonly #seconds: number
   /** A value of `performance.now()`. A node that starts does not know how old its copy is. */
   #until = 0

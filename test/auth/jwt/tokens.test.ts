@@ -163,7 +163,7 @@ test('verifies a repeated token once, and rejects it on a reused connection afte
   t.equal(parsed, 1, 'the other requests take the fast path')
   t.equal((await node.get('/whoami', headers)).status, 200)
   t.equal(verifications().length, 1)
-  t.intercept(node.app.access.permissions.lease, 'now', { value: Math.ceil(exp * 1000) })
+  t.intercept(node.app.access.permissions.trust, 'now', { value: Math.ceil(exp * 1000) })
   t.match(await read(), /"code":"CREDENTIAL_EXPIRED"/)
 })
 
