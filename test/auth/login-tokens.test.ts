@@ -24,7 +24,7 @@ test('a login token has the rights of its user until it expires, and cannot be e
     token.replace(/\.\d+\./, '..'), token.replace('YW5u', 'Ym9i'), token.slice(0, -1), 'cwl_', createLoginToken({ user: 'bob', expiresAt: null }, hash, ''),
   ]
   for (const each of forged) matches(t, (await node.get('/whoami', withSecret(each))).body, { code: 'UNAUTHENTICATED' })
-  const { lease } = node.app.access.permissions
-  t.intercept(lease, 'now', { value: lease.now + 600_000 })
+  const { trust } = node.app.access.permissions
+  t.intercept(trust, 'now', { value: trust.now + 600_000 })
   matches(t, (await node.get('/whoami', withSecret(token))).body, { code: 'CREDENTIAL_EXPIRED' })
 })
