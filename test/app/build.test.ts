@@ -11,7 +11,7 @@ test('compiles only after a change, and removes the output of deleted source fil
     cpSync(join(project, file), join(directory, file))
   }
   cpSync(join(project, 'console'), join(directory, 'console'), { recursive: true })
-  writeFileSync(join(directory, 'console/main.tsx'), '')
+  for (const entry of ['main.tsx', 'manual/documentation-search.ts']) writeFileSync(join(directory, 'console', entry), '')
   // The build also creates web pages from the documentation.
   for (const name of ['node_modules', 'docs', 'clients', 'bench']) symlinkSync(join(project, name), join(directory, name))
   const { include } = JSON.parse(readFileSync(join(project, 'tsconfig.build.json'), 'utf8')) as { include: string[] }
