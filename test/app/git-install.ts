@@ -1,4 +1,4 @@
-/* `npm run test:git-install` runs this file. It is not part of `npm test`, because npm needs minutes of CPU time. */
+/* `npm run test:git-install` runs this file. CI does not run it, because npm needs minutes of CPU time. */
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import t from 'tap'
