@@ -26,7 +26,7 @@ const dependent = {
     'completion', 'control-characters', 'edit', 'expiry', 'inheritance', 'login', 'past', 'patch', 'promote',
     'revert-question', 'slow', 'standard-output', 'tenants', 'text-differences', 'undo',
   ],
-  'test/auth': ['allowed-origins', 'web-pages'],
+  'test/auth': ['allowed-origins', 'attribution', 'web-pages'],
   'test/backup': ['existing-file', 'interruptions'],
   'test/consul': ['differential', 'programs'],
   'test/delivery': ['demo', 'examples', 'run-signals', 'run-terminal', 'sync-files'],

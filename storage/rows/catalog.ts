@@ -101,6 +101,11 @@ export class Catalog {
     return this.#byId.get(parent)?.children.get(segment) ?? null
   }
 
+  /** The top-level tenants, by name. */
+  get topLevel (): ReadonlyMap<string, TenantNode> {
+    return this.#root.children
+  }
+
   collection (tenant: TenantNode, name: string): CollectionRow | null {
     return tenant.collections.get(name) ?? null
   }

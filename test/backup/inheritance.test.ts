@@ -40,6 +40,8 @@ test('warns if the copy of a tenant lacks inherited values or schemas', async (t
   matches(t, await command(['backup', 'verify', part]), { code: 0, stderr: warning('the backup') })
   const { stderr } = await command(['restore', part, '--data-dir', join(directory, 'data')])
   t.ok(stderr.includes(warning('the backup')), stderr)
+  matches(t, await command(['restore', part, '--tenant', 'acme']), { code: 1, stderr: /contains only the tenant acme\/eu\/web/ })
+  matches(t, await command(['restore', part, '--tenant', 'acme/eu/web']), { code: 0, stderr: warning('the restored data') })
   matches(t, await command(['backup', whole, '--tenant', 'acme']), { code: 0, stderr: '' })
   matches(t, await command(['restore', whole, '--tenant', 'acme/eu/web', '--as', 'copy']), { code: 0, stderr: warning('the restored data') })
 })

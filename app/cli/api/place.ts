@@ -9,6 +9,7 @@ import type { Item } from './item.ts'
 import { readJson } from './raw-json.ts'
 import { readDump, readDumpLines } from './read-dump.ts'
 import type { Target } from './target.ts'
+import { printWarning } from '../terminal/print-warning.ts'
 
 /** A tenant with its child tenants, or a collection. */
 export interface PlaceName {
@@ -54,6 +55,15 @@ export async function missingCollection (call: Call, { tenant, collection }: Tar
     ? `${name} is a tenant, not a collection. Write ${name}/COLLECTION.`
     : `the tenant ${tenant} ${verb} no collection ${collection}.`
   return new ExplainedError(`${fact} To list its collections, run: changewell collections ${shellWord(isTenant ? name : tenant)}`)
+}
+
+/** Warns before a command creates a collection with the name of a tenant. People often forget the collection. */
+export async function warnIfTenant (call: Call, target: Target): Promise<void> {
+  const name = `${target.tenant}/${target.collection}`
+  if (target.collection.includes('/') || await findTenant(call, name).catch(() => null) === null) return
+  if (await call('GET', collectionPath(target)).then(() => true, () => false)) return
+  printWarning(`${name} is also a tenant. This creates the collection ${target.collection} in ${target.tenant}. ` +
+    `For a collection in that tenant, write ${name}/COLLECTION.`)
 }
 
 /** Returns what a name can mean, in order of precedence: a tenant, and a collection in the parent of this tenant. */

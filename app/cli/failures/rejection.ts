@@ -47,12 +47,14 @@ export function explainRejection (problem: ProblemBody, method: string): string 
   if (code === 'PLAN_OUTDATED') return 'the data has changed in the meantime, so nothing was written. Run the command again.'
   if (code === 'SCHEMA_VIOLATED') return explainViolations({ violations: [], ...problem })
   if (code === 'KEY_NOT_FOUND') return replace(' (Create it|If the tenant)', ` To list all keys, run: changewell ls ${place}`)
+  const expectsExisting = method === 'GET' || method === 'DELETE'
   if (code === 'TENANT_NOT_FOUND' && revision === undefined) {
-    const fix = method === 'GET' ? 'To list all tenants, run: changewell tenants' : `To create it, run: changewell tenants create ${tenant}`
-    return `the tenant ${tenant} does not exist. ${fix}`
+    const note = tenant?.includes('/') === true ? `If ${tenant} is a collection, name only its tenant. ` : ''
+    const fix = expectsExisting ? 'To list all tenants, run: changewell tenants' : `To create it, run: changewell tenants create ${tenant}`
+    return `the tenant ${tenant} does not exist. ${note}${fix}`
   }
   if (code === 'COLLECTION_NOT_FOUND' && revision === undefined) {
-    const fix = method === 'GET'
+    const fix = expectsExisting
       ? `To list the collections of ${tenant}, run: changewell collections ${tenant}`
       : `To create the collection, run: changewell collections create ${place}`
     return `the tenant ${tenant} has no collection ${collection}. If ${place} is a tenant, write ${place}/COLLECTION. ${fix}`

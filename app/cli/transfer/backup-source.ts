@@ -42,8 +42,8 @@ export async function useBackup (
     }
     const store = await openRocksStore(join(directory, 'db')).catch(explain)
     try {
-      await unpack(file, bytes, store).catch(explain)
-      if (selected !== null) await checkTenant(store, selected.tenant)
+      const only = await unpack(file, bytes, store).catch(explain)
+      if (selected !== null) await checkTenant(store, selected.tenant, only)
       await use(() => withoutLeased(selected === null ? allValues(store) : valuesOf(store, selected)))
     } finally {
       await store.close()
@@ -51,20 +51,29 @@ export async function useBackup (
   })
 }
 
-async function unpack (file: FileHandle, total: number, store: Store): Promise<void> {
+/** Returns the name of the tenant if the backup is of one tenant. */
+async function unpack (file: FileHandle, total: number, store: Store): Promise<string | undefined> {
   const chunks = file.createReadStream({ start: 0, end: total - 1, autoClose: false })
-  await withProgress({ label: 'unpacking', unit: 'bytes', total }, (update) => (
+  const { tenant } = await withProgress({ label: 'unpacking', unit: 'bytes', total }, (update) => (
     restoreBackup(store, readBackup(counted(chunks, update)), { hasPast: false })))
+  return tenant?.name
 }
 
-/** Warns if the ancestors of the tenant have values or schemas for it. */
-async function checkTenant (store: Store, reference: string): Promise<void> {
+/**
+ * Warns if the ancestors of the tenant have values or schemas for it.
+ *
+ * @param only the tenant of a partial backup, which contains the ancestors of this tenant without their data
+ */
+async function checkTenant (store: Store, reference: string, only: string | undefined): Promise<void> {
   const catalog = await readCatalog(store)
   const tenant = catalog.tenant(reference)
   if (tenant === null) throw new ExplainedError(`the backup has no tenant ${reference}. Check the name.`)
+  if (only?.startsWith(`${tenant.name}/`) === true) {
+    throw new ExplainedError(`the backup contains only the tenant ${only}. Select this tenant, or use a backup of ${tenant.name}.`)
+  }
   const ofAncestors = tenant.path.slice(0, -1).flatMap((id) => [...catalog.tenantById(id)!.collections.values()])
   const inherits = ofAncestors.some(({ shared, schemas }) => shared === true || schemas !== undefined)
-  if (inherits) warnOfOmittedInheritance('the restored data', tenant.name)
+  if (inherits || only?.includes('/') === true) warnOfOmittedInheritance('the restored data', tenant.name)
 }
 
 async function * allValues (store: Store): ReturnType<Source> {

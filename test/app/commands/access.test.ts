@@ -1,6 +1,6 @@
 import t from 'tap'
-import { files, tokenOf } from '../../auth/files.ts'
-import { withSecret } from '../../auth/secured.ts'
+import { bearer, files, tokenOf } from '../../auth/files.ts'
+import { secure, withSecret } from '../../auth/secured.ts'
 import { matches } from '../../support/matches.ts'
 import { startNode } from '../../support/node.ts'
 import { run, type CommandResult } from '../command.ts'
@@ -51,6 +51,8 @@ t.test('warns about a right on a collection, unless this reveals the collection'
   const warningsOf = async (name: string, path: string, caller = root) => (
     (await node.post('/tokens', { name, write: [path] }, caller)).body.warnings)
   t.equal((await warningsOf('key', 'shop/production/flags/beta')).length, 1)
+  t.equal((await warningsOf('star', '*/*/flags')).length, 1)
+  t.equal(await warningsOf('stars', 'shop/*'), undefined)
   t.equal(await warningsOf('tenant', 'shop/production'), undefined)
   t.equal(await warningsOf('future', 'shop/production/eu'), undefined)
   t.equal(await warningsOf('hidden', 'shop/production/flags', withSecret(created.stdout.trim())), undefined)
@@ -61,6 +63,16 @@ t.test('prints the rights that a new rule removes', async (t) => {
   matches(t, await as(admin, 'rules set user:ann --read a'), {
     stdout: 'user:ann\tread a\n', stderr: 'Removed from the rule: read c; write c; metrics\n',
   })
+})
+
+t.test('names the tokens that lose and regain their rights with a rule', async (t) => {
+  const policy = { identities: { root: { admin: true, metrics: true, read: ['*'], write: ['*'] } } }
+  const { node, admin } = await secure(t, files(t, { tokens: ['root', 'bob'], policy }).config, { caller: bearer('root') })
+  await node.put('/rules/user:bob', { write: ['acme'] }, admin)
+  t.equal((await node.post('/tokens', { name: 'ci', write: ['acme'] }, bearer('bob'))).status, 201)
+  const stderr = /warning: bob has created the tokens ci\. .*changewell tokens revoke/
+  matches(t, await as(tokenOf('root'), 'rules delete user:bob', node.url), { code: 0, stderr })
+  matches(t, await as(tokenOf('root'), 'rules set user:bob --write acme', node.url), { code: 0, stderr })
 })
 
 t.test('replaces a lost token with the help of a token file', async (t) => {

@@ -1,8 +1,10 @@
 import { stderr, stdout } from 'node:process'
 import type { Command } from 'commander'
-import type { IssuerList, Rule, RuleList } from '../../../../model/api/responses.ts'
+import { shortList } from '../../../../model/api/amounts.ts'
+import type { IssuerList, Rule, RuleList, Token } from '../../../../model/api/responses.ts'
 import { patternCovers } from '../../../../model/tenant-pattern.ts'
-import { callOnce, openCall, type Call } from '../../api/call.ts'
+import { callOnce, openCall, openStreamCall, type Call } from '../../api/call.ts'
+import { readList } from '../../api/raw-json.ts'
 import { addNodeCommand, type NodeOptions } from '../../options/node-options.ts'
 import { printJson } from '../../terminal/print-json.ts'
 import { printRows } from '../../terminal/print-rows.ts'
@@ -32,7 +34,9 @@ Examples:
       const { rules: before } = (await call<RuleList>('GET', '/rules')).body
       const { body } = await call<Rule>('PUT', pathOf(subject), rights)
       print(body, [body], json)
-      printRemoved(before.find((rule) => rule.subject === subject), body)
+      const replaced = before.find((rule) => rule.subject === subject)
+      if (replaced === undefined) await warnAboutTokens(url, subject)
+      else printRemoved(replaced, body)
       printGrantWarnings(body)
       await warnAboutIssuer(call, subject)
     })
@@ -40,12 +44,12 @@ Examples:
     .action(async (subject: string, { url, json }: NodeOptions) => {
       await callOnce(url, 'DELETE', pathOf(subject))
       stdout.write(json ? `${JSON.stringify({ deleted: subject })}\n` : `deleted ${subject}\n`)
+      await warnAboutTokens(url, subject)
     })
 }
 
 /** The command replaces a rule, but people often expect it to add to the rule. */
-function printRemoved (before: Rule | undefined, after: Rule): void {
-  if (before === undefined) return
+function printRemoved (before: Rule, after: Rule): void {
   const lost = (role: 'read' | 'write'): string[] => (
     before[role].filter((name) => !after[role].some((pattern) => patternCovers(pattern, name))))
   const removed = {
@@ -56,6 +60,19 @@ function printRemoved (before: Rule | undefined, after: Rule): void {
   }
   const hasLost = removed.read.length > 0 || removed.write.length > 0 || removed.admin || removed.metrics
   if (hasLost) stderr.write(`Removed from the rule: ${rightsText(removed)}\n`)
+}
+
+/** Without a rule, the tokens of a person only lack permissions. A later rule for the same name gives them back. */
+async function warnAboutTokens (url: string, subject: string): Promise<void> {
+  if (!subject.startsWith('user:')) return
+  const identity = subject.slice('user:'.length)
+  const names: string[] = []
+  for await (const { name, creator } of readList<Token>(await openStreamCall(url), '/tokens')) {
+    if (creator === identity) names.push(name)
+  }
+  if (names.length === 0) return
+  printWarning(`${identity} has created the tokens ${shortList(names)}. They work whenever a rule gives this name their permissions. ` +
+    'If the person has left, run: changewell tokens revoke')
 }
 
 /** A rule can come before its issuer, but a missing issuer is more often a typo. */

@@ -6,6 +6,8 @@ import { FaultList } from '../../transfer/fault-list.ts'
 import { printWarning } from '../../terminal/print-warning.ts'
 import { addFileOptions, openFiles, type FileOptions } from '../../files/read-files.ts'
 import type { Target } from '../../api/target.ts'
+import { openCall } from '../../api/call.ts'
+import { warnIfTenant } from '../../api/place.ts'
 import type { Source } from '../../api/item.ts'
 import { collectionArgument } from '../../options/arguments.ts'
 import { addWaitOptions, assertCanWait, waitForConsumers, type WaitOptions } from '../../writes/wait.ts'
@@ -35,6 +37,7 @@ async function run (path: string, target: Target, options: ApplyOptions & FileOp
     const ignored = [...others, ...hidden]
     if (ignored.length > 0) stderr.write(`changewell: ignored ${ignored.length} hidden files and other formats, such as ${ignored[0]}\n`)
     if (others.length > 0) stderr.write('changewell: to import the other formats and text files, add --all-files\n')
+    await warnIfTenant(await openCall(options.url), target)
     await assertCanWait(options, target.tenant)
     const otherValues = new Map<string, number>()
     const written = await apply(source, { ...options, onKey: (key, revision) => otherValues.set(key, revision) })

@@ -12,6 +12,7 @@ import { printRevision } from '../../terminal/print-revision.ts'
 import { printRows } from '../../terminal/print-rows.ts'
 import type { Target } from '../../api/target.ts'
 import { inheriting, ownOption } from '../../api/inheritance.ts'
+import { warnIfTenant } from '../../api/place.ts'
 import { readJson, readList } from '../../api/raw-json.ts'
 import { describeReach, readReach } from '../../api/reach.ts'
 import { collectionArgument, messageOption } from '../../options/arguments.ts'
@@ -43,6 +44,7 @@ Examples:
     .action(list)
   addNodeCommand(command, 'create', 'Create a collection').addArgument(collectionArgument())
     .action(async ({ tenant, collection: name }: Target, { url, json }: Options) => {
+      await warnIfTenant(await openCall(url), { tenant, collection: name })
       printRevision(await callOnce<Collection>(url, 'POST', `${tenantPath(tenant)}/collections`, { name }), json)
     })
   addNodeCommand(command, 'share', 'Let all descendants of the tenant read and inherit the keys of a collection')
