@@ -31,8 +31,8 @@ interface Level {
 
 /**
  * Parses a request body (RFC 8259). The value of `data` becomes a RawJson with the original bytes, both in the
- * top-level object and in the objects of its arrays, such as `/changes/0/data`. All other values become JavaScript
- * values.
+ * top-level object and in the objects of its arrays, such as `/changes/0/data`. So does `/changes/0/schema`. All
+ * other values become JavaScript values.
  *
  * Unlike JSON.parse, it rejects duplicate members and unpaired surrogates, and `__proto__` is a normal member.
  *
@@ -227,9 +227,11 @@ function invalid (levels: Level[], reason: string): Problem {
   return new Problem('INVALID_FIELD', { field: field || 'body', reason })
 }
 
-/** Returns true if the next value is a `data` member to keep as bytes. */
+/** Returns true if the next value is a member to keep as bytes. */
 function isDataNext (levels: Level[]): boolean {
-  return canHaveData(levels, levels.length) && levels[levels.length - 1]!.name === 'data'
+  if (!canHaveData(levels, levels.length)) return false
+  const { name } = levels[levels.length - 1]!
+  return name === 'data' || (name === 'schema' && levels.length === 3 && levels[0]!.name === 'changes')
 }
 
 function canHaveData (levels: Level[], depth: number): boolean {

@@ -1,67 +1,32 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { FastifyInstance } from 'fastify'
+import type { FastifyInstance, FastifyRequest } from 'fastify'
 import fp from 'fastify-plugin'
 import type { TypeBoxTypeProvider } from '@fastify/type-provider-typebox'
-import type { Static } from 'typebox'
+import { decodeCollectionUpdate } from '../../model/collection-update.ts'
 import { importBytesMax, importChangesMax } from '../../model/import-limits.ts'
-import type { RawJson } from '../../model/json/raw-json.ts'
+import { parseEnvelope } from '../../model/json/envelope.ts'
 import { validateMessage } from '../../model/names.ts'
 import { Problem } from '../../model/problem.ts'
 import { Type } from '../../model/schema-type.ts'
-import type { Compare, Operation } from '../../model/types.ts'
+import type { Compare } from '../../model/types.ts'
 import { writeStartOf } from '../../storage/read/write-bounds.ts'
 import { checkFault } from '../http/checks.ts'
-import {
-  collectionNameLimits, expiryLimits, keyLimits, referenceLimits, tenantNameLimits, type Limits,
-} from '../http/limits.ts'
-import { data, newExpiry, newMessage, newTags, problems, writeHeaders } from '../http/schemas.ts'
-import type { SuccessfulOutcome } from '../writes/index.ts'
+import { newMessage, newTags, problems, writeHeaders } from '../http/schemas.ts'
+import type { SuccessfulOutcome, WriteRequest } from '../writes/index.ts'
+import { assertUndoable, change, operationOf } from './import-changes.ts'
+import { skippedChecks } from './planned-write.ts'
 
 /** Interval between reads of the history while a snapshot is being installed. */
 const retryMs = 50
 
-/** The fields of each kind of change, besides `type` and `tenant`. */
-const fieldsOf = {
-  put: ['collection', 'key', 'data', 'ifRevision', 'ttlSeconds', 'lease'],
-  delete: ['collection', 'key', 'ifRevision'],
-  'tenant-create': [] as string[],
-  'collection-create': ['collection'],
-}
-
-const optionalFields = ['ifRevision', 'ttlSeconds', 'lease']
-
-/** States these rules in the OpenAPI document. */
-const changeLimits: Limits = (config) => ({
-  ...expiryLimits(config),
-  oneOf: Object.entries(fieldsOf).map(([type, fields]) => ({
-    required: [...type === 'put' ? [] : ['type'], ...fields.filter((field) => !optionalFields.includes(field))],
-    properties: {
-      type: { const: type },
-      ...Object.fromEntries(fieldsOf.put.map((field) => [field, fields.includes(field)])),
-      ...type === 'tenant-create' && { tenant: tenantNameLimits(config) },
-      ...type === 'collection-create' && { collection: collectionNameLimits(config) },
-    },
-  })),
-})
-
-const change = Type.Object({
-  type: Type.Optional(Type.Enum(['put', 'delete', 'tenant-create', 'collection-create'], { default: 'put', description: 'Kind of change.' })),
-  tenant: Type.String({ description: 'Name or id of the tenant.', limits: referenceLimits }),
-  collection: Type.Optional(Type.String({ description: 'Name of the collection.', limits: referenceLimits })),
-  key: Type.Optional(Type.String({ description: 'Name of the key.', limits: keyLimits })),
-  ...newExpiry,
-  data: Type.Optional(data),
-  ifRevision: Type.Optional(Type.Integer({
-    // In the Raft log, MAX_SAFE_INTEGER means "any revision".
-    minimum: 0, maximum: Number.MAX_SAFE_INTEGER - 1, description: 'Required revision of the key before the import. 0 requires that the key does not exist.',
-  })),
-}, { additionalProperties: false, limits: changeLimits })
+/** Leaders of earlier cluster versions do not check these changes together with the others. */
+const laterTypes = ['collection-update', 'collection-delete', 'tenant-delete']
 
 const body = Type.Object({
   changes: Type.Array(change, { minItems: 1, maxItems: importChangesMax, description: 'The changes to make, in order.' }),
   tags: Type.Optional(newTags),
   message: Type.Optional(newMessage),
-  dryRun: Type.Optional(Type.Boolean({ description: 'Writes nothing, but fails if the import would fail. Validation hooks are called with `"dryRun":true`.' })),
+  dryRun: Type.Optional(Type.Boolean({ description: 'Writes nothing, but fails if the import would fail. Validation hooks are called with `"dryRun":true`. The role `read` is enough: see `skippedChecks`.' })),
 }, {
   additionalProperties: false,
   examples: [{ changes: [{ type: 'put', tenant: 'acme', collection: 'settings', key: 'example', data: 3 }], message: 'Release 42', dryRun: true }],
@@ -70,6 +35,7 @@ const body = Type.Object({
 export const imported = Type.Object({
   previous: Type.Integer({ minimum: 0, description: 'The revision before the import.' }),
   revision: Type.Integer({ minimum: 0, description: 'The revision after the import. Equals `previous` for a dry run.' }),
+  skippedChecks,
 }, { examples: [{ previous: 1042, revision: 1043 }] })
 
 async function imports (instance: FastifyInstance): Promise<void> {
@@ -77,12 +43,15 @@ async function imports (instance: FastifyInstance): Promise<void> {
   const { bodyBytesMax } = app.config
 
   app.post('/imports', {
-    config: { role: 'write', tenant: 'body' },
+    config: { role: 'any' },
     bodyLimit: Math.max(bodyBytesMax, Math.min(4 * bodyBytesMax, importBytesMax)),
     schema: {
       operationId: 'importChanges',
       summary: 'Import data',
-      description: 'Creates tenants and collections, and puts and deletes keys, in one atomic write. ' +
+      description: 'Changes tenants, collections, keys, sharing and schemas in one atomic write. ' +
+        'Each change requires the roles of its own route, but a dry run requires only `read`. ' +
+        'Values are checked against the schemas as they are after the write. Tenants and collections are deleted only if they are empty by then. ' +
+        'The types `collection-update`, `collection-delete` and `tenant-delete` require cluster version 3. ' +
         `The body can be four times as large as other bodies, up to ${importBytesMax / 1024 / 1024} MiB.`,
       tags: ['changes'],
       headers: writeHeaders,
@@ -101,17 +70,53 @@ async function imports (instance: FastifyInstance): Promise<void> {
       return { tenant, collection, key, revision: ifRevision } as Compare
     })
     const at = (branch: string, place: number): string => `/changes/${branch === 'compare' ? conditional[place] : place}`
-    const write = { compare, then, at, fields: { tags: '/tags' } }
+    const write = { compare, then, at, fields: { tags: '/tags' }, allowsReaders: dryRun === true }
+    const hasLaterTypes = then.some(({ type }) => laterTypes.includes(type))
     if (dryRun === true) {
-      await app.tryWrite(request, write)
-      return { previous: app.database.revision, revision: app.database.revision }
+      const skipped = await app.responses.inTurn(request, async () => {
+        if (hasLaterTypes) await checkLaterTypes(request, write)
+        return await app.tryWrite(request, write).catch(withoutForceHint)
+      })
+      return { previous: app.database.revision, revision: app.database.revision, ...skipped }
     }
-    const { written: [first], revision } = await app.write(request, reply, write, (done) => done) as SuccessfulOutcome
+    if (hasLaterTypes) await app.responses.inTurn(request, () => checkLaterTypes(request, write))
+    const outcome = await app.write(request, reply, write, (done) => done).catch(withoutForceHint)
+    const { written: [first], revision } = outcome as SuccessfulOutcome
     // The first put can create an inherited collection, which is an earlier change of the same write.
     const mayStartEarlier = then[0]!.type === 'put' && first!.created
     const start = mayStartEarlier ? await findStart(first!.revision) : first!.revision
     return { previous: start - 1, revision }
   })
+
+  /** @throws Problem FORBIDDEN, CLUSTER_VERSION_TOO_LOW, INVALID_FIELD, INVALID_SCHEMA */
+  async function checkLaterTypes (request: FastifyRequest, write: WriteRequest): Promise<void> {
+    app.prepareWrite(request, write)
+    await app.raft.readBarrier()
+    const { catalog, clusterVersion } = app.database
+    if (clusterVersion < 3) throw new Problem('CLUSTER_VERSION_TOO_LOW', { required: 3, clusterVersion })
+    const reader = app.canWrite(request, write.then) ? undefined : request.owner
+    const deadline = performance.now() + app.config.requestTimeoutSeconds * 1000
+    const isWanted = (): boolean => !request.socket.destroyed && performance.now() < deadline
+    const compiled = new Set<string>()
+    for (const [place, { type, tenant, data }] of write.then.entries()) {
+      const update = type === 'collection-update' ? decodeCollectionUpdate(data!) : null
+      if (update === null || 'shared' in update || update.schema === null) continue
+      // The check of the existing values reveals them.
+      app.access.of(request).assert('read', tenant, `/changes/${place}`)
+      if (compiled.has(update.schema)) continue
+      compiled.add(update.schema)
+      try {
+        // Rejects duplicate members.
+        parseEnvelope(Buffer.from(update.schema), app.config.jsonDepthMax)
+        await app.schemas.checker.assertCompiles(update.schema, catalog.tenant(tenant!)?.path ?? [], isWanted, reader)
+      } catch (error) {
+        if (!(error instanceof Problem) || !['INVALID_SCHEMA', 'INVALID_JSON'].includes(error.code)) throw error
+        const { reason } = (error as Problem<'INVALID_SCHEMA'>).params
+        throw new Problem('INVALID_SCHEMA', { reason }, { pointer: `/changes/${place}` })
+      }
+    }
+    assertUndoable(write.then, catalog)
+  }
 
   /**
    * Returns the first revision of an applied write. Waits if a snapshot is being installed. The error of the read must
@@ -135,19 +140,11 @@ async function imports (instance: FastifyInstance): Promise<void> {
   }
 }
 
-/** @throws Problem INVALID_FIELD, BODY_TOO_LARGE */
-function operationOf (
-  content: Static<typeof change>, pointer: string, message: string | undefined, valueBytesMax: number
-): Operation {
-  const { type = 'put', ifRevision, data: value, ...names } = content
-  for (const field of fieldsOf.put) {
-    const isAllowed = fieldsOf[type].includes(field)
-    if (field in content === isAllowed || (isAllowed && optionalFields.includes(field))) continue
-    throw new Problem('INVALID_FIELD', { field: `${pointer}/${field}`, reason: `is ${isAllowed ? 'required' : 'not allowed'} in a ${type}` })
-  }
-  const bytes = (value as RawJson | undefined)?.bytes
-  if ((bytes?.length ?? 0) > valueBytesMax) throw new Problem('BODY_TOO_LARGE', { limitBytes: valueBytesMax }, { pointer })
-  return { type, ...names, ...bytes && { data: bytes }, ...message !== undefined && { message } }
+/** The message for `existing` recommends `force`, which an import does not have. */
+function withoutForceHint (error: unknown): never {
+  if (!(error instanceof Problem) || error.code !== 'SCHEMA_VIOLATED') throw error
+  const { existing, ...violations } = (error as Problem<'SCHEMA_VIOLATED'>).params
+  throw new Problem('SCHEMA_VIOLATED', violations)
 }
 
-export default fp(imports, { name: 'api/imports', fastify: '5.x', encapsulate: true, dependencies: ['storage', 'writes'] })
+export default fp(imports, { name: 'api/imports', fastify: '5.x', encapsulate: true, dependencies: ['storage', 'raft', 'auth', 'shares', 'schemas', 'writes'] })

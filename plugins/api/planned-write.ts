@@ -23,6 +23,10 @@ export const plannedChange = {
   data: Type.Optional(data),
 }
 
+export const skippedChecks = Type.Optional(Type.Array(Type.String(), {
+  description: 'The checks that a dry run has left out, because the caller lacks the role `write`, such as `validation hooks`. Absent if it has made all checks.',
+}))
+
 /** The fields of `PlanNotes` in the response. */
 export const planNotes = {
   notes: Type.Array(Type.Object({

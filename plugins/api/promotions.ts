@@ -17,7 +17,7 @@ import { keyLimits, referenceLimits } from '../http/limits.ts'
 import { messageHeader, newMessage, problems } from '../http/schemas.ts'
 import { sendJson } from '../http/send-json.ts'
 import {
-  messageOf, operationsOf, plannedChange, renderPlan, renderWithChanges, shouldPlanAgain, writePlan,
+  messageOf, operationsOf, plannedChange, renderPlan, renderWithChanges, shouldPlanAgain, skippedChecks, writePlan,
 } from './planned-write.ts'
 
 const examplePlan = 'k3VZ0d8rT1mQ5yXw.Zr1c0aQ9xT4m'
@@ -30,7 +30,7 @@ const body = Type.Object({
     minItems: 1, maxItems: importChangesMax, description: 'Promotes only these keys. Requires `collection`.',
   })),
   delete: Type.Optional(Type.Boolean({ description: 'Also deletes the keys that only the target has. Not allowed if the source is a descendant of the target.' })),
-  dryRun: Type.Optional(Type.Boolean({ description: 'Returns the changes without making them. Fails if schemas, validation hooks or quotas would reject them.' })),
+  dryRun: Type.Optional(Type.Boolean({ description: 'Returns the changes without making them. Fails if schemas, validation hooks or quotas would reject them. The role `read` is enough: see `skippedChecks`.' })),
   plan: Type.Optional(Type.String({ description: 'The `plan` of an earlier response. If the promotion would now make other changes, it fails with the code `PLAN_OUTDATED`.', examples: [examplePlan] })),
   message: Type.Optional(newMessage),
 }, {
@@ -59,6 +59,7 @@ export const promoted = Type.Object({
   kept: listedKeys,
   skippedCount: Type.Integer({ minimum: 0, description: 'Number of keys that stay as they are, because they expire in the source or have a lease in either tenant.' }),
   skipped: listedKeys,
+  skippedChecks,
   changes: Type.Array(Type.Object({
     ...plannedChange,
     inheritedFrom: Type.Optional(Type.String({ description: 'Name of the tenant that shares the value in `inherited`.' })),
@@ -85,13 +86,13 @@ async function promotions (instance: FastifyInstance): Promise<void> {
   const { database, config } = app
 
   app.post('/promotions', {
-    config: { role: 'write', tenant: 'body', takesTurn: true },
+    config: { role: 'any', takesTurn: true },
     schema: {
       operationId: 'promoteValues',
       summary: 'Promote values to another tenant',
       description: 'Copies the own values of a tenant, a collection or chosen keys to another tenant, in one atomic write. ' +
         'Creates missing collections. Does not copy inherited values, keys that expire, child tenants, sharing or schemas. ' +
-        'Requires the role `read` on both tenants, and `write` on the target. ' +
+        'Requires the role `read` on both tenants, and `write` on the target, except for a dry run. ' +
         `A promotion can have ${importChangesMax} changes, with ${importBytesMax / 1024 / 1024} MiB of old and new values. ` +
         'Send `dryRun` to see the changes first. A request with `plan` is safe to retry. ' +
         'Returns 404 if a tenant, the collection or a chosen key does not exist.',
@@ -118,14 +119,15 @@ async function promotions (instance: FastifyInstance): Promise<void> {
       if (previewed !== undefined && previewed !== plan && !isRetry) throw new Problem('PLAN_OUTDATED', { revision })
       const write = { compare, then: operationsOf(changes, { promotedFrom, ...messageOf(request, message) }) }
       let revisions = { previous: revision, revision }
+      let checks = {}
       try {
-        if (changes.length > 0 && dryRun) await app.tryWrite(request, write)
+        if (changes.length > 0 && dryRun) checks = await app.tryWrite(request, { ...write, allowsReaders: true })
         if (changes.length > 0 && !dryRun) revisions = await writePlan(request, reply, write)
       } catch (error) {
         if (shouldPlanAgain(error, attempt)) continue
         throw error
       }
-      const fields = { ...revisions, plan, promotedFrom, ...counts }
+      const fields = { ...revisions, plan, promotedFrom, ...counts, ...checks }
       return sendJson(reply, renderWithChanges(fields, rendered))
     }
   })
@@ -134,7 +136,7 @@ async function promotions (instance: FastifyInstance): Promise<void> {
   function assertPermissions (request: FastifyRequest, { from, to }: Pick<Body, 'from' | 'to'>): void {
     const access = app.access.of(request)
     access.assert('read', from, '/from')
-    access.assert('write', to, '/to')
+    if ((request.body as Body).dryRun !== true) access.assert('write', to, '/to')
     access.assert('read', to, '/to')
   }
 

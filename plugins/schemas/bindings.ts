@@ -2,6 +2,7 @@ import { isDecimal, segmentsMax } from '../../model/names.ts'
 import { Problem } from '../../model/problem.ts'
 import type { Operation, WriteProposal } from '../../model/types.ts'
 import type { Catalog, SchemaRow, TenantNode } from '../../storage/rows/catalog.ts'
+import { schemaEditsOf } from './edits.ts'
 
 /** The schemas that one tenant has for a collection. */
 export interface SchemaSource {
@@ -38,7 +39,8 @@ export function schemaSourcesOf (
 }
 
 /**
- * Returns the values that a write puts into collections with schemas, from both branches.
+ * Returns the values that a write puts into collections with schemas, from both branches. Each value has the schemas
+ * that its collection has after the write.
  *
  * @param isWanted selects further values, whose collections have no schemas. `path` is null for an unknown tenant id.
  * @throws Problem TENANT_NOT_FOUND for an unknown id. The tenant could be created below any schema before the write is
@@ -57,21 +59,38 @@ function bind (
   let values: BoundValue[] | undefined
   let renamed: Map<string, TenantNode | null> | undefined
   let namesWithSchemas: Set<string> | undefined
+  const edits = schemaEditsOf(catalog, operations)
   for (const { type, tenant = '', collection = '', key, name, data = nullData } of operations) {
     if (type === 'tenant-rename') (renamed ??= new Map()).set(name!, nearestTenant(catalog, tenant, renamed))
     if (type !== 'put' || key === undefined) continue
     const node = nearestTenant(catalog, tenant, renamed)
     const isUnknownId = node === null && isDecimal(tenant)
-    if (isUnknownId && (namesWithSchemas ??= collectionsWithSchemas(catalog)).has(collection)) {
+    const edited = edits?.get(collection)
+    if (isUnknownId) namesWithSchemas ??= collectionsWithSchemas(catalog)
+    if (isUnknownId && (edited !== undefined || namesWithSchemas!.has(collection))) {
       throw new Problem('TENANT_NOT_FOUND', { tenant })
     }
-    const sources = schemaSourcesOf(catalog, node, collection)
-    if (sources.length === 0 && isWanted?.(isUnknownId ? null : node?.path ?? none, collection) !== true) continue
     const tenantName = node !== null && node.name !== tenant && isDecimal(tenant) ? node.name : tenant
+    const stored = schemaSourcesOf(catalog, node, collection)
+    const sources = edited === undefined ? stored : editedSources(tenantName, stored, edited)
+    if (sources.length === 0 && isWanted?.(isUnknownId ? null : node?.path ?? none, collection) !== true) continue
     values ??= []
     values.push({ tenant: tenantName, path: node?.path ?? none, collection, key, data, sources })
   }
   return values ?? none
+}
+
+/** Goes by names, because the write can create the tenant and its ancestors. */
+function editedSources (
+  tenant: string, stored: readonly SchemaSource[], edited: ReadonlyMap<string, readonly SchemaRow[]>
+): SchemaSource[] {
+  const sources: SchemaSource[] = []
+  for (const segments = tenant.split('/', segmentsMax); segments.length > 0; segments.pop()) {
+    const from = segments.join('/')
+    const schemas = edited.get(from) ?? stored.find((source) => source.from === from)?.schemas ?? none
+    if (schemas.length > 0) sources.push({ from, schemas })
+  }
+  return sources
 }
 
 /**
@@ -109,6 +128,10 @@ export function haveSameSchemas (before: readonly BoundValue[], after: readonly 
   return before.length === after.length && before.every(({ key, data, sources }, at) => {
     const other = after[at]!
     return key === other.key && data === other.data && sources.length === other.sources.length &&
-      sources.every(({ schemas }, place) => schemas === other.sources[place]!.schemas)
+      sources.every(({ schemas }, place) => areSameRows(schemas, other.sources[place]!.schemas))
   })
+}
+
+function areSameRows (a: readonly SchemaRow[], b: readonly SchemaRow[]): boolean {
+  return a === b || (a.length === b.length && a.every((row, at) => row === b[at]))
 }

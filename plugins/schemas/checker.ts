@@ -53,6 +53,9 @@ const slowForMs = 60_000
 /** A job takes no more values once it has this size. */
 const jobBytesMax = 256 * 1024
 
+/** Limits the memory for many small values with many schemas. */
+const batchedValuesMax = 100_000
+
 /**
  * Checks values against schemas (docs/decisions/0100). The main thread accepts small valid values. Two workers do the
  * rest: all jobs start in the quick lane, and move to the slow lane if they need more time.
@@ -95,17 +98,20 @@ export class SchemaChecker {
    * Returns the violations, in the order of the values.
    *
    * @param isWanted returns false if the caller no longer waits
+   * @param reader the owner of a dry run without the write role. All readers together get the turns of one top-level
+   * tenant, and their slow values do not slow down the checks of writes.
    * @throws Problem SCHEMA_TOO_SLOW, SCHEMA_CHECKS_BUSY, INVALID_SCHEMA
    */
-  async check (values: readonly BoundValue[], isWanted: () => boolean): Promise<Violations> {
+  async check (values: readonly BoundValue[], isWanted: () => boolean, reader?: string): Promise<Violations> {
+    if (values.length === 0) return { violations: [] }
     // A pause of the garbage collector may have used up the time of the last turn.
     await nextTurn()
-    if (this.acceptsAtOnce(values)) return { violations: [] }
+    if (reader === undefined && this.acceptsAtOnce(values)) return { violations: [] }
     const found: Array<{ violation: Violation, place: number }> = []
     let isTruncated = false
     for await (const batch of batchesOf(values)) {
       const { schema: { pattern }, from } = batch
-      const result = await this.#run(batch, batch.values[0]!.value.path, isWanted)
+      const result = await this.#run(batch, batch.values[0]!.value.path, isWanted, reader)
       const name = { from, collection: batch.values[0]!.value.collection, pattern }
       if (result.result === 'too-slow') throw new Problem('SCHEMA_TOO_SLOW', name)
       if (result.result === 'invalid-schema') throw storedSchemaProblem(name, result.reason)
@@ -122,10 +128,12 @@ export class SchemaChecker {
 
   /**
    * @param path the tenant that sets the schema
+   * @param reader see `check`
    * @throws Problem INVALID_SCHEMA, SCHEMA_CHECKS_BUSY
    */
-  async assertCompiles (text: string, path: readonly number[]): Promise<void> {
-    const result = await this.#run({ schema: { pattern: '', revision: 0, text }, from: '', values: [], bytes: 0 }, path, () => true)
+  async assertCompiles (text: string, path: readonly number[], isWanted = () => true, reader?: string): Promise<void> {
+    const batch = { schema: { pattern: '', revision: 0, text }, from: '', values: [], bytes: 0 }
+    const result = await this.#run(batch, path, isWanted, reader)
     if (result.result === 'checked') return
     if (result.result === 'invalid-schema') throw new Problem('INVALID_SCHEMA', { reason: result.reason })
     throw new Problem('INVALID_SCHEMA', { reason: `compiling it takes more than ${slowLaneMs / 1000} seconds. Split it into schemas for single keys` })
@@ -153,21 +161,22 @@ export class SchemaChecker {
   }
 
   async #run (
-    { schema, values, bytes }: Batch, path: readonly number[], isWanted: () => boolean
+    { schema, values, bytes }: Batch, path: readonly number[], isWanted: () => boolean, reader?: string
   ): Promise<JobResult> {
     const { text } = schema
     const runIn = (lane: Lane, limitMs: number): Promise<JobResult | null> => {
       const deadline = performance.now() + this.#options.waitSeconds * 1000
-      return lane.run(path, () => {
+      return lane.run(reader === undefined ? path : ['readers', reader], () => {
         if (!isWanted() || performance.now() > deadline) return null
-        const wantsCode = text.length <= inline.schemaLengthMax && this.#validators.get(text) === undefined
+        const wantsCode = reader === undefined && text.length <= inline.schemaLengthMax &&
+          this.#validators.get(text) === undefined
         const lines = Buffer.concat(values.flatMap(({ value }) => [lineEnd, value.data]).slice(1))
         return { schema: text, values: lines, limitMs, wantsCode }
       })
     }
     const isSlow = performance.now() < (this.#slowUntil.get(schema) ?? 0)
     let result = isSlow ? null : await runIn(this.#lanes.quick, quickLaneMs)
-    if (result?.result === 'too-slow') this.#slowUntil.set(schema, performance.now() + slowForMs)
+    if (result?.result === 'too-slow' && reader === undefined) this.#slowUntil.set(schema, performance.now() + slowForMs)
     if (isSlow || result?.result === 'too-slow') result = await runIn(this.#lanes.slow, slowLaneMs + bytes * slowLaneMsPerByte)
     if (result === null) throw new Problem('SCHEMA_CHECKS_BUSY', { waitSeconds: this.#options.waitSeconds })
     if (result.result === 'checked' && result.code !== null) {
@@ -193,7 +202,13 @@ const lineEnd = Buffer.from('\n')
 async function * batchesOf (values: readonly BoundValue[]): AsyncGenerator<Batch> {
   const batches = new Map<SchemaRow, Batch>()
   const slices = new Slices()
+  let count = 0
   for (const [place, value] of values.entries()) {
+    if (count > batchedValuesMax) {
+      yield * batches.values()
+      batches.clear()
+      count = 0
+    }
     for (const { from, schemas } of value.sources) {
       if (slices.isOver) await slices.next()
       for (const schema of schemas) {
@@ -201,6 +216,7 @@ async function * batchesOf (values: readonly BoundValue[]): AsyncGenerator<Batch
         const batch = batches.get(schema) ?? { schema, from, values: [], bytes: 0 }
         batches.set(schema, batch)
         batch.values.push({ value, place })
+        count++
         batch.bytes += value.data.length
         if (batch.bytes < jobBytesMax) continue
         batches.delete(schema)

@@ -1,10 +1,10 @@
-import { decodeCollectionUpdate } from '../../model/collection-update.ts'
 import { Problem } from '../../model/problem.ts'
+import type { Violations } from '../../model/schema-violation.ts'
 import type { WriteProposal } from '../../model/types.ts'
 import type { Database } from '../../storage/database/database.ts'
 import { boundValuesOf, haveSameSchemas, type BoundValue } from './bindings.ts'
 import type { SchemaChecker } from './checker.ts'
-import { assertExistingValues, type NewSchema } from './existing-values.ts'
+import { assertExistingValues, newSchemasOf, type NewSchema } from './existing-values.ts'
 import { KeyOrder } from './key-order.ts'
 
 export interface SchemaGuardOptions {
@@ -30,10 +30,21 @@ export interface GuardedWrite {
   earlierWrites (): Promise<void>
 }
 
-/** Holds back the puts that a new schema will bind, until the outcome of the schema is known. */
+export interface DryRunOptions {
+  isWanted: () => boolean
+  /** Set if the caller may not make the write. */
+  reader?: {
+    /** See `SchemaChecker.check`. */
+    owner: string
+    rights: { withVisibleSchemas: (value: BoundValue) => BoundValue }
+  } | undefined
+}
+
+/** Holds back the puts that the new schemas of a write will bind, until the outcome of this write is known. */
 interface Gate {
-  tenant: number
-  collection: string
+  write: GuardedWrite
+  /** The ids of the tenants with new schemas, by the name of the collection. */
+  tenants: Map<string, Set<number>>
   opened: Promise<void>
 }
 
@@ -64,14 +75,19 @@ export class SchemaGuard {
     const values = this.#valuesOf(write)
     if (values instanceof Problem) return write.refuse(values)
     if (values.length === 0) return write.pass(undefined, this.#isStillUnbound)
-    const gate = this.#gateOf(values)
+    const gate = this.#gateOf(write, values)
     if (gate !== undefined) return this.#waitInOrder(write, gate.opened, () => this.checkValues(write))
     const isStillValid = (): boolean => {
       const current = this.#valuesOf(write)
-      return !(current instanceof Problem) && this.#gateOf(current) === undefined && haveSameSchemas(values, current)
+      return !(current instanceof Problem) && this.#gateOf(write, current) === undefined &&
+        haveSameSchemas(values, current)
     }
     if (this.#options.checker.acceptsAtOnce(values)) return write.pass(undefined, isStillValid)
-    const checking = this.#assertValid(values, () => this.#isWanted(write)).then(() => false, async (error: Error) => {
+    const isWanted = (): boolean => this.#isWanted(write)
+    const checking = this.#options.checker.check(values, isWanted).then(async (found) => {
+      // The refusal also lists the stored values that violate a new schema.
+      if (found.violations.length > 0) await this.#assertExistingValues(write.proposal, { isWanted }, { found })
+    }).then(() => false, async (error: Error) => {
       if (await this.#options.isRetry(write.proposal)) return true
       throw error
     })
@@ -79,20 +95,25 @@ export class SchemaGuard {
   }
 
   checkNewSchemas (write: GuardedWrite): void {
-    const schemas = this.#newSchemasOf(write.proposal)
+    const schemas = this.#newSchemasOf(write)
+    if (schemas instanceof Problem) return write.refuse(schemas)
     if (schemas.length === 0) return write.pass()
     let resolve!: () => void
     const opened = new Promise<void>((_resolve) => { resolve = _resolve })
-    const gates = schemas.map(({ tenant, collection }) => ({ tenant: tenant.id, collection, opened }))
-    for (const gate of gates) this.#gates.add(gate)
+    const tenants: Gate['tenants'] = new Map()
+    for (const { tenant, collection } of schemas) {
+      tenants.set(collection, (tenants.get(collection) ?? new Set<number>()).add(tenant.id))
+    }
+    const gate = { write, tenants, opened }
+    this.#gates.add(gate)
     const open = (): void => {
-      for (const gate of gates) this.#gates.delete(gate)
+      this.#gates.delete(gate)
       resolve()
     }
     if (write.proposal.skipsSchemas === true) return write.pass(open)
     const checking = write.earlierWrites().then(async () => {
       if (await this.#options.isRetry(write.proposal)) return
-      await this.#assertExistingValues(schemas, this.#options.existingSeconds, () => this.#isWanted(write))
+      await this.#assertExistingValues(write.proposal, { isWanted: () => this.#isWanted(write) })
     })
     this.#wait(write, checking, () => write.pass(open), (error) => {
       open()
@@ -103,14 +124,16 @@ export class SchemaGuard {
   /**
    * Makes the checks of both stages for a write that will not be made. Any node can do this after a read barrier.
    *
-   * @param existingSeconds time for checking the existing values of a new schema
+   * @param seconds time for checking the existing values of a new schema
    * @throws Problem if the write would be refused
    */
-  async dryRun (proposal: WriteProposal, existingSeconds: number): Promise<void> {
+  async dryRun (proposal: WriteProposal, options: DryRunOptions, seconds: number): Promise<void> {
     if (proposal.skipsSchemas === true) return
-    const values = boundValuesOf(this.#options.database.catalog, proposal)
-    if (values.length > 0) await this.#assertValid(values, () => true)
-    await this.#assertExistingValues(this.#newSchemasOf(proposal), existingSeconds, () => true)
+    const { isWanted, reader } = options
+    const bound = boundValuesOf(this.#options.database.catalog, proposal)
+    const values = reader === undefined ? bound : bound.map((value) => reader.rights.withVisibleSchemas(value))
+    const found = await this.#options.checker.check(values, isWanted, reader?.owner)
+    await this.#assertExistingValues(proposal, options, { found, seconds })
   }
 
   /** Refuses all waiting writes, because this node is no longer the leader or shuts down. */
@@ -175,12 +198,8 @@ export class SchemaGuard {
 
   /** Returns the values that a schema binds or that a gate holds back. */
   #valuesOf ({ proposal }: GuardedWrite): readonly BoundValue[] | Problem {
-    try {
-      return boundValuesOf(this.#options.database.catalog, proposal, this.#gates.size === 0 ? undefined : this.#hasGate)
-    } catch (error) {
-      if (error instanceof Problem) return error
-      throw error
-    }
+    const isWanted = this.#gates.size === 0 ? undefined : this.#hasGate
+    return resultOrProblem(() => boundValuesOf(this.#options.database.catalog, proposal, isWanted))
   }
 
   readonly #isStillUnbound = (write: GuardedWrite): boolean => {
@@ -191,43 +210,45 @@ export class SchemaGuard {
   readonly #hasGate = (path: readonly number[] | null, collection: string): boolean => (
     this.#gateAt(path, collection) !== undefined)
 
-  #gateAt (path: readonly number[] | null, collection: string): Gate | undefined {
+  /** @param except a write does not wait for its own gate */
+  #gateAt (path: readonly number[] | null, collection: string, except?: GuardedWrite): Gate | undefined {
     for (const gate of this.#gates) {
-      if (gate.collection === collection && (path === null || path.includes(gate.tenant))) return gate
+      const ids = gate.write === except ? undefined : gate.tenants.get(collection)
+      if (ids !== undefined && (path === null || path.some((id) => ids.has(id)))) return gate
     }
     return undefined
   }
 
-  #gateOf (values: readonly BoundValue[]): Gate | undefined {
+  #gateOf (write: GuardedWrite, values: readonly BoundValue[]): Gate | undefined {
     if (this.#gates.size === 0) return undefined
     for (const { path, collection } of values) {
       // Only a value for an unknown tenant id has no path.
-      const gate = this.#gateAt(path.length === 0 ? null : path, collection)
+      const gate = this.#gateAt(path.length === 0 ? null : path, collection, write)
       if (gate !== undefined) return gate
     }
     return undefined
   }
 
-  /** Omits tenants that the write creates. They have no values, and their locks hold other writes back. */
-  #newSchemasOf ({ then }: WriteProposal): NewSchema[] {
-    const schemas: NewSchema[] = []
-    for (const { type, tenant: reference, collection, data } of then) {
-      if (type !== 'collection-update') continue
-      const update = decodeCollectionUpdate(data!)
-      const tenant = this.#options.database.catalog.tenant(reference!)
-      if (tenant === null || !('pattern' in update) || update.schema === null) continue
-      schemas.push({ tenant, collection: collection!, pattern: update.pattern, text: update.schema })
-    }
-    return schemas
+  #newSchemasOf ({ proposal }: GuardedWrite): NewSchema[] | Problem {
+    return resultOrProblem(() => newSchemasOf(this.#options.database.catalog, proposal.then))
   }
 
-  async #assertValid (values: readonly BoundValue[], isWanted: () => boolean): Promise<void> {
-    const found = await this.#options.checker.check(values, isWanted)
-    if (found.violations.length > 0) throw new Problem('SCHEMA_VIOLATED', found)
+  #assertExistingValues (
+    { then }: WriteProposal, { isWanted, reader }: DryRunOptions,
+    options: { found?: Violations, seconds?: number } = {}
+  ): Promise<void> {
+    const { database, checker, existingSeconds } = this.#options
+    const { found = { violations: [] }, seconds = existingSeconds } = options
+    const check = (values: readonly BoundValue[]): Promise<Violations> => checker.check(values, isWanted, reader?.owner)
+    return assertExistingValues(database, then, { check, isWanted, seconds, found })
   }
+}
 
-  async #assertExistingValues (schemas: readonly NewSchema[], seconds: number, isWanted: () => boolean): Promise<void> {
-    const { database, checker } = this.#options
-    for (const schema of schemas) await assertExistingValues(database, checker, schema, seconds, isWanted)
+function resultOrProblem<Result> (compute: () => Result): Result | Problem {
+  try {
+    return compute()
+  } catch (error) {
+    if (error instanceof Problem) return error
+    throw error
   }
 }

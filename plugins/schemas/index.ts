@@ -6,7 +6,7 @@ import { requestKey } from '../../storage/rows/keys.ts'
 import { decodeRequest } from '../../storage/rows/outcomes.ts'
 import { gauge } from '../metrics/collectors.ts'
 import { SchemaChecker } from './checker.ts'
-import { SchemaGuard } from './guard.ts'
+import { SchemaGuard, type DryRunOptions } from './guard.ts'
 
 declare module 'fastify' {
   interface FastifyInstance {
@@ -17,7 +17,7 @@ declare module 'fastify' {
        *
        * @throws Problem if a schema refuses the write
        */
-      dryRun: (proposal: WriteProposal) => Promise<void>
+      dryRun: (proposal: WriteProposal, options: DryRunOptions) => Promise<void>
     }
   }
 }
@@ -54,7 +54,9 @@ async function schemas (app: FastifyInstance): Promise<void> {
 
   raft.addWriteStage({ phase: 'schemas', admit: (write) => guard.checkValues(write), abandon: () => guard.abandon() })
   raft.addWriteStage({ phase: 'new-schemas', admit: (write) => guard.checkNewSchemas(write), abandon: () => guard.abandon() })
-  app.decorate('schemas', { checker, dryRun: (proposal) => guard.dryRun(proposal, config.requestTimeoutSeconds) })
+  app.decorate('schemas', {
+    checker, dryRun: (proposal, options) => guard.dryRun(proposal, options, config.requestTimeoutSeconds),
+  })
   app.addHook('onClose', () => checker.close())
 }
 

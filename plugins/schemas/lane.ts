@@ -1,6 +1,6 @@
 import { once } from 'node:events'
 import { Worker } from 'node:worker_threads'
-import { FairQueue } from './fair-queue.ts'
+import { FairQueue, type QueuePath } from './fair-queue.ts'
 import type { Job, JobResult } from './job.ts'
 
 interface Waiting {
@@ -39,7 +39,7 @@ export class Lane {
    * @param path the tenant whose turn the job uses
    * @param start called when it is the turn of the job
    */
-  run (path: readonly number[], start: Waiting['start']): Promise<JobResult | null> {
+  run (path: QueuePath, start: Waiting['start']): Promise<JobResult | null> {
     return new Promise((resolve, reject) => {
       this.#queue.add(path, { start, resolve, reject })
       if (this.#queue.size === 1) void this.#runAll()

@@ -14,6 +14,7 @@ import { rejectConditions, checkFault, checkKey, checkTag, keyFault } from '../h
 import type { Access } from '../auth/rights/caller.ts'
 import { keyWithIdentity, redactParams } from '../auth/visibility/redaction.ts'
 import { referenceTo } from '../http/references.ts'
+import { DryRunRights } from './dry-run-rights.ts'
 import { serverTiming } from './server-timing.ts'
 
 type Branch = OperationPlace['branch']
@@ -41,6 +42,8 @@ export interface WriteRequest {
   /** Further conditions of a planned write, whose operations refer to tenants by name. */
   expectedTenantNames?: ExpectedTenantName[]
   expectedCollections?: ExpectedCollection[]
+  /** Only for a dry run: the role `read` is enough for operations that the caller may not make. */
+  allowsReaders?: boolean
   /** See `Origin.refusal`. */
   refusal?: () => Problem | null
 }
@@ -76,10 +79,13 @@ declare module 'fastify' {
     ) => Promise<Result | { receipt: string }>
     /**
      * Makes all checks of `write`, including the schemas, the validation hooks and the quotas, but changes nothing.
+     * Returns the checks that it has left out because of `allowsReaders`.
      *
      * @throws Problem if the write would be rejected
      */
-    tryWrite: (request: FastifyRequest, write: WriteRequest) => Promise<void>
+    tryWrite: (request: FastifyRequest, write: WriteRequest) => Promise<{ skippedChecks?: string[] }>
+    /** Returns true if the caller has the roles for all operations. */
+    canWrite: (request: FastifyRequest, operations: readonly Operation[]) => boolean
   }
 }
 
@@ -93,12 +99,14 @@ async function writes (app: FastifyInstance): Promise<void> {
     keyBytesMax: config.keyBytesMax, tagsMax: config.tagsMax, tagBytesMax: config.tagBytesMax,
   }
 
+  const rightsOf = (access: Access): DryRunRights => new DryRunRights(access, () => app.database.catalog)
+
   app.decorate('prepareWrite', (request, {
     compare = [], then, else: otherwise, at = () => '', fields = {}, supportsConditions = false, idempotencyKey,
-    skipsSchemas = false, expectedTenantNames: plannedNames = [], expectedCollections = [],
+    skipsSchemas = false, expectedTenantNames: plannedNames = [], expectedCollections = [], allowsReaders = false,
   }) => {
     const access = app.access.of(request)
-    assertPermissions(access, compare, { then, else: otherwise ?? [] }, at)
+    assertPermissions(access, compare, { then, else: otherwise ?? [] }, at, allowsReaders ? rightsOf(access) : null)
     if (!supportsConditions) rejectConditions(request)
     const { isLow, freeBytes, neededBytes } = app.diskSpace
     if (isLow) throw new Problem('DISK_FULL', { freeBytes, neededBytes })
@@ -136,6 +144,7 @@ async function writes (app: FastifyInstance): Promise<void> {
   app.decorate('write', async <Result>(
     request: FastifyRequest, reply: Reply, write: WriteRequest, toResponse: (outcome: SuccessfulOutcome) => Result
   ) => {
+    if (write.allowsReaders === true) throw new Error('only a dry run can allow readers')
     const proposal = app.prepareWrite(request, write)
     const origin = {
       requestId: request.id,
@@ -155,19 +164,33 @@ async function writes (app: FastifyInstance): Promise<void> {
     return toResponse(outcome)
   })
 
+  app.decorate('canWrite', (request, operations) => {
+    const rights = rightsOf(app.access.of(request))
+    return operations.every((operation) => rights.canWrite(operation))
+  })
+
   app.decorate('tryWrite', async (request, write) => {
     const proposal = app.prepareWrite(request, write)
     await app.raft.readBarrier()
     const refusal = versionRefusal(proposal, app.database.clusterVersion)
     if (refusal !== null) throw refusal
-    await app.schemas.dryRun(proposal)
-    await app.webhooks.dryRun(proposal, request.id)
+    const rights = rightsOf(app.access.of(request))
+    const isReader = write.allowsReaders === true && !app.canWrite(request, write.then)
+    const deadline = performance.now() + (config.requestTimeoutSeconds + config.writeTimeoutSeconds) * 1000
+    await app.schemas.dryRun(proposal, {
+      isWanted: () => !request.socket.destroyed && performance.now() < deadline,
+      reader: isReader ? { owner: request.owner, rights } : undefined,
+    })
+    if (!isReader) await app.webhooks.dryRun(proposal, request.id)
     const outcome = await app.database.tryWrite(proposal)
-    if (!outcome.ok) throw app.rejectionOf(request, write, outcome)
+    // The quotas are the last check. A reader may not see them, or the usage of an ancestor.
+    const isSkipped = !outcome.ok && outcome.code === 'QUOTA_EXCEEDED' && isReader
+    if (!outcome.ok && !isSkipped) throw app.rejectionOf(request, write, outcome)
+    return isReader ? { skippedChecks: rights.skippedChecks(write.then) } : {}
   })
 }
 
-export default fp(writes, { name: 'writes', fastify: '5.x', dependencies: ['storage', 'raft', 'queue', 'auth', 'trace', 'schemas', 'webhooks'] })
+export default fp(writes, { name: 'writes', fastify: '5.x', dependencies: ['storage', 'raft', 'queue', 'auth', 'trace', 'schemas', 'webhooks', 'shares'] })
 
 type Headed = Pick<FastifyRequest, 'headers'>
 
@@ -176,16 +199,20 @@ type Headed = Pick<FastifyRequest, 'headers'>
  * Checks both branches of a transaction, because the outcome reveals the result of the comparison. Creating, renaming
  * or deleting a tenant requires permission for its parent.
  *
+ * @param dryRun accepts the role `read` instead
  * @throws Problem FORBIDDEN, UNAUTHENTICATED
  */
 function assertPermissions (
-  access: Access, compare: Compare[], operations: { then: Operation[], else: Operation[] }, at: NonNullable<WriteRequest['at']>
+  access: Access, compare: Compare[], operations: { then: Operation[], else: Operation[] }, at: NonNullable<WriteRequest['at']>,
+  dryRun: DryRunRights | null
 ): void {
   if (access.seesAll && access.writesAll) return
   compare.forEach(({ tenant }, place) => access.assert('read', tenant, at('compare', place)))
   for (const branch of ['then', 'else'] as const) {
-    operations[branch].forEach(({ type, tenant, name }, place) => {
+    operations[branch].forEach((operation, place) => {
+      const { type, tenant, name } = operation
       const pointer = at(branch, place)
+      if (dryRun?.canWrite(operation) === false) return dryRun.assertReads(operation, pointer)
       if (tenant === undefined || !type.startsWith('tenant-')) access.assert('write', tenant, pointer)
       else access.assertWritesParent(tenant, pointer)
       if (name !== undefined) access.assertWritesParent(name, pointer)

@@ -98,8 +98,10 @@ function firstOverrides (catalog: Catalog, operations: readonly Operation[]): Se
 function endOf ({ catalog, position, clusterVersion }: Staging, operations: readonly Operation[]): number {
   if (clusterVersion < 2) return 0
   let end = position.revision
-  for (const { type, tenant } of operations) {
-    const deleted = type === 'tenant-delete' ? catalog.tenant(tenant ?? '') : null
+  for (const { type, tenant, recursive } of operations) {
+    // Without `recursive`, earlier operations have deleted the descendants. Version 2 counts them twice.
+    const hasDescendants = type === 'tenant-delete' && (recursive === true || clusterVersion < 3)
+    const deleted = hasDescendants ? catalog.tenant(tenant ?? '') : null
     end += deleted === null ? 1 : [...catalog.tenants(deleted)].length
   }
   return end

@@ -199,8 +199,10 @@ test('promotions', async (t) => {
     const acme = await create('rights', { 'c/a': '1' }, {})
     for (const [identity, fields, pointer] of [
       ['blind', {}, '/to'], ['outsider', {}, '/from'], ['outsider', { from: 'rights/none' }, '/from'], ['outsider', { collection: 'none' }, '/from'],
-      ['deployer', { from: 'rights/production', to: 'rights/staging', dryRun: true }, '/to'],
+      ['deployer', { from: 'rights/production', to: 'rights/staging' }, '/to'],
     ] as const) matches(t, (await acme.promote(fields, bearer(identity))).body, { code: 'FORBIDDEN', pointer })
+    const back = await acme.promote({ from: 'rights/production', to: 'rights/staging', delete: true, dryRun: true }, bearer('deployer'))
+    t.strictSame([back.body.changes.length, back.body.skippedChecks[0]], [1, 'validation hooks'], 'a dry run needs only read')
     t.equal((await acme.promote({}, bearer('deployer'))).body.changes.length, 2)
   })
 

@@ -42,6 +42,23 @@ async function readFacts ({ app: { database } }: TestNode): Promise<Facts> {
   return facts
 }
 
+/** Returns the changes of an import that empties and deletes a tenant, or only its collections with one name. */
+async function deletionsOf ({ app: { database } }: TestNode, top: string, only?: string): Promise<object[]> {
+  const changes: object[] = []
+  const { catalog } = database
+  for (const { id, name: tenant, collections } of [...catalog.tenants(catalog.tenant(top) ?? undefined)]) {
+    const own: object[] = []
+    for (const { id: collectionId, name: collection } of collections.values()) {
+      if (only !== undefined && collection !== only) continue
+      const values = currentValues(database.store, { tenant: id, collection: collectionId })
+      for await (const { key } of values) own.push({ type: 'delete', tenant, collection, key })
+      own.push({ type: 'collection-delete', tenant, collection })
+    }
+    changes.unshift(...own, ...only === undefined ? [{ type: 'tenant-delete', tenant }] : [])
+  }
+  return changes
+}
+
 function writeAtRandom (node: TestNode, random: Random): Promise<ApiResponse> {
   const { catalog, revision } = node.app.database
   const anyTenant = (): string => random.pick([...catalog.tenants()])?.name ?? 'a'
@@ -52,6 +69,10 @@ function writeAtRandom (node: TestNode, random: Random): Promise<ApiResponse> {
   const path = `/tenants/${encodeURIComponent(tenant)}`
   const collection = `${path}/collections/${random.pick(['c', 'd'])}`
   const created = [{ type: 'tenant-create', tenant: child }, ...['c', 'd'].map((name) => ({ type: 'collection-create', tenant: child, collection: name }))]
+  const anyUpdates = (name = tenant): object[] => [
+    { shared: random.chance(0.7) },
+    { pattern: random.pick(['k', '*']), schema: random.chance(0.1) ? null : { title: `${random.below(1e9)}` } },
+  ].map((update) => ({ type: 'collection-update', tenant: name, collection: random.pick(['c', 'd']), ...update }))
   return random.weighted<() => Promise<ApiResponse>>([
     [2, () => node.post('/tenants', { name: child })],
     [3, () => node.post('/imports', { changes: [...created, anyPut(child), anyPut(child)] })],
@@ -65,6 +86,9 @@ function writeAtRandom (node: TestNode, random: Random): Promise<ApiResponse> {
     [1, () => node.delete(`${collection}?recursive=true`)],
     [1, () => node.delete(`${path}?recursive=true`)],
     [1, () => node.post(`${path}/revert`, { revision: revision - random.below(Math.min(revision + 1, 20)) })],
+    [5, () => node.post('/imports', { changes: [anyPut(tenant), ...anyUpdates(), ...created, ...anyUpdates(child)] })],
+    [3, () => node.post('/imports', { changes: [...anyUpdates(), anyPut(tenant)] })],
+    [2, async () => node.post('/imports', { changes: await deletionsOf(node, tenant, random.pick(['c', undefined])) })],
     [2, () => node.post('/promotions', { from: anyTenant(), to: tenant })],
   ])()
 }
@@ -83,9 +107,12 @@ function checkUndo (write: Write, later: Set<string>, before: Facts, after: Fact
   const wanted = new Map(before)
   // A later write can have created another place with the same name, and facts in it.
   const isInLaterPlace = (fact: string): boolean => [...later].some((place) => isPlace(place) && fact.startsWith(place))
+  // Later writes can have created a deleted place and deleted it again. Its restoration then replaces nothing.
+  const stillDeleted = write.changed.filter((fact) => isPlace(fact) && write.before.has(fact) && !before.has(fact))
   for (const fact of write.changed) {
     const earlier = write.before.get(fact)
-    if (hasWritten && !isPlace(fact)) assert.ok(!later.has(fact), `the undo ignores a later change of ${fact}`)
+    const canConflict = !isPlace(fact) && !stillDeleted.some((place) => fact.startsWith(place))
+    if (hasWritten && canConflict) assert.ok(!later.has(fact), `the undo ignores a later change of ${fact}`)
     if (earlier !== undefined) wanted.set(fact, earlier)
     else if (!isPlace(fact) && !isInLaterPlace(fact)) wanted.delete(fact)
   }

@@ -93,8 +93,12 @@ const table: Record<string, Case[]> = {
   'DELETE /leases/:id': [{ allowed: any, url: lease }],
   'POST /imports': [
     { allowed: writesAcme, body: { changes: [putKey] } },
-    { allowed: writesAcme, body: { changes: [putKey], dryRun: true } },
-    { allowed: ['all'], body: { changes: [{ ...putKey, ifRevision: 0 }], dryRun: true } },
+    { allowed: ['reader', ...writesAcme], body: { changes: [putKey], dryRun: true } },
+    { allowed: readsAcme, body: { changes: [{ ...putKey, ifRevision: 0 }], dryRun: true } },
+    { allowed: writesAcme, body: { changes: [{ type: 'collection-update', tenant: 'acme', collection: 'none', shared: true }] } },
+    { allowed: ['all'], body: { changes: [{ type: 'collection-update', tenant: 'acme', collection: 'none', pattern: '*', schema: true }] } },
+    { allowed: writesAcme, body: { changes: [{ type: 'collection-delete', tenant: 'acme', collection: 'none' }] } },
+    { allowed: ['all'], body: { changes: [{ type: 'tenant-delete', tenant: 'acme' }] } },
     { allowed: ['all'], body: { changes: [putKey, { type: 'tenant-create', tenant: 'initech' }] } },
   ],
   // Requires the read role on both tenants too, because the response contains their values.

@@ -1,0 +1,53 @@
+import { isDecimal } from '../../model/names.ts'
+import type { Operation } from '../../model/types.ts'
+import type { Catalog } from '../../storage/rows/catalog.ts'
+import type { Access } from '../auth/rights/caller.ts'
+import type { BoundValue } from '../schemas/bindings.ts'
+
+/** The checks that a dry run makes for a caller who may not make the write (docs/decisions/0152). */
+export class DryRunRights {
+  readonly #access: Access
+  readonly #catalog: () => Catalog
+
+  constructor (access: Access, catalog: () => Catalog) {
+    this.#access = access
+    this.#catalog = catalog
+  }
+
+  canWrite ({ type, tenant = '' }: Operation): boolean {
+    const name = this.#nameOf(tenant)
+    if (!type.startsWith('tenant-')) return this.#access.can('write', name)
+    const parent = parentOf(name)
+    return parent === null ? this.#access.writesAll : this.#access.can('write', parent)
+  }
+
+  /** @throws Problem FORBIDDEN, UNAUTHENTICATED */
+  assertReads ({ type, tenant = '' }: Operation, pointer: string): void {
+    // The outcome of a creation reveals whether the parent exists.
+    const parent = type === 'tenant-create' && !isDecimal(tenant) ? parentOf(tenant) : null
+    this.#access.assert('read', parent ?? tenant, pointer)
+  }
+
+  /** Depends only on the rights, because a reader may not know whether a hook or a hidden schema exists. */
+  skippedChecks (operations: readonly Operation[]): string[] {
+    const hasHiddenAncestors = operations.some(({ tenant = '' }) => (
+      !this.#access.can('read', this.#nameOf(tenant).split('/', 1)[0]!)))
+    return ['validation hooks', 'quotas', ...hasHiddenAncestors ? ['schemas of ancestors that the caller cannot read'] : []]
+  }
+
+  /** Removes the schemas that the list of schemas would not show to the caller. */
+  withVisibleSchemas (value: BoundValue): BoundValue {
+    const isVisible = (from: string): boolean => this.#access.can('read', from) ||
+      this.#catalog().tenantByName(from)?.collections.get(value.collection)?.shared === true
+    return { ...value, sources: value.sources.filter(({ from }) => isVisible(from)) }
+  }
+
+  #nameOf (reference: string): string {
+    return this.#catalog().tenant(reference)?.name ?? reference
+  }
+}
+
+function parentOf (name: string): string | null {
+  const end = name.lastIndexOf('/')
+  return end > 0 ? name.slice(0, end) : null
+}
