@@ -18,6 +18,7 @@ function versionFor (proposal: Proposal): number {
   if (proposal.kind === 'cluster-version') return proposal.version
   if (proposal.kind === 'access' && proposal.change.action === 'issuer-set' && 'userinfoKey' in proposal.change.issuer.settings) return 3
   if (describesCredential(proposal)) return 3
+  if (proposal.kind === 'settings' && proposal.settings.webhooks?.some((hook) => 'inherit' in hook)) return 3
   if (proposal.kind === 'access' && proposal.change.action === 'token-expire') return 3
   if (proposal.kind === 'access' || proposal.kind === 'tokens-used') return 2
   if (proposal.kind === 'expiry' || proposal.kind === 'lease-grant' || proposal.kind === 'lease-revoke') return 2

@@ -42,7 +42,7 @@ const settingNames: Record<keyof Settings, 1> = {
   historyDays: 1, historyChanges: 1, historyBytes: 1, heartbeatMs: 1, electionMs: 1, webhooks: 1, tenants: 1,
 }
 const webhookNames: Record<keyof Webhook, 1> = {
-  name: 1, url: 1, tenant: 1, tag: 1, headers: 1, timeoutMs: 1, onFailure: 1,
+  name: 1, url: 1, tenant: 1, inherit: 1, tag: 1, headers: 1, timeoutMs: 1, onFailure: 1,
 }
 const tenantLimitNames: Record<keyof TenantLimits, 1> = {
   tenant: 1, keysMax: 1, bytesMax: 1, historyDays: 1, historyChanges: 1, historyBytes: 1,

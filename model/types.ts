@@ -366,6 +366,8 @@ export interface Webhook {
   url: string
   /** Limits the hook to changes in this tenant and its descendants. */
   tenant?: string
+  /** Adds the changes to the shared collections of the tenant's ancestors. */
+  inherit?: boolean
   tag?: string
   headers: Record<string, string>
   timeoutMs: number

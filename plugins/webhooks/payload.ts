@@ -1,5 +1,6 @@
 import type { Catalog } from '../../storage/rows/catalog.ts'
 import type { Attribution } from '../../model/access.ts'
+import { encodeCollectionUpdate } from '../../model/collection-update.ts'
 import type { Authored, Compare, Operation, Webhook } from '../../model/types.ts'
 
 /** The part of a write that a hook validates. */
@@ -24,10 +25,13 @@ interface Write extends Authored {
  * Returns the operations that match the tenant and the tag of a hook, and the comparisons of keys in this tenant. Null
  * if no operation matches.
  */
-export function inputFor (hook: Pick<Webhook, 'tenant' | 'tag'>, write: Write, catalog: Catalog): HookInput | null {
+export function inputFor (
+  hook: Pick<Webhook, 'tenant' | 'inherit' | 'tag'>, write: Write, catalog: Catalog
+): HookInput | null {
   const { tenant, tag } = hook
+  const inherited = hook.inherit === true ? inheritedOperations(tenant!, write, catalog) : null
   const isMatch = (operation: Operation): boolean => (
-    matchesTag(tag, operation) && matchesTenant(tenant, operation, catalog))
+    matchesTag(tag, operation) && (matchesTenant(tenant, operation, catalog) || inherited?.has(operation) === true))
   const then = write.then.filter(isMatch)
   const otherwise = write.else?.filter(isMatch) ?? []
   if (then.length === 0 && otherwise.length === 0) return null
@@ -46,6 +50,28 @@ function matchesTenant (hookTenant: string | undefined, { type, tenant, name }: 
   if (isWithin(tenantName, hookTenant) || (name !== undefined && isWithin(name, hookTenant))) return true
   // Deleting or renaming a tenant also affects its child tenants.
   return (type === 'tenant-delete' || type === 'tenant-rename') && isWithin(hookTenant, tenantName)
+}
+
+/**
+ * Returns the operations of ancestors that can change the inherited values of a tenant. An override does not exclude a
+ * key, because the value reaches the tenant when the override ends (docs/decisions/0154).
+ */
+function inheritedOperations (hookTenant: string, write: Write, catalog: Catalog): Set<Operation> {
+  const above = [...write.then, ...write.else ?? []].filter(({ tenant, collection }) => (
+    tenant !== undefined && collection !== undefined && isWithin(hookTenant, nameOf(tenant, catalog))))
+  const placeOf = ({ tenant, collection }: Operation): string => JSON.stringify([nameOf(tenant!, catalog), collection])
+  const switched = new Set(above.filter(switchesSharing).map(placeOf))
+  const isShared = (operation: Operation): boolean => switched.has(placeOf(operation)) ||
+    catalog.tenant(operation.tenant!)?.collections.get(operation.collection!)?.shared === true
+  const changesValues = (operation: Operation): boolean => (
+    operation.key !== undefined || operation.type === 'collection-delete' || switchesSharing(operation))
+  return new Set(above.filter((operation) => changesValues(operation) && isShared(operation)))
+}
+
+const sharingUpdates = [true, false].map((shared) => encodeCollectionUpdate({ shared }))
+
+function switchesSharing ({ type, data }: Operation): boolean {
+  return type === 'collection-update' && sharingUpdates.some((update) => update.equals(data!))
 }
 
 function isWithin (name: string, ancestor: string): boolean {

@@ -125,21 +125,21 @@ export class HookValidator {
   }
 
   /**
-   * Returns true if the results of the hook calls are still valid. A hook or a tenant name may have changed since the
-   * calls.
+   * Returns true if the results of the hook calls are still valid. A hook, a tenant name or the sharing may have
+   * changed since the calls.
    */
   #isValidated (payloads: ReadonlyMap<Webhook, Buffer>, { proposal, requestId }: PendingWrite): boolean {
     const hooks = this.#options.hooks()
     if (hooks.length === 0) return true
     const catalog = this.#options.catalog()
-    // A payload contains tenant names. A payload changes only if the write refers to a tenant by id and this tenant is
-    // renamed.
+    // A payload changes only if the write refers to a renamed tenant by id, or if the hook depends on the sharing.
     const usesIds = expectedTenantNames(proposal, catalog).length > 0
     return hooks.every((hook) => {
       const input = inputFor(hook, proposal, catalog)
+      const isStable = !usesIds && hook.inherit !== true
       return input === null || [...payloads].some(([calledHook, payload]) => (
         isDeepStrictEqual(calledHook, hook) &&
-        (!usesIds || payload.equals(renderPayload(hook.name, requestId, input)))))
+        (isStable || payload.equals(renderPayload(hook.name, requestId, input)))))
     })
   }
 

@@ -43,8 +43,8 @@ export function settingsEvents (before: Settings, after: Settings): AuditEvent[]
 }
 
 /** The values of the headers and the path of the URL can be secrets. */
-function hookDetails ({ url, headers, tenant, tag, timeoutMs, onFailure }: Webhook): AuditEvent['details'] {
-  return { origin: originOf(url), headers: Object.keys(headers), tenant, tag, timeoutMs, onFailure }
+function hookDetails ({ url, headers, tenant, inherit, tag, timeoutMs, onFailure }: Webhook): AuditEvent['details'] {
+  return { origin: originOf(url), headers: Object.keys(headers), tenant, inherit, tag, timeoutMs, onFailure }
 }
 
 /** Does not use `URL`, whose results can differ between versions of Node.js. */

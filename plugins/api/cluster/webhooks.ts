@@ -27,13 +27,14 @@ export const webhook = Type.Object({
   name: Type.String({ pattern: '^[a-z0-9][a-z0-9-]{0,62}$', description: 'Unique name, used in errors, metrics and logs.' }),
   url: Type.String({ maxLength: 2048, description: 'URL that receives a POST request with the write. It must use https, or http with a loopback address.', limits: urlLimits }),
   tenant: Type.Optional(Type.String({ description: 'Name of a tenant. Calls the webhook only for writes to this tenant and its child tenants.', limits: tenantNameLimits })),
+  inherit: Type.Optional(Type.Boolean({ description: 'Also calls the webhook if an ancestor of `tenant` changes a shared key, or starts or stops sharing a collection. Requires `tenant` and cluster version 3.' })),
   tag: Type.Optional(Type.String({ minLength: 1, description: 'Calls the webhook only for changes with this tag.' })),
   headers: Type.Record(Type.String(), Type.String(), { default: {}, description: 'Headers for each call, such as credentials.', limits: headerLimits }),
   timeoutMs: Type.Integer({ minimum: 10, maximum: timeoutMsMax, default: 2000, description: 'Timeout for each call, in milliseconds.' }),
   onFailure: Type.Union([Type.Literal('fail-closed'), Type.Literal('fail-open')], {
     default: 'fail-closed', description: 'Action if the webhook does not respond. `fail-closed`: reject the write. `fail-open`: accept the write.',
   }),
-}, { additionalProperties: false })
+}, { additionalProperties: false, limits: () => ({ dependentRequired: { inherit: ['tenant'] } }) })
 
 export const webhooks = Type.Array(webhook, {
   maxItems: hooksMax, description: 'Webhooks that the leader calls to approve each write. An update replaces the whole list.',
@@ -52,6 +53,7 @@ export function checkWebhooks (hooks: readonly Webhook[]): void {
     if (urlFault !== null) fail('url', urlFault)
     const tenantFault = hook.tenant === undefined ? null : validateTenantName(hook.tenant)
     if (tenantFault !== null) fail('tenant', tenantFault)
+    if (hook.inherit !== undefined && hook.tenant === undefined) fail('inherit', 'requires tenant. A hook without a tenant gets all changes')
     for (const [name, value] of Object.entries(hook.headers)) {
       // Errors do not include the value, which may be a secret.
       if (!headerName.test(name)) fail(`headers/${name}`, 'is not a valid header name')
