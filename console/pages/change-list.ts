@@ -138,6 +138,6 @@ function timeOf ({ timestamp }: Change): number {
   return Date.parse(timestamp)
 }
 
-function shorten (change: Change): Change {
+export function shorten (change: Change): Change {
   return change.data === undefined ? change : { ...change, data: updateText(change) ?? excerptOf(change.data) }
 }

@@ -1,11 +1,10 @@
 import { useState } from 'preact/hooks'
-import { authorText } from '../../model/author-text.ts'
 import { instantsOf } from '../../model/local-time.ts'
 import { listedMax, useChangeList, type ChangeList, type Selection } from './change-list.ts'
-import { placeOf, type Change } from '../api/change.ts'
+import { ChangeRow } from './change-row.tsx'
+import { InheritedChanges } from './inherited-changes.tsx'
 import { timeText } from '../parts/text/format.ts'
 import { countText, numberText } from '../../model/api/amounts.ts'
-import { ExpiryNote } from '../parts/expiry.tsx'
 import { Failure } from '../parts/notice.tsx'
 import { VirtualList } from '../parts/virtual-list.tsx'
 import { link } from '../parts/route.ts'
@@ -17,7 +16,8 @@ const times = { from: 'From', until: 'Until' }
 /** The live change feed and the history. After a pause, the feed continues at the same revision. */
 export function ChangesPage ({ query }: { query: URLSearchParams }) {
   const [isPaused, setPaused] = useState(false)
-  const list = useChangeList(selectionOf(query), isPaused)
+  const selection = selectionOf(query)
+  const list = useChangeList(selection, isPaused)
   const { range, status, error, more } = list
   const onSubmit = (event: SubmitEvent): void => {
     event.preventDefault()
@@ -50,6 +50,7 @@ export function ChangesPage ({ query }: { query: URLSearchParams }) {
         </div>
       </form>
       <Failure error={error} />
+      {query.get('tenant')?.includes('/') && <InheritedChanges selection={selection} isPaused={isPaused} />}
       <div class='panel changes'>
         <VirtualList label='Changes' items={range?.changes ?? []} rowHeight={56} keyOf={({ revision }) => revision} onEnd={more}>
           {(change) => <ChangeRow change={change} />}
@@ -87,22 +88,5 @@ function Extent ({ range, isComplete, isSearching, isPaused, more }: ChangeList 
           ? 'The list is full. To see older changes, set Until.'
           : isSearching ? 'Searching older changes.' : !isPaused && <button class='quiet' onClick={more}>Search older changes</button>}
     </p>
-  )
-}
-
-/** One change in two lines. */
-function ChangeRow ({ change }: { change: Change }) {
-  const { revision, timestamp, type, author, message, data, promotedFrom } = change
-  return (
-    <a class='change' href={link(['changes', String(revision)])}>
-      <span class='line'>
-        <span class='change-place'><span class={`badge ${type.split('-').at(-1)}`}>{type}</span> {placeOf(change)}{promotedFrom !== undefined && <span class='source'> promoted from {promotedFrom.tenant}</span>}<ExpiryNote change={change} /></span>
-        <span class='change-revision'>{revision}</span>
-      </span>
-      <span class='line muted'>
-        <span>{[authorText(author, change), ...type === 'collection-update' ? [data, message] : [message ?? data]].filter((text) => text !== undefined).join(': ')}</span>
-        <time dateTime={timestamp}>{timeText(timestamp)}</time>
-      </span>
-    </a>
   )
 }

@@ -38,7 +38,7 @@ export function CollectionPage ({ tenant, collection }: { tenant: string, collec
     get<Collection>(url`tenants/${tenant}/collections/${collection}?inherit=true`, signal)), [attempt])
   const [written, setWritten] = useState<Written>()
   const isShared = facts?.shared === true
-  /** Export, import, revert and the history concern only the tenant's own keys. */
+  /** Export, import and revert concern only the tenant's own keys. */
   const isOwn = facts?.from === undefined
   const close = (): void => setDialog(null)
   const reload = (): void => setAttempt((count) => count + 1)
@@ -59,7 +59,7 @@ export function CollectionPage ({ tenant, collection }: { tenant: string, collec
         )}
       </div>
       <div class='toolbar'>
-        {isOwn && <a class='button' href={link(['changes'], { tenant, collection })}>Changes</a>}
+        <a class='button' href={link(['changes'], isOwn ? { tenant, collection } : { tenant })}>Changes</a>
         <button onClick={() => setDialog('schemas')}>Schemas</button>
         {canWrite(caller, tenant) && facts !== undefined && <button onClick={() => setDialog('sharing')}>{isShared ? 'Unshare' : 'Share'}</button>}
         {isOwn && <button onClick={() => setDialog('export')}>Export</button>}

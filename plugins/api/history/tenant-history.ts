@@ -10,8 +10,11 @@ import { dataOf, type Change } from '../../../storage/rows/change.ts'
 import type { Access } from '../../auth/rights/caller.ts'
 import { pageLimits } from '../../http/limits.ts'
 import { checkLimit } from '../../http/pages.ts'
-import { change, consistency, exampleChange, problems, tenantParams } from '../../http/schemas.ts'
+import { change, consistency, exampleChange, problems, tenantParams, withHeaders } from '../../http/schemas.ts'
 import { sendJson } from '../../http/send-json.ts'
+import { confirmInherit, inheritHeader, inheritQuery } from '../inherit.ts'
+import { entryOf, mergePages, type HistoryPage } from './history-page.ts'
+import { readInheritedPage } from './inherited-history.ts'
 
 /** Query parameters for pages of changes, newest first. */
 export const historyQuery = {
@@ -26,6 +29,8 @@ export const nextBefore = Type.Union([Type.Integer(), Type.Null()], { descriptio
 
 const query = Type.Object({
   collection: Type.Optional(Type.String({ description: 'Returns only the changes of this collection.', examples: ['settings'] })),
+  inherit: Type.Optional({ ...inheritQuery.inherit, description: 'Adds the changes of ancestors that reached the tenant, and the start and end of their sharing. These changes have `from`.' }),
+  own: Type.Optional(Type.Boolean({ description: 'If `false`, omits the changes of the tenant and its child tenants. Use it with `inherit=true`.', examples: [true] })),
   ...historyQuery,
 }, { additionalProperties: false })
 
@@ -41,13 +46,6 @@ export const history = Type.Object({
   examples: [{ changes: [{ ...exampleChange, previous: 1041, before: { retries: 2 } }], next: null, trimmed: false }],
 })
 
-interface Page {
-  /** JSON texts. */
-  changes: string[]
-  next: number | null
-  trimmed: boolean
-}
-
 /** Route for the changes of a tenant or a collection, newest first. */
 export function tenantHistoryRoute (instance: FastifyInstance): void {
   const app = instance.withTypeProvider<TypeBoxTypeProvider>()
@@ -62,20 +60,27 @@ export function tenantHistoryRoute (instance: FastifyInstance): void {
       tags: ['tenants'],
       params: tenantParams(),
       querystring: query,
-      response: { 200: history, ...problems },
+      response: { 200: withHeaders(history, inheritHeader), ...problems },
     },
   }, async (request, reply) => {
     const { tenant } = request.params
-    const { collection, limit, before = Number.MAX_SAFE_INTEGER } = request.query
+    const { collection, own = true, limit, before = Number.MAX_SAFE_INTEGER } = request.query
     checkLimit(limit, config.pageChangesMax)
     if (request.query.consistency === 'linearizable') await app.raft.readBarrier()
     if (database.indexedSince === null) throw new Problem('NOT_READY', { reason: 'the indexes of the history are being built after an upgrade' })
     const access = app.access.of(request)
     const last = Math.min(before - 1, database.revision)
-    const page = await readPage(placesNamed(database, tenant, collection), last, limit, access)
+    // No change has the revision 0, so this only looks for the place.
+    let page = await readPage(placesNamed(database, tenant, collection), own ? last : 0, limit, access)
+    if (confirmInherit(request.query, reply)) {
+      const size = { limit, bytesMax: config.pageBytesMax, scanMax: config.pageScanMax }
+      const range = { first: page?.next ?? 0, last }
+      const inherited = await readInheritedPage(database, { tenant, collection, access, ...range, ...size })
+      page = page === null || inherited === null ? page ?? inherited : mergePages([page, inherited], size)
+    }
     // The tenant can get a hidden name during the read.
     access.assert('read', tenant)
-    if (page !== null) return sendJson(reply, Buffer.from(`{"changes":[${page.changes.join()}],"next":${page.next},"trimmed":${page.trimmed}}`))
+    if (page !== null) return sendJson(reply, Buffer.from(`{"changes":[${page.changes.map(({ text }) => text).join()}],"next":${page.next},"trimmed":${page.trimmed}}`))
     if (collection === undefined || database.catalog.tenant(tenant) === null) throw new Problem('TENANT_NOT_FOUND', { tenant })
     throw new Problem('COLLECTION_NOT_FOUND', { tenant, collection })
   })
@@ -83,8 +88,8 @@ export function tenantHistoryRoute (instance: FastifyInstance): void {
   /** Returns null if there is no place. */
   async function readPage (
     places: AsyncIterable<Place>, last: number, limit: number, access: Access
-  ): Promise<Page | null> {
-    let page: Page | null = null
+  ): Promise<HistoryPage | null> {
+    let page: HistoryPage | null = null
     let [bytes, scanned, previous] = [0, 0, Infinity]
     for await (const place of places) {
       if (!access.seesTenant(place.tenant)) continue
@@ -96,11 +101,11 @@ export function tenantHistoryRoute (instance: FastifyInstance): void {
               return { ...page, next: change.revision + 1 }
             }
             if (change.revision <= previous) previous = await revisionBeforeWrite(database, change)
-            const text = render(change, previous, await valueBefore(change, access))
+            const entry = entryOf(change, previous, await valueBefore(change, access))
             // The history can be trimmed during the read.
             if (change.revision < firstOf(place)) return { ...page, trimmed: true }
-            page.changes.push(text)
-            bytes += text.length
+            page.changes.push(entry)
+            bytes += entry.text.length
           }
         }
         if (++scanned === config.pageScanMax) return { ...page, next: step.before }
@@ -122,8 +127,4 @@ export function tenantHistoryRoute (instance: FastifyInstance): void {
     const earlier = await readPastChange(database.store, ids, scope.key, revision - 1)
     return earlier !== null && access.seesChange(earlier) ? dataOf(earlier.text) : undefined
   }
-}
-
-function render ({ text }: Change, previous: number, before: Buffer | undefined): string {
-  return `${text.toString('utf8', 0, text.length - 1)},"previous":${previous}${before === undefined ? '' : `,"before":${before.toString()}`}}`
 }

@@ -8,7 +8,7 @@ import { printRows } from '../../terminal/print-rows.ts'
 import { shownAuthor } from '../../terminal/shown-author.ts'
 import { timeText } from '../../terminal/time.ts'
 import { keyWords, type Target } from '../../api/target.ts'
-import { findSource } from '../../api/inheritance.ts'
+import { findSource, ownOption } from '../../api/inheritance.ts'
 import { meaningsOf } from '../../api/place.ts'
 import { readJson, toJsonText } from '../../api/raw-json.ts'
 import { startOf, valueChanges } from '../../terminal/value-differences.ts'
@@ -23,6 +23,8 @@ import { printLog } from './log.ts'
 interface Options {
   url: string
   limit: number
+  inherit?: true
+  own?: true
   json?: true
 }
 
@@ -34,18 +36,22 @@ export default function history (command: Command): void {
     .addArgument(placeArgument())
     .argument('[key]', 'List only the changes of this key of the collection')
     .addOption(integerOption('--limit <number>', 1, 1_000_000, 'Maximum number of writes, or of changes of a key').default(20))
+    .option('--inherit', 'Include the changes of ancestors that reached the tenant. This is the default on a terminal, without --json.')
+    .addOption(ownOption().conflicts('inherit'))
     .option('--json', 'Print JSON, with the whole values')
     .action(run)
     .addHelpText('after', `
 Examples:
   changewell history acme/web
   changewell history acme/web/config --limit 5
+  changewell history acme/web --inherit --json
   changewell history acme/web/config http
   changewell history acme/web/config http --limit 1 --json`)
 }
 
 async function run (name: string, key: string | undefined, options: Options, command: Command): Promise<void> {
   if (key === undefined) return printLog(name, options)
+  if (options.inherit) command.error('--inherit lists the changes of a tenant or a collection. Remove the key.')
   const [, target] = meaningsOf(name)
   if (!target?.collection) command.error('a key needs a tenant and a collection, such as acme/web.')
   await printKeyHistory(target as Target, key, options)

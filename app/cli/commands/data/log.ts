@@ -3,12 +3,15 @@ import { buffer } from 'node:stream/consumers'
 import type { TenantHistory } from '../../../../model/api/responses.ts'
 import { decodeCollectionUpdate } from '../../../../model/collection-update.ts'
 import type { RawJson } from '../../../../model/json/raw-json.ts'
+import { ExplainedError } from '../../../../model/explained-error.ts'
+import { printWarning } from '../../terminal/print-warning.ts'
+import { isTopLevel } from '../../api/inheritance.ts'
 import { inLine, styled } from '../../terminal/guard.ts'
 import { shownAuthor } from '../../terminal/shown-author.ts'
 import { timeText } from '../../terminal/time.ts'
 import { findCurrentPlace, meaningsOf, throwMissing, unlessMissing, type PlaceName } from '../../api/place.ts'
 import { toJsonText } from '../../api/raw-json.ts'
-import { openCall, openStreamCall, type StreamCall } from '../../api/call.ts'
+import { openCall, openStreamCall, RejectedError, type StreamCall } from '../../api/call.ts'
 import { tenantPath } from '../../api/paths.ts'
 import { createsPlace, describeChange, describePromotion, parseWithChanges } from '../../writes/listed-changes.ts'
 
@@ -16,22 +19,33 @@ import { createsPlace, describeChange, describePromotion, parseWithChanges } fro
 type Change = TenantHistory<RawJson>['changes'][number] & { tenant: string }
 type Page = Omit<TenantHistory<RawJson>, 'changes'> & { changes: Change[] }
 
+interface Options {
+  url: string
+  limit: number
+  inherit?: true
+  own?: true
+  json?: true
+}
+
+/** Reads the newest page, or the page before a revision. */
+type PageReader = (limit: number, before?: number) => Promise<Page>
+
 /** Every node accepts this page size. */
 const pageSizeMax = 100
 
 /** Prints the newest writes to a tenant or a collection, newest first. */
-export async function printLog (
-  name: string, { url, limit, json }: { url: string, limit: number, json?: true }
-): Promise<void> {
+export async function printLog (name: string, options: Options): Promise<void> {
+  const { url, limit, json } = options
   const send = await openStreamCall(url)
   const current = await findCurrentPlace(await openCall(url), name)
   for (const place of current === null ? meaningsOf(name) : [current]) {
+    const readPage = pageReader(send, place, options)
     // Only the next change shows that a write is complete.
-    const first = await unlessMissing(readPage(send, place, Math.min(limit + 1, pageSizeMax)))
+    const first = await unlessMissing(readPage(Math.min(limit + 1, pageSizeMax)))
     if (first === null) continue
     let count = 0
     if (json) stdout.write('{"writes":[')
-    for await (const changes of writesOf(send, place, first)) {
+    for await (const changes of writesOf(readPage, first)) {
       if (count > 0) stdout.write(json ? ',' : '\n')
       stdout.write(json ? jsonOf(changes) : describe(changes, place))
       if (++count === limit) break
@@ -42,19 +56,31 @@ export async function printLog (
   throwMissing(name)
 }
 
-async function readPage (
-  send: StreamCall, { tenant, collection }: PlaceName, limit: number, before?: number
-): Promise<Page> {
-  const query = new URLSearchParams({ limit: String(limit) })
-  if (collection !== undefined) query.set('collection', collection)
-  if (before !== undefined) query.set('before', String(before))
-  return parseWithChanges(await buffer((await send('GET', `${tenantPath(tenant)}/history?${query}`)).body))
+function pageReader (send: StreamCall, { tenant, collection }: PlaceName, { inherit, own, json }: Options): PageReader {
+  const isForPeople = stdout.isTTY && !json
+  let inherits = !isTopLevel(tenant) && (inherit ?? (isForPeople && !own))
+  return async function readPage (limit, before): Promise<Page> {
+    const query = new URLSearchParams({ limit: String(limit) })
+    if (collection !== undefined) query.set('collection', collection)
+    if (before !== undefined) query.set('before', String(before))
+    if (inherits) query.set('inherit', 'true')
+    try {
+      return parseWithChanges(await buffer((await send('GET', `${tenantPath(tenant)}/history?${query}`)).body))
+    } catch (error) {
+      if (!inherits || !(error instanceof RejectedError) || error.problem.field !== 'inherit') throw error
+      const reason = 'the node runs a release whose history has no inherited changes'
+      if (inherit) throw new ExplainedError(`${reason}. Upgrade it, or run the command for each ancestor.`)
+      printWarning(`${reason}.`)
+      inherits = false
+      return await readPage(limit, before)
+    }
+  }
 }
 
 /** Returns the changes of each write, in the order in which they were made. */
-async function * writesOf (send: StreamCall, place: PlaceName, first: Page): AsyncGenerator<Change[]> {
+async function * writesOf (readPage: PageReader, first: Page): AsyncGenerator<Change[]> {
   let write: Change[] = []
-  for (let page = first; ; page = await readPage(send, place, pageSizeMax, page.next!)) {
+  for (let page = first; ; page = await readPage(pageSizeMax, page.next!)) {
     for (const change of page.changes) {
       if (write.length > 0 && change.previous !== write[0]!.previous) {
         yield write.reverse()
@@ -70,22 +96,34 @@ async function * writesOf (send: StreamCall, place: PlaceName, first: Page): Asy
 }
 
 function jsonOf (changes: Change[]): string {
-  const { revision, previous, timestamp, author, root, actor } = changes.at(-1)!
+  const { revision, previous, timestamp } = changes.at(-1)!
+  const { author, root, actor } = signedChange(changes)
   const list = changes.map((change) => toJsonText({ ...change, previous: undefined }))
   return `${JSON.stringify({ revision, previous, timestamp, author, root, actor }).slice(0, -1)},"changes":[${list.join()}]}`
 }
 
 function describe (changes: Change[], place: PlaceName): string {
-  const last = changes.at(-1)!
-  const { revision, previous, timestamp, promotedFrom } = last
-  const author = shownAuthor(last.author, last)
+  const { revision, previous, timestamp, promotedFrom } = changes.at(-1)!
+  const signed = signedChange(changes)
+  const author = shownAuthor(signed.author, signed)
   const origin = promotedFrom === undefined ? undefined : describePromotion(promotedFrom)
-  // A revert keeps the schemas.
-  const isFinal = changes.some((change) => createsPlace(change, place)) || changes.every(isSchemaChange)
+  // A revert keeps the schemas and the values of ancestors.
+  const own = changes.filter(({ from }) => from === undefined)
+  const isFinal = own.some((change) => createsPlace(change, place)) || own.every(isSchemaChange)
   const undo = isFinal ? undefined : `(undo: --at ${previous})`
   const head = [`revision ${revision}`, timeText(timestamp), author, origin, undo].filter((part) => part !== undefined).join('  ')
   const messages = new Set(changes.flatMap(({ message }) => message === undefined ? [] : [`"${inLine(message)}"\n`]))
-  return `${styled('bold', inLine(head))}\n${[...messages, ...changes.map((change) => describeChange(change, true))].join('')}`
+  return `${styled('bold', inLine(head))}\n${[...messages, ...changes.map(describeWithSource)].join('')}`
+}
+
+/** Returns a change with the author of its write. An inherited change can lack the author. */
+function signedChange (changes: Change[]): Change {
+  return changes.findLast(({ from }) => from === undefined) ?? changes.at(-1)!
+}
+
+function describeWithSource (change: Change): string {
+  const description = describeChange(change, true)
+  return change.from === undefined ? description : `${description}    inherited from ${inLine(change.from)}\n`
 }
 
 function isSchemaChange ({ type, data }: Change): boolean {
