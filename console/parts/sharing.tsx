@@ -1,8 +1,11 @@
 import { useState } from 'preact/hooks'
+import { checkedKeysMax, describeLostKeys } from '../../model/api/lost-keys.ts'
 import { call, url } from '../api/call.ts'
 import { takeFocus } from './focus.ts'
-import { callInCollection, type Place } from '../api/keys.ts'
+import { callInCollection, readKeys, type Place } from '../api/keys.ts'
+import { useLoaded } from '../api/load.ts'
 import { Failure } from './notice.tsx'
+import { readReach } from './reach.tsx'
 
 interface Props extends Place {
   isShared: boolean
@@ -26,6 +29,7 @@ export function Sharing ({ tenant, collection, isShared, onDone, onCancel }: Pro
         <b>{isShared ? `The tenants below ${tenant} lose the values that they inherit from here.` : `Each reader of a tenant below ${tenant} can then read this collection.`}</b>{' '}
         {isShared ? 'Their own values stay.' : 'These tenants inherit its keys, and can override them.'}
       </p>
+      {isShared && <LostKeys tenant={tenant} collection={collection} />}
       <Failure error={error} />
       <div class='actions'>
         <button class='primary' ref={takeFocus}>{isShared ? 'Stop sharing' : 'Start sharing'}</button>
@@ -33,4 +37,15 @@ export function Sharing ({ tenant, collection, isShared, onDone, onCancel }: Pro
       </div>
     </form>
   )
+}
+
+function LostKeys (place: Place) {
+  const { value: sentences, error } = useLoaded(async (signal) => {
+    const { keys, next } = await readKeys(place, { values: 'false', limit: String(checkedKeysMax) }, { signal })
+    const reach = keys.length === 0 ? [] : await readReach(place, keys.map(({ key }) => key), signal)
+    return describeLostKeys(reach, next !== null || reach.length < keys.length)
+  }, [])
+  if (sentences === undefined) return <Failure error={error} />
+  if (sentences.length === 0) return <p>No tenant inherits a key from here.</p>
+  return <ul>{sentences.map((sentence) => <li key={sentence}>{sentence}</li>)}</ul>
 }

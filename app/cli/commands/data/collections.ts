@@ -1,12 +1,15 @@
 import { stdout } from 'node:process'
 import { json as jsonOf } from 'node:stream/consumers'
 import type { Command } from 'commander'
-import type { Collection, Key, Usage, WrittenKey } from '../../../../model/api/responses.ts'
+import type { Collection, Key, KeyPage, Usage, WrittenKey } from '../../../../model/api/responses.ts'
 import { ExplainedError } from '../../../../model/explained-error.ts'
 import { validateMessage } from '../../../../model/names.ts'
 import { count } from '../../../../model/api/amounts.ts'
+import { checkedKeysMax, describeLostKeys } from '../../../../model/api/lost-keys.ts'
 import { explainOldNode } from '../../api/old-node.ts'
 import { confirm } from '../../terminal/confirm.ts'
+import { inLine } from '../../terminal/guard.ts'
+import { printWarning } from '../../terminal/print-warning.ts'
 import { printJson } from '../../terminal/print-json.ts'
 import { printRevision } from '../../terminal/print-revision.ts'
 import { printRows } from '../../terminal/print-rows.ts'
@@ -16,7 +19,7 @@ import { warnIfTenant } from '../../api/place.ts'
 import { readJson, readList } from '../../api/raw-json.ts'
 import { describeReach, readReach } from '../../api/reach.ts'
 import { collectionArgument, messageOption } from '../../options/arguments.ts'
-import { callOnce, openCall, openStreamCall } from '../../api/call.ts'
+import { callOnce, nullIfRefused, openCall, openStreamCall } from '../../api/call.ts'
 import { addNodeCommand } from '../../options/node-options.ts'
 import { collectionPath, tenantPath } from '../../api/paths.ts'
 
@@ -50,7 +53,7 @@ Examples:
   addNodeCommand(command, 'share', 'Let all descendants of the tenant read and inherit the keys of a collection')
     .addArgument(collectionArgument()).addOption(messageOption())
     .action((target: Target, options: Options) => setSharing('PUT', target, options))
-  addNodeCommand(command, 'unshare', 'Stop sharing a collection. Descendants keep only their own keys.')
+  addNodeCommand(command, 'unshare', 'Stop sharing a collection. Prints the keys that the descendants lose.')
     .addArgument(collectionArgument()).addOption(messageOption())
     .option('-n, --dry-run', 'Only print the tenants that would lose each key')
     .action((target: Target, options: Options) => options.dryRun ? previewUnshare(target, options) : setSharing('DELETE', target, options))
@@ -80,8 +83,19 @@ async function setSharing (method: 'PUT' | 'DELETE', target: Target, { url, mess
   // Node.js sends headers as Latin-1, and the node reads their bytes as UTF-8.
   const headers = message === undefined ? {} : { 'changewell-message': Buffer.from(message).toString('latin1') }
   const send = await openStreamCall(url)
+  const losses = method === 'DELETE' ? await readLosses(target, url) : []
   const { body } = await send(method, `${collectionPath(target)}/sharing`, headers).catch(explainOldNode('shared collections'))
   printRevision(await jsonOf(body) as WrittenKey, json)
+  for (const sentence of losses) printWarning(inLine(sentence))
+}
+
+/** Returns no sentences if the caller cannot read the collection. */
+async function readLosses (target: Target, url: string): Promise<string[]> {
+  const path = `${collectionPath(target)}/keys?values=false&limit=${checkedKeysMax}`
+  const page = await readJson<KeyPage>(await openStreamCall(url), path).catch(nullIfRefused)
+  if (page === null) return []
+  const { keys, omitted } = await readReach(url, page.keys.map(({ key }) => ({ ...target, key })))
+  return keys.length === 0 ? [] : describeLostKeys(keys, page.next !== null || omitted > 0)
 }
 
 async function previewUnshare (target: Target, { url, json }: Options): Promise<void> {
