@@ -17,6 +17,8 @@ import type { Written } from '../api/written.ts'
 /** The address contains all of this, so that people can share it. */
 type View = {
   tenant: string[]
+  /** The tenant on whose page the comparison was opened */
+  start: string
   collection: string
   show: string
   search: string
@@ -37,6 +39,7 @@ export function ComparePage ({ path, query }: { path: string[], query: URLSearch
   const text = (name: string): string => query.get(name) ?? ''
   const view: View = {
     tenant: [...new Set(query.getAll('tenant'))],
+    start: path[0] ?? text('start'),
     collection: path[1] ?? text('collection'),
     show: Object.hasOwn(filters, text('show')) ? text('show') : '',
     search: text('search'),
@@ -109,7 +112,7 @@ interface KeysProps {
   onWritten: () => void
 }
 
-type Task = { type: 'cell', tenant: string, key: string } | { type: 'promote', source?: string, keys: string[] }
+type Task = { type: 'cell', tenant: string, key: string } | { type: 'promote', source: string | undefined, keys: string[] }
 
 /** The table with its filters and dialogs. */
 function Keys ({ comparison, view, show, onWritten }: KeysProps) {
@@ -131,6 +134,7 @@ function Keys ({ comparison, view, show, onWritten }: KeysProps) {
   const tenants = columns.map(({ tenant }) => tenant)
   const canPromote = (source?: string): boolean => (
     tenants.length > 1 && tenants.some((name) => name !== source && canWrite(caller, name)))
+  const start = tenants.includes(view.start) && canPromote(view.start) ? view.start : undefined
   const found = rows.filter(({ key }) => key.toLowerCase().includes(view.search.toLowerCase()))
   const matching = found.filter(filters[view.show]!.matches)
   const choose = (keys: string[], isChosen: boolean): void => setChosen((last) => (
@@ -157,7 +161,7 @@ function Keys ({ comparison, view, show, onWritten }: KeysProps) {
           ))}
         </div>
         {canPromote() && (
-          <button class='primary' onClick={() => setTask({ type: 'promote', keys: [...chosen] })}>
+          <button class='primary' onClick={() => setTask({ type: 'promote', source: start, keys: [...chosen] })}>
             Promote {chosen.size === 0 ? 'all keys' : countText(chosen.size, 'key')}
           </button>
         )}

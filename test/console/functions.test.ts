@@ -12,6 +12,8 @@ test('chooses the environments around a tenant as columns', async (t) => {
   const names = ['a', 'b', 'b/eu', 'b/prod', 'b/prod/canary', 'b/qa', 'c']
   for (const tenant of [null, 'b', 'b/prod']) t.strictSame(familyOf(names, tenant), ['b', 'b/qa', 'b/eu', 'b/prod'])
   t.strictSame(familyOf(names, 'b/prod/canary'), ['b/prod', 'b/prod/canary'])
+  const services = ['a', 'a/billing', 'a/billing/prod', 'a/products', 'a/products/prod', 'a/products/qa']
+  t.strictSame(familyOf(services, 'a/products'), ['a/products', 'a/products/qa', 'a/products/prod'], 'a service has its environments')
   t.strictSame(familyOf(['b/prod', 'b/qa'], null), ['b/qa', 'b/prod'], 'the parent is not readable')
   t.strictSame(familyOf([...'abcdefg'], 'g'), [...'abcdg'], 'the chosen tenant has a column')
 })
