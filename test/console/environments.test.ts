@@ -216,6 +216,23 @@ test('environments', { skip: without('chromium') }, async (t) => {
     matches(t, await effective(production, 'currency'), { from: 'acme', data: 'EUR' })
   })
 
+  await t.test('lists the inherited changes of a tenant, and what the end of sharing would take', async (t) => {
+    await open(`changes?tenant=${production}`)
+    const inherited = page.getByRole('region', { name: 'Inherited changes' })
+    await inherited.getByRole('link', { name: /currency from acme.*CHF/ }).waitFor()
+    await inherited.getByRole('link', { name: 'Stop sharing' }).waitFor()
+    await checkAccessibility(t, page, 'inherited changes')
+    await open('data/acme/config')
+    await click('Unshare')
+    await page.getByText(`${dev}, ${production}, ${staging} lose 1 inherited key: currency`).waitFor()
+  })
+
+  await t.test('hints at an inherited key with a similar name', async (t) => {
+    await open(`data/${encodeURIComponent(production)}/config/Curency`)
+    await page.getByText('Did you mean the existing key').getByRole('link', { name: 'currency' }).click()
+    await page.getByText('inherited from acme').waitFor()
+  })
+
   await t.test('sets a schema only by force if existing values violate it', async (t) => {
     await open(`data/${encodeURIComponent(staging)}/config`)
     await click('Schemas')

@@ -38,6 +38,12 @@ test('commands with shared collections', async (t) => {
     matches(t, await ann!('collections delete acme/dev/config --yes'), { code: 1, stderr: /only inherits the collection config from acme/ })
   })
 
+  t.test('hints at an inherited key with a similar name, only on a terminal', async (t) => {
+    t.match(await onTerminal('put acme/dev/config HTTP 1 --dry-run'), /the key "HTTP" is new\. Did you mean the existing key "http"\?/)
+    t.notMatch(await onTerminal('put acme/dev/config http 1 --dry-run'), /Did you mean/)
+    matches(t, await bob!('put acme/dev/config HTTP 1 --dry-run'), { code: 0, stderr: '' })
+  })
+
   t.test('reads effective values, or own values on request', async (t) => {
     t.equal(await output('get acme/dev/config http', bob), '{"timeoutMs":250}\n')
     matches(t, JSON.parse(await output('get 2/config db --json --at 10', bob)), { from: 'acme', data: 'db-1' })
@@ -105,12 +111,22 @@ test('commands with shared collections', async (t) => {
     t.match(tenant.output.stderr, /acme\/dev inherits values.*--inherit/)
     await write(put('acme', 'db', 'db-2'))
     t.match(await output('collections unshare acme/config --dry-run'), /^acme\/config\/db is shared and reaches .*acme\/dev/m)
-    await ann!('collections unshare acme/config')
+    matches(t, await ann!('collections unshare acme/config'), {
+      stdout: /^revision \d+\n$/, stderr: /acme\/dev, acme\/production lose \d inherited keys?: db/,
+    })
     await write(put('acme/dev', 'last', 1))
     const changesOf = async ({ waitForOutput }: typeof tenant): Promise<unknown[]> => (await waitForOutput(/"last".*\n/)).trim().split('\n')
       .map((line) => JSON.parse(line)).map(({ type, key, from }) => [type, key, from])
     const expected = [['put', 'db', 'acme'], ['inheritance-changed', undefined, undefined], ['put', 'last', undefined]]
     t.strictSame(await Promise.all([collection, effective, tenant].map(changesOf)),
       [expected, expected, expected.slice(2)])
+  })
+
+  t.test('lists inherited changes on a terminal, and in a pipe on request', async (t) => {
+    const unshared = /^revision \d+ [^(]*\n~ acme\/dev\/config\/: no longer shared\r?\n {4}inherited from acme$/m
+    matches(t, await onTerminal('history acme/dev --limit 2'), unshared)
+    matches(t, await output('history acme/dev/config --inherit', bob), unshared)
+    t.notMatch(await output('history acme/dev'), /inherited/)
+    t.notMatch(await onTerminal('history acme/dev --own'), /inherited/)
   })
 })
