@@ -15,6 +15,7 @@ import { DiffView } from './diff-view.tsx'
 import { Expiry, isTemporary, LifetimeChoice, type Lifetime } from './expiry.tsx'
 import { Failure, Notice } from './notice.tsx'
 import { Reach, readReach, reachText } from './reach.tsx'
+import { SimilarKey } from './similar-key.tsx'
 import { sourceOf } from './source.tsx'
 import { ValueEditor } from './value-editor.tsx'
 import { ValueView } from './value-view.tsx'
@@ -108,6 +109,7 @@ export function KeyValue ({ tenant, collection, name, title, onWritten, actions,
       </div>
       <Failure error={writeError ?? error} />
       {current === null ? <p class='muted'>This key does not exist.</p> : <Facts {...place} value={current} />}
+      {current === null && <SimilarKey {...place} name={name} />}
       {isRejected && current !== edited && (
         <Notice kind='warning'>
           <p><b>Another write changed this key while you edited it.</b> Your text is not saved.</p>

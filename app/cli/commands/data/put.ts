@@ -8,6 +8,7 @@ import { collectionArgument, integerOption, messageOption, parseLeaseId, tagOpti
 import { addNodeOptions } from '../../options/node-options.ts'
 import { ttlOption } from '../../options/duration.ts'
 import { dryRunOption, putValue, warnAboutTemporaryValue, type WriteOptions } from '../../writes/key-writes.ts'
+import { hintAtSimilarKey } from '../../writes/similar-key-hint.ts'
 import { readJson, readText } from '../../files/value-input.ts'
 
 export default function put (command: Command): void {
@@ -51,6 +52,7 @@ async function run (
     printWarning(`the value is the text ${JSON.stringify(argument)}. To store the file with this name, add --file.`)
   }
   const data = text ? await readText({ argument, file }) : await readJson({ argument, file }, 'value')
+  await hintAtSimilarKey(target, key, options)
   if (options.dryRun) await warnAboutTemporaryValue(target, key, options)
   await putValue(target, key, data, options)
 }
