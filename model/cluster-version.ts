@@ -25,6 +25,7 @@ function versionFor (proposal: Proposal): number {
   if (proposal.kind !== 'write') return 'author' in proposal ? 2 : firstClusterVersion
   if (proposal.expectedCollections !== undefined) return 3
   const { skipsSchemas, then, else: otherwise = [] } = proposal
+  if (then.some(needsVersion3) || otherwise.some(needsVersion3)) return 3
   return skipsSchemas === true || then.some(needsVersion2) || otherwise.some(needsVersion2) ? 2 : firstClusterVersion
 }
 
@@ -32,6 +33,10 @@ function describesCredential (proposal: Proposal): boolean {
   if (proposal.kind === 'access') return 'token' in proposal.change && proposal.change.token.id !== undefined
   if (proposal.kind === 'lease-grant') return proposal.lease.tokenId !== undefined || proposal.lease.actor !== undefined
   return 'attribution' in proposal
+}
+
+function needsVersion3 ({ keepPrevious }: Operation): boolean {
+  return keepPrevious === true
 }
 
 function needsVersion2 ({ type, promotedFrom, ttlSeconds, lease, keepsExpiry }: Operation): boolean {

@@ -15,6 +15,10 @@ export const leaseKeysMax = 1000
 export const leasesMax = 100_000
 export const leasedKeysMax = 250_000
 
+/* The state machine copies each value that a put keeps, so a small write can cause large changes. */
+export const previousBytesMax = 64 * 1024
+export const previousBytesPerWriteMax = 4 * 1024 * 1024
+
 /** Returns true if the leader must add its expiry clock to a write. */
 export function needsExpiryClock ({ then, else: otherwise }: WriteProposal): boolean {
   return then.some(hasTtl) || otherwise?.some(hasTtl) === true

@@ -10,7 +10,7 @@ export interface PlanNote {
 
 export const planNoteTypes = [
   'kept', 'leased-key-kept', 'leased-key-not-restored', 'leased-key-deleted', 'schema-removed', 'inherited-differs',
-  'inherited-unknown',
+  'inherited-unknown', 'permanent-value-replaced',
 ] as const
 
 export type PlanNoteType = typeof planNoteTypes[number]
@@ -42,6 +42,8 @@ function describeNote ({ type, tenant, collection, key, pattern }: PlanNote): st
       return `The earlier value of the key ${key} of ${place} is not restored, because it had a lease.`
     case 'leased-key-deleted':
       return `This deletes the key ${key} of ${place}, which has a lease. If the key is a lock or an election, its holder loses it.`
+    case 'permanent-value-replaced':
+      return `This replaces the permanent value of the key ${key} of ${place} with one that ends. The permanent value does not return.`
     case 'schema-removed':
       return `This removes the schema ${JSON.stringify(pattern)} of ${place}.`
     case 'inherited-differs':

@@ -36,11 +36,13 @@ export interface Operation {
   promotedFrom?: PromotionSource
   /** For a put: the key is deleted after this time. */
   ttlSeconds?: number
+  /** For a put with `ttlSeconds`: the permanent value of the key returns at the end. Needs cluster version 3. */
+  keepPrevious?: boolean
   /** For a put: the key is deleted when this lease ends. For a delete: the lease that has ended. */
   lease?: string
   /** For a put: the key keeps its deadline or its lease. `ttlSeconds` and `lease` then only inform the hooks. */
   keepsExpiry?: true
-  /** For a delete: the time of the key or of its lease has ended. Not in the Raft log. */
+  /** The TTL of the key or of its lease has ended. Not in the Raft log. */
   expired?: true
   /** Only for a restore, which repeats each change as a write of its own. Not in the Raft log. */
   writeEnd?: number
@@ -55,6 +57,8 @@ export type Expiry = { lease: string } | {
   expiresAt: number
   /** Milliseconds on the expiry clock. */
   deadline: number
+  /** The permanent value that returns at the deadline, as JSON text. Without it, the key is deleted. */
+  previousJson?: string
 }
 
 /** The tenant from which a promotion has copied a change, and the revision at which it read this tenant. */
@@ -206,7 +210,7 @@ export interface ExpiryCommand {
   term: number
   /** The expiry clock of this leader, in milliseconds. */
   clock: number
-  /** Keys to delete if they still have this deadline. */
+  /** Keys to expire if they still have this deadline. */
   keys: ExpiringKey[]
   /** Leases to delete with their keys. */
   ended: string[]
@@ -416,6 +420,8 @@ export interface StoredValue {
   ttlSeconds?: number
   /** Milliseconds since 1970. Set together with `ttlSeconds`. */
   expiresAt?: number
+  /** See `Expiry`. */
+  previousJson?: string
   lease?: string
 }
 

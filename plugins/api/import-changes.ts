@@ -14,7 +14,7 @@ import { data, newExpiry } from '../http/schemas.ts'
 
 /** The fields of each kind of change, besides `type` and `tenant`. */
 const kinds = [
-  { type: 'put', fields: ['collection', 'key', 'data', 'ifRevision', 'ttlSeconds', 'lease'] },
+  { type: 'put', fields: ['collection', 'key', 'data', 'ifRevision', 'ttlSeconds', 'keepPrevious', 'lease'] },
   { type: 'delete', fields: ['collection', 'key', 'ifRevision'] },
   { type: 'tenant-create', fields: [] },
   { type: 'collection-create', fields: ['collection'] },
@@ -25,7 +25,7 @@ const kinds = [
 ] satisfies Array<{ type: Operation['type'], fields: string[] }>
 
 const allFields = [...new Set(kinds.flatMap(({ fields }) => fields))]
-const optionalFields = ['ifRevision', 'ttlSeconds', 'lease']
+const optionalFields = ['ifRevision', 'ttlSeconds', 'keepPrevious', 'lease']
 
 /** States these rules in the OpenAPI document. */
 const changeLimits: Limits = (config) => ({

@@ -18,7 +18,8 @@ export const plannedChange = {
   collection: Type.Optional(Type.String({ description: 'Name of the collection.' })),
   key: Type.Optional(Type.String({ description: 'Name of the key.' })),
   before: Type.Optional(Type.Any({ description: 'The value before the change. Absent if the key did not exist.' })),
-  ttlSeconds: Type.Optional(Type.Integer({ description: 'Only in a revert or an undo: the restored value expires after this time.' })),
+  ttlSeconds: Type.Optional(Type.Integer({ description: 'Only in a revert or an undo: the restored value expires after this TTL.' })),
+  keepPrevious: Type.Optional(Type.Boolean({ description: 'Only in a revert or an undo: the permanent value of the key returns after the TTL.' })),
   lease: Type.Optional(Type.String({ description: 'Only in an undo: the lease of the restored value.' })),
   data: Type.Optional(data),
 }
@@ -35,6 +36,7 @@ export const planNotes = {
         '`leased-key-kept`: a revert leaves this key as it is, because it has a lease. ' +
         '`leased-key-not-restored`: the earlier value had a lease, and is not restored. ' +
         '`leased-key-deleted`: a key with a lease is deleted, which can end a lock or an election. ' +
+        '`permanent-value-replaced`: the restored value ends, and the current permanent value does not return. ' +
         '`schema-removed`: a revert deletes this schema with its collection. ' +
         '`inherited-differs`: the tenant inherits another value than at the revision. ' +
         '`inherited-unknown`: the inherited values are too many to compare, or their history is trimmed.',
@@ -64,10 +66,11 @@ export async function renderPlan (changes: PlannedOperation[]): Promise<Plan> {
   }
   add(Buffer.from('['))
   for (const [at, change] of changes.entries()) {
-    const { type, tenant, collection, key, name, ttlSeconds, lease, before, inherited, data: value } = change
+    const { type, tenant, collection, key, name, before, inherited, data: value } = change
+    const expiry = { ttlSeconds: change.ttlSeconds, keepPrevious: change.keepPrevious, lease: change.lease }
     if (slices.isOver) await slices.next()
     const inheritedFrom = inherited?.from
-    const names = JSON.stringify({ type, tenant, collection, key, name, ttlSeconds, lease, inheritedFrom })
+    const names = JSON.stringify({ type, tenant, collection, key, name, ...expiry, inheritedFrom })
     add(Buffer.concat([
       Buffer.from(`${at === 0 ? '' : ','}${names.slice(0, -1)}`),
       ...(inherited === undefined ? [] : [Buffer.from(',"inherited":'), inherited.data]),

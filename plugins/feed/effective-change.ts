@@ -21,7 +21,7 @@ export async function effectiveChange (
 ): Promise<Change | null> {
   const {
     revision: _, timestamp, type, tenant: written, collection, key, writeEnd,
-    ttlSeconds, expiresAt, lease, expired, ...notes
+    ttlSeconds, expiresAt, previousJson, lease, expired, ...notes
   } = headOf(change.text)
   const writer = change.scope.tenants.at(-1)!
   const isOwn = writer === path.at(-1)
@@ -61,7 +61,7 @@ export async function effectiveChange (
     from: uncovered?.from ?? from,
     valueRevision: uncovered?.revision,
     writeEnd,
-    ...(uncovered === null && { ttlSeconds, expiresAt, lease }),
+    ...(uncovered === null && { ttlSeconds, expiresAt, previousJson, lease }),
     expired,
     ...(isOwn && notes),
   }).slice(0, -1) + expiryMembers(uncovered ?? {})

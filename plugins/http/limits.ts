@@ -58,7 +58,10 @@ export const pageLimits: Limits = ({ pageChangesMax }) => ({ maximum: pageChange
 
 export const batchLimits: Limits = ({ batchChangesMax }) => ({ maxItems: batchChangesMax })
 
-export const expiryLimits: Limits = () => ({ not: { required: ['ttlSeconds', 'lease'] } })
+export const expiryLimits: Limits = () => ({
+  not: { required: ['ttlSeconds', 'lease'] },
+  anyOf: [{ required: ['ttlSeconds'] }, { properties: { keepPrevious: { const: false } } }],
+})
 
 /** States which fields a change in a batch or transaction must have. */
 export const changeLimits: Limits = (config) => ({

@@ -35,19 +35,24 @@ export const leaseId = Type.String({ pattern: leaseIdPattern.source, examples: [
 /** The members or query parameters of a put that let its key expire. */
 export const newExpiry = {
   ttlSeconds: Type.Optional(Type.Integer({
-    minimum: 1, maximum: keyTtlSecondsMax, description: 'Deletes the key after this time. Only for a put of a key. Do not combine with `lease`.', examples: [1800],
+    minimum: 1, maximum: keyTtlSecondsMax, description: 'Deletes the key after this TTL (time to live). Only for a put of a key. Do not combine with `lease`.', examples: [1800],
+  })),
+  keepPrevious: Type.Optional(Type.Boolean({
+    description: 'With `ttlSeconds`: the permanent value of the key returns at the end of the TTL. A key without one is deleted. Needs cluster version 3.',
+    examples: [false],
   })),
   lease: Type.Optional({ ...leaseId, description: 'Deletes the key when this lease of the caller ends. Only for a put of a key.' }),
 }
 
 const expiresAt = Type.Optional(Type.String({
-  format: 'date-time', description: 'With `ttlSeconds`: the key is deleted at this time, or later if the cluster was stopped.',
+  format: 'date-time', description: 'With `ttlSeconds`: the value ends at this time, or later if the cluster was stopped.',
 }))
 
 /** The members of a value that expires. */
 const expiry = {
-  ttlSeconds: Type.Optional(Type.Integer({ description: 'The time that the key was written with. Absent if the key has none.' })),
+  ttlSeconds: Type.Optional(Type.Integer({ description: 'The TTL that the key was written with. Absent if the key has none.' })),
   expiresAt,
+  previousJson: Type.Optional(Type.String({ description: 'The permanent value that returns at `expiresAt`, as JSON text. Absent if the key is deleted then.' })),
   lease: Type.Optional(Type.String({ description: 'Id of the lease whose end deletes the key.' })),
 }
 
@@ -90,7 +95,7 @@ export const change = Type.Object({
   tags: Type.Optional(tags),
   writeEnd: Type.Optional(Type.Integer({ description: 'Revision of the last change of the same atomic write. Absent for the last change, and for changes before cluster version 2.' })),
   ...expiry,
-  expired: Type.Optional(Type.Boolean({ description: 'True if the key was deleted because its time or its lease has run out. Otherwise absent.' })),
+  expired: Type.Optional(Type.Boolean({ description: 'True if the end of a TTL or a lease has caused this change: a deletion, or a put of the value that applies again. Otherwise absent.' })),
   author: Type.Optional(Type.String({ description: 'Identity of the caller. Absent for anonymous callers.' })),
   ...attribution,
   message: Type.Optional(Type.String({ description: messagePurpose })),

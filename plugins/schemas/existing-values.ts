@@ -3,7 +3,7 @@ import { prefixOfPattern } from '../../model/key-pattern.ts'
 import { Problem } from '../../model/problem.ts'
 import { violationsMax, type Violation, type Violations } from '../../model/schema-violation.ts'
 import { Slices } from '../../model/slices.ts'
-import type { Operation } from '../../model/types.ts'
+import type { Operation, StoredValue } from '../../model/types.ts'
 import type { Database } from '../../storage/database/database.ts'
 import { readKeys, type KeysPage } from '../../storage/read/values.ts'
 import type { Catalog, SchemaRow, TenantNode } from '../../storage/rows/catalog.ts'
@@ -81,8 +81,8 @@ async function * remainingValues (
   const { catalog } = database
   const schemas = newSchemasOf(catalog, operations)
   if (schemas.length === 0) return
-  const written = new Set(operations.flatMap(({ tenant, collection, key }) => (
-    key === undefined ? [] : JSON.stringify([catalog.tenant(tenant!)?.id, collection, key]))))
+  const written = new Set(operations.flatMap(({ tenant, collection, key, keepPrevious }) => (
+    key === undefined || keepPrevious ? [] : JSON.stringify([catalog.tenant(tenant!)?.id, collection, key]))))
   const remains = ({ path, collection, key }: BoundValue): boolean => (
     !written.has(JSON.stringify([path.at(-1), collection, key])))
   const slices = new Slices()
@@ -90,6 +90,12 @@ async function * remainingValues (
     if (slices.isOver) await slices.next()
     for await (const values of pagesOf(database, schema)) yield { schema, values: values.filter(remains) }
   }
+}
+
+/** A previous value returns without a check, so it must fit the new schema too. */
+function withPrevious (value: StoredValue): Array<Pick<StoredValue, 'key' | 'data'>> {
+  const { key, previousJson } = value
+  return previousJson === undefined ? [value] : [value, { key, data: Buffer.from(previousJson) }]
 }
 
 /** Combines the values of small collections, because each job of a worker has a fixed cost. */
@@ -108,7 +114,7 @@ async function * pagesOf (
     do {
       if (slices.isOver) await slices.next()
       const found: KeysPage = await readKeys(database.store, id, row.id, { ...page, prefix, after })
-      for (const { key, data } of found.values) {
+      for (const { key, data } of found.values.flatMap(withPrevious)) {
         values.push({ tenant: name, path, collection, key, data, sources })
         bytes += data.length
       }

@@ -295,6 +295,7 @@ function checkOperation (operation: Operation, place: Place, limits: NameLimits)
   if (name !== undefined) check(place, 'name', validateTenantName(name))
   if (key !== undefined) check(place, 'key', keyFault(key, limits.keyBytesMax))
   if (message !== undefined) check(place, 'message', validateMessage(message))
+  if (operation.keepPrevious && operation.ttlSeconds === undefined) check(place, 'keepPrevious', 'requires ttlSeconds')
   if (operation.ttlSeconds !== undefined || operation.lease !== undefined) checkExpiry(operation, place)
   if (tags === undefined) return
   if (tags.length > limits.tagsMax) check(place, 'tags', `must have at most ${limits.tagsMax} tags (CHANGEWELL_TAGS_MAX)`)
@@ -305,7 +306,7 @@ function checkExpiry ({ type, key, ttlSeconds, lease }: Operation, place: Place)
   const member = lease === undefined ? 'ttlSeconds' : 'lease'
   if (type !== 'put' || key === undefined) check(place, member, 'is allowed only in a put of a key')
   if (ttlSeconds !== undefined && lease !== undefined) {
-    check(place, 'lease', 'cannot be combined with ttlSeconds: a key has either its own time or a lease')
+    check(place, 'lease', 'cannot be combined with ttlSeconds: a key has either its own TTL or a lease')
   }
 }
 

@@ -3,9 +3,8 @@ import { Problem } from '../../model/problem.ts'
 import { hasRoom } from '../../model/shares.ts'
 import type { Authored, Expiry, KeyIds, Operation } from '../../model/types.ts'
 import { collectionNames } from '../rows/catalog.ts'
-import { expiryIndexKey } from '../rows/expiry.ts'
+import { expiryIndexKey, previousOf } from '../rows/expiry.ts'
 import { isHeldBy, ownerOf } from '../rows/leases.ts'
-import type { KeyState } from '../rows/value.ts'
 import { setLease } from './set-lease.ts'
 import type { Staging } from './staging.ts'
 
@@ -17,18 +16,22 @@ const emptyValue = Buffer.alloc(0)
  * @throws Problem LEASE_NOT_FOUND, LEASE_LIMIT_REACHED
  */
 export function expiryAfter (
-  { position, leases, clusterVersion }: Staging, put: Operation, before: KeyState, caller: Authored
+  staging: Staging, put: Operation, ids: KeyIds, caller: Authored
 ): Expiry | undefined {
+  const { position, leases, clusterVersion } = staging
   const { ttlSeconds, lease, keepsExpiry, restoredExpiry } = put
   if (restoredExpiry !== undefined) return restoredExpiry
-  if (keepsExpiry === true) return before.expiry
+  if (keepsExpiry === true) return staging.keyState(ids).expiry
   if (ttlSeconds !== undefined) {
     const ttlMs = ttlSeconds * 1000
-    return { ttlSeconds, expiresAt: position.timestamp + ttlMs, deadline: position.expiryClock + ttlMs }
+    const expiry = { ttlSeconds, expiresAt: position.timestamp + ttlMs, deadline: position.expiryClock + ttlMs }
+    const previousJson = put.keepPrevious === true ? permanentValue(staging, ids) : undefined
+    return previousJson === undefined ? expiry : { ...expiry, previousJson }
   }
   if (lease === undefined) return undefined
   const found = leases.byId.get(lease)
   if (found === undefined || !isHeldBy(found, caller)) throw new Problem('LEASE_NOT_FOUND', { lease })
+  const before = staging.keyState(ids)
   const previous = before.expiry !== undefined && 'lease' in before.expiry ? before.expiry.lease : null
   if (previous !== lease && leases.keyCountOf(lease) >= leaseKeysMax) {
     throw new Problem('LEASE_LIMIT_REACHED', { kind: 'keys in one lease', limit: leaseKeysMax })
@@ -39,6 +42,13 @@ export function expiryAfter (
     throw new Problem('LEASE_LIMIT_REACHED', { kind: 'keys in all leases', limit: leasedKeysMax })
   }
   return { lease }
+}
+
+/** Returns the value of a permanent key, or the value that a temporary key has kept, as JSON text. */
+function permanentValue (staging: Staging, ids: KeyIds): string | undefined {
+  const { dataBytes, expiry } = staging.keyState(ids)
+  if (expiry !== undefined) return previousOf(expiry)
+  return dataBytes === 0 ? undefined : staging.keyData(ids).toString()
 }
 
 /** Lists a key under its deadline or its lease. */

@@ -68,7 +68,7 @@ function grantLease (staging: Staging, access: AccessRecords, grant: LeaseGrant)
   setLease(staging, lease.id, lease)
 }
 
-/** Each deletion is a write of its own. */
+/** Deletes keys, or puts their previous values back. Each change is a write of its own. */
 function expireKeys (staging: Staging, keys: readonly ExpiringKey[]): void {
   const writer = new Writer(staging, timestampText(staging.position.timestamp), {}, 0)
   const namesOf = collectionNames(staging.catalog)
@@ -81,7 +81,10 @@ function expireKeys (staging: Staging, keys: readonly ExpiringKey[]): void {
     const { expiry } = staging.keyState(due)
     // The key may have been written or deleted since the leader has read its deadline.
     const isDue = expiry !== undefined && 'deadline' in expiry && expiry.deadline === due.deadline
-    if (isDue) writer.execute({ type: 'delete', tenant: names.tenant, collection: names.collection, key: due.key, expired: true })
+    if (!isDue) continue
+    const end: Operation = { type: 'delete', tenant: names.tenant, collection: names.collection, key: due.key, expired: true }
+    const { previousJson } = expiry
+    writer.execute(previousJson === undefined ? end : { ...end, type: 'put', data: Buffer.from(previousJson) })
   }
 }
 

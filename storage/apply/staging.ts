@@ -4,7 +4,7 @@ import type { Catalog, Mutation, TenantRow } from '../rows/catalog.ts'
 import { PendingValue, type PendingValues, type StagedValue } from '../engine/pending-values.ts'
 import { releaseChanges, type StoredChange } from '../rows/change.ts'
 import { putChange } from '../rows/change-rows.ts'
-import { keyStateOf, type KeyState } from '../rows/value.ts'
+import { encodeValue, keyStateOf, valueData, type KeyState } from '../rows/value.ts'
 import { chainEffects } from '../rows/checksum.ts'
 import type { HistoryGap } from '../rows/history-gap.ts'
 import type { Leases } from '../rows/leases.ts'
@@ -168,11 +168,17 @@ export class Staging {
     return pending === undefined ? keyStateOf(this.cached(row)) : pending.staged ?? pending
   }
 
+  /** Returns the current value of an existing key, including effects of this batch. */
+  keyData (row: CachedKey): Buffer {
+    const pending = this.#pending.get(row)
+    return valueData(pending === undefined ? this.cached(row)! : encodeValue((pending.staged ?? pending).change))
+  }
+
   /**
    * Makes a put or delete the newest change of its key.
    *
    * @param before the result of `keyState`
-   * @param dataBytes size of the new value, or 0 for a delete
+   * @param dataBytes see `KeyState`
    */
   setValue (row: CachedKey, before: KeyState, change: StoredChange, dataBytes: number): void {
     const known = before instanceof PendingValue ? before : this.#pending.get(row)

@@ -2,12 +2,14 @@ import { encodeChange, type Scope, type StoredChange } from '../rows/change.ts'
 import {
   expectedCollection, rowOf, updatedCollection, type Catalog, type CollectionRow, type TenantNode,
 } from '../rows/catalog.ts'
+import { previousBytesOf } from '../rows/expiry.ts'
 import { nearestValue, sourcesOf } from '../rows/sources.ts'
 import { valueRevision, headerBytes } from '../rows/value.ts'
 import {
   catalogRevisionKey, collectionRange, collectionRowKey, tenantChangeKey, tenantRange, tenantRowKey,
 } from '../rows/keys.ts'
 import { decodeCollectionUpdate, schemaBytesMax, schemasMax } from '../../model/collection-update.ts'
+import { previousBytesMax, previousBytesPerWriteMax } from '../../model/expiry.ts'
 import { tenantBytesMax } from '../../model/names.ts'
 import { Problem, type OperationPlace } from '../../model/problem.ts'
 import { addToIndex, expiryAfter, removeFromIndex } from './expiry-index.ts'
@@ -152,6 +154,8 @@ export class Writer {
   readonly #timestamp: string
   readonly #caller: Authored
   readonly #end: number
+  /** Total size of the previous values that the puts have kept. */
+  #previousBytes = 0
 
   constructor (staging: Staging, timestamp: string, caller: Authored, end: number) {
     this.#staging = staging
@@ -199,13 +203,24 @@ export class Writer {
     const before = this.#staging.keyState(row)
     const isNew = before.dataBytes === 0
     if (type === 'delete' && isNew) throw new Problem('KEY_NOT_FOUND', { tenant: tenant.name, collection: collection.name, key })
-    const dataBytes = type === 'delete' ? 0 : (data ?? nullData).length
     const keys = type === 'delete' ? -1 : Number(isNew)
-    const expiry = type === 'delete' ? undefined : expiryAfter(this.#staging, operation, before, this.#caller)
+    const expiry = type === 'delete' ? undefined : expiryAfter(this.#staging, operation, row, this.#caller)
+    const dataBytes = type === 'delete' ? 0 : (data ?? nullData).length + this.#countPrevious(key, expiry)
     if (before.expiry !== undefined) removeFromIndex(this.#staging, row, before.expiry)
     if (expiry !== undefined) addToIndex(this.#staging, row, expiry)
     const change = this.#append(operation, tenant, collection, isNew, keys, dataBytes - before.dataBytes, expiry)
     this.#staging.setValue(row, before, change, dataBytes)
+  }
+
+  /** Returns the size of the previous value that a put keeps. */
+  #countPrevious (key: string, expiry: Expiry | undefined): number {
+    const bytes = previousBytesOf(expiry)
+    this.#previousBytes += bytes
+    if (bytes <= previousBytesMax && this.#previousBytes <= previousBytesPerWriteMax) return bytes
+    const reason = bytes > previousBytesMax
+      ? `cannot keep the value of the key ${JSON.stringify(key)}: it has ${bytes} bytes, and the limit is ${previousBytesMax}. Write a permanent value, and undo it later`
+      : `can keep ${previousBytesPerWriteMax} bytes in one write. Divide the write`
+    throw new Problem('INVALID_FIELD', { field: 'keepPrevious', reason })
   }
 
   #createTenant (operation: Operation): void {

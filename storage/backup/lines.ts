@@ -166,6 +166,8 @@ function decodeChangeLine (line: Buffer): BackupChange {
   return { revision: head.revision, scope, text, head, isCurrent: current }
 }
 
-function expiryOf ({ ttlSeconds, expiresAt, lease }: Head, deadline = 0): Expiry {
-  return lease === undefined ? { ttlSeconds: ttlSeconds!, expiresAt: Date.parse(expiresAt!), deadline } : { lease }
+function expiryOf ({ ttlSeconds, expiresAt, previousJson, lease }: Head, deadline = 0): Expiry {
+  if (lease !== undefined) return { lease }
+  const expiry = { ttlSeconds: ttlSeconds!, expiresAt: Date.parse(expiresAt!), deadline }
+  return previousJson === undefined ? expiry : { ...expiry, previousJson }
 }

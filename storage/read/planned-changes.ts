@@ -1,7 +1,7 @@
 import { encodeCollectionUpdate, type CollectionUpdate } from '../../model/collection-update.ts'
 import { notesMax, type PlanNote, type PlanNotes, type PlanNoteType } from '../../model/plan-note.ts'
 import { Problem } from '../../model/problem.ts'
-import type { Compare, Operation } from '../../model/types.ts'
+import type { Compare, Operation, StoredValue } from '../../model/types.ts'
 import type { Catalog, TenantNode } from '../rows/catalog.ts'
 
 /** Limits of one revert or undo. All its changes are one entry of the Raft log. */
@@ -45,6 +45,28 @@ export class PlannedChanges {
     if (this.#bytes > bytesMax) throw new Problem(this.#tooLarge, { limit: `${bytesMax / 1024 / 1024} MiB of values` })
   }
 
+  /**
+   * Adds the puts that restore a value with its whole TTL. If the key has lost the previous value that it kept, a
+   * first put restores that one, so that hooks check both values.
+   */
+  restore (place: Place & { key: string }, wanted: StoredValue, existing: StoredValue | null): void {
+    const { data, ttlSeconds, previousJson, lease } = wanted
+    const permanent = permanentValueOf(existing)
+    let before = existing?.data
+    const put = (fields: Partial<Operation>): void => {
+      this.add({ type: 'put', ...place, ...fields, ...before !== undefined && { before } })
+      before = fields.data
+    }
+    if (ttlSeconds === undefined && lease === undefined) return put({ data })
+    if (previousJson !== undefined) {
+      const previous = Buffer.from(previousJson)
+      if (permanent?.equals(previous) !== true) put({ data: previous })
+      return put({ data, ttlSeconds: ttlSeconds!, keepPrevious: true })
+    }
+    if (permanent !== undefined) this.note({ type: 'permanent-value-replaced', ...place })
+    put(lease === undefined ? { data, ttlSeconds: ttlSeconds! } : { data, lease })
+  }
+
   update (place: Place, update: CollectionUpdate): void {
     this.add({ type: 'collection-update', ...place, data: encodeCollectionUpdate(update) })
   }
@@ -60,6 +82,18 @@ export class PlannedChanges {
     this.notes.notes.push(note)
     return true
   }
+}
+
+/** Returns the value that a key has after its TTL or lease, if any, has ended. */
+function permanentValueOf (value: StoredValue | null): Buffer | undefined {
+  if (value?.previousJson !== undefined) return Buffer.from(value.previousJson)
+  return (value?.ttlSeconds ?? value?.lease) === undefined ? value?.data : undefined
+}
+
+export function isSameValue (a: StoredValue | null, b: StoredValue | null): boolean {
+  if (a === null || b === null) return a === b
+  return a.data.equals(b.data) && a.ttlSeconds === b.ttlSeconds &&
+    a.previousJson === b.previousJson && a.lease === b.lease
 }
 
 /** Returns the current name of an earlier tenant, or the name for a deleted tenant. Its parents can have new names. */

@@ -12,7 +12,7 @@ import { ChangedKeys } from './changed-keys.ts'
 import { inheritedDifferences } from './inherited-differences.ts'
 import { findPastTenant } from './past-catalog.ts'
 import { readPastValue, versionsAt } from './past-values.ts'
-import { nameNow, PlannedChanges, type Place } from './planned-changes.ts'
+import { isSameValue, nameNow, PlannedChanges, type Place } from './planned-changes.ts'
 import type { ReadableDatabase } from './readable-database.ts'
 
 type Database = ReadableDatabase & { readonly leases: Pick<Leases, 'keysIn'> }
@@ -253,19 +253,15 @@ class Planner {
   }
 
   #revertKey (place: Place & { key: string }, wanted: StoredValue | null, existing: StoredValue | null): void {
-    if (wanted === null && existing === null) return
-    const ttlSeconds = wanted?.ttlSeconds
-    const hasSameData = existing !== null && wanted?.data.equals(existing.data) === true
-    if (hasSameData && ttlSeconds === existing.ttlSeconds && wanted.lease === existing.lease) return
+    if (isSameValue(wanted, existing)) return
     // These keys belong to running programs. A restored lock would have no holder.
     if (wanted?.lease !== undefined || existing?.lease !== undefined) {
       this.plan.note({ type: existing?.lease === undefined ? 'leased-key-not-restored' : 'leased-key-kept', ...place })
       return
     }
     this.plan.compare.push({ ...place, revision: existing?.revision ?? 0 })
-    const before = existing === null ? {} : { before: existing.data }
-    if (wanted === null) this.plan.add({ type: 'delete', ...place, ...before })
-    else this.plan.add({ type: 'put', ...place, data: wanted.data, ...ttlSeconds !== undefined && { ttlSeconds }, ...before })
+    if (wanted === null) this.plan.add({ type: 'delete', ...place, before: existing!.data })
+    else this.plan.restore(place, wanted, existing)
   }
 }
 

@@ -3,7 +3,7 @@ import type { Authored, CollectionIds, Operation, StoredValue } from '../../mode
 import { headOf, type Change } from '../rows/change.ts'
 import { isHeldBy, type Leases } from '../rows/leases.ts'
 import { pastValues, readPastChange, readPastValue, valueOf } from './past-values.ts'
-import { changesMax, type Place, type PlannedChanges } from './planned-changes.ts'
+import { changesMax, isSameValue, type Place, type PlannedChanges } from './planned-changes.ts'
 import type { ReadableDatabase } from './readable-database.ts'
 import type { WholeWrite } from './whole-write.ts'
 
@@ -78,8 +78,8 @@ export class KeyPlanner {
   #undoKey (place: Place, { key, past, left, now, changedAt }: KeyHistory): void {
     if (isSameValue(past, left)) return
     const target = { ...place, key }
-    const hasExpiredToo = now === null && past?.expiresAt !== undefined && past.expiresAt === left?.expiresAt
-    const wanted = hasExpiredToo ? null : this.#restorable(target, past, now)
+    const hasExpiredToo = past?.expiresAt !== undefined && past.expiresAt === left?.expiresAt && isEndOf(past, now)
+    const wanted = hasExpiredToo ? now : this.#restorable(target, past, now)
     if (changedAt === null) return this.#setKey(target, wanted, now)
     this.#options.onChanged({ ...target, revision: changedAt }, isSameValue(wanted, now))
   }
@@ -96,9 +96,12 @@ export class KeyPlanner {
   #setKey (target: KeyPlace, wanted: StoredValue | null, existing: StoredValue | null): void {
     if (isSameValue(wanted, existing)) return
     this.#plan.compare.push({ ...target, revision: existing?.revision ?? 0 })
-    const before = existing === null ? {} : { before: existing.data }
-    if (wanted !== null) return this.#plan.add({ type: 'put', ...target, data: wanted.data, ...expiryOf(wanted, existing), ...before })
-    this.#plan.add({ type: 'delete', ...target, ...before })
+    if (wanted !== null) {
+      const kept = keptExpiry(wanted, existing)
+      if (kept === null) return this.#plan.restore(target, wanted, existing)
+      return this.#plan.add({ type: 'put', ...target, data: wanted.data, ...kept, before: existing!.data })
+    }
+    this.#plan.add({ type: 'delete', ...target, before: existing!.data })
     if (existing!.lease !== undefined) this.#plan.note({ type: 'leased-key-deleted', ...target })
   }
 }
@@ -116,21 +119,22 @@ interface KeyHistory {
 }
 
 function isExpiry ({ scope, text }: Change): boolean {
-  if (scope.type !== 'delete') return false
   const { expired, lease } = headOf(text)
-  return expired === true || lease !== undefined
+  return expired === true || (scope.type === 'delete' && lease !== undefined)
 }
 
-function isSameValue (a: StoredValue | null, b: StoredValue | null): boolean {
-  if (a === null || b === null) return a === b
-  return a.data.equals(b.data) && a.ttlSeconds === b.ttlSeconds && a.lease === b.lease
+/** Returns true if a key is in the state that the end of a value with a TTL leaves. */
+function isEndOf ({ previousJson }: StoredValue, now: StoredValue | null): boolean {
+  if (now === null || previousJson === undefined) return now === null
+  return (now.ttlSeconds ?? now.lease) === undefined && now.data.toString() === previousJson
 }
 
-/** A restored value gets its whole time again, unless the write has kept its deadline. */
-function expiryOf (
-  { ttlSeconds, expiresAt, lease }: StoredValue, existing: StoredValue | null
-): Pick<Operation, 'ttlSeconds' | 'lease' | 'keepsExpiry'> {
-  if (lease !== undefined) return lease === existing?.lease ? { lease, keepsExpiry: true } : { lease }
-  if (ttlSeconds === undefined) return {}
-  return expiresAt === existing?.expiresAt ? { ttlSeconds, keepsExpiry: true } : { ttlSeconds }
+/** Returns the fields of a put if the write has kept the deadline or the lease of a value. Otherwise, returns null. */
+function keptExpiry (
+  { ttlSeconds, expiresAt, previousJson, lease }: StoredValue, existing: StoredValue | null
+): Pick<Operation, 'ttlSeconds' | 'lease' | 'keepsExpiry'> | null {
+  if (lease !== undefined) return lease === existing?.lease ? { lease, keepsExpiry: true } : null
+  if (ttlSeconds === undefined) return null
+  const isKept = expiresAt === existing?.expiresAt && previousJson === existing?.previousJson
+  return isKept ? { ttlSeconds, keepsExpiry: true } : null
 }

@@ -173,10 +173,14 @@ function notesOf ({ tags, author, expiry }: Scope, fields: ChangeFields): string
 let lastExpiry = { expiresAt: 0, text: '' }
 
 /** Returns the JSON members that show an expiry, each after a comma. Consecutive values often have the same time. */
-export function expiryMembers ({ ttlSeconds, expiresAt, lease }: Pick<StoredValue, 'ttlSeconds' | 'expiresAt' | 'lease'>): string {
+export function expiryMembers (
+  { ttlSeconds, expiresAt, previousJson, lease }: Pick<StoredValue, 'ttlSeconds' | 'expiresAt' | 'previousJson' | 'lease'>
+): string {
   if (expiresAt === undefined) return lease === undefined ? '' : `,"lease":"${lease}"`
   if (expiresAt !== lastExpiry.expiresAt) lastExpiry = { expiresAt, text: new Date(expiresAt).toISOString() }
-  return `,"ttlSeconds":${ttlSeconds},"expiresAt":"${lastExpiry.text}"`
+  // A string cannot contain the text `,"data":`, by which nodes and released clients find the value.
+  const previous = previousJson === undefined ? '' : `,"previousJson":${JSON.stringify(previousJson)}`
+  return `,"ttlSeconds":${ttlSeconds},"expiresAt":"${lastExpiry.text}"${previous}`
 }
 
 let lastShared: Pick<ChangeFields, 'timestamp' | 'tenant' | 'collection'> & { type: ChangeType, text: Buffer } | undefined
@@ -249,6 +253,7 @@ export interface Head {
   writeEnd?: number
   ttlSeconds?: number
   expiresAt?: string
+  previousJson?: string
   lease?: string
   expired?: true
   tags?: string[]

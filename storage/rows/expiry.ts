@@ -6,30 +6,51 @@ import type { Range } from './store.ts'
 /** The encoding of an `Expiry`, and the rows in the family `catalog` that find keys by deadline and by lease. */
 
 /** The flags in the scope of a change and in the row of a value. They select the fields that follow. */
-const expiryFlags = { deadline: 2, lease: 4 }
+const expiryFlags = { deadline: 2, lease: 4, previous: 8 }
 
 const leaseIdBytes = 8
+const deadlineBytes = 20
+const lengthBytes = 4
 
 export function flagOf (expiry: Expiry | undefined): number {
   if (expiry === undefined) return 0
-  return 'lease' in expiry ? expiryFlags.lease : expiryFlags.deadline
+  if ('lease' in expiry) return expiryFlags.lease
+  return expiry.previousJson === undefined ? expiryFlags.deadline : expiryFlags.deadline | expiryFlags.previous
 }
 
-/** Returns the size of the fields that follow the flags. */
+/** Returns the value that returns at the end of an expiry, as JSON text. */
+export function previousOf (expiry: Expiry | undefined): string | undefined {
+  return expiry === undefined || 'lease' in expiry ? undefined : expiry.previousJson
+}
+
+export function previousBytesOf (expiry: Expiry | undefined): number {
+  const previous = previousOf(expiry)
+  return previous === undefined ? 0 : Buffer.byteLength(previous)
+}
+
+/** Returns the size of the previous value in the encoded expiry that starts at `start`. */
+export function readPreviousBytes (row: Buffer, start: number, flags: number): number {
+  return (flags & expiryFlags.previous) === 0 ? 0 : row.readUInt32BE(start + deadlineBytes)
+}
+
+/** Returns the size of the fields that follow the flags, without the text of the previous value. */
 export function expiryBytes (flags: number): number {
-  if ((flags & expiryFlags.deadline) !== 0) return 20
+  if ((flags & expiryFlags.previous) !== 0) return deadlineBytes + lengthBytes
+  if ((flags & expiryFlags.deadline) !== 0) return deadlineBytes
   return (flags & expiryFlags.lease) === 0 ? 0 : leaseIdBytes
 }
 
 export function writeExpiry (out: BinaryWriter, expiry: Expiry): void {
   if ('lease' in expiry) out.raw(Buffer.from(expiry.lease, 'hex'))
   else out.u32(expiry.ttlSeconds).u64(expiry.expiresAt).u64(expiry.deadline)
+  const previous = previousOf(expiry)
+  if (previous !== undefined) out.bytes(Buffer.from(previous))
 }
 
 export function readExpiry (from: BinaryReader, flags: number): Expiry {
-  return (flags & expiryFlags.lease) === 0
-    ? { ttlSeconds: from.u32(), expiresAt: from.u64(), deadline: from.u64() }
-    : { lease: from.raw(leaseIdBytes).toString('hex') }
+  if ((flags & expiryFlags.lease) !== 0) return { lease: from.raw(leaseIdBytes).toString('hex') }
+  const expiry = { ttlSeconds: from.u32(), expiresAt: from.u64(), deadline: from.u64() }
+  return (flags & expiryFlags.previous) === 0 ? expiry : { ...expiry, previousJson: from.bytes().toString() }
 }
 
 const deadlineKind = 0x65

@@ -2,7 +2,7 @@ import { Buffer } from 'node:buffer'
 import { BinaryReader, BinaryWriter, readU64, writeU64 } from '../../model/binary.ts'
 import type { Expiry, StoredValue } from '../../model/types.ts'
 import { dataOf, timestampOf, type Change } from './change.ts'
-import { expiryBytes, flagOf, readExpiry, writeExpiry } from './expiry.ts'
+import { expiryBytes, flagOf, previousBytesOf, readExpiry, readPreviousBytes, writeExpiry } from './expiry.ts'
 
 /** Size of the flags, revision and timestamp. The expiry, if any, and the data follow. */
 export const headerBytes = 17
@@ -19,7 +19,7 @@ export function encodeValue (change: Change): Buffer {
   const data = isDeleted ? noData : dataOf(change.text) ?? nullData
   const { expiry } = change.scope
   const flags = isDeleted ? tombstone : flagOf(expiry)
-  const dataStart = headerBytes + expiryBytes(flags)
+  const dataStart = headerBytes + expiryBytes(flags) + previousBytesOf(expiry)
   const row = Buffer.allocUnsafe(dataStart + data.length)
   row[0] = flags
   writeU64(row, change.revision, 1)
@@ -38,7 +38,8 @@ export function valueRevision (row: Buffer): number {
 }
 
 export function valueData (row: Buffer): Buffer {
-  return row.subarray(headerBytes + expiryBytes(row[0]!))
+  const flags = row[0]!
+  return row.subarray(headerBytes + expiryBytes(flags) + readPreviousBytes(row, headerBytes, flags))
 }
 
 export function valueExpiry (row: Buffer): Expiry | undefined {
@@ -51,19 +52,20 @@ export function decodeValue (key: string, row: Buffer): StoredValue {
   return expiry === undefined ? value : Object.assign(value, expiryFieldsOf(expiry))
 }
 
-export type ExpiryFields = Pick<StoredValue, 'ttlSeconds' | 'expiresAt' | 'lease'>
+export type ExpiryFields = Pick<StoredValue, 'ttlSeconds' | 'expiresAt' | 'previousJson' | 'lease'>
 
 /** Copies the fields that show an expiry to readers. */
-export function expiryFieldsOf ({ ttlSeconds, expiresAt, lease }: ExpiryFields): ExpiryFields {
+export function expiryFieldsOf ({ ttlSeconds, expiresAt, previousJson, lease }: ExpiryFields): ExpiryFields {
   if (lease !== undefined) return { lease }
-  return ttlSeconds === undefined ? {} : { ttlSeconds, expiresAt: expiresAt! }
+  if (ttlSeconds === undefined) return {}
+  return { ttlSeconds, expiresAt: expiresAt!, ...previousJson !== undefined && { previousJson } }
 }
 
 /** The facts about a key that a write needs. */
 export interface KeyState {
   /** Revision of the last put or delete, or 0 if the key has no row. */
   readonly revision: number
-  /** Size of the value, or 0 if the key does not exist. */
+  /** Size of the value and of the previous value that it keeps, or 0 if the key does not exist. */
   readonly dataBytes: number
   readonly expiry: Expiry | undefined
 }

@@ -34,8 +34,8 @@ async function readFacts ({ app: { database } }: TestNode): Promise<Facts> {
       if (shared) facts.set(`${place}shared`, '')
       for (const { pattern, text } of schemas) facts.set(`${place}schema ${pattern}`, text)
       const values = currentValues(database.store, { tenant: tenant.id, collection: id })
-      for await (const { key, data, ttlSeconds } of values) {
-        facts.set(`${place}key ${key}`, `${data} ${ttlSeconds}`)
+      for await (const { key, data, ttlSeconds, previousJson } of values) {
+        facts.set(`${place}key ${key}`, `${data} ${ttlSeconds} ${previousJson}`)
       }
     }
   }
@@ -78,6 +78,7 @@ function writeAtRandom (node: TestNode, random: Random): Promise<ApiResponse> {
     [3, () => node.post('/imports', { changes: [...created, anyPut(child), anyPut(child)] })],
     [2, () => node.post(`${path}/collections`, { name: random.pick(['c', 'd']) })],
     [5, () => node.post('/changes', { ...anyPut(), ...random.chance(0.2) && { ttlSeconds: 3600 } })],
+    [3, () => node.post('/changes', { ...anyPut(), ttlSeconds: 3600, keepPrevious: true })],
     [4, () => node.post('/changes', { changes: [anyPut(), anyPut(), anyPut()] })],
     [2, () => node.delete(`${collection}/keys/k`)],
     [2, () => node.request(random.chance(0.7) ? 'PUT' : 'DELETE', `${collection}/sharing`)],

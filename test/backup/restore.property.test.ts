@@ -4,14 +4,17 @@ import t from 'tap'
 import { readBackup } from '../../model/backup/read.ts'
 import { restoreBackup } from '../../storage/backup/restore.ts'
 import { Database } from '../../storage/database/database.ts'
-import { startNewCluster } from '../../storage/database/new-cluster.ts'
+import { restartLeases, startNewCluster } from '../../storage/database/new-cluster.ts'
+import { readExpiringKeys } from '../../storage/read/expiry.ts'
+import { deadlineRows } from '../../storage/rows/expiry.ts'
 import { catalogRevisionKey, metaKeys } from '../../storage/rows/keys.ts'
 import { decodeLostRanges, decodePosition } from '../../storage/rows/meta.ts'
 import type { Store } from '../../storage/rows/store.ts'
-import type { Command } from '../../model/types.ts'
+import type { Command, WriteCommand } from '../../model/types.ts'
 import { answersOf, historyOf } from '../support/backup/answers.ts'
 import { createPart } from '../support/backup/create-part.ts'
 import { beginning, housekeeping, rejection, write } from '../support/database/arbitrary-commands.ts'
+import { assertExpiryIndex } from '../support/database/expiry-index.ts'
 import { allRows, applyAll, streamed } from '../support/database/filled-database.ts'
 import { MemoryRows, MemoryStore } from '../support/store/memory-store.ts'
 
@@ -38,16 +41,25 @@ const trim: fc.Arbitrary<Step> = fc.record({ percent: fc.nat({ max: 100 }), whic
 /** Most random writes are rejected. These writes mostly succeed, so keys get several versions. */
 const simpleWrite = fc.record({
   type: fc.constantFrom('put', 'put', 'put', 'delete'), tenant: fc.constantFrom('a', 'a/x', 'b'), key: fc.constantFrom('k', 'l'), data: fc.nat(),
-}).map(({ type, tenant, key, data }): Command => ({
+}).map(({ type, tenant, key, data }): WriteCommand => ({
   kind: 'write',
   timestamp: 1_000_000,
   compare: [],
   then: [{ type, tenant, collection: 'c', key, ...(type === 'put' ? { data: Buffer.from(String(data)) } : {}) }],
 }))
 
+/** A put after which the permanent value returns. */
+const temporaryWrite = simpleWrite.map((command): Command => (
+  { ...command, expiryClock: 1, then: [{ ...command.then[0]!, ttlSeconds: 60, keepPrevious: true }] }))
+
+const expiry: fc.Arbitrary<Step> = fc.constant(async ({ store, applied: { term } }: Database): Promise<Command> => (
+  { kind: 'expiry', timestamp: 1, term, clock: 1, keys: await readExpiringKeys(store, 0, 100), ended: [], renewed: [] }))
+
 const commands: fc.Arbitrary<Step[]> = fc.array(fc.oneof(
   { weight: 6, arbitrary: write },
   { weight: 6, arbitrary: simpleWrite },
+  { weight: 4, arbitrary: temporaryWrite },
+  { weight: 1, arbitrary: expiry },
   { weight: 2, arbitrary: idempotentWrite },
   { weight: 2, arbitrary: trim },
   { weight: 1, arbitrary: rejection },
@@ -131,6 +143,7 @@ async function convert (store: Store): Promise<void> {
   const position = decodePosition(await store.get('meta', metaKeys.applied))
   startNewCluster(batch, position, decodeLostRanges(await store.get('meta', metaKeys.lostRanges)), now)
   await batch.write()
+  await restartLeases(store)
   await store.close()
 }
 
@@ -141,6 +154,9 @@ async function convert (store: Store): Promise<void> {
 async function comparableRows (store: Store): Promise<string[]> {
   const skipped = [metaKeys.clusterId, metaKeys.applied].map((key) => `meta ${key.toString('hex')} `)
   skipped.push(`history ${catalogRevisionKey(0).toString('hex', 0, 1)}`)
+  // The deadlines of a deleted collection stay until they are due, and a backup lacks them.
+  skipped.push(`catalog ${deadlineRows.start.toString('hex')}`)
+  await assertExpiryIndex(store)
   const position = decodePosition(await store.get('meta', metaKeys.applied))
   const rows = (await allRows(store)).filter((row) => !skipped.some((start) => row.startsWith(start)))
   return [...rows, JSON.stringify({ ...position, checksum: 0 })]

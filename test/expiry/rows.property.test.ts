@@ -30,10 +30,11 @@ function randomOperation (random: Random): Operation {
   const put: Operation = { type: 'put', ...place, key, data: Buffer.from(String(random.below(1000))) }
   return random.weighted<Operation>([
     [6, { ...put, ttlSeconds: 1 + random.below(3) }],
+    [8, { ...put, ttlSeconds: 1 + random.below(3), keepPrevious: true }],
     [8, { ...put, lease }],
     [4, { ...put, key: `lock/${lease}`, lease }],
     [3, { ...put, keepsExpiry: true }],
-    [2, put],
+    [6, { ...put, data: Buffer.from(`{"é":${random.below(1000)}.0,"data":1}`) }],
     [2, { type: 'delete', ...place, key }],
     [6, { type: 'collection-create', ...place }],
     [1, { type: 'collection-delete', ...place, recursive: true }],

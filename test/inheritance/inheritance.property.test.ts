@@ -3,6 +3,7 @@ import { test, type Test } from 'tap'
 import type { Config } from '../../app/config.ts'
 import { encodeCollectionUpdate } from '../../model/collection-update.ts'
 import type { Operation } from '../../model/types.ts'
+import { readExpiringKeys } from '../../storage/read/expiry.ts'
 import { bearer, files } from '../auth/files.ts'
 import { startNode, type ApiResponse, type TestNode } from '../support/node.ts'
 import { Random } from '../support/random.ts'
@@ -102,7 +103,7 @@ class Run implements World {
 
   async #start (): Promise<void> {
     this.#node = await startNode(this.#t, this.#config)
-    await waitFor(() => this.#node.app.database.clusterVersion >= 2, 'cluster version 2')
+    await waitFor(() => this.#node.app.database.clusterVersion >= 3, 'cluster version 3')
   }
 
   async #restart (): Promise<void> {
@@ -145,9 +146,16 @@ class Run implements World {
       await this.#node.post(`/tenants/${encodeURIComponent(name)}/revert`, { revision }, admin)
       return
     }
+    if (random.chance(0.1)) return await this.#expire()
     const writes = Array.from({ length: random.between(1, 3) }, () => (
       Array.from({ length: random.pick([1, 1, 2, 4]) }, () => this.#operation())))
     await Promise.all(writes.map((then) => this.#propose(then)))
+  }
+
+  /** Ends the oldest values with a TTL, without waiting for their deadlines. */
+  async #expire (): Promise<void> {
+    const { raft, database: { store, applied: { term }, expiryClock: clock } } = this.#node.app
+    await raft.propose({ kind: 'expiry', term, clock, keys: await readExpiringKeys(store, 0, 2), ended: [], renewed: [] })
   }
 
   #operation (): Operation {
@@ -162,6 +170,7 @@ class Run implements World {
     const shared = existing?.shared !== true || random.chance(0.3)
     return random.weighted<Operation>([
       [existing === undefined ? 8 : 30, { type: 'put', ...place, key: random.pick(keys), data }],
+      [8, { type: 'put', ...place, key: random.pick(keys), data, ttlSeconds: 3600, keepPrevious: true }],
       [present.length * 10, { type: 'delete', ...place, key: random.pick(present) }],
       [1, { type: 'put', ...place, data }],
       [existing === undefined ? 6 : 0, { type: 'collection-create', ...place }],

@@ -1,5 +1,17 @@
+import assert from 'node:assert/strict'
+
+interface Expiry {
+  ttlSeconds?: number
+  expiresAt?: string
+  previousJson?: string
+}
+
+export function expiryOf ({ ttlSeconds, expiresAt, previousJson }: Expiry): Expiry {
+  return JSON.parse(JSON.stringify({ ttlSeconds, expiresAt, previousJson })) as Expiry
+}
+
 /** A change as the feed returns it. */
-export interface FeedChange {
+export interface FeedChange extends Expiry {
   revision: number
   timestamp: string
   type: string
@@ -9,12 +21,14 @@ export interface FeedChange {
   from?: string
   valueRevision?: number
   writeEnd?: number
+  expired?: true
+  tags?: string[]
   data?: any
 }
 
 interface Collection {
   shared: boolean
-  values: Map<string, { revision: number, data: unknown }>
+  values: Map<string, Expiry & { revision: number, data: unknown }>
 }
 
 interface Tenant {
@@ -23,7 +37,7 @@ interface Tenant {
   collections: Map<string, Collection>
 }
 
-export interface Entry {
+export interface Entry extends Expiry {
   collection: string
   key: string
   from: string
@@ -67,7 +81,8 @@ export class Model {
     if (type === 'collection-create') collections!.set(collection, { shared: false, values: new Map() })
     if (type === 'collection-delete') collections!.delete(collection)
     if (type === 'collection-update') collections!.get(collection)!.shared = data.shared
-    if (type === 'put' && key !== undefined) collections!.get(collection)!.values.set(key, { revision, data })
+    if (key !== undefined) assertPrevious(change, collections!.get(collection)!.values.get(key))
+    if (type === 'put' && key !== undefined) collections!.get(collection)!.values.set(key, { revision, ...expiryOf(change), data })
     if (type === 'delete') collections!.get(collection)!.values.delete(key!)
     this.changes.push(change)
     this.#states.push(state)
@@ -130,6 +145,13 @@ export class Model {
         .map(([collection, row]) => ({ ...row, tenant: tenant.id, from: tenant.name, collection })))
       .filter(({ tenant, shared }) => shared || tenant === id)
   }
+}
+
+/** Each put with a TTL in these tests keeps the permanent value, except those of a revert, which have no tags. */
+function assertPrevious (change: FeedChange, before: Expiry & { data: unknown } | undefined): void {
+  const permanent = before?.ttlSeconds === undefined ? JSON.stringify(before?.data) : before.previousJson
+  if (change.expired === true) assert.equal(JSON.stringify(change.data), before!.previousJson)
+  if (change.ttlSeconds !== undefined && change.tags !== undefined) assert.equal(change.previousJson, permanent)
 }
 
 function isWithin (name: string, ancestor: string): boolean {

@@ -3,7 +3,7 @@ import { get, type IncomingMessage } from 'node:http'
 import { createInterface } from 'node:readline'
 import type { ApiResponse } from '../support/node.ts'
 import { waitFor } from '../support/wait-for.ts'
-import type { Entry, FeedChange, Model } from './model.ts'
+import { expiryOf, type Entry, type FeedChange, type Model } from './model.ts'
 
 export interface World {
   model: Model
@@ -229,7 +229,8 @@ export function assertEffective (model: Model, selection: Selection, change: Fee
   assert.deepEqual(change, {
     ...(written.tenant === tenant ? written : { revision, timestamp, collection, key, ...(writeEnd && { writeEnd }) }),
     tenant,
-    ...(now === undefined ? { type: 'delete', from: before!.from } : { type: 'put', from: now.from, data: now.data }),
+    ...(now === undefined ? { type: 'delete', from: before!.from } : { type: 'put', from: now.from, ...expiryOf(now), data: now.data }),
+    ...(written.expired && { expired: true }),
     ...(now !== undefined && now.revision !== revision && { valueRevision: now.revision }),
   })
 }

@@ -31,6 +31,7 @@ const commands: Command[] = [
   { kind: 'access', timestamp, epoch: 1, change: { action: 'token-revoke', name: 'n' }, author: 'ann' },
   { kind: 'tokens-used', timestamp, uses: [{ name: 'n', usedAt: 1 }] },
   { ...write, expiryClock: 5, then: [{ ...write.then[0]!, ttlSeconds: 6 }] },
+  { ...write, expiryClock: 5, then: [{ ...write.then[0]!, ttlSeconds: 6, keepPrevious: true }] },
   { ...write, then: [{ ...write.then[0]!, lease: id, keepsExpiry: true }] },
   { kind: 'lease-grant', timestamp, lease: { id, ttlSeconds: 6, holder: 'ann', description: 'd' } },
   { kind: 'lease-revoke', timestamp, id, author: 'ann' },

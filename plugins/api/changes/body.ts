@@ -95,7 +95,7 @@ export function toReply ({ written: changes }: SuccessfulOutcome, isBatch: boole
 
 /** Copies the members one by one, because spreading an object takes several times as long. */
 export function operationOf (change: Static<typeof single>): Operation {
-  const { type = 'put', tenant, collection, key, tags, message, ttlSeconds, lease, data: value } = change
+  const { type = 'put', tenant, collection, key, tags, message, ttlSeconds, keepPrevious, lease, data: value } = change
   const data = (value as RawJson | undefined)?.bytes
   // An object needs less memory if it has all its members from the start.
   const isComplete = tenant !== undefined && collection !== undefined && key !== undefined && data !== undefined
@@ -106,6 +106,7 @@ export function operationOf (change: Static<typeof single>): Operation {
   if (tags !== undefined) operation.tags = tags
   if (message !== undefined) operation.message = message
   if (ttlSeconds !== undefined) operation.ttlSeconds = ttlSeconds
+  if (keepPrevious === true) operation.keepPrevious = true
   if (lease !== undefined) operation.lease = lease
   if (data !== undefined) operation.data = data
   return operation

@@ -125,12 +125,13 @@ async function keys (instance: FastifyInstance): Promise<void> {
     },
   }, async (request, reply) => {
     app.allowFastPath(request, fastWrites, { headers: ['if-none-match'] })
-    const { data: value, tags: changeTags, message, ttlSeconds, lease } = request.body
+    const { data: value, tags: changeTags, message, ttlSeconds, keepPrevious, lease } = request.body
     const { tenant, collection, key } = request.params
     const put: Operation = { type: 'put', tenant, collection, key, data: (value as RawJson).bytes }
     if (changeTags !== undefined) put.tags = changeTags
     if (message !== undefined) put.message = message
     if (ttlSeconds !== undefined) put.ttlSeconds = ttlSeconds
+    if (keepPrevious === true) put.keepPrevious = true
     if (lease !== undefined) put.lease = lease
     return app.write(request, reply, {
       compare: compareOf(request.headers, request.params),

@@ -13,7 +13,9 @@ export const keyRoute = '/tenants/:tenant/collections/:collection/keys/:key'
 
 /** The names of the parameters, for errors. */
 export const namesInPath = { tenant: 'tenant', collection: 'collection', key: 'key' }
-export const namesInUrl = { ...namesInPath, tags: 'tag', message: 'message', ttlSeconds: 'ttlSeconds', lease: 'lease' }
+export const namesInUrl = {
+  ...namesInPath, tags: 'tag', message: 'message', ttlSeconds: 'ttlSeconds', keepPrevious: 'keepPrevious', lease: 'lease',
+}
 
 export const readQuery = Type.Object({ ...inheritQuery, ...pastQuery, consistency }, { additionalProperties: false })
 
@@ -29,8 +31,14 @@ export function notesOf ({ tag, message }: { tag?: string[], message?: string })
 }
 
 /** Copies the members or parameters of `newExpiry` to the fields of an operation. */
-export function expiryOf ({ ttlSeconds, lease }: Pick<Operation, 'ttlSeconds' | 'lease'>): Pick<Operation, 'ttlSeconds' | 'lease'> {
-  return { ...(ttlSeconds !== undefined && { ttlSeconds }), ...(lease !== undefined && { lease }) }
+export function expiryOf (
+  { ttlSeconds, keepPrevious, lease }: Pick<Operation, 'ttlSeconds' | 'keepPrevious' | 'lease'>
+): Pick<Operation, 'ttlSeconds' | 'keepPrevious' | 'lease'> {
+  return {
+    ...(ttlSeconds !== undefined && { ttlSeconds }),
+    ...(keepPrevious === true && { keepPrevious }),
+    ...(lease !== undefined && { lease }),
+  }
 }
 
 /** Returns the response to a put, for the schema `writtenKey`. */

@@ -75,7 +75,7 @@ async function patchRoute (instance: FastifyInstance): Promise<void> {
     schema: {
       operationId: 'patchKey',
       summary: 'Change a part of a value',
-      description: 'Applies a JSON Merge Patch (RFC 7396) or a JSON Patch (RFC 6902) to the current value, atomically. Without `ttlSeconds` and `lease`, the key keeps its deadline or its lease. Requires the roles `read` and `write`. Returns 404 if the key does not exist, and 409 if the patch does not fit the value.',
+      description: 'Applies a JSON Merge Patch (RFC 7396) or a JSON Patch (RFC 6902) to the current value, atomically. Without `ttlSeconds` and `lease`, the key keeps its deadline and the value that returns then, or its lease. Requires the roles `read` and `write`. Returns 404 if the key does not exist, and 409 if the patch does not fit the value.',
       tags: ['keys'],
       params: keyParams,
       headers: Type.Object({ ...writeHeaders.properties, 'if-match': writeConditions.properties['if-match'] }),

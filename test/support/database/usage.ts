@@ -40,7 +40,8 @@ async function recount (store: Store): Promise<UsageRow[]> {
   for await (const { key, value } of store.scan('entries', allKeys)) {
     if (!isLive(value)) continue
     const { path } = catalog.tenantById(Number(key.readBigUInt64BE(0)))!
-    count(path, Number(key.readBigUInt64BE(8)), { keys: 1, bytes: decodeValue('', value).data.length })
+    const { data, previousJson = '' } = decodeValue('', value)
+    count(path, Number(key.readBigUInt64BE(8)), { keys: 1, bytes: data.length + Buffer.byteLength(previousJson) })
   }
   for await (const { value } of store.scan('changes', allKeys)) {
     const { tenants, collection } = decodeChange(0, value).scope

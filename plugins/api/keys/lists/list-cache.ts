@@ -191,7 +191,7 @@ function merge (lists: ListedKey[][], query: KeysQuery, sources: readonly Source
     if (nearest === null) return page
     if (page.keys.length === limit || bytes >= query.bytesMax) return { ...page, next: textOf(page.keys.at(-1)!.name) }
     page.keys.push(nearest.value)
-    bytes += nearest.value.dataBytes + (sources === null ? headerBytes : 0)
+    bytes += nearest.value.dataBytes + nearest.value.previousLength + (sources === null ? headerBytes : 0)
     if (sources !== null) {
       const overridden = nearestValue(lists, keyIn, nearest.at + 1)
       const overrides = overridden === null ? undefined : sources[overridden.at]!.tenant.name

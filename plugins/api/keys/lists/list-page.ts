@@ -11,6 +11,8 @@ export interface ListedKey {
   /** The JSON object with `data`, but without `from` and `overrides`. */
   text: string
   dataBytes: number
+  /** Length of the previous value that the key keeps. */
+  previousLength: number
 }
 
 export interface ListPage {
@@ -33,10 +35,10 @@ export function textOf (binary: string): string {
 
 /** @param value has no origin */
 export function listedKey (value: ShownValue): ListedKey {
-  const { key, revision, data } = value
+  const { key, revision, data, previousJson = '' } = value
   // Unlike `+`, `join` returns one flat string.
   const text = [binaryOf(keyHead(value)), dataMark, data.toString('latin1'), '}'].join('')
-  return { name: binaryOf(key), revision, text, dataBytes: data.length }
+  return { name: binaryOf(key), revision, text, dataBytes: data.length, previousLength: previousJson.length }
 }
 
 export function originText (origin: Origin): string {

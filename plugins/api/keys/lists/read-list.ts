@@ -67,7 +67,7 @@ async function pageOf (all: AsyncGenerator<EffectiveValue>, { limit, bytesMax }:
   for await (const value of all) {
     if (values.length === limit || bytes >= bytesMax) return { values, next: values.at(-1)!.key }
     values.push(value)
-    bytes += value.data.length
+    bytes += value.data.length + (value.previousJson?.length ?? 0)
   }
   return { values, next: null }
 }
