@@ -7,6 +7,7 @@ export interface Change {
   /** The revision that the comparison has found, so that a newer value is not overwritten. */
   ifRevision?: number
   ttlSeconds?: number | undefined
+  keepPrevious?: true | undefined
   lease?: string | undefined
   data?: Buffer
 }

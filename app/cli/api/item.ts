@@ -25,6 +25,8 @@ export interface Value {
   from?: string
   /** Only for a value that expires. */
   ttlSeconds?: number
+  /** The permanent value that returns after the TTL, as JSON text. */
+  previousJson?: string
   lease?: string
 }
 

@@ -119,11 +119,12 @@ function toItem ({ number, kind, content }: DumpLine, name: string): Item {
     const item = { place, tenant: textOf('tenant'), collection: textOf('name'), updates: updatesOf(content, place) }
     return fields.changedOnly === true ? { ...item, isChangedOnly: true } : item
   }
-  const { data, revision, from, ttlSeconds, lease } = fields as Partial<Omit<Value, 'data'> & { data: RawJson }>
+  const { data, revision, from, ttlSeconds, previousJson, lease } = fields as Partial<Omit<Value, 'data'> & { data: RawJson }>
   if (data === undefined) throw new ExplainedError(`${place}: the field "data" is missing. Correct or delete the line.`)
   const value: Value = { key: textOf('key'), data: data.bytes, ...(revision === undefined ? {} : { revision }) }
   if (from !== undefined && from !== fields.tenant) value.from = from
   if (ttlSeconds !== undefined) value.ttlSeconds = ttlSeconds
+  if (typeof previousJson === 'string') value.previousJson = previousJson
   if (lease !== undefined) value.lease = lease
   return { place, tenant: textOf('tenant'), collection: textOf('collection'), value }
 }

@@ -15,6 +15,11 @@ export function durationOption (
   })
 }
 
+export function forOption (): Option {
+  const description = 'Use the new value for this TTL, such as 30m. Then the permanent value returns, or the key is deleted if it has none.'
+  return durationOption('--for <duration>', description, [1, 365]).conflicts(['ttl', 'lease'])
+}
+
 export function ttlOption (description: string): Option {
   return durationOption('--ttl <duration>', description, [1, 365])
 }

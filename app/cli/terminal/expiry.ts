@@ -1,8 +1,11 @@
 import type { Change } from '../../../model/api/responses.ts'
+import { inLine } from './guard.ts'
 import { durationText } from './time.ts'
 
 /** The fields of a value or a change that is not permanent. */
-export type Expiry = { [Field in 'ttlSeconds' | 'expiresAt' | 'lease' | 'expired']?: Change[Field] | undefined }
+export type Expiry = { [Field in 'ttlSeconds' | 'expiresAt' | 'previousJson' | 'lease' | 'expired']?: Change[Field] | undefined }
+
+const previousCharactersMax = 200
 
 export function isTemporary ({ ttlSeconds, lease }: Expiry): boolean {
   return ttlSeconds !== undefined || lease !== undefined
@@ -17,11 +20,23 @@ export function endText ({ expiresAt, lease }: Expiry, now = Date.now()): string
   return seconds > 0 ? `in ${durationText(seconds)}` : 'soon'
 }
 
+/** Returns a sentence, after a space, about the value that returns. Returns nothing if the key is deleted. */
+export function returnText ({ previousJson }: Expiry): string {
+  if (previousJson === undefined) return ''
+  if (previousJson.length > previousCharactersMax) return ' Then the permanent value returns. To print it, add --json.'
+  return ` Then the permanent value returns: ${inLine(previousJson)}`
+}
+
 /** Returns a note on a change, such as `expired` or `for 30m`, or undefined for an ordinary change. */
-export function expiryNote ({ ttlSeconds, lease, expired }: Expiry, isDeletion: boolean): string | undefined {
+export function expiryNote (
+  change: Expiry & { keepPrevious?: boolean | undefined }, isDeletion: boolean
+): string | undefined {
+  const { ttlSeconds, previousJson, keepPrevious, lease, expired } = change
   if (expired === true) return lease === undefined ? 'expired' : `lease ${lease} expired`
   if (lease !== undefined) return isDeletion ? `lease ${lease} revoked` : `with lease ${lease}`
-  return ttlSeconds === undefined ? undefined : `for ${durationText(ttlSeconds)}`
+  if (ttlSeconds === undefined) return undefined
+  const returns = previousJson !== undefined || keepPrevious === true
+  return `for ${durationText(ttlSeconds)}${returns ? ', then the permanent value' : ''}`
 }
 
 /** Adds a note in parentheses, if there is one. */

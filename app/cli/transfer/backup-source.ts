@@ -14,7 +14,7 @@ import { explainPathFailure } from '../failures/path-failure.ts'
 import { withProgress } from '../terminal/progress.ts'
 import type { Source } from '../api/item.ts'
 import { warnOfOmittedInheritance } from '../api/omitted-inheritance.ts'
-import { withoutLeased } from './leased.ts'
+import { loadableItems } from './loadable-items.ts'
 import { readDump } from '../api/read-dump.ts'
 import { useTempDirectory } from './temp-directory.ts'
 
@@ -44,7 +44,7 @@ export async function useBackup (
     try {
       const only = await unpack(file, bytes, store).catch(explain)
       if (selected !== null) await checkTenant(store, selected.tenant, only)
-      await use(() => withoutLeased(selected === null ? allValues(store) : valuesOf(store, selected)))
+      await use(() => loadableItems(selected === null ? allValues(store) : valuesOf(store, selected)))
     } finally {
       await store.close()
     }

@@ -1,6 +1,7 @@
 import { importBytesMax, importChangesMax } from '../../../model/import-limits.ts'
 import { ExplainedError } from '../../../model/explained-error.ts'
 import { openStreamCall } from '../api/call.ts'
+import { printWarning } from '../terminal/print-warning.ts'
 import { withProgress } from '../terminal/progress.ts'
 import { Comparison, parentsOf, type KeyListener } from './comparison.ts'
 import { FaultList } from './fault-list.ts'
@@ -29,6 +30,10 @@ export async function compareWithCluster (
     before.set(value!.revision!, Buffer.from(value!.data))
     bytes += value!.data.length
   })
+  const { count, example } = comparison.ending
+  if (count > 0) {
+    printWarning(`values with a TTL replace permanent values, which do not return when the keys expire (${count}, such as ${JSON.stringify(example)}).`)
+  }
   return { comparison, before }
 }
 

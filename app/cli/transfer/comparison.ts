@@ -3,7 +3,7 @@ import { isDeepStrictEqual } from 'node:util'
 import type { CollectionUpdate } from '../../../model/collection-update.ts'
 import { escapeLineSeparators } from '../../../model/json/raw-json.ts'
 import { validateCollectionName, validateKey, validateTenantName } from '../../../model/names.ts'
-import type { Item, Value } from '../api/item.ts'
+import { nameOf, type Item, type Value } from '../api/item.ts'
 import type { PlaceName } from '../api/place.ts'
 
 interface Tenant {
@@ -49,6 +49,8 @@ export class Comparison {
   /** Keys to delete: they exist in the cluster, but not in the wanted collection. */
   readonly removals: Difference[] = []
   wantedKeys = 0
+  /** The keys whose permanent value a wanted value with a TTL replaces. */
+  readonly ending = { count: 0, example: '' }
   /** Gets each key that already has the wanted data. */
   onUnchanged: KeyListener | undefined
 
@@ -117,6 +119,9 @@ export class Comparison {
       this.onUnchanged?.(key, revision)
     } else {
       collection.keys.set(key, revision)
+      const hasPermanentValue = (value.ttlSeconds ?? lease) === undefined || value.previousJson !== undefined
+      const isEnding = hasPermanentValue && isTemporaryDigest(digest)
+      if (isEnding && this.ending.count++ === 0) this.ending.example = nameOf(tenant, name, key)
     }
     return collection.keys.has(key)
   }
@@ -183,6 +188,11 @@ function revisionOf (state: string | number): number {
 export function parentsOf (tenant: string): string[] {
   const parts = tenant.split('/')
   return parts.slice(1).map((_, index) => parts.slice(0, parts.length - 1 - index).join('/'))
+}
+
+/** The hash in a digest ends with padding. */
+function isTemporaryDigest (digest: string | number): boolean {
+  return typeof digest === 'string' && !digest.endsWith('=')
 }
 
 /** A value that expires differs from a permanent one with the same data. */

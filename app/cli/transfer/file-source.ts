@@ -3,7 +3,7 @@ import { isBackup } from '../../../model/backup/members.ts'
 import { ExplainedError } from '../../../model/explained-error.ts'
 import { encodingOf } from '../../../model/files/parse/decode-text.ts'
 import type { Source } from '../api/item.ts'
-import { withoutLeased } from './leased.ts'
+import { loadableItems } from './loadable-items.ts'
 import { isBbolt, openEtcdSnapshot } from './other-systems/etcd-snapshot.ts'
 import { readConsulJson, readEtcdJson } from './other-systems/json-exports.ts'
 import { toItems, type Pair } from './other-systems/pairs.ts'
@@ -45,7 +45,7 @@ export async function useFileSource (
   const chunks: Chunks = () => textChunks(start, read, name)
   const isDump = /^\s*\{\s*"(dump|tenant|collection|entry)"\s*:/.test(text)
   if (isDump || isBackup(start)) {
-    const dump: Source = () => withoutLeased(readDump(chunks(), name))
+    const dump: Source = () => loadableItems(readDump(chunks(), name))
     if (into !== undefined) {
       throw new ExplainedError(`--into applies only to data of other systems. ${name} contains the names of its tenants.`, 2)
     }

@@ -28,6 +28,8 @@ export interface WriteOptions extends WaitOptions {
   ifLock?: true
   /** In seconds. */
   ttl?: number | undefined
+  /** In seconds. */
+  for?: number | undefined
   lease?: string | undefined
   tag?: string[]
   message?: string
@@ -41,16 +43,17 @@ export function dryRunOption (): Option {
 
 /** Writes JSON text to a key, and prints the revision. */
 export async function putValue (target: Target, key: string, data: Buffer, options: WriteOptions): Promise<void> {
-  const { url, ifRevision, ttl: ttlSeconds, lease, tag, message, dryRun } = options
-  await warnAboutPermanentValue(target, key, options)
-  const change: Change = { type: 'put', ...target, key, ...ifRevision !== undefined && { ifRevision }, ttlSeconds, lease, data }
+  const { url, ifRevision, tag, message, dryRun } = options
+  const expiry = expiryOf(options)
+  await warnAboutReplacedValue(target, key, options)
+  const change: Change = { type: 'put', ...target, key, ...ifRevision !== undefined && { ifRevision }, ...expiry, data }
   if (dryRun) return await previewChanges([change], options)
-  const notes = JSON.stringify({ tags: tag, message, ttlSeconds, lease }).slice(1)
+  const notes = JSON.stringify({ tags: tag, message, ...expiry }).slice(1)
   const send = await openStreamCall(url)
   const headers = { 'content-type': 'application/json', ...conditionOf(ifRevision) }
   await assertCanWait(options, target.tenant)
   if (options.ifLock) {
-    const [written] = await writeIfLocked(send, [change], { tags: tag, message })
+    const [written] = await writeIfLocked(send, [change], { tags: tag, message }).catch(explainUnknownExpiry)
     return await finishWrite(target, written!, options)
   }
   const { body } = await send('PUT', keyPath(target, key), headers, `{"data":${data.toString()}${notes === '}' ? '' : ','}${notes}`)
@@ -58,30 +61,44 @@ export async function putValue (target: Target, key: string, data: Buffer, optio
   await finishWrite(target, await jsonOf(body) as WrittenKey, options)
 }
 
-/** People can expect that the replaced value returns after the expiry. */
-export async function warnAboutPermanentValue (
-  target: Target, key: string, { url, ttl, lease }: WriteOptions
-): Promise<void> {
-  if (ttl === undefined && lease === undefined) return
-  const current = await findEffective(await openStreamCall(url), target, key)
-  if (current === null || isTemporary(current) || inheritedFrom(current) !== undefined) return
-  printWarning('this replaces a permanent value, which does not return when the key expires. To restore it, run changewell undo with the revision of this write.')
+function expiryOf ({ ttl, for: seconds, lease }: WriteOptions): Pick<Change, 'ttlSeconds' | 'keepPrevious' | 'lease'> {
+  return seconds === undefined ? { ttlSeconds: ttl, lease } : { ttlSeconds: seconds, keepPrevious: true }
 }
 
-/** The difference of the values does not show that a put removes the time or the lease. */
-export async function warnAboutTemporaryValue (
-  target: Target, key: string, { url, ttl, lease }: WriteOptions
-): Promise<void> {
-  if (ttl !== undefined || lease !== undefined) return
-  const current = await findEffective(await openStreamCall(url), target, key)
+function hasPermanentValue (current: EffectiveValue | null): boolean {
+  if (current === null || inheritedFrom(current) !== undefined) return false
+  return !isTemporary(current) || current.previousJson !== undefined
+}
+
+/** People can expect that the replaced value returns after the expiry. */
+async function warnAboutReplacedValue (target: Target, key: string, options: WriteOptions): Promise<void> {
+  const expiry = expiryOf(options)
+  if (!isTemporary(expiry)) return
+  const current = await findEffective(await openStreamCall(options.url), target, key)
+  if (current === null || inheritedFrom(current) !== undefined) return
+  if (hasPermanentValue(current) && !expiry.keepPrevious) {
+    printWarning('this replaces a permanent value, which does not return when the key expires. With --for, it would return. ' +
+      'To restore it, run changewell undo with the revision of this write.')
+  } else if (!hasPermanentValue(current) && expiry.keepPrevious) {
+    printWarning(`the current value does not return, because it ends ${endText(current)}. The key is deleted when the new value ends.`)
+  }
+}
+
+/** The difference of the values does not show that a put removes the TTL or the lease. */
+export async function warnAboutTemporaryValue (target: Target, key: string, options: WriteOptions): Promise<void> {
+  if (isTemporary(expiryOf(options))) return
+  const current = await findEffective(await openStreamCall(options.url), target, key)
   if (current === null || !isTemporary(current) || inheritedFrom(current) !== undefined) return
   printWarning(`this makes the key permanent. Its current value ends ${endText(current)}.`)
 }
 
 /** A node of an earlier release does not know the fields. */
 export function explainUnknownExpiry (error: unknown): never {
-  if (!(error instanceof RejectedError) || !/^\/?(ttlSeconds|lease)$/.test(error.problem.field ?? '') || !error.message.includes('is not a known')) throw error
-  throw new ExplainedError('the node runs a release without keys that expire. Nothing was written. Upgrade all members, then retry.')
+  if (!(error instanceof RejectedError) || !error.message.includes('is not a known')) throw error
+  const field = /(?:^|\/)(ttlSeconds|keepPrevious|lease)$/.exec(error.problem.field ?? '')?.[1]
+  if (field === undefined) throw error
+  const feature = field === 'keepPrevious' ? '--for' : 'keys that expire'
+  throw new ExplainedError(`the node runs a release without ${feature}. Nothing was written. Upgrade all members, then retry.`)
 }
 
 /** Prints the response to the write of one key, and waits for the consumers if the options ask for it. */
@@ -102,13 +119,21 @@ export async function previewChanges (changes: Change[], options: WriteOptions):
   const { url, tag, message, json } = options
   const send = await openStreamCall(url)
   const content = `${JSON.stringify({ dryRun: true, tags: tag, message }).slice(0, -1)},"changes":[${changes.map(renderChange).join()}]}`
-  const { body } = await send('POST', '/imports', { 'content-type': 'application/json' }, content).catch(explainOldNode('dry runs'))
+  const { body } = await send('POST', '/imports', { 'content-type': 'application/json' }, content)
+    .catch(explainUnknownExpiry).catch(explainOldNode('dry runs'))
   await jsonOf(body)
   const listed: ListedChange[] = []
-  for (const { ifRevision, data, ...change } of changes) {
+  for (const { ifRevision, keepPrevious, data, ...change } of changes) {
     const { tenant, collection, key } = change
     const current = await findEffective(send, { tenant, collection: collection! }, key!)
-    listed.push({ ...change, ...currentFields(current, change.type), ...data && { data: new RawJson(data) } })
+    // Only a permanent value of the tenant itself returns.
+    const returns = keepPrevious === true && hasPermanentValue(current)
+    listed.push({
+      ...change,
+      ...returns && { keepPrevious },
+      ...currentFields(current, change.type),
+      ...data && { data: new RawJson(data) },
+    })
   }
   const reach = await readReach(url, changes)
   if (json) stdout.write(`${withReach(`{"changes":[${listed.map(toJsonText).join()}]}`, reach)}\n`)
@@ -126,16 +151,18 @@ function currentFields (current: EffectiveValue | null, type: Change['type']): P
 export async function patchValue (
   target: Target, key: string, type: PatchType, text: string, options: WriteOptions
 ): Promise<void> {
-  const { url, ifRevision, ttl, tag = [], message } = options
+  const { url, ifRevision, tag = [], message } = options
+  const { ttlSeconds, keepPrevious } = expiryOf(options)
   const query = new URLSearchParams(tag.map((each): [string, string] => ['tag', each]))
   if (message !== undefined) query.set('message', message)
-  if (ttl !== undefined) query.set('ttlSeconds', String(ttl))
+  if (ttlSeconds !== undefined) query.set('ttlSeconds', String(ttlSeconds))
+  if (keepPrevious) query.set('keepPrevious', 'true')
   const headers = { 'content-type': type, ...(ifRevision === undefined ? {} : { 'if-match': `"${ifRevision}"` }) }
   const send = await openStreamCall(url)
-  await warnAboutPermanentValue(target, key, options)
+  await warnAboutReplacedValue(target, key, options)
   await assertCanWait(options, target.tenant)
   const { body } = await inheriting(send)('PATCH', `${keyPath(target, key)}?${query}`, headers, text).catch((error: unknown) => {
-    if (!(error instanceof RejectedError) || error.code !== 'METHOD_NOT_ALLOWED') throw error
+    if (!(error instanceof RejectedError) || error.code !== 'METHOD_NOT_ALLOWED') return explainUnknownExpiry(error)
     throw new ExplainedError('the node runs a release without patches. Upgrade it, or run: changewell edit')
   })
   await finishWrite(target, await jsonOf(body) as WrittenKey, options)

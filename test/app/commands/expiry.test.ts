@@ -68,6 +68,29 @@ test('keys that expire', async (t) => {
     t.strictSame([(await read('size')).expiresAt, (await read('size')).data, (await read('lock')).lease], [undefined, 3, id])
   })
 
+  await t.test('keeps the permanent value with --for, and loads only this value from a dump', async (t) => {
+    await node.put(`${keysPath}/pool`, { data: { size: 50 } })
+    t.match((await changewell('put', 'acme/settings', 'pool', '1', '--for', '1h', '--dry-run')).stdout, '(for 1h, then the permanent value)')
+    matches(t, await changewell('put', 'acme/settings', 'pool', '{"size":60}', '--for', '1h'), { code: 0, stderr: '' })
+    matches(t, await changewell('patch', 'acme/settings', 'pool', '{"size":70}', '--for', '2h'), { code: 0, stderr: '' })
+    await run(t, ['edit', 'acme/settings', 'pool', '--for', '3h'], { ...settings, VISUAL: 'sed -i s/70/80/' })
+    matches(t, await read('pool'), { data: { size: 80 }, ttlSeconds: 10_800, previousJson: '{"size":50}' })
+    t.match((await runInTerminal(t, ['get', 'acme/settings', 'pool'], [], settings)).output, 'Then the permanent value returns: {"size":50}')
+    t.match((await changewell('put', 'acme/settings', 'pool', '1', '--ttl', '1h', '--dry-run')).stderr, 'With --for, it would return.')
+    matches(t, await changewell('put', 'acme/settings', 'pool', '1', '--for', '1h', '--ttl', '1h'), { code: 2 })
+
+    await node.put(`${keysPath}/banner`, { data: 1, ttlSeconds: 600 })
+    t.match((await changewell('put', 'acme/settings', 'banner', '2', '--for', '1h')).stderr, 'the current value does not return')
+    const dump = join(tempDir(t), 'dump.ndjson')
+    await changewell('dump', dump)
+    await node.put(`${keysPath}/banner`, { data: 3 })
+    const { stderr } = await changewell('load', dump)
+    t.match(stderr, 'get their permanent values')
+    t.match(stderr, 'replace permanent values, which do not return when the keys expire (1, such as "acme/settings/banner")')
+    const { data, ttlSeconds } = await read('pool')
+    t.strictSame([data, ttlSeconds], [{ size: 50 }, undefined])
+  })
+
   await t.test('says when a put changes whether a key is permanent', async (t) => {
     const { id } = JSON.parse((await node.post('/leases', { ttlSeconds: 3600 })).text)
     await node.put(`${keysPath}/mode`, { data: 1 })

@@ -14,6 +14,7 @@ import { keyWords, type Target } from '../../api/target.ts'
 import { inheritedFrom, readEffective } from '../../api/inheritance.ts'
 import { collectionArgument, messageOption, tagOption } from '../../options/arguments.ts'
 import { openStreamCall, RejectedError } from '../../api/call.ts'
+import { forOption } from '../../options/duration.ts'
 import { addNodeOptions } from '../../options/node-options.ts'
 import { isTemporary } from '../../terminal/expiry.ts'
 import { patchValue, putValue, type WriteOptions } from '../../writes/key-writes.ts'
@@ -33,9 +34,10 @@ interface Draft {
 export default function edit (command: Command): void {
   addNodeOptions(command)
     .description('Opens a value in the editor that VISUAL or EDITOR names, and writes the result if no one else has changed the key. ' +
-      'Opens a JSON string as text. An edited inherited value becomes an override. A key keeps its time or lease. If the write fails, your version stays in a file.')
+      'Opens a JSON string as text. An edited inherited value becomes an override. Without --for, a key keeps its TTL or lease. If the write fails, your version stays in a file.')
     .addArgument(collectionArgument())
     .argument('<key>', 'Name of the key')
+    .addOption(forOption())
     .addOption(tagOption())
     .addOption(messageOption())
     .option('--json', 'Print JSON')
@@ -57,8 +59,9 @@ async function run (target: Target, key: string, options: WriteOptions): Promise
     await editAndSave(draft, async (data) => {
       const from = inheritedFrom(stored)
       const conditional = { ...options, ifRevision: stored.revision }
-      // Only a patch keeps the time or the lease of a key.
-      if (from !== undefined || !isTemporary(stored)) await putValue(target, key, data, conditional)
+      // Only a patch keeps the TTL or the lease of a key.
+      const keepsExpiry = from === undefined && isTemporary(stored) && options.for === undefined
+      if (!keepsExpiry) await putValue(target, key, data, conditional)
       else await patchValue(target, key, 'application/json-patch+json', `[{"op":"replace","path":"","value":${data.toString()}}]`, conditional)
       if (from !== undefined) stderr.write(`changewell: ${target.tenant} now overrides the whole value. Changes in ${from} no longer reach it.\n`)
     })
@@ -66,7 +69,8 @@ async function run (target: Target, key: string, options: WriteOptions): Promise
     const isUnchanged = await readFile(draft.path).then((content) => content.equals(draft.original), () => false)
     if (isUnchanged) await rm(directory, { recursive: true, force: true })
     if (isUnchanged || !(error instanceof ExplainedError)) throw error
-    throw new ExplainedError(explainFailure(error, draft, target, key, stored.revision))
+    const attempt = { revision: stored.revision, seconds: options.for }
+    throw new ExplainedError(explainFailure(error, draft, target, key, attempt))
   }
   await rm(directory, { recursive: true, force: true })
 }
@@ -116,10 +120,12 @@ async function readDraft ({ path, isText, original, value }: Draft): Promise<Buf
 
 /** Explains why the draft was not written, and how to write it. */
 function explainFailure (
-  error: ExplainedError, { path, isText }: Draft, target: Target, key: string, revision: number
+  error: ExplainedError, { path, isText }: Draft, target: Target, key: string,
+  { revision, seconds }: { revision: number, seconds: number | undefined }
 ): string {
   const place = keyWords(target, key)
-  const put = (at: number): string => `changewell put ${place}${isText ? ' --text' : ''} -f ${shellWord(path)} --if-revision ${at}`
+  const flags = `${isText ? ' --text' : ''}${seconds === undefined ? '' : ` --for ${seconds}s`}`
+  const put = (at: number): string => `changewell put ${place}${flags} -f ${shellWord(path)} --if-revision ${at}`
   if (!(error instanceof RejectedError) || error.code !== 'PRECONDITION_FAILED') {
     return `${error.message}\nYour version is in ${path}. To write it, run: ${put(revision)}`
   }

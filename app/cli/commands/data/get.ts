@@ -11,7 +11,7 @@ import { addNodeOptions } from '../../options/node-options.ts'
 import { momentOption } from '../../options/moment.ts'
 import type { Moment } from '../../api/place.ts'
 import { keyPath } from '../../api/paths.ts'
-import { endText, isTemporary } from '../../terminal/expiry.ts'
+import { endText, isTemporary, returnText } from '../../terminal/expiry.ts'
 
 interface Options {
   url: string
@@ -51,7 +51,7 @@ async function run (target: Target, key: string, { url, at, consistency, json, r
     if (error instanceof ExplainedError) error.message = error.message.replace('consistency=local', '--consistency local')
     throw error
   })
-  if (stdout.isTTY && !json && at === undefined && isTemporary(answer)) stderr.write(`This value expires ${endText(answer)}.\n`)
+  if (stdout.isTTY && !json && at === undefined && isTemporary(answer)) stderr.write(`This value expires ${endText(answer)}.${returnText(answer)}\n`)
   const value = json ? Buffer.from(toJsonText((await originFilter(send, target.tenant))(answer))) : answer.data.bytes
   if (!raw) return void stdout.write(Buffer.concat([value, Buffer.from('\n')]))
   const text = textOfValue(value)

@@ -8,7 +8,7 @@ import { readEffective } from '../../api/inheritance.ts'
 import { collectionArgument, integerOption, messageOption, tagOption } from '../../options/arguments.ts'
 import { openStreamCall } from '../../api/call.ts'
 import { addNodeOptions } from '../../options/node-options.ts'
-import { ttlOption } from '../../options/duration.ts'
+import { forOption, ttlOption } from '../../options/duration.ts'
 import { dryRunOption, patchValue, putValue, type WriteOptions } from '../../writes/key-writes.ts'
 import { readJson } from '../../files/value-input.ts'
 
@@ -24,7 +24,8 @@ export default function patch (command: Command): void {
     .argument('[patch]', 'Patch as JSON, or - for standard input')
     .option('-f, --file <file>', 'Read the patch from this JSON or YAML file')
     .addOption(integerOption('--if-revision <revision>', 1, Number.MAX_SAFE_INTEGER, 'Write only if the key is still at this revision'))
-    .addOption(ttlOption('Delete the whole key after this time, such as 30m. Otherwise, the key keeps its time or lease.'))
+    .addOption(forOption())
+    .addOption(ttlOption('Delete the whole key after this TTL, such as 30m. Without --for and --ttl, the key keeps its TTL or lease.'))
     .addOption(tagOption())
     .addOption(messageOption())
     .addOption(dryRunOption())
@@ -34,6 +35,7 @@ export default function patch (command: Command): void {
 Examples:
   changewell patch acme/web/config http '{"timeoutMs":500,"legacy":null}'
   changewell patch acme/web/config http '[{"op":"add","path":"/hosts/-","value":"c"}]'
+  changewell patch acme/web/config http '{"timeoutMs":2000}' --for 1h
   changewell patch acme/web/config http -f overrides.yaml -m 'Raise the timeout'`)
 }
 

@@ -6,7 +6,7 @@ import { printWarning } from '../../terminal/print-warning.ts'
 import type { Target } from '../../api/target.ts'
 import { collectionArgument, integerOption, messageOption, parseLeaseId, tagOption } from '../../options/arguments.ts'
 import { addNodeOptions } from '../../options/node-options.ts'
-import { ttlOption } from '../../options/duration.ts'
+import { forOption, ttlOption } from '../../options/duration.ts'
 import { dryRunOption, putValue, warnAboutTemporaryValue, type WriteOptions } from '../../writes/key-writes.ts'
 import { hintAtSimilarKey } from '../../writes/similar-key-hint.ts'
 import { readJson, readText } from '../../files/value-input.ts'
@@ -23,7 +23,8 @@ export default function put (command: Command): void {
     .addOption(integerOption('--if-revision <revision>', 0, Number.MAX_SAFE_INTEGER,
       'Write only if the key is still at this revision. 0 writes only if the key does not exist.'))
     .addOption(ifLockOption())
-    .addOption(ttlOption('Delete the key after this time, such as 30m. A later put without a time makes the key permanent.'))
+    .addOption(forOption())
+    .addOption(ttlOption('Delete the key after this TTL, such as 30m. A later put without a TTL makes the key permanent.'))
     .addOption(new Option('--lease <id>', 'Delete the key when this lease ends').argParser(parseLeaseId).conflicts('ttl'))
     .addOption(tagOption())
     .addOption(messageOption())
@@ -36,7 +37,8 @@ Examples:
   changewell put acme/web/config greeting --text hello --tag release
   changewell put acme/web/config nginx.conf --text -f nginx.conf
   changewell put acme/web/config http -f http.yaml --if-revision 6 -m 'Fix the timeout'
-  changewell put acme/web/config logLevel '"debug"' --ttl 30m
+  changewell put acme/web/config logLevel '"debug"' --for 30m
+  changewell put acme/web/config banner --text 'Back soon' --ttl 1h
   changewell put acme/config http '{"timeoutMs":300}' --dry-run
   jq .http settings.json | changewell put acme/web/config http -`)
 }
