@@ -24,7 +24,7 @@ function Countdown ({ until }: { until: string }) {
     return () => clearInterval(timer)
   }, [])
   const seconds = (Date.parse(until) - now) / 1000
-  return <time class='source expiry' dateTime={until} title={timeText(until)}>{seconds > 0 ? `expires in ${ageText(seconds)}` : 'time is over'}</time>
+  return <time class='source expiry' dateTime={until} title={timeText(until)}>{seconds > 0 ? `expires in ${ageText(seconds)}` : 'TTL is over'}</time>
 }
 
 /** Marks an expiry, the end of a lease, and the put of a temporary value. */
@@ -33,13 +33,14 @@ export function ExpiryNote ({ change }: { change: Change }) {
   return text === undefined ? null : <span class='source expiry'> {text}</span>
 }
 
-function noteOf ({ type, ttlSeconds, lease, expired }: Change): string | undefined {
+function noteOf ({ type, ttlSeconds, previousJson, lease, expired }: Change): string | undefined {
   if (expired === true) return lease === undefined ? 'expired' : 'lease expired'
   if (lease !== undefined) return type === 'delete' ? 'lease revoked' : 'with a lease'
-  return ttlSeconds === undefined ? undefined : `for ${ageText(ttlSeconds)}`
+  if (ttlSeconds === undefined) return undefined
+  return `for ${ageText(ttlSeconds)}${previousJson === undefined ? '' : ', then the permanent value'}`
 }
 
-/** Seconds until a saved value expires. `same` keeps the time or the lease of the replaced value. */
+/** Seconds until a saved value expires. `same` keeps the TTL or the lease of the replaced value. */
 export type Lifetime = 'never' | 'same' | `${number}`
 
 const lifetimes = { 300: '5 minutes', 1800: '30 minutes', 3600: '1 hour', 28800: '8 hours', 86400: '1 day', 604800: '7 days' }
@@ -48,6 +49,19 @@ interface ChoiceProps {
   value: Lifetime
   offersSame: boolean
   onChange: (value: Lifetime) => void
+}
+
+/** Lets the user choose whether the permanent value of a key returns after the TTL. */
+export function ReturnChoice ({ returns, onChange }: { returns: boolean, onChange: (returns: boolean) => void }) {
+  return (
+    <>
+      <label class='choice'>
+        <input type='checkbox' checked={returns} onChange={({ currentTarget }) => onChange(currentTarget.checked)} />
+        Then return to the permanent value
+      </label>
+      {!returns && <p class='hint muted'>The expiry deletes the key. The permanent value does not return.</p>}
+    </>
+  )
 }
 
 export function LifetimeChoice ({ value, offersSame, onChange }: ChoiceProps) {

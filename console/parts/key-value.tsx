@@ -12,7 +12,7 @@ import { link } from './route.ts'
 import { checkValue } from './text/violations.ts'
 import type { Written } from '../api/written.ts'
 import { DiffView } from './diff-view.tsx'
-import { Expiry, isTemporary, LifetimeChoice, type Lifetime } from './expiry.tsx'
+import { Expiry, isTemporary, LifetimeChoice, ReturnChoice, type Lifetime } from './expiry.tsx'
 import { Failure, Notice } from './notice.tsx'
 import { Reach, readReach, reachText } from './reach.tsx'
 import { SimilarKey } from './similar-key.tsx'
@@ -42,6 +42,7 @@ export function KeyValue ({ tenant, collection, name, title, onWritten, actions,
   const [isResetting, setResetting] = useState(false)
   const [message, setMessage] = useState('')
   const [chosenLifetime, setLifetime] = useState<Lifetime>()
+  const [returns, setReturns] = useState(true)
   const [writeError, setWriteError] = useState<Error>()
   if (current === undefined) return <Failure error={error} />
 
@@ -49,16 +50,19 @@ export function KeyValue ({ tenant, collection, name, title, onWritten, actions,
   const replacesOwn = replaced !== null && sourceOf(tenant, replaced) !== 'inherited'
   const offersSame = replacesOwn && isTemporary(replaced)
   const lifetime = chosenLifetime !== undefined && chosenLifetime !== 'same' ? chosenLifetime : offersSame ? 'same' : 'never'
+  const hasPermanentValue = replacesOwn && (!offersSame || replaced.previousJson !== undefined)
+  const offersReturn = hasPermanentValue && lifetime !== 'never' && lifetime !== 'same'
 
   const save = (json: string, headers: Record<string, string>): Promise<Response> => {
     const note = message === '' ? {} : { message }
-    // Only a patch keeps the time or the lease of a key.
+    // Only a patch keeps the TTL or the lease of a key.
     if (lifetime === 'same') {
       return callInCollection(place, `${url`keys/${name}`}?${new URLSearchParams(note)}`, {
         method: 'PATCH', headers: { ...headers, 'content-type': 'application/json-patch+json' }, body: `[{"op":"replace","path":"","value":${json}}]`,
       })
     }
-    const fields = JSON.stringify({ ...note, ...lifetime !== 'never' && { ttlSeconds: Number(lifetime) } }).slice(1)
+    const expiry = { ttlSeconds: Number(lifetime), ...offersReturn && returns && { keepPrevious: true } }
+    const fields = JSON.stringify({ ...note, ...lifetime !== 'never' && expiry }).slice(1)
     return callInCollection(place, url`keys/${name}`, { method: 'PUT', headers, body: `{"data":${json}${fields === '}' ? '' : ','}${fields}` })
   }
   /** @param verb describes the write after it has succeeded */
@@ -83,6 +87,7 @@ export function KeyValue ({ tenant, collection, name, title, onWritten, actions,
   const close = (): void => {
     setMessage('')
     setLifetime(undefined)
+    setReturns(true)
     setEdited(undefined)
     setRejected(false)
     setResetting(false)
@@ -123,7 +128,7 @@ export function KeyValue ({ tenant, collection, name, title, onWritten, actions,
         >
           <Reach {...place} keys={[name]} />
           <LifetimeChoice value={lifetime} offersSame={offersSame} onChange={setLifetime} />
-          {replacesOwn && !offersSame && lifetime !== 'never' && <p class='hint muted'>The expiry deletes the key. The current value does not return.</p>}
+          {offersReturn && <ReturnChoice returns={returns} onChange={setReturns} />}
           <input
             aria-label='Message' placeholder='Message (optional)' value={message}
             onInput={({ currentTarget }) => setMessage(currentTarget.value)}
@@ -134,6 +139,12 @@ export function KeyValue ({ tenant, collection, name, title, onWritten, actions,
         <Reset {...place} value={current!} onConfirm={() => write('Reset', current)} onCancel={close} />
       )}
       {!isEditing && current !== null && <ValueView json={current.data} />}
+      {isIdle && current?.previousJson !== undefined && (
+        <section aria-label='Permanent value'>
+          <p class='muted'>This permanent value returns after the TTL:</p>
+          <ValueView json={current.previousJson} />
+        </section>
+      )}
       {isIdle && children(current, reload)}
     </>
   )

@@ -33,6 +33,17 @@ test('expiry', { skip: without('chromium') }, async (t) => {
     t.equal((await read()).expiresAt, undefined)
   })
 
+  await t.test('shows the permanent value that returns, unless the user declines it', async (t) => {
+    await save('4', 'In 1 hour')
+    matches(t, await read(), { data: 4, previousJson: '3' })
+    await page.getByRole('region', { name: 'Permanent value' }).getByText('3', { exact: true }).waitFor()
+    await click('Edit')
+    await page.getByLabel('Expires').selectOption('In 1 day')
+    await page.getByLabel('Then return to the permanent value').uncheck()
+    await page.getByText('The permanent value does not return.').waitFor()
+    await click('Cancel')
+  })
+
   await t.test('leaves room for the label of the time', async (t) => {
     await click('Edit')
     const label = (await page.locator('label', { hasText: 'Expires' }).boundingBox())!
