@@ -94,6 +94,20 @@ testClients('sets, keeps and removes the time of a key', async (t, adapter, lang
   t.equal((await replica.call('dump')).collections.settings.debug.expiresAt, undefined)
 })
 
+testClients('keeps a permanent value, and follows its return', async (t, adapter) => {
+  const tenant = await Tenant.create(node)
+  const replica = await adapter.open(t, { urls: [node.url], tenant: tenant.name })
+  const place = { collection, key: 'debug' }
+  const permanent = '{"a":1.0,"data":"é"}'
+  await replica.call('put', { ...place, text: permanent })
+  await replica.reached((await replica.call('put', { ...place, text: '{}', ttlSeconds: 600, keepPrevious: true })).revision)
+  t.equal((await replica.call('dump')).collections.settings.debug.text, '{}')
+  t.equal((await adapter.call('fetch', { urls: [node.url], tenant: tenant.name, ...place })).text, '{}')
+  await replica.call('patch', { ...place, text: '{"b":2}', ttlSeconds: 1, keepPrevious: true })
+  await waitFor(async () => (await read(tenant, 'debug')).ttlSeconds === undefined, 'the return', 60)
+  t.equal((await changesOf(replica)).at(-1)!.text, permanent)
+})
+
 testClients('reports an expiry, also if an inherited value returns', async (t, adapter, language) => {
   const parent = await Tenant.create(node)
   await node.request('PUT', `/tenants/${parent.name}/collections/settings/sharing`)

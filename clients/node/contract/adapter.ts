@@ -15,6 +15,7 @@ interface Call extends LeaseCall {
   id: number
   call: string
   replica: string
+  keepPrevious?: boolean
   folder?: string
   inherit?: boolean
   consumer?: false | ConsumerOptions
@@ -230,13 +231,15 @@ const calls: Record<string, (call: Call) => unknown> = {
   },
 }
 
-function optionsOf ({ ifRevision, message, idempotencyKey, timeoutMs, ttlSeconds, lease }: Partial<Call>): PutOptions {
+function optionsOf (call: Partial<Call>): PutOptions {
+  const { ifRevision, message, idempotencyKey, timeoutMs, ttlSeconds, keepPrevious, lease } = call
   return {
     timeoutMs,
     ...ifRevision !== undefined && { ifRevision },
     ...message !== undefined && { message },
     ...idempotencyKey !== undefined && { idempotencyKey },
     ...ttlSeconds !== undefined && { ttlSeconds },
+    ...keepPrevious !== undefined && { keepPrevious },
     ...lease !== undefined && { lease },
   }
 }

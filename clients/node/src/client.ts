@@ -75,12 +75,13 @@ export class TenantRequests {
   ): Promise<Written> {
     assertNames(collection, key)
     assertDefined(options)
-    const { idempotencyKey = newIdempotencyKey(), ifRevision, message, ttlSeconds, lease } = options
+    const { idempotencyKey = newIdempotencyKey(), ifRevision, message, ttlSeconds, keepPrevious, lease } = options
     const body = jsonTextOf(patch)
     const headers: Record<string, string> = { 'content-type': patchTypeOf(body), 'idempotency-key': idempotencyKey }
     if (ifRevision !== undefined) headers['if-match'] = ifRevision === '*' ? '*' : `"${ifRevision}"`
     const parameters = message === undefined ? [] : [`message=${encodeURIComponent(message)}`]
     if (ttlSeconds !== undefined) parameters.push(`ttlSeconds=${encodeURIComponent(ttlSeconds)}`)
+    if (keepPrevious !== undefined) parameters.push(`keepPrevious=${encodeURIComponent(keepPrevious)}`)
     if (lease !== undefined) parameters.push(`lease=${encodeURIComponent(lease instanceof Lease ? lease.id : lease)}`)
     if (this.#inherit) parameters.push('inherit=true')
     const query = parameters.length === 0 ? '' : `?${parameters.join('&')}`

@@ -19,10 +19,12 @@ export interface WriteOptions {
   timeoutMs?: number | undefined
 }
 
-/** Makes a key temporary. Set at most one of the members. */
+/** Makes a key temporary. Set either `ttlSeconds` or `lease`. */
 export interface ExpiryOptions {
   /** The server deletes the key after this time: 1 to 31,536,000. */
   ttlSeconds?: number
+  /** With `ttlSeconds`: the permanent value of the key returns after the TTL. Needs cluster version 3. */
+  keepPrevious?: boolean
   /** The server deletes the key when this lease ends. A text is the id of a lease. */
   lease?: Lease | string
 }

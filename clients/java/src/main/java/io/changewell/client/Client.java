@@ -207,7 +207,26 @@ public final class Client {
      */
     public CompletableFuture<Long> put(
             String tenant, String collection, String key, String json, WriteOptions options, Expiry expiry) {
-        return writer.write(tenant, tenant, collection, key, Objects.requireNonNull(json), options, expiry);
+        return writer.write(tenant, tenant, collection, key, Objects.requireNonNull(json), options, expiry, false);
+    }
+
+    /**
+     * Sets a key for a time. Then its permanent value returns, or the key is deleted if it
+     * has none. Needs cluster version 3.
+     *
+     * @param tenant the name or id of the tenant
+     * @param collection the name of the collection
+     * @param key the key
+     * @param json the new value as JSON text
+     * @param options the condition, idempotency key, message and timeout
+     * @param ttl the time to live, up to 365 days; rounded up to whole seconds
+     * @return the revision of the write
+     * @throws IllegalArgumentException if the text is not valid JSON, or if the time is not positive
+     */
+    public CompletableFuture<Long> putFor(
+            String tenant, String collection, String key, String json, WriteOptions options, Duration ttl) {
+        Objects.requireNonNull(json);
+        return writer.write(tenant, tenant, collection, key, json, options, Expiry.after(ttl), true);
     }
 
     /**
@@ -257,12 +276,30 @@ public final class Client {
      */
     public CompletableFuture<Long> patch(
             String tenant, String collection, String key, String json, WriteOptions options, Expiry expiry) {
-        return patch(tenant, collection, key, json, options, expiry, false);
+        return patch(tenant, collection, key, json, options, expiry, false, false);
+    }
+
+    /**
+     * Changes a part of a value for a time. Then its permanent value returns, or the key is deleted if it
+     * has none. Needs cluster version 3.
+     *
+     * @param tenant the name or id of the tenant
+     * @param collection the name of the collection
+     * @param key the key
+     * @param json an object is a JSON Merge Patch (RFC 7396), and an array is a JSON Patch (RFC 6902)
+     * @param options the condition, idempotency key, message and timeout
+     * @param ttl the time to live, up to 365 days; rounded up to whole seconds
+     * @return the revision of the write
+     * @throws IllegalArgumentException if the text is not a JSON object or array, or if the time is not positive
+     */
+    public CompletableFuture<Long> patchFor(
+            String tenant, String collection, String key, String json, WriteOptions options, Duration ttl) {
+        return patch(tenant, collection, key, json, options, Expiry.after(ttl), true, false);
     }
 
     /** @param inherit if true, a patch of an inherited value stores the result as an override */
     CompletableFuture<Long> patch(String tenant, String collection, String key, String json, WriteOptions options,
-            Expiry expiry, boolean inherit) {
+            Expiry expiry, boolean keepPrevious, boolean inherit) {
         Json.check(json);
         char first = json.strip().charAt(0);
         if (first != '{' && first != '[') {
@@ -274,6 +311,7 @@ public final class Client {
         if (inherit) query.add("inherit=true");
         if (options.message() != null) query.add("message=" + Http.escape(options.message()));
         if (expiry != null) query.add(expiry.parameter());
+        if (keepPrevious) query.add("keepPrevious=true");
         Body body = new Body("PATCH", type, json, options.ifRevision());
         return call(keyPath(tenant, collection, key) + query, body, options)
             .thenApply(response -> Json.revisionOf(FeedLine.membersOf(response)));
@@ -301,7 +339,7 @@ public final class Client {
      * @return the revision of the write
      */
     public CompletableFuture<Long> delete(String tenant, String collection, String key, WriteOptions options) {
-        return writer.write(tenant, tenant, collection, key, null, options, null);
+        return writer.write(tenant, tenant, collection, key, null, options, null, false);
     }
 
     /**

@@ -268,7 +268,27 @@ public final class Replica implements AutoCloseable {
             String collection, String key, String json, WriteOptions options, Expiry expiry) {
         Objects.requireNonNull(json);
         return write(options,
-            reference -> client.writer.write(tenant, reference, collection, key, json, options, expiry));
+            reference -> client.writer.write(tenant, reference, collection, key, json, options, expiry, false));
+    }
+
+    /**
+     * Sets a key for a time. Then its permanent value returns, or the key is deleted if it
+     * has none. Needs cluster version 3.
+     *
+     * @param collection the name of the collection
+     * @param key the key
+     * @param json the new value as JSON text
+     * @param options the condition, idempotency key, message and timeout
+     * @param ttl the time to live, up to 365 days; rounded up to whole seconds
+     * @return the revision of the write
+     * @throws IllegalArgumentException if the text is not valid JSON, or if the time is not positive
+     */
+    public CompletableFuture<Long> putFor(
+            String collection, String key, String json, WriteOptions options, Duration ttl) {
+        Objects.requireNonNull(json);
+        Expiry expiry = Expiry.after(ttl);
+        return write(options,
+            reference -> client.writer.write(tenant, reference, collection, key, json, options, expiry, true));
     }
 
     /**
@@ -313,7 +333,27 @@ public final class Replica implements AutoCloseable {
      */
     public CompletableFuture<Long> patch(
             String collection, String key, String json, WriteOptions options, Expiry expiry) {
-        return write(options, reference -> client.patch(reference, collection, key, json, options, expiry, inherit));
+        return write(options,
+            reference -> client.patch(reference, collection, key, json, options, expiry, false, inherit));
+    }
+
+    /**
+     * Changes a part of a value for a time. Then its permanent value returns, or the key is deleted if it
+     * has none. Needs cluster version 3.
+     *
+     * @param collection the name of the collection
+     * @param key the key
+     * @param json an object is a JSON Merge Patch (RFC 7396), and an array is a JSON Patch (RFC 6902)
+     * @param options the condition, idempotency key, message and timeout
+     * @param ttl the time to live, up to 365 days; rounded up to whole seconds
+     * @return the revision of the write
+     * @throws IllegalArgumentException if the text is not a JSON object or array, or if the time is not positive
+     */
+    public CompletableFuture<Long> patchFor(
+            String collection, String key, String json, WriteOptions options, Duration ttl) {
+        Expiry expiry = Expiry.after(ttl);
+        return write(options,
+            reference -> client.patch(reference, collection, key, json, options, expiry, true, inherit));
     }
 
     /**
@@ -337,7 +377,7 @@ public final class Replica implements AutoCloseable {
      */
     public CompletableFuture<Long> delete(String collection, String key, WriteOptions options) {
         return write(options,
-            reference -> client.writer.write(tenant, reference, collection, key, null, options, null));
+            reference -> client.writer.write(tenant, reference, collection, key, null, options, null, false));
     }
 
     /**

@@ -64,10 +64,11 @@ final class Writer {
      * @param name identifies the tenant, even if {@code tenant} changes between its name and its id
      * @param text the new value as valid JSON, or null to delete the key
      * @param expiry null for a permanent key
+     * @param keepPrevious if true, the permanent value returns after the time to live
      * @return the revision of the write
      */
     CompletableFuture<Long> write(String name, String tenant, String collection, String key, String text,
-            WriteOptions options, Expiry expiry) {
+            WriteOptions options, Expiry expiry, boolean keepPrevious) {
         String members = ",\"collection\":" + Json.quote(collection) + ",\"key\":" + Json.quote(key);
         String place = Json.quote(name) + members;
         StringBuilder line = new StringBuilder("{\"tenant\":").append(Json.quote(tenant)).append(members)
@@ -75,6 +76,7 @@ final class Writer {
         if (options.ifRevision() != null) line.append(",\"ifRevision\":").append(options.ifRevision());
         if (options.message() != null) line.append(",\"message\":").append(Json.quote(options.message()));
         if (expiry != null) line.append(',').append(expiry.member());
+        if (keepPrevious) line.append(",\"keepPrevious\":true");
         if (text == null) line.append(",\"type\":\"delete\"");
         else {
             // Otherwise, an invalid text could change other members of the line.

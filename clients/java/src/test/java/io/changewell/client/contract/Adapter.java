@@ -226,11 +226,8 @@ public final class Adapter {
                     .orTimeout(call.number("timeoutMs"), TimeUnit.MILLISECONDS).join();
                 yield status(call.replica().status());
             }
-            case "put" -> Map.of("revision", call.replica()
-                .put(call.text("collection"), call.text("key"), call.text("text"), options(call), expiry(call)).join());
-            case "patch" -> Map.of("revision", call.replica()
-                .patch(call.text("collection"), call.text("key"), call.text("text"), options(call), expiry(call))
-                .join());
+            case "put" -> Map.of("revision", put(call));
+            case "patch" -> Map.of("revision", patch(call));
             case "delete" -> Map.of("revision",
                 call.replica().delete(call.text("collection"), call.text("key"), options(call)).join());
             case "transaction" -> Json.read(call.replica().client().transaction(json(call.members.get("body"))).join());
@@ -244,6 +241,20 @@ public final class Adapter {
             }
             default -> LeaseCalls.run(call);
         };
+    }
+
+    private static long put(Call call) {
+        String collection = call.text("collection"), key = call.text("key"), text = call.text("text");
+        return call.has("keepPrevious")
+            ? call.replica().putFor(collection, key, text, options(call), expiry(call).ttl()).join()
+            : call.replica().put(collection, key, text, options(call), expiry(call)).join();
+    }
+
+    private static long patch(Call call) {
+        String collection = call.text("collection"), key = call.text("key"), text = call.text("text");
+        return call.has("keepPrevious")
+            ? call.replica().patchFor(collection, key, text, options(call), expiry(call).ttl()).join()
+            : call.replica().patch(collection, key, text, options(call), expiry(call)).join();
     }
 
     private static WriteOptions options(Call call) {
