@@ -35,7 +35,7 @@ Examples:
 
 Exit codes:
   0  The command is complete.
-  1  The command failed, diff found differences, or status found problems.
+  1  The command failed, diff or apply --check found differences, or status found problems.
   2  The arguments or settings are invalid.
   3  The command is complete, but a part of the data was unreadable.`)
 
@@ -82,7 +82,8 @@ add('Coordination', 'elect', 'Run a program as the leader, or print the leader',
 add('Copy data', 'dump', 'Save all values as JSON lines', () => import('./cli/commands/copy/dump.ts'))
 add('Copy data', 'load', 'Write the data of a file to a cluster', () => import('./cli/commands/copy/load.ts'))
 add('Copy data', 'import', 'Write configuration files to a collection', () => import('./cli/commands/copy/import.ts'))
-add('Copy data', 'export', 'Save a collection as files', () => import('./cli/commands/copy/export.ts'))
+add('Copy data', 'apply', 'Make a tenant equal to a folder', () => import('./cli/commands/copy/apply.ts'))
+add('Copy data', 'export', 'Save a collection or a tenant as files', () => import('./cli/commands/copy/export.ts'))
 add('Development', 'completion', 'Print a script for shell completion', async () => (
   { default: (await import('./cli/commands/node/completion.ts')).completionOf(modules) }))
 add('Development', 'cluster', 'Run a local cluster of three nodes', () => import('./cli/commands/node/local-cluster.ts'))

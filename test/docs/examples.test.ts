@@ -69,6 +69,7 @@ const pages: Array<{ path: string, tokens: string[], section?: string, setup?: s
   { path: 'docs/operating/secrets.md', tokens: [], section: 'Remove a secret that was stored by mistake' },
   { path: 'docs/start/roll-out.md', tokens: [] },
   { path: 'docs/start/getting-started.md', tokens: [] },
+  { path: 'docs/start/git.md', tokens: [] },
   { path: 'docs/start/locks.md', tokens: [] },
   { path: 'docs/start/many-services.md', tokens: [] },
   { path: 'docs/start/undo.md', tokens: ['ann', 'bob'] },

@@ -1,6 +1,6 @@
 /** A change that a command sends. The fields are those of `POST /imports`. */
 export interface Change {
-  type: 'put' | 'delete' | 'tenant-create' | 'collection-create'
+  type: 'put' | 'delete' | 'tenant-create' | 'collection-create' | 'collection-update' | 'collection-delete' | 'tenant-delete'
   tenant: string
   collection?: string
   key?: string
@@ -10,10 +10,15 @@ export interface Change {
   keepPrevious?: true | undefined
   lease?: string | undefined
   data?: Buffer
+  /** A `collection-update` has either `shared`, or `pattern` and `schema`. A null schema removes the pattern. */
+  shared?: boolean
+  pattern?: string
+  schema?: Buffer | null
 }
 
 /** Returns a change as JSON, with all digits of its data. */
-export function renderChange ({ data, ...fields }: Change & { message?: string | undefined }): string {
+export function renderChange ({ data, schema, ...fields }: Change & { message?: string | undefined }): string {
   const text = JSON.stringify(fields)
+  if (schema !== undefined) return `${text.slice(0, -1)},"schema":${schema?.toString() ?? 'null'}}`
   return data === undefined ? text : `${text.slice(0, -1)},"data":${data.toString()}}`
 }

@@ -22,7 +22,7 @@ export async function writeFiles (
   path: string, values: AsyncIterable<Value>, style: FileStyle & FolderStyle
 ): Promise<void> {
   const format = layoutOf(path, style)
-  if (format === null) return writeFolder(resolve(path), renderFolder(values, style))
+  if (format === null) return writeNewFolder(resolve(path), renderFolder(values, style))
   await saveOrPrint(path, bytesOf(renderFile(values, format, style)), async (written) => {
     for await (const chunk of written) void chunk
   })
@@ -53,7 +53,15 @@ async function * bytesOf (parts: AsyncIterable<string>): AsyncGenerator<Buffer> 
   for await (const part of parts) yield Buffer.from(part)
 }
 
-async function writeFolder (folder: string, files: AsyncIterable<{ path: string, content: string }>): Promise<void> {
+export interface FolderFile {
+  path: string
+  content: string
+}
+
+/** Creates a folder with all files, or nothing. The folder must be missing or empty. */
+export async function writeNewFolder (
+  folder: string, files: AsyncIterable<FolderFile> | FolderFile[]
+): Promise<void> {
   const draft = await newDraft(folder)
   await mkdir(draft, { mode: 0o700 })
   try {

@@ -1,6 +1,7 @@
 import { stdout } from 'node:process'
 import { Option, type Command } from 'commander'
-import { numberText } from '../../../../model/api/amounts.ts'
+import { countText, numberText } from '../../../../model/api/amounts.ts'
+import { ExplainedError } from '../../../../model/explained-error.ts'
 import { isTemporary } from '../../terminal/expiry.ts'
 import { FaultList } from '../../transfer/fault-list.ts'
 import { extensions, formatOf } from '../../files/format.ts'
@@ -17,6 +18,9 @@ import { collectionArgument } from '../../options/arguments.ts'
 import { explainPathFailure } from '../../failures/path-failure.ts'
 import { momentOption } from '../../options/moment.ts'
 import { withProgress } from '../../terminal/progress.ts'
+import { mayInherit, warnOfOmittedInheritance } from '../../api/omitted-inheritance.ts'
+import { readTree } from '../../tree/tree.ts'
+import { writeFolder } from '../../tree/write-folder.ts'
 
 interface Options {
   url: string
@@ -25,25 +29,50 @@ interface Options {
   own?: true
   nest?: true
   text?: true
+  tree?: true
 }
 
 export default function exportFiles (command: Command): void {
+  const source = collectionArgument()
+  const parseCollection = source.parseArg!
+  source.description += ' With --tree, a tenant.'
+  source.argParser((text) => command.opts<Options>().tree ? text : parseCollection(text, undefined))
   addNodeOptions(command)
-    .description('Saves the own and the inherited values of a collection as files that `changewell import` reads.')
-    .addArgument(collectionArgument())
+    .description('Saves the own and the inherited values of a collection as files that `changewell import` reads. ' +
+      'With --tree, saves a tenant as a folder that `changewell apply` reads.')
+    .addArgument(source)
     .argument('<path>', `A new folder with one file for each key, a ${extensions} file for all keys, or - for standard output`)
     .addOption(new Option('--format <format>', 'Format of the files in a folder, or of standard output').choices(['json', 'yaml']).default('json'))
     .option('--text', 'In a folder, write each string as a text file with the name of its key')
     .option('--nest', 'In a single file, make nested objects from dotted keys, such as db.port')
+    .addOption(new Option('--tree', 'Save the own values, sharing and schemas of a tenant and its child tenants. Updates an earlier export. ' +
+      'The default format is YAML.').conflicts(['text', 'nest']))
     .addOption(momentOption('--at <time>', 'Save the values at an earlier revision or time'))
     .addOption(ownOption())
-    .action(run)
+    .action((source: Target | string, path: string, options: Options) => (
+      typeof source === 'string' ? exportTree(source, path, options, command) : run(source, path, options, command)))
     .addHelpText('after', `
 Examples:
   changewell export acme/web config
   changewell export acme/web config --text
   changewell export acme/web web.yaml --nest
-  changewell export acme/web - --format yaml --at yesterday`)
+  changewell export acme/web - --format yaml --at yesterday
+  changewell export acme config --tree`)
+}
+
+async function exportTree (tenant: string, path: string, { url, at, format }: Options, command: Command): Promise<void> {
+  if (isStandardOutput(path) || formatOf(path) !== null) throw new ExplainedError(`--tree needs a folder, but ${path} would be a single file.`, 2)
+  const send = await openStreamCall(url)
+  const tree = await readTree(send, tenant, at)
+  const removed = await writeFolder(path, tree, command.getOptionValueSource('format') === 'cli' ? format : 'yaml')
+    .catch((error: unknown) => { throw explainPathFailure(error, path) })
+  const values = [...tree.values()].flatMap((collections) => [...collections.values()]).flatMap(({ values }) => [...values.values()])
+  const temporary = values.filter(isTemporary).length
+  if (temporary > 0) printWarning(`the export leaves out ${countText(temporary, 'value')} with a lease or an expiry`)
+  const [top] = [...tree.keys()] as [string]
+  if (await mayInherit(send, top)) warnOfOmittedInheritance('the folder', top)
+  for (const file of removed) stdout.write(`Removed ${file}.\n`)
+  stdout.write(`Saved ${countText(values.length - temporary, 'key')} of ${countText(tree.size, 'tenant')} in ${path}.\n`)
 }
 
 async function run (target: Target, path: string, options: Options, command: Command): Promise<void> {

@@ -1,0 +1,152 @@
+import { stderr, stdout } from 'node:process'
+import { Option, type Command } from 'commander'
+import { count, shortList } from '../../../../model/api/amounts.ts'
+import type { Import } from '../../../../model/api/responses.ts'
+import { ExplainedError } from '../../../../model/explained-error.ts'
+import { isDecimal, validateMessage } from '../../../../model/names.ts'
+import { callOf, nullIfRefused, openStreamCall, type StreamCall } from '../../api/call.ts'
+import { findTenant, throwMissing, unlessMissing } from '../../api/place.ts'
+import { explainPathFailure } from '../../failures/path-failure.ts'
+import { messageOption } from '../../options/arguments.ts'
+import { addNodeOptions } from '../../options/node-options.ts'
+import { confirm } from '../../terminal/confirm.ts'
+import { printWarning } from '../../terminal/print-warning.ts'
+import { deletionDoubt } from '../../tree/deletion-doubt.ts'
+import { planJson, planMarkdown, planText } from '../../tree/describe-plan.ts'
+import { isRemoval, planChanges, type Plan } from '../../tree/plan.ts'
+import { reachOf } from '../../tree/reach.ts'
+import { readFolder, type Folder } from '../../tree/read-folder.ts'
+import { sendPlan } from '../../tree/send-plan.ts'
+import { intendedTenant } from '../../tree/tenant-file.ts'
+import { parentOf, readTree, type Tree } from '../../tree/tree.ts'
+import { assertFitsOneWrite } from '../../tree/write-limit.ts'
+import { undoHint } from '../../writes/listed-changes.ts'
+import { addWaitOptions, assertCanWait, waitForConsumers, type WaitOptions } from '../../writes/wait.ts'
+
+interface Options extends WaitOptions {
+  check?: true
+  dryRun?: true
+  plan?: string
+  delete?: true
+  force?: true
+  yes?: true
+  message?: string
+  format: 'text' | 'markdown'
+  json?: true
+}
+
+interface Prepared {
+  folder: Folder
+  current: Tree
+  plan: Plan
+}
+
+export default function apply (command: Command): void {
+  addWaitOptions(addNodeOptions(command))
+    .description('Makes a tenant and its child tenants equal to a folder, in one atomic write. A subfolder is a child tenant, ' +
+      'a file is a collection, and the file _tenant.yaml has the sharing and the schemas. Keys that expire are left alone.')
+    .argument('<path>', 'A folder, such as one from `changewell export --tree`')
+    .argument('<tenant>', 'The tenant of the folder, such as acme')
+    .addOption(new Option('--check', 'Like --dry-run, but exit with code 1 if the cluster differs, also if it only has more data')
+      .conflicts(['dryRun', 'plan', 'wait']))
+    .option('-n, --dry-run', 'Print the changes and their plan, and check that the cluster would accept them')
+    .option('--plan <plan>', 'Make exactly the changes of an earlier dry run, or fail. Does not ask for confirmation.')
+    .option('--delete', 'Also delete the tenants, collections, keys, schemas and sharing that only the cluster has')
+    .option('--force', 'With --delete, accept a folder that is empty, lacks more than half of the data, or names another tenant')
+    .option('--yes', 'Do not ask for confirmation before deletions')
+    .addOption(messageOption())
+    .addOption(new Option('--format <format>', 'Format of the plan. Markdown fits a comment on a pull request.')
+      .choices(['text', 'markdown']).default('text').conflicts('json'))
+    .option('--json', 'Print JSON, with the whole values')
+    .action(run)
+    .addHelpText('after', `
+Output: + added, ~ changed, - deleted
+
+Examples:
+  changewell export acme config --tree
+  changewell apply config acme --check
+  changewell apply config acme --delete --dry-run --format markdown
+  changewell apply config acme --delete --yes -m 'Release 42' --wait 60s
+  changewell apply config/staging acme/staging`)
+}
+
+async function run (path: string, tenant: string, options: Options): Promise<void> {
+  const { message } = options
+  const fault = message === undefined ? null : validateMessage(message)
+  if (fault !== null) throw new ExplainedError(`--message ${fault}`, 2)
+  if (options.force && !options.delete) throw new ExplainedError('--force needs --delete', 2)
+  const send = await openStreamCall(options.url)
+  const prepared = await prepare(send, path, tenant, options).catch((error: NodeJS.ErrnoException) => {
+    throw explainPathFailure(error, error.path ?? path)
+  })
+  const { folder, plan } = prepared
+  const submit = async (dryRun: boolean): Promise<Import | null> => (
+    plan.changes.length === 0 ? null : await sendPlan(send, plan.changes, { folder, dryRun, message }))
+  if (options.check ?? options.dryRun) {
+    stdout.write(report(prepared, await submit(true), options))
+    if (options.check && plan.changes.length + plan.kept.length > 0) process.exitCode = 1
+    return
+  }
+  await assertCanWait(options, folder.top)
+  const removals = plan.changes.filter(isRemoval).length
+  const asks = removals > 0 && !options.yes && options.plan === undefined
+  if (asks) {
+    await submit(true)
+    stderr.write(planText(plan, reachOf(plan.changes, prepared.current)))
+    await confirm(`Make ${count(plan.changes.length, 'change')} with ${count(removals, 'deletion')} in ${folder.top}?`, 'the deletions')
+  }
+  const written = await submit(false)
+  const isShown = asks && !options.json && options.format === 'text'
+  stdout.write(isShown ? `${outcomeOf(plan, written, options)}\n` : report(prepared, written, options))
+  await waitForConsumers(options, { tenant: folder.top, ...written })
+}
+
+/** Computes the changes, and rejects those that must not be sent. */
+async function prepare (send: StreamCall, path: string, tenant: string, options: Options): Promise<Prepared> {
+  const current: Tree = await unlessMissing(readTree(send, tenant)) ?? new Map()
+  if (current.size === 0 && isDecimal(tenant)) throwMissing(tenant)
+  // `tenant` can be an id.
+  const [top = tenant] = current.keys()
+  const folder = await readFolder(path, top)
+  const unknown = folder.ignored.filter((file) => /\.\w+$/.test(file) && !/\.(md|txt)$/i.test(file))
+  if (unknown.length > 0) printWarning(`files with an unknown format are ignored: ${shortList(unknown)}`)
+  const parents = current.size === 0 ? await missingParents(send, top) : []
+  const plan = planChanges(folder.tree, current, { deletes: options.delete === true, parents })
+  if (options.plan !== undefined && options.plan !== plan.id) {
+    throw new ExplainedError('the folder would now make other changes than in the preview, so nothing was written. ' +
+      'The files, the data or the arguments have changed. Preview it again.')
+  }
+  const intended = await intendedTenant(path)
+  const doubt = options.force ? null : deletionDoubt(plan, folder, intended)
+  if (doubt !== null) throw new ExplainedError(`nothing was written, because ${doubt}. Check the folder and the tenant. To delete anyway, add --force.`)
+  if (intended !== undefined && intended !== top) printWarning(`${path} is meant for the tenant ${intended}, not for ${top}`)
+  assertFitsOneWrite(plan.changes, folder)
+  return { folder, current, plan }
+}
+
+async function missingParents (send: StreamCall, tenant: string): Promise<string[]> {
+  const parent = parentOf(tenant)
+  if (parent === '') return []
+  // A caller who cannot read the parent cannot create it either.
+  const isMissing = await findTenant(callOf(send), parent).then((found) => found === null, nullIfRefused)
+  return isMissing === true ? [...await missingParents(send, parent), parent] : []
+}
+
+/** @param result null if there are no changes */
+function report ({ folder, current, plan }: Prepared, result: Import | null, options: Options): string {
+  const reach = reachOf(plan.changes, current)
+  const dryRun = options.check ?? options.dryRun ?? false
+  if (options.json) return planJson(plan, reach, { tenant: folder.top, dryRun, ...result })
+  const description = options.format === 'markdown' ? planMarkdown(plan, reach) : planText(plan, reach)
+  const skipped = result?.skippedChecks ?? []
+  const note = skipped.length === 0 ? '' : `Not checked, because you cannot make this write: ${skipped.join(', ')}.\n`
+  return `${description}${note}${outcomeOf(plan, result, options)}\n`
+}
+
+/** Contains no names, so it is also valid Markdown. */
+function outcomeOf ({ id, changes, kept }: Plan, result: Import | null, { check, dryRun }: Options): string {
+  if (check) return changes.length + kept.length === 0 ? 'The cluster is equal to the folder.' : 'The cluster differs from the folder.'
+  if (result === null) return 'Nothing to do.'
+  if (!dryRun) return `Applied ${count(changes.length, 'change')}. ${undoHint(result.revision)}`
+  return `Nothing was written. To make exactly these changes, replace --dry-run with: --plan ${id}`
+}

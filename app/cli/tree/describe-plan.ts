@@ -1,0 +1,92 @@
+import { count, shortList } from '../../../model/api/amounts.ts'
+import { escapeLine } from '../../../model/escape-controls.ts'
+import { RawJson } from '../../../model/json/raw-json.ts'
+import { renderChange } from '../api/change.ts'
+import { nameOf } from '../api/item.ts'
+import { describeReach, type Reach } from '../api/reach.ts'
+import { describeDifference, type Difference } from '../terminal/difference.ts'
+import { startOf, valueChanges } from '../terminal/value-differences.ts'
+import { isRemoval, type Plan, type PlannedChange } from './plan.ts'
+
+/** GitHub accepts 65,536 characters in a comment. */
+const markdownLengthMax = 60_000
+
+const signs = { added: '+', changed: '~', removed: '-' }
+
+/** Describes a plan for a terminal or a log. */
+export function planText (plan: Plan, reach: Reach): string {
+  const notes = notesOf(plan).map((note) => `${escapeLine(note)}\n`)
+  const changes = plan.changes.map((change) => describeDifference(differenceOf(change)))
+  return `${changes.join('')}${describeReach(reach)}${notes.join('')}${summaryOf(plan)}\n`
+}
+
+/** Describes a plan for a comment on a pull request. All names and values are in one code block, so they stay text. */
+export function planMarkdown (plan: Plan, reach: Reach): string {
+  const changes = plan.changes.flatMap((change) => linesOf(differenceOf(change)))
+  const notes = [...describeReach(reach).split('\n').slice(0, -1), ...notesOf(plan)].map((note) => `# ${note}`)
+  // Each line starts with a sign or with four spaces, so no line can end the block.
+  const shownNotes = firstLines(notes.map(escapeLine), markdownLengthMax / 4)
+  const lines = [...firstLines(changes.map(escapeLine), markdownLengthMax * 3 / 4), ...shownNotes]
+  const block = lines.length === 0 ? '' : `\n\`\`\`diff\n${lines.join('\n')}\n\`\`\`\n`
+  return `**Changewell: ${summaryOf(plan)}**\n${block}\n`
+}
+
+/** Returns a plan as JSON, with the whole values and all their digits. */
+export function planJson (plan: Plan, reach: Reach, fields: object): string {
+  const { id, changes, kept, skipped, unchanged } = plan
+  const listOf = (list: PlannedChange[]): string => list.map(({ before, ifRevision, ...change }) => {
+    const text = renderChange(change)
+    return before === undefined ? text : `${text.slice(0, -1)},"before":${before.toString()}}`
+  }).join()
+  const head = JSON.stringify({
+    ...fields, plan: id, unchanged, skipped, reach: reach.keys, reachOmitted: reach.omitted,
+  })
+  return `${head.slice(0, -1)},"changes":[${listOf(changes)}],"kept":[${listOf(kept)}]}\n`
+}
+
+function summaryOf ({ changes, unchanged }: Plan): string {
+  const deleted = changes.filter(isRemoval).length
+  const changed = changes.filter((change) => !isRemoval(change) && change.before !== undefined).length
+  return `${changes.length - changed - deleted} to add, ${changed} to change, ${deleted} to delete, ${count(unchanged, 'key')} unchanged`
+}
+
+/** Returns the name of the tenant, collection, key or schema that a change affects. */
+export function subjectOf ({ tenant, collection, key, pattern, shared }: PlannedChange): string {
+  const name = nameOf(tenant, collection, key)
+  if (pattern !== undefined) return `${name}/ (schema for ${pattern})`
+  if (shared !== undefined) return `${name}/ (sharing)`
+  return key === undefined ? `${name}/` : name
+}
+
+function differenceOf (change: PlannedChange): Difference {
+  const name = subjectOf(change)
+  if (isRemoval(change)) return { name, type: 'removed' }
+  const data = change.data ?? change.schema
+  const after = data == null ? undefined : new RawJson(data)
+  if (change.before === undefined) return { name, type: 'added', after }
+  return { name, type: 'changed', before: new RawJson(change.before), after }
+}
+
+function linesOf ({ name, type, before, after }: Difference): string[] {
+  const head = `${signs[type]} ${name}`
+  if (type !== 'changed') return [after == null ? head : `${head}: ${startOf(after.bytes.toString())}`]
+  const { lines } = valueChanges(before!.bytes, after!.bytes, false)
+  return [head, ...(lines.length === 0 ? ['other order of members'] : lines).map((line) => `    ${line}`)]
+}
+
+function notesOf ({ kept, skipped }: Plan): string[] {
+  const lists = {
+    'Only in the cluster, and kept without --delete': kept.map(subjectOf),
+    'Left alone, because they expire or have a lease': skipped.map(({ tenant, collection, key }) => nameOf(tenant, collection, key)),
+  }
+  return Object.entries(lists).filter(([, names]) => names.length > 0).map(([title, names]) => `${title}: ${shortList(names)}`)
+}
+
+function firstLines (lines: string[], lengthMax: number): string[] {
+  let length = 0
+  for (const [at, line] of lines.entries()) {
+    length += line.length + 1
+    if (length > lengthMax) return [...lines.slice(0, at), `# Left out: ${count(lines.length - at, 'line')}. To see all, remove --format.`]
+  }
+  return lines
+}

@@ -1,0 +1,112 @@
+import { createHash } from 'node:crypto'
+import { renderChange, type Change } from '../api/change.ts'
+import { isTemporary } from '../terminal/expiry.ts'
+import { emptyCollection, isSameJson, parentOf, type Collection, type Tree } from './tree.ts'
+
+export interface PlannedChange extends Change {
+  /** The value or the schema that the change replaces or deletes. */
+  before?: Buffer | undefined
+}
+
+export interface Plan {
+  /** Identifies the changes and the data that they replace. */
+  id: string
+  /** In the order of the write. */
+  changes: PlannedChange[]
+  /** The deletions that the plan leaves out. */
+  kept: PlannedChange[]
+  /** Keys of the folder that have a value with a lease or an expiry in the cluster. */
+  skipped: Array<{ tenant: string, collection: string, key: string }>
+  /** Number of keys that already have their value. */
+  unchanged: number
+  /** Number of child tenants, collections, schemas and keys that both sides have. */
+  common: number
+}
+
+type Findings = Omit<Plan, 'id'>
+type Place = { tenant: string, collection: string }
+
+/**
+ * Returns the changes that make the cluster equal to a folder. Sends nothing.
+ *
+ * @param options.parents missing ancestors of the top tenant, the highest first
+ */
+export function planChanges (wanted: Tree, current: Tree, options: { deletes: boolean, parents: string[] }): Plan {
+  const found: Findings = { changes: [], kept: [], skipped: [], unchanged: 0, common: 0 }
+  for (const tenant of options.parents) found.changes.push({ type: 'tenant-create', tenant })
+  for (const [tenant, collections] of wanted) {
+    if (!current.has(tenant)) found.changes.push({ type: 'tenant-create', tenant })
+    else if (wanted.has(parentOf(tenant))) found.common++
+    for (const [collection, content] of collections) {
+      const existing = current.get(tenant)?.get(collection)
+      if (existing === undefined) found.changes.push({ type: 'collection-create', tenant, collection })
+      else found.common++
+      addWrites(found, { tenant, collection }, content, existing ?? emptyCollection())
+    }
+  }
+  const deletions = [...deletionsOf(wanted, current)]
+  const changes = options.deletes ? found.changes.concat(deletions) : found.changes
+  return { ...found, id: idOf(changes), changes, kept: options.deletes ? [] : deletions }
+}
+
+/** Returns true if a change takes a tenant, a collection, a key, a schema or the sharing away. */
+export function isRemoval ({ type, schema, shared }: Change): boolean {
+  return type.endsWith('delete') || schema === null || shared === false
+}
+
+function addWrites (found: Findings, place: Place, wanted: Collection, current: Collection): void {
+  if (wanted.shared && !current.shared) found.changes.push({ type: 'collection-update', ...place, shared: true })
+  for (const [pattern, schema] of wanted.schemas) {
+    const before = current.schemas.get(pattern)
+    if (before !== undefined) found.common++
+    if (before === undefined || !isSameJson(before, schema)) {
+      found.changes.push({ type: 'collection-update', ...place, pattern, schema, before })
+    }
+  }
+  for (const { key, data } of wanted.values.values()) {
+    const value = current.values.get(key)
+    if (value !== undefined) found.common++
+    if (value !== undefined && isTemporary(value)) found.skipped.push({ ...place, key })
+    else if (value !== undefined && isSameJson(value.data, data)) found.unchanged++
+    else found.changes.push({ type: 'put', ...place, key, ifRevision: value?.revision ?? 0, data, before: value?.data })
+  }
+}
+
+/** The node deletes only empty collections and tenants, so their content comes first. */
+function * deletionsOf (wanted: Tree, current: Tree): Generator<PlannedChange> {
+  // A key with a lease or an expiry keeps its collection and its tenants.
+  const occupied = new Set<string>()
+  for (const [tenant, collections] of [...current].reverse()) {
+    for (const [collection, content] of collections) {
+      const remaining = wanted.get(tenant)?.get(collection)
+      yield * deletionsIn({ tenant, collection }, remaining ?? emptyCollection(), content)
+      if (remaining !== undefined) continue
+      if ([...content.values.values()].some(isTemporary)) occupied.add(tenant)
+      else yield { type: 'collection-delete', tenant, collection }
+    }
+    if (occupied.has(tenant)) occupied.add(parentOf(tenant))
+    else if (!wanted.has(tenant)) yield { type: 'tenant-delete', tenant }
+  }
+}
+
+function * deletionsIn (place: Place, wanted: Collection, current: Collection): Generator<PlannedChange> {
+  for (const [key, value] of current.values) {
+    if (wanted.values.has(key) || isTemporary(value)) continue
+    yield { type: 'delete', ...place, key, ifRevision: value.revision!, before: value.data }
+  }
+  for (const [pattern, before] of current.schemas) {
+    if (!wanted.schemas.has(pattern)) yield { type: 'collection-update', ...place, pattern, schema: null, before }
+  }
+  if (current.shared && !wanted.shared) yield { type: 'collection-update', ...place, shared: false }
+}
+
+/** Returns a change as the JSON of `POST /imports`. */
+export function requestText ({ before, ...change }: PlannedChange): string {
+  return renderChange(change)
+}
+
+function idOf (changes: PlannedChange[]): string {
+  const hash = createHash('sha256')
+  for (const change of changes) hash.update(`${requestText(change)}\n`).update(change.before ?? '').update('\n')
+  return hash.digest('hex').slice(0, 16)
+}

@@ -1,0 +1,156 @@
+import { stat } from 'node:fs/promises'
+import { basename, relative, sep } from 'node:path'
+import { escapeLine } from '../../../model/escape-controls.ts'
+import { ExplainedError } from '../../../model/explained-error.ts'
+import { isTextFile } from '../../../model/files/file-names.ts'
+import { validateCollectionName, validateKey, validateTenantName } from '../../../model/names.ts'
+import { listFolder } from '../files/list-folder.ts'
+import { printWarning } from '../terminal/print-warning.ts'
+import { nameOfStem, stemOfFile, tenantStem } from './file-names.ts'
+import { SourceFile } from './source-file.ts'
+import { emptySettings, parseSettings, type TenantSettings } from './tenant-file.ts'
+import { emptyCollection, type Collections, type Tree } from './tree.ts'
+
+export interface Folder {
+  path: string
+  /** The tenant of the top folder. */
+  top: string
+  tree: Tree
+  /** By tenant. */
+  sources: Map<string, TenantSource>
+  /** Files in other formats, without hidden ones. */
+  ignored: string[]
+}
+
+export interface TenantSource {
+  /** The folder of the tenant. */
+  path: string
+  settings?: SourceFile
+  /** By collection. */
+  files: Map<string, SourceFile>
+}
+
+/** A folder that has a file with a known format, at any depth. Others do not count: Git omits empty folders. */
+interface Directory {
+  path: string
+  files: string[]
+  children: Map<string, Directory>
+}
+
+/**
+ * Reads a folder as the tenant `top`.
+ *
+ * @throws ExplainedError with the errors of all files; any error of the file system
+ */
+export async function readFolder (path: string, top: string): Promise<Folder> {
+  if (!(await stat(path)).isDirectory()) {
+    throw new ExplainedError(`${path} is not a folder. To write one file to a collection, use: changewell import`, 2)
+  }
+  const { files } = await listFolder(path)
+  const reader = new Reader({ path, top, tree: new Map(), sources: new Map(), ignored: files.filter(isTextFile) })
+  await reader.readTenant(top, directoryOf(path, files.filter((file) => !isTextFile(file))))
+  if (reader.faults.length === 0) return reader.folder
+  throw new ExplainedError(`nothing was written, because the files have errors:\n${reader.faults.join('\n')}`)
+}
+
+function directoryOf (path: string, files: string[]): Directory {
+  const top: Directory = { path, files: [], children: new Map() }
+  for (const file of files) {
+    let directory = top
+    for (const name of relative(path, file).split(sep).slice(0, -1)) {
+      const { children } = directory
+      const childPath = directory.path.endsWith(sep) ? directory.path + name : directory.path + sep + name
+      directory = children.get(name) ?? { path: childPath, files: [], children: new Map() }
+      children.set(name, directory)
+    }
+    directory.files.push(file)
+  }
+  return top
+}
+
+class Reader {
+  readonly folder: Folder
+  readonly faults: string[] = []
+
+  constructor (folder: Folder) {
+    this.folder = folder
+  }
+
+  async readTenant (tenant: string, { path, files, children }: Directory): Promise<void> {
+    const { tree, sources } = this.folder
+    const fault = validateTenantName(tenant)
+    if (fault !== null) return this.#fail(path, `the tenant ${JSON.stringify(tenant)} ${fault}.`)
+    if (sources.has(tenant)) return this.#fail(path, `${sources.get(tenant)!.path} is the same tenant. Remove one of the folders.`)
+    const source: TenantSource = { path, files: new Map() }
+    const collections: Collections = new Map()
+    sources.set(tenant, source)
+    tree.set(tenant, collections)
+    const isSettings = (file: string): boolean => stemOfFile(basename(file)) === tenantStem
+    const settings = await this.#readSettings(files.filter(isSettings), source)
+    const nameOf = (stem: string): string => settings.names.get(stem) ?? nameOfStem(stem)
+    for (const file of files.filter((file) => !isSettings(file))) {
+      await this.#readCollection(nameOf(stemOfFile(basename(file))), file, collections, source)
+    }
+    await this.#addSettings(settings, collections, source)
+    for (const [stem, child] of children) {
+      const name = nameOf(stem.normalize('NFC'))
+      if (name.includes('/')) this.#fail(child.path, 'the name of a child tenant must not contain a slash. Use a subfolder.')
+      else await this.readTenant(`${tenant}/${name}`, child)
+    }
+  }
+
+  async #readSettings ([path, other]: string[], source: TenantSource): Promise<TenantSettings> {
+    if (other !== undefined) this.#fail(other, `the tenant also has ${path}. Remove one of the files.`)
+    const file = path === undefined ? null : await this.#read(path)
+    if (file === null) return emptySettings()
+    source.settings = file
+    const { settings, faults } = await parseSettings(file)
+    this.faults.push(...faults)
+    return settings
+  }
+
+  async #readCollection (name: string, path: string, collections: Collections, source: TenantSource): Promise<void> {
+    const fault = validateCollectionName(name)
+    if (fault !== null) return this.#fail(path, `the collection ${JSON.stringify(name)} ${fault}.`)
+    if (source.files.has(name)) return this.#fail(path, `${source.files.get(name)!.path} is the same collection. Merge the files.`)
+    const collection = emptyCollection()
+    collections.set(name, collection)
+    const file = await this.#read(path)
+    if (file === null) return
+    source.files.set(name, file)
+    for (const [key, data] of file.members) {
+      // The maximum length is a setting of the node, so only the node can check it.
+      const fault = validateKey(key, Infinity)
+      if (fault !== null) this.#fail(await file.placeOf(key), `the key ${JSON.stringify(key)} ${fault}.`)
+      collection.values.set(key, { key, data })
+    }
+  }
+
+  async #addSettings (settings: TenantSettings, collections: Collections, source: TenantSource): Promise<void> {
+    const { shared, schemas } = settings
+    for (const name of new Set([...shared, ...schemas.keys()])) {
+      const collection = collections.get(name)
+      if (collection === undefined) {
+        const place = await source.settings!.placeOf(...schemas.has(name) ? ['schemas', name] : ['shared', shared.indexOf(name)])
+        this.#fail(place, `the collection ${JSON.stringify(name)} has no file. Correct the name, or add a file that contains {}`)
+        continue
+      }
+      collection.shared = shared.includes(name)
+      collection.schemas = schemas.get(name) ?? new Map()
+    }
+  }
+
+  async #read (path: string): Promise<SourceFile | null> {
+    try {
+      return await SourceFile.read(path, printWarning)
+    } catch (error) {
+      if (!(error instanceof ExplainedError)) throw error
+      this.faults.push(error.message)
+      return null
+    }
+  }
+
+  #fail (place: string, text: string): void {
+    this.faults.push(escapeLine(`${place}: ${text}`))
+  }
+}

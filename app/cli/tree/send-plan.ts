@@ -1,0 +1,114 @@
+import { json } from 'node:stream/consumers'
+import type { Import } from '../../../model/api/responses.ts'
+import { escapeLine } from '../../../model/escape-controls.ts'
+import { ExplainedError } from '../../../model/explained-error.ts'
+import { describeViolation, type Violation, type Violations } from '../../../model/schema-violation.ts'
+import { RejectedError, type StreamCall } from '../api/call.ts'
+import { explainOldNode } from '../api/old-node.ts'
+import { subjectOf } from './describe-plan.ts'
+import { requestText, type PlannedChange } from './plan.ts'
+import type { Folder } from './read-folder.ts'
+import { singleFileAdvice } from './write-limit.ts'
+
+interface SendOptions {
+  /** For the files and lines in errors. */
+  folder: Folder
+  dryRun: boolean
+  message: string | undefined
+}
+
+/** A response lists up to 100 violations. */
+const violationRequestsMax = 20
+
+const earlierTypes = ['put', 'delete', 'tenant-create', 'collection-create']
+
+/**
+ * Makes all changes in one atomic write, or asks whether the cluster would accept them.
+ *
+ * @throws ExplainedError
+ */
+export async function sendPlan (send: StreamCall, changes: PlannedChange[], options: SendOptions): Promise<Import> {
+  try {
+    return await post(send, changes, options)
+  } catch (error) {
+    if (!(error instanceof RejectedError)) throw error
+    if (error.code !== 'SCHEMA_VIOLATED') throw await explain(error, changes, options)
+    const violations = await allViolations(send, changes, error.problem as Violations, options)
+    throw await explainViolations(violations, options.folder)
+  }
+}
+
+async function post (send: StreamCall, changes: PlannedChange[], { dryRun, message }: SendOptions): Promise<Import> {
+  const content = `${JSON.stringify({ message, dryRun }).slice(0, -1)},"changes":[${changes.map(requestText).join()}]}`
+  const { body } = await send('POST', '/imports', { 'content-type': 'application/json' }, content).catch(explainOldNode('atomic imports'))
+  return await json(body) as Import
+}
+
+/** Finds the violations after a truncated list, with dry runs in which the listed keys do not exist. */
+async function allViolations (
+  send: StreamCall, changes: PlannedChange[], first: Violations, options: SendOptions
+): Promise<Violations> {
+  const violations = [...first.violations]
+  let [last, rest] = [first, changes]
+  for (let requests = 1; last.truncated && last.violations.length > 0 && requests < violationRequestsMax; requests++) {
+    // The list can end in the middle of a value.
+    const cut = idOf(last.violations.at(-1)!)
+    const whole = last.violations.filter((violation) => idOf(violation) !== cut)
+    if (whole.length === 0) break
+    const listed = new Map(whole.map((violation) => [idOf(violation), violation]))
+    const added = new Set(rest.filter(({ ifRevision }) => ifRevision === 0).map(idOf))
+    const deletions = [...listed].filter(([id]) => !added.has(id))
+      .map(([, { tenant, collection, key }]): PlannedChange => ({ type: 'delete', tenant, collection, key }))
+    rest = [...deletions, ...rest.filter((change) => !listed.has(idOf(change)))]
+    const error = await post(send, rest, { ...options, dryRun: true }).catch((error: unknown) => error)
+    if (!(error instanceof RejectedError) || error.code !== 'SCHEMA_VIOLATED') break
+    last = error.problem as Violations
+    violations.push(...last.violations)
+  }
+  const unique = new Map(violations.map((violation) => [JSON.stringify(violation), violation]))
+  return { violations: [...unique.values()], truncated: last.truncated === true }
+}
+
+function idOf ({ tenant, collection, key }: PlannedChange | Violation): string {
+  return JSON.stringify([tenant, collection, key])
+}
+
+async function explainViolations ({ violations, truncated }: Violations, { sources }: Folder): Promise<Error> {
+  const lines = await Promise.all(violations.map(async (violation) => {
+    const { tenant, collection, key, pointer, pattern, from } = violation
+    const file = sources.get(tenant)?.files.get(collection)
+    const steps = pointer.split('/').slice(1).map((step) => step.replaceAll('~1', '/').replaceAll('~0', '~'))
+    const place = file?.members.has(key) ? await file.placeOf(key, ...steps) : 'only in the cluster'
+    return escapeLine(`${place}: ${describeViolation(violation)}; schema ${JSON.stringify(pattern)} of ${from}`)
+  }))
+  if (truncated) lines.push('There may be more violations.')
+  return new ExplainedError(`nothing was written, because values violate their schemas:\n${lines.join('\n')}`)
+}
+
+async function explain (error: RejectedError, changes: PlannedChange[], { folder }: SendOptions): Promise<Error> {
+  const { status, code, pointer, field } = error.problem
+  const [, index, part] = /^\/changes\/(\d+)(?:\/(\w+))?/.exec(field ?? pointer ?? '') ?? []
+  if (index === undefined) {
+    if (status !== 413) return error
+    return new ExplainedError('nothing was written, because the node or a proxy rejects a request of this size. ' +
+      `Apply subfolders one by one.\n${singleFileAdvice}`)
+  }
+  const change = changes[Number(index)]!
+  const isUnknown = code === 'INVALID_FIELD' && !earlierTypes.includes(change.type) && ['type', 'shared', 'pattern', 'schema'].includes(part!)
+  if (isUnknown && /allowed|one of|known/.test(error.message)) {
+    return new ExplainedError('the node runs a release that cannot change sharing and schemas, or delete collections and tenants, ' +
+      'in one write. Nothing was written. Upgrade all members, then retry. To see which members remain, run: changewell status')
+  }
+  const reason = code === 'PRECONDITION_FAILED'
+    ? 'another client has changed this key. Run the command again to compare it again.'
+    : error.message.replace(' Nothing was written.', '')
+  return new ExplainedError(`nothing was written.\n${escapeLine(`${await placeOf(change, folder)}${subjectOf(change)}`)}: ${reason}`)
+}
+
+/** Returns the start of a message, which is empty for a deletion. */
+async function placeOf (change: PlannedChange, { sources }: Folder): Promise<string> {
+  const { type, tenant, collection, key, pattern, schema } = change
+  const source = sources.get(tenant)
+  if (type === 'put') return `${await source!.files.get(collection!)!.placeOf(key!)}: `
+  return schema == null ? '' : `${await source!.settings!.placeOf('schemas', collection!, pattern!)}: `
+}

@@ -1,0 +1,102 @@
+import { readdir } from 'node:fs/promises'
+import { basename, dirname, join, resolve } from 'node:path'
+import { ExplainedError } from '../../../model/explained-error.ts'
+import { isTextFile } from '../../../model/files/file-names.ts'
+import type { Path } from '../../../model/files/parse/locate.ts'
+import { splitMembers } from '../../../model/json/envelope.ts'
+import { validatePattern } from '../../../model/key-pattern.ts'
+import { Problem } from '../../../model/problem.ts'
+import { nameOfStem, stemOfFile, tenantStem } from './file-names.ts'
+import { SourceFile } from './source-file.ts'
+
+/** The content of the file `_tenant`. */
+export interface TenantSettings {
+  /** The tenant that the folder is meant for. Only the top folder needs it. */
+  tenant?: string | undefined
+  /** Names of collections. */
+  shared: string[]
+  /** JSON texts by collection and key pattern. */
+  schemas: Map<string, Map<string, Buffer>>
+  /** Names of collections and child tenants by their file names, if a file name cannot contain the name. */
+  names: Map<string, string>
+}
+
+export function emptySettings (): TenantSettings {
+  return { shared: [], schemas: new Map(), names: new Map() }
+}
+
+/** Returns the valid parts of a file, and an error with the line for each other part. */
+export async function parseSettings (file: SourceFile): Promise<{ settings: TenantSettings, faults: string[] }> {
+  const settings = emptySettings()
+  const faults: Array<[Path, string]> = []
+  function membersOf (json: Buffer, ...path: Path): Map<string, Buffer> {
+    try {
+      const members = splitMembers(json)
+      if (members !== null) return members
+    } catch (error) {
+      if (!(error instanceof Problem)) throw error
+    }
+    faults.push([path, `${JSON.stringify(path.at(-1))} must be an object with unique fields.`])
+    return new Map()
+  }
+  for (const [field, json] of file.members) {
+    const value: unknown = JSON.parse(json.toString())
+    if (field === 'tenant') {
+      if (typeof value === 'string') settings.tenant = value
+      else faults.push([[field], '"tenant" must be the name of a tenant.'])
+    } else if (field === 'shared') {
+      if (Array.isArray(value) && value.every((name) => typeof name === 'string')) settings.shared = value
+      else faults.push([[field], '"shared" must be a list of collections, such as ["config"].'])
+    } else if (field === 'schemas') {
+      for (const [name, schemas] of membersOf(json, field)) settings.schemas.set(name, membersOf(schemas, field, name))
+    } else if (field === 'names') {
+      for (const [stem, name] of membersOf(json, field)) settings.names.set(stem, String(JSON.parse(name.toString())))
+    } else {
+      faults.push([[field], `unknown field ${JSON.stringify(field)}. The fields are tenant, shared, schemas and names.`])
+    }
+  }
+  for (const [name, schemas] of settings.schemas) {
+    for (const [pattern, schema] of schemas) {
+      const path = ['schemas', name, pattern]
+      const fault = validatePattern(pattern)
+      if (fault !== null) faults.push([path, `the key pattern ${fault}.`])
+      if (!/^(\{|true|false)/.test(schema.toString())) faults.push([path, `the schema for the keys ${JSON.stringify(pattern)} must be an object.`])
+    }
+  }
+  return { settings, faults: await Promise.all(faults.map(async ([path, text]) => `${await file.placeOf(...path)}: ${text}`)) }
+}
+
+/** Returns the members of the file. Leaves out empty fields. */
+export function renderSettings ({ tenant, shared, schemas, names }: TenantSettings): Map<string, Buffer> {
+  const objectOf = (members: Array<[string, Buffer | string]>): string => (
+    `{${members.map(([name, json]) => `${JSON.stringify(name)}:${json.toString()}`).join()}}`)
+  const fields = {
+    tenant: JSON.stringify(tenant ?? ''),
+    shared: JSON.stringify(shared),
+    schemas: objectOf([...schemas].map(([name, patterns]) => [name, objectOf([...patterns])])),
+    names: JSON.stringify(Object.fromEntries(names)),
+  }
+  const filled = Object.entries(fields).filter(([, json]) => !['""', '[]', '{}'].includes(json))
+  return new Map(filled.map(([field, json]) => [field, Buffer.from(json)]))
+}
+
+/** Returns the tenant that a folder is meant for, from its own file `_tenant` or the nearest one above it. */
+export async function intendedTenant (folder: string): Promise<string | undefined> {
+  const path = resolve(folder)
+  const { tenant } = await settingsIn(path)
+  if (tenant !== undefined || path === dirname(path)) return tenant
+  const parent = await intendedTenant(dirname(path))
+  if (parent === undefined) return undefined
+  const stem = basename(path).normalize('NFC')
+  return `${parent}/${(await settingsIn(dirname(path))).names.get(stem) ?? nameOfStem(stem)}`
+}
+
+async function settingsIn (folder: string): Promise<TenantSettings> {
+  // The user may not be allowed to list a folder above the tree.
+  const names = await readdir(folder).catch(() => [])
+  const name = names.find((name) => !isTextFile(name) && stemOfFile(name) === tenantStem)
+  if (name === undefined) return emptySettings()
+  const { settings, faults } = await parseSettings(await SourceFile.read(join(folder, name), () => {}))
+  if (faults.length > 0) throw new ExplainedError(faults.join('\n'))
+  return settings
+}
