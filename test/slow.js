@@ -64,6 +64,7 @@ const long = {
   'test/storage': ['change-blocks', 'damage', 'pending-values', 'rocksdb', 'space', 'thread-pool'],
   'test/tls': ['ca-rotation', 'listeners'],
   'test/transfer': ['load', 'restore-tenant'],
+  'test/tree': ['round-trip.property'],
   'test/uploads': ['leader-changes', 'lines'],
   'test/webhooks': ['restarts'],
 }

@@ -30,7 +30,7 @@ test('prints the table of settings with serve --help', async (t) => {
 test('prints the commands in groups, and examples for every command', async (t) => {
   t.match((await run(t, ['--help'])).stdout, /\nRun a node:\n {2}serve .*\n\nCluster:\n {2}status /)
   const commands = ['', 'serve', 'status', 'slow', 'settings', 'settings set', 'login', 'logout', 'whoami', 'member', 'member add', 'certs', 'get', 'put', 'patch', 'edit', 'rm', 'ls',
-    'find', 'history', 'diff', 'watch', 'tenants', 'tenants create', 'collections', 'collections delete', 'completion', 'du', 'dump', 'load', 'import', 'export', 'cluster', 'docs']
+    'find', 'history', 'diff', 'watch', 'tenants', 'tenants create', 'collections', 'collections delete', 'completion', 'du', 'dump', 'load', 'import', 'apply', 'export', 'cluster', 'docs']
   for (const words of commands.map((command) => command.split(' ').filter((word) => word !== ''))) {
     const { code, stdout, stderr } = await run(t, ['help', ...words])
     t.strictSame({ code, stderr }, { code: 0, stderr: '' })

@@ -26,7 +26,8 @@ const collection = fc.record({
   shared: fc.boolean(),
   schemas: fc.array(fc.tuple(key, fc.constantFrom('true', '{}', '{"title":"\\u00e9","default":1.50}')), { maxLength: 2 }),
 })
-const collections = fc.array(fc.tuple(text.filter((name) => validateCollectionName(name) === null), collection), { maxLength: 5 })
+const collectionName = text.filter((name) => validateCollectionName(name) === null)
+const collections = fc.array(fc.tuple(collectionName, collection), { maxLength: 5 })
 const path = fc.array(text.filter((name) => validateTenantName(`a/${name}`) === null), { maxLength: 2 })
 const tenants = fc.array(fc.tuple(path, collections), { maxLength: 5 })
 

@@ -62,7 +62,7 @@ export async function openFiles (path: string, target: Target, options: FileOpti
     return files
   }
   if (options.flatten) throw new ExplainedError(`${path} is a folder, but --flatten needs a single file.`, 2)
-  const found = await listFolder(path)
+  const found = listFolder(path)
   for (const file of found.files) {
     if (options.allFiles || /\.(json|ya?ml|env)$/i.test(file)) {
       const key = keyOfPath(file.slice(join(path, '/').length).replaceAll(sep, '/'))

@@ -46,7 +46,7 @@ export async function readFolder (path: string, top: string): Promise<Folder> {
   if (!(await stat(path)).isDirectory()) {
     throw new ExplainedError(`${path} is not a folder. To write one file to a collection, use: changewell import`, 2)
   }
-  const { files } = await listFolder(path)
+  const { files } = listFolder(path)
   const reader = new Reader({ path, top, tree: new Map(), sources: new Map(), ignored: files.filter(isTextFile) })
   await reader.readTenant(top, directoryOf(path, files.filter((file) => !isTextFile(file))))
   if (reader.faults.length === 0) return reader.folder

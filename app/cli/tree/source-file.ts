@@ -1,4 +1,4 @@
-import { readFile, stat } from 'node:fs/promises'
+import { readFileSync, statSync } from 'node:fs'
 import { ExplainedError } from '../../../model/explained-error.ts'
 import type { Path } from '../../../model/files/parse/locate.ts'
 import { formatOf, toMembers } from '../files/format.ts'
@@ -20,8 +20,9 @@ export class SourceFile {
   /** @throws ExplainedError; any error of the file system */
   static async read (path: string, warn: (warning: string) => void): Promise<SourceFile> {
     // A pipe would block the command.
-    if (!(await stat(path)).isFile()) throw new ExplainedError(`${path} is not a regular file. Remove or hide it.`)
-    const content = await readFile(path)
+    if (!statSync(path).isFile()) throw new ExplainedError(`${path} is not a regular file. Remove or hide it.`)
+    // For many small files, the thread pool would cost more time than the reads.
+    const content = readFileSync(path)
     const members = await toMembers(content, formatOf(path)!, path, { warn })
     if (members === null) throw new ExplainedError(`${path}:1: the file must contain an object. For an empty one, write {}`)
     return new SourceFile(path, content, members)

@@ -75,7 +75,7 @@ export async function writeFolder (folder: string, tree: Tree, format: 'json' | 
 /** Returns the files that `readFolder` would read, relative to the folder. */
 async function listOwnFiles (folder: string): Promise<string[]> {
   if (!(await stat(folder)).isDirectory()) throw new ExplainedError(`${folder} is not a folder. Choose another path.`, 2)
-  const { files } = await listFolder(folder)
+  const { files } = listFolder(folder)
   const paths = files.filter((file) => !isTextFile(file)).map((file) => relative(folder, file))
   const location = await realpath(folder)
   for (const path of paths) {

@@ -60,13 +60,15 @@ Examples:
   changewell export acme config --tree`)
 }
 
-async function exportTree (tenant: string, path: string, { url, at, format }: Options, command: Command): Promise<void> {
+async function exportTree (tenant: string, path: string, options: Options, command: Command): Promise<void> {
+  const { url, at, format } = options
   if (isStandardOutput(path) || formatOf(path) !== null) throw new ExplainedError(`--tree needs a folder, but ${path} would be a single file.`, 2)
   const send = await openStreamCall(url)
   const tree = await readTree(send, tenant, at)
   const removed = await writeFolder(path, tree, command.getOptionValueSource('format') === 'cli' ? format : 'yaml')
     .catch((error: unknown) => { throw explainPathFailure(error, path) })
-  const values = [...tree.values()].flatMap((collections) => [...collections.values()]).flatMap(({ values }) => [...values.values()])
+  const collections = [...tree.values()].flatMap((byName) => [...byName.values()])
+  const values = collections.flatMap(({ values }) => [...values.values()])
   const temporary = values.filter(isTemporary).length
   if (temporary > 0) printWarning(`the export leaves out ${countText(temporary, 'value')} with a lease or an expiry`)
   const [top] = [...tree.keys()] as [string]
