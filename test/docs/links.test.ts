@@ -51,6 +51,8 @@ test('names only existing error codes', async (t) => {
     'NODE_EXTRA_CA_CERTS', 'NO_COLOR', 'NODE_OPTIONS', 'LD_PRELOAD',
     // Names the folder of etcd's transcripts for the tests.
     'RAFT_CONFORMANCE',
+    // The token of GitHub's command line.
+    'GH_TOKEN',
   ])
   // Matches words with underscores, and single upper-case words in backquotes such as `DRAINING`.
   const names = /(?<![A-Z_])(?!CHANGEWELL_)[A-Z]+(?:_[A-Z]+)+(?![A-Z_])|(?<=`)[A-Z]{7,}(?=`)/g
