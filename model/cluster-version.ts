@@ -17,7 +17,7 @@ function versionFor (proposal: Proposal): number {
   // Only `VersionRaiser` can raise the version, because it does not pass this check.
   if (proposal.kind === 'cluster-version') return proposal.version
   if (proposal.kind === 'access' && proposal.change.action === 'issuer-set' && 'userinfoKey' in proposal.change.issuer.settings) return 3
-  if (describesCredential(proposal)) return 3
+  if (describesCredential(proposal) || 'expectedTokens' in proposal) return 3
   if (proposal.kind === 'settings' && proposal.settings.webhooks?.some((hook) => 'inherit' in hook)) return 3
   if (proposal.kind === 'access' && proposal.change.action === 'token-expire') return 3
   if (proposal.kind === 'access' || proposal.kind === 'tokens-used') return 2

@@ -5,7 +5,7 @@ import { receiptIdBytes } from './receipt.ts'
 import {
   changeTypes, type Command, type Compare, type Idempotency, type Operation, type Receipt, type RejectCommand,
   type Settings, type SingleCommand, type TenantLimits, type Webhook, type WriteCommand, type WritePart,
-  type Proposal, type WriteProposal, type LeaseGrant, type ExpectedCollection,
+  type Proposal, type WriteProposal, type LeaseGrant, type ExpectedCollection, type AccessCommand,
 } from './types.ts'
 
 /**
@@ -93,7 +93,11 @@ export function encodeCommand (command: Command): Buffer {
       break
     case 'node-remove': out.text(command.id); break
     case 'cluster-version': out.u32(command.version); break
-    case 'access': out.u64(command.epoch).bytes(Buffer.from(JSON.stringify(command.change))); break
+    case 'access': {
+      const { epoch, change, expectedTokens } = command
+      out.u64(epoch).bytes(Buffer.from(JSON.stringify({ ...change, expectedTokens })))
+      break
+    }
     case 'tokens-used':
       out.u32(command.uses.length)
       for (const { name, usedAt } of command.uses) out.text(name).u64(usedAt)
@@ -177,7 +181,7 @@ function readCommand (from: BinaryReader): Command {
       }
       throw new UnknownCommandError(`${kind} with an author`)
     }
-    case 'access': return { kind, timestamp, epoch: from.u64(), change: readAccessChange(from) }
+    case 'access': return { kind, timestamp, epoch: from.u64(), ...readAccessChange(from) }
     case 'tokens-used': {
       const uses = Array.from({ length: from.u32() }, () => ({ name: from.text(), usedAt: from.u64() }))
       return { kind, timestamp, uses }
@@ -222,13 +226,14 @@ function readSettings (from: BinaryReader): Partial<Settings> {
   return settings
 }
 
-function readAccessChange (from: BinaryReader): AccessChange {
-  const change = JSON.parse(from.bytes().toString()) as AccessChange
+function readAccessChange (from: BinaryReader): Pick<AccessCommand, 'change' | 'expectedTokens'> {
+  const { expectedTokens, ...change } = JSON.parse(from.bytes().toString()) as AccessChange & Pick<AccessCommand, 'expectedTokens'>
   if (!accessActions.includes(change.action)) throw new UnknownCommandError(`with the unknown action ${JSON.stringify(change.action)}`)
   assertKnownFields(change, {
     action: 1, token: 1, name: 1, names: 1, rule: 1, subject: 1, issuer: 1, details: 1, key: 1,
   })
-  return change
+  for (const token of expectedTokens ?? []) assertKnownFields(token, { name: 1, id: 1, hash: 1 })
+  return expectedTokens === undefined ? { change } : { change, expectedTokens }
 }
 
 function assertKnownFields (object: object, known: object): void {

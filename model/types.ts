@@ -269,7 +269,19 @@ export interface AccessCommand extends Audited {
   timestamp: number
   /** The epoch at which the rights of the author were checked. The command is rejected in a later epoch. */
   epoch: number
+  /**
+   * With this list, a later epoch rejects the command only if a rule, an issuer or one of these tokens has changed.
+   * Needs cluster version 3.
+   */
+  expectedTokens?: ExpectedToken[]
   change: AccessChange
+}
+
+/** A token that the checks of a change have read. Without `hash`, the token may have been rotated since. */
+export interface ExpectedToken {
+  name: string
+  id: string
+  hash?: string
 }
 
 /** Reports when a node has last accepted some tokens. */

@@ -3,7 +3,7 @@ import fp from 'fastify-plugin'
 import type { AccessChange } from '../../model/access.ts'
 import { firstClusterVersion } from '../../model/cluster-version.ts'
 import { Problem, type ProblemCode } from '../../model/problem.ts'
-import type { Audited, Proposal } from '../../model/types.ts'
+import type { Audited, ExpectedToken, Proposal } from '../../model/types.ts'
 
 declare module 'fastify' {
   interface FastifyInstance {
@@ -11,8 +11,8 @@ declare module 'fastify' {
      * Changes a token, a rule or an issuer, and records the change in the audit log. Resolves when this node has
      * applied the change.
      *
-     * @param plan checks the request against the current records, and returns the change. Runs again if the rights of
-     * any caller change before the change is applied.
+     * @param plan checks the request against the current records, and returns the change. Runs again if a rule, an
+     * issuer, or a token that the checks depend on changes before the change is applied.
      * @throws Problem AUTH_NOT_ENABLED, CLUSTER_VERSION_TOO_LOW, ACCESS_CHANGED; those of `plan` and of a write
      */
     changeAccess: <Change extends AccessChange>(request: FastifyRequest, plan: () => Change) => Promise<Change>
@@ -37,7 +37,19 @@ async function replicatedAccess (app: FastifyInstance): Promise<void> {
     return identity === null || database.clusterVersion === firstClusterVersion ? {} : { author: identity }
   }
 
-  /** Resolves to null if the epoch has changed since the checks. */
+  /** Returns the tokens that the checks of a change depend on. Changes of other tokens must not delay it. */
+  function tokensFor (request: FastifyRequest, change: AccessChange): ExpectedToken[] {
+    const records = database.access
+    const own = request.caller?.standing?.token
+    const rotated = change.action === 'token-rotate' ? change.token.name : undefined
+    const lines = [own, rotated].flatMap((name) => name === undefined ? [] : records.lineOf(records.tokens.get(name)!))
+    const expected = lines.map(({ name, id = '', hash }) => ({ name, id, hash }))
+    if (change.action !== 'token-revoke') return expected
+    // A token must not escape its revocation by rotating itself.
+    return [...expected, { name: change.name, id: records.tokens.get(change.name)!.id ?? '' }]
+  }
+
+  /** Resolves to null if the records have changed since the checks. */
   async function attempt<Change extends AccessChange> (
     request: FastifyRequest, plan: () => Change
   ): Promise<Change | null> {
@@ -46,7 +58,13 @@ async function replicatedAccess (app: FastifyInstance): Promise<void> {
     // Otherwise, any caller could prepare its own access for the time when authentication is on.
     if (!access.isOn && request.routeOptions.config.enablesAuth !== true) throw new Problem('AUTH_NOT_ENABLED', { command: 'changewell auth enable' })
     const change = plan()
-    const outcome = await raft.propose({ kind: 'access', epoch: database.access.epoch, change, ...authorOf(request) })
+    const outcome = await raft.propose({
+      kind: 'access',
+      epoch: database.access.epoch,
+      ...database.clusterVersion >= 3 && { expectedTokens: tokensFor(request, change) },
+      change,
+      ...authorOf(request),
+    })
     if (outcome.ok) return change
     if (outcome.code === 'ACCESS_CHANGED') return null
     throw new Problem<ProblemCode>(outcome.code, outcome.params)

@@ -1,5 +1,5 @@
 import {
-  expiredTokenKeptMs, issuersMax, rulesMax, tokensMax, type AccessChange, type TokenRecord,
+  expiredTokenKeptMs, issuersMax, rulesMax, tokenIdentity, tokensMax, type AccessChange, type TokenRecord,
 } from '../../model/access.ts'
 import { Problem } from '../../model/problem.ts'
 import { hasRoom } from '../../model/shares.ts'
@@ -31,18 +31,31 @@ const sweepInterval = 1000
  * @throws Problem ACCESS_CHANGED, AUTH_ALREADY_ENABLED, TOKEN_EXISTS, TOKEN_NOT_FOUND, ACCESS_LIMIT_REACHED
  */
 export function accessEffects (
-  { access: records, version, lastAuditId }: AccessState, { epoch, change, timestamp }: AccessCommand
+  { access: records, version, lastAuditId }: AccessState, command: AccessCommand
 ): AccessEffects {
+  const { change, timestamp } = command
   // This change checks its own conditions, so frequent changes of the epoch cannot prevent it.
   if (change.action === 'token-expire') return expiryEffects(records, change.names, timestamp)
-  if (epoch !== records.epoch) throw new Problem('ACCESS_CHANGED', { epoch: records.epoch })
+  if (!isCurrent(records, command)) throw new Problem('ACCESS_CHANGED', { epoch: records.epoch })
   const effects = effectsOf(records, change, version)
   const isCreation = change.action === 'token-create'
   if (version < 3 && isCreation && (lastAuditId + 1) % sweepInterval === 0) sweep(records, timestamp, effects)
   const keepsRights = isCreation && records.isEnabled && effects.deletes.length === 0
   // A login must not switch authentication on for the nodes without files.
-  if (!keepsRights && change.action !== 'login-key-create') effects.puts.push({ access: { epoch: epoch + 1 } })
+  if (keepsRights || change.action === 'login-key-create') return effects
+  const epoch = records.epoch + 1
+  const changesRules = version >= 3 && !change.action.startsWith('token-')
+  effects.puts.push({ access: { epoch, rulesEpoch: changesRules ? epoch : records.rulesEpoch } })
   return effects
+}
+
+/** Returns true if the records that the checks of a command have read are unchanged. */
+function isCurrent (records: AccessRecords, { epoch, expectedTokens }: AccessCommand): boolean {
+  if (expectedTokens === undefined) return epoch === records.epoch
+  return (records.rulesEpoch ?? 0) <= epoch && expectedTokens.every(({ name, id, hash }) => {
+    const token = records.tokenOf(tokenIdentity(name), id)
+    return token !== undefined && (hash === undefined || hash === token.hash)
+  })
 }
 
 function effectsOf (
@@ -113,7 +126,7 @@ function expiryEffects (records: AccessRecords, chosen: string[], now: number): 
   const tokens = new Set(ended.flatMap((token) => [token, ...records.descendantsOf(token.name)]))
   if (tokens.size === 0) return { puts: [], deletes: [], events: [] }
   return {
-    puts: [{ access: { epoch: records.epoch + 1 } }],
+    puts: [{ access: { epoch: records.epoch + 1, rulesEpoch: records.rulesEpoch } }],
     deletes: [...tokens].map((token) => ({ token })),
     events: [expiryEvent([...tokens].map(({ name }) => name).sort())],
   }

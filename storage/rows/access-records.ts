@@ -9,6 +9,8 @@ export class AccessRecords {
   isEnabled = false
   /** See `AccessHead.epoch`. */
   epoch = 0
+  /** See `AccessHead.rulesEpoch`. */
+  rulesEpoch: number | undefined
   /** Signs login tokens. Null before the first login. */
   loginKey: string | null = null
   readonly tokens = new Map<string, TokenRecord>()
@@ -95,7 +97,7 @@ export class AccessRecords {
   }
 
   put (item: AccessItem): void {
-    if ('access' in item) Object.assign(this, { isEnabled: true, epoch: item.access.epoch })
+    if ('access' in item) Object.assign(this, { isEnabled: true, ...item.access })
     else if ('rule' in item) this.rules.set(item.rule.subject, item.rule)
     else if ('issuer' in item) this.issuers.set(item.issuer.name, item.issuer)
     else if ('loginKey' in item) this.loginKey = item.loginKey

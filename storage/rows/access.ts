@@ -9,6 +9,8 @@ import type { Range } from './store.ts'
 export interface AccessHead {
   /** Counts the changes that can reduce the rights of a caller. */
   epoch: number
+  /** The epoch after the last change of a rule or an issuer. Set from cluster version 3. */
+  rulesEpoch?: number | undefined
 }
 
 /** The content of one row. */

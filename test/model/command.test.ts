@@ -29,6 +29,7 @@ const commands: Command[] = [
   { kind: 'node-remove', timestamp, id },
   { kind: 'node-remove', timestamp, id, author: 'ann' },
   { kind: 'access', timestamp, epoch: 1, change: { action: 'token-revoke', name: 'n' }, author: 'ann' },
+  { kind: 'access', timestamp, epoch: 1, change: { action: 'token-revoke', name: 'n' }, expectedTokens: [{ name: 'n', id, hash: 'h' }] },
   { kind: 'tokens-used', timestamp, uses: [{ name: 'n', usedAt: 1 }] },
   { ...write, expiryClock: 5, then: [{ ...write.then[0]!, ttlSeconds: 6 }] },
   { ...write, expiryClock: 5, then: [{ ...write.then[0]!, ttlSeconds: 6, keepPrevious: true }] },
