@@ -15,6 +15,9 @@ import { receiptRequestKey, type DecodedReceipt } from '../../model/receipt.ts'
  */
 export type ReceiptOutcome = StoredOutcome | { state: 'expired', code: 'WRITE_EXPIRED', params: Problems['WRITE_EXPIRED'] }
 
+/** The queue rejects a write with these codes before the database looks up its idempotency key. */
+const endedTokenCodes: readonly string[] = ['UNAUTHENTICATED', 'FORBIDDEN']
+
 /**
  * Returns the outcome of a write. Attempts with the same idempotency key have different receipts but one outcome.
  * `expired` is not final. Returns null if this node does not know the outcome yet.
@@ -28,10 +31,10 @@ export async function readSharedOutcome (
   const { idempotency, deadline } = receipt
   const isExpired = attempt?.state === 'rejected' && attempt.code === 'WRITE_EXPIRED'
   if (idempotency === undefined) return attempt
-  if (attempt !== null && isTemporaryRejection(attempt)) {
-    // The idempotency key does not store this outcome, so a later copy of the write can have been applied.
-    const later = await findSharedRequest(database, idempotency)
-    return later === null ? attempt : toStoredOutcome(later.outcome)
+  if (attempt?.state === 'rejected' && (isTemporaryRejection(attempt) || endedTokenCodes.includes(attempt.code))) {
+    // The idempotency key does not store this outcome, so another copy of the write can have been applied.
+    const other = await findSharedRequest(database, idempotency)
+    return other === null ? attempt : toStoredOutcome(other.outcome)
   }
   if (attempt !== null && !isExpired) return attempt
   // Idempotency keys expire when `retentionTime` reaches `expiresAt`. This clock is `lagMs` behind the database time.

@@ -1,5 +1,6 @@
 import type { ServerResponse } from 'node:http'
-import t, { test } from 'tap'
+import t, { test, type Test } from 'tap'
+import { leasedKeysMax } from '../../model/expiry.ts'
 import { requestOf } from '../../storage/engine/row-cache.ts'
 import { matches } from '../support/matches.ts'
 import { keysPath } from '../support/node.ts'
@@ -135,10 +136,83 @@ test('keeps the leases and idempotency keys of a token without an id from its na
   assertProblem(t, await renew(await create('old', rights)), 404, 'LEASE_NOT_FOUND')
 })
 
-test('stores no outcome under an idempotency key if a later attempt can succeed', async (t) => {
-  const put = () => node.put(`${keysPath}/retried`, { data: 1 }, { ...admin, 'idempotency-key': 'retried' })
-  await node.put('/cluster/settings', { tenants: [{ tenant: 'acme', keysMax: 1 }] }, admin)
-  assertProblem(t, await put(), 507, 'QUOTA_EXCEEDED')
-  await node.put('/cluster/settings', { tenants: [] }, admin)
-  t.equal((await put()).status, 201)
+const obstacles = {
+  QUOTA_EXCEEDED: {
+    add: () => node.put('/cluster/settings', { tenants: [{ tenant: 'acme', keysMax: 1 }] }, admin),
+    remove: () => node.put('/cluster/settings', { tenants: [] }, admin),
+  },
+  LEASE_LIMIT_REACHED: {
+    add: () => node.app.database.leases.keyCountByOwner.add('others', 2 * leasedKeysMax),
+    remove: () => node.app.database.leases.keyCountByOwner.add('others', -2 * leasedKeysMax),
+  },
+  CREDENTIAL_EXPIRED: {
+    async add (name: string) {
+      await node.post(`/tokens/${name}/rotate`, { expiresSeconds: 1 }, admin)
+      await waitFor(() => Date.now() > node.app.database.access.tokens.get(name)!.expiresAt!, 'the expiry')
+    },
+    remove: (name: string) => node.post(`/tokens/${name}/rotate`, { expiresSeconds: 600 }, admin),
+  },
+}
+
+for (const [code, { add, remove }] of Object.entries(obstacles)) {
+  test(`applies a retry after ${code}, and reports this for the receipt of the first attempt`, async (t) => {
+    let token = await create(code, rights)
+    const lease = await grantWithKey(token, () => `${code}-leased`)
+    const body = { data: 1, tags: ['held'], ...code === 'LEASE_LIMIT_REACHED' && { lease } }
+    async function put (meanwhile?: () => unknown): Promise<string> {
+      const response = node.put(`${keysPath}/${code}?ack=leader`, body, { ...token, 'idempotency-key': 'retried' })
+      await waitFor(() => held.length === 1, 'the hook')
+      await meanwhile?.()
+      held.shift()!.end()
+      return (await response).body.receipt
+    }
+    const first = await put(() => add(code))
+    matches(t, await finalOutcome(first), { state: 'rejected', problem: { code } })
+    const removed = await remove(code)
+    if (code === 'CREDENTIAL_EXPIRED') token = withSecret(removed!.body.secret)
+    const applied = await finalOutcome(await put())
+    t.equal(applied.state, 'committed')
+    matches(t, await finalOutcome(first), { state: 'committed', revision: applied.revision })
+  })
+}
+
+for (const [name, { end }] of Object.entries(endings)) {
+  test(`reports an applied write as committed if its token is ${name} while a retry is queued`, async (t) => {
+    await node.put('/rules/user:ann', rights, admin)
+    const token = await create(`retry-${name}`, rights, bearer('ann'))
+    const put = (ack: string) => node.put(`${keysPath}/retry-${name}?ack=${ack}`, { data: 1 }, { ...token, 'idempotency-key': 'once' })
+    const { revision } = (await put('commit')).body
+    await node.put(`${keysPath}/first?ack=queue`, { data: 1, tags: ['held'] }, admin)
+    await waitFor(() => held.length === 1, 'the hook')
+    const { receipt } = (await put('queue')).body
+    await end(`retry-${name}`, token)
+    await waitFor(async () => (await node.get(keysPath, token)).status !== 200, 'the end of the token')
+    held.shift()!.end()
+    matches(t, await finalOutcome(receipt), { state: 'committed', revision })
+  })
+}
+
+/** Runs `interfere` between the checks and the proposal of each change of access by the administrator. */
+function beforeEachChange (t: Test, interfere: () => Promise<unknown>): void {
+  const { raft } = node.app
+  const propose = raft.propose.bind(raft)
+  raft.propose = async (proposal) => {
+    if (proposal.kind === 'access' && proposal.author === 'token:admin') await interfere()
+    return await propose(proposal)
+  }
+  t.teardown(() => { raft.propose = propose })
+}
+
+test('changes tokens and rules while another token keeps rotating itself', async (t) => {
+  let greedy = await create('greedy', rights)
+  beforeEachChange(t, async () => {
+    greedy = withSecret((await node.post('/tokens/greedy/rotate', {}, greedy)).body.secret)
+  })
+  await create('modest', rights)
+  t.equal((await node.post('/tokens/modest/rotate', {}, admin)).status, 200)
+  t.equal((await node.delete('/tokens/modest', admin)).status, 200)
+  t.equal((await node.put('/rules/user:bob', rights, admin)).status, 200)
+  t.equal((await node.delete('/rules/user:bob', admin)).status, 204)
+  t.equal((await node.delete('/tokens/greedy', admin)).status, 200, 'also the revocation of this token')
+  t.equal((await node.get(keysPath, greedy)).status, 401)
 })

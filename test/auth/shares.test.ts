@@ -95,7 +95,8 @@ test('limits tenants, collections and schemas to a third of the heap, with a res
   t.equal((await node.post('/tenants', { name: 'acme/greedy/t0/x' }, narrow)).body.code, 'SHARE_EXCEEDED')
   const override = { tenant: 'acme/greedy/t9', collection: 'c', key: 'k' }
   await node.put(`${collections('acme/greedy')}/c/sharing`, undefined, greedy)
-  const { receipt } = (await node.post('/changes?ack=queue', override, greedy)).body
+  const retrying = { ...greedy, 'idempotency-key': 'override' }
+  const { receipt } = (await node.post('/changes?ack=queue', override, retrying)).body
   t.equal((await node.put(`${collections('acme/greedy')}/c/keys/k`, { data: 1 }, greedy)).status, 201)
 
   t.equal((await node.post('/tenants', { name: 'acme/modest/t' }, modest)).status, 201)
@@ -106,4 +107,7 @@ test('limits tenants, collections and schemas to a third of the heap, with a res
   t.equal((await outcome()).problem.code, 'SHARE_EXCEEDED', 'a refused write does not block the queue')
   for (let at = 0; at < 5; at++) await node.delete(`/tenants/acme%2Fgreedy%2Ft${at}`, greedy)
   t.equal((await node.post('/tenants', { name: 'acme/greedy/again' }, greedy)).status, 201, 'a deletion frees room')
+  const { revision } = (await node.post('/changes', override, retrying)).body
+  t.equal(revision, node.app.database.revision, 'the idempotency key has not stored the refusal')
+  matches(t, await outcome(), { state: 'committed', revision })
 })
