@@ -129,7 +129,7 @@ test('import fails while a consumer lacks an unchanged key, although it does not
   await report(site, 'web', good, { rejected: { revision: bad, reason: 'too many' } })
   matches(t, await importWith(800, '60s'), {
     code: 1,
-    stderr: `changewell: 1 consumer did not apply the unchanged keys of the import:
+    stderr: `changewell: 1 consumer did not apply the unchanged keys:
   web (one) in acme/production: rejects revision ${bad}: too many
 Nothing was undone.\n`,
   })
@@ -159,4 +159,22 @@ test('import fails if a value in a part, or an unchanged one, is replaced during
   matches(t, await importWhile(many(2), { extra: 2 }), replaced('extra'), 'a deleted key returns')
   matches(t, await importWhile(many(3), { k7: 'other' }), replaced('k7'))
   matches(t, await importWhile(many(3), { k8: undefined }), replaced('k8'), 'beside an atomic write')
+})
+
+test('promote and revert fail while a consumer lacks a key that they leave unchanged', async (t) => {
+  const site = await Site.start(t)
+  await site.node.post('/tenants', { name: 'source' })
+  await site.node.post('/tenants/source/collections', { name: 'config' })
+  const good = await site.write({ hidden: 'override' })
+  const bad = await site.write({ workers: 800 }, 'acme')
+  await site.write({ workers: 800, hidden: 1 }, 'source')
+  await report(site, 'web', good, { rejected: { revision: bad, reason: 'too many' } })
+  const run = (...args: string[]) => site.run([...args, '--yes', '--wait', '60s'])
+  const lacks = { code: 1, stderr: containing(`unchanged keys:\n  web (one) in acme/production: rejects revision ${bad}: too many`) }
+  matches(t, await run('promote', 'source', 'acme'), lacks, 'promote')
+  matches(t, await run('revert', 'acme', '--at', String(bad)), lacks, 'revert')
+  await site.write({ same: 1 }, 'source')
+  await site.write({ same: 1 }, 'acme')
+  await site.write({ same: 'override' })
+  matches(t, await run('promote', 'source/config', 'acme', 'hidden', 'same'), { code: 0 }, 'other keys do not count')
 })

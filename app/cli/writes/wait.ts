@@ -5,11 +5,11 @@ import { count } from '../../../model/api/amounts.ts'
 import type { ChangePage, Tenant } from '../../../model/api/responses.ts'
 import { gapsOf, type ConsumerList } from '../../../model/consumer.ts'
 import { ExplainedError } from '../../../model/explained-error.ts'
-import { callOf, openCall, openStreamCall, RejectedError, type Call } from '../api/call.ts'
+import { callOf, openCall, openStreamCall, RejectedError, type Call, type StreamCall } from '../api/call.ts'
 import { durationOption } from '../options/duration.ts'
 import { tenantPath } from '../api/paths.ts'
 import { Confirmation, describe, listOf } from './confirmation.ts'
-import { OtherValues, type KeyRevisions } from './other-values.ts'
+import { findReplaced, OtherValues, type KeyRevisions, type ListedPlace, type ListedValue } from './other-values.ts'
 import { readChanges } from './revert-write.ts'
 import { listConsumers } from '../api/consumers.ts'
 import { undoWrite, type Write } from './undo-write.ts'
@@ -29,9 +29,12 @@ interface Written extends Write {
   tenants?: string[]
   /** Keys of the collection that the consumers must also have. See `OtherValues`. */
   otherValues?: KeyRevisions
+  /** Like `otherValues`, but for several collections. Later writes may replace these values. */
+  listUnchanged?: (place: ListedPlace) => Promise<ListedValue[]>
 }
 
 interface Watch {
+  send: StreamCall
   call: Call
   /** The name of a tenant can pass to another one during the wait. Null for a tenant that the write has deleted. */
   tenantIds: Map<string, string | null>
@@ -111,11 +114,13 @@ export async function waitForConsumers (
   const revision = written.revision ?? await newestRevision(call, written.tenant)
   const write = { previous: revision, ...written, revision }
   const confirmation = new Confirmation({ ...write, consumersMin: options.minConsumers ?? 0 })
+  const tenantIds: Watch['tenantIds'] = new Map()
   const failure = await findFailure({
+    send,
     call,
-    tenantIds: new Map(),
+    tenantIds,
     confirmation,
-    others: written.otherValues?.size ? new OtherValues(send, written.collection!, written.otherValues) : null,
+    others: otherValuesOf({ send, write, tenantIds }),
     shown: null,
     write,
     waitSeconds: options.wait,
@@ -129,6 +134,17 @@ export async function waitForConsumers (
   if (failure.keepsWrite) throw new ExplainedError(`${failure.reason}\nNothing was undone.`)
   const outcome = options.revertOnFailure ? await undoWrite(call, write) : `The write remains. To undo it, run: changewell undo ${revision}`
   throw new ExplainedError(`${failure.reason}\n${outcome}`)
+}
+
+function otherValuesOf ({ send, write, tenantIds }: Pick<Watch, 'send' | 'write' | 'tenantIds'>): OtherValues | null {
+  const { tenant, collection, previous, otherValues, listUnchanged } = write
+  if (otherValues?.size) return new OtherValues(send, collection, async () => otherValues.values())
+  if (listUnchanged === undefined) return null
+  return new OtherValues(send, collection, async () => {
+    const values = await listUnchanged({ tenant: tenantIds.get(tenant)!, collection })
+    const unchanged = values.filter(({ revision, isTemporary }) => revision <= previous && !isTemporary)
+    return unchanged.map(({ revision }) => revision)
+  })
 }
 
 async function newestRevision (call: Call, tenant: string): Promise<number> {
@@ -198,17 +214,21 @@ async function poll (watch: Watch, askedAt: number): Promise<Failure | null> {
 }
 
 async function checkOtherValues (watch: Watch): Promise<Failure | null> {
-  const { others, write, tenantIds, deadline } = watch
+  const { send, others, write, tenantIds, deadline } = watch
   if (others === null) return null
-  const [all] = await list(watch) as [ConsumerList]
+  const [all] = await list(watch)
+  // The write has deleted the tenant.
+  if (all === undefined) return null
   if (gapsOf(all).length > 0) throw new ExplainedError(gapsOf(all).join(' '))
   const lacking = await others.findLacking(all.consumers)
   if (lacking.length > 0) {
-    const reason = `${count(lacking.length, 'consumer')} did not apply the unchanged keys of the import:${listOf(lacking.map(describe))}`
+    const reason = `${count(lacking.length, 'consumer')} did not apply the unchanged keys:${listOf(lacking.map(describe))}`
     const isRejected = lacking.some(({ state }) => state === 'rejected')
     return { reason, keepsWrite: true, waitsUntil: isRejected ? 0 : deadline }
   }
-  const key = await others.findReplaced(tenantIds.get(write.tenant)!)
+  if (write.otherValues === undefined) return null
+  const place = { tenant: tenantIds.get(write.tenant)!, collection: write.collection }
+  const key = await findReplaced(send, place, write.otherValues)
   if (key === undefined) return null
   return { reason: `a later write or an expiry has replaced the imported key ${JSON.stringify(key)} before the end of the wait.`, keepsWrite: true }
 }

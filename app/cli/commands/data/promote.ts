@@ -6,6 +6,7 @@ import { ExplainedError } from '../../../../model/explained-error.ts'
 import { count, shortList } from '../../../../model/api/amounts.ts'
 import type { RawJson } from '../../../../model/json/raw-json.ts'
 import { addWaitOptions, assertCanWait, waitForConsumers, type WaitOptions } from '../../writes/wait.ts'
+import { listValues, type ListedPlace, type ListedValue } from '../../writes/other-values.ts'
 import { explainOldNode } from '../../api/old-node.ts'
 import { confirm } from '../../terminal/confirm.ts'
 import { inLine } from '../../terminal/guard.ts'
@@ -97,7 +98,24 @@ async function run (sourceName: string, targetName: string, keys: string[], opti
   else if (dryRun) stdout.write(`Nothing was written. To make exactly ${changes.length === 1 ? 'this change' : `these ${total}`}, replace --dry-run with: --plan ${plan}\n`)
   else stdout.write(`Promoted ${total} to ${target.tenant}. ${undoHint(promotion.revision)}\n`)
   const { previous, revision } = promotion
-  await waitForConsumers(options, { tenant: target.tenant, collection: source.collection, previous, revision })
+  await waitForConsumers(options, {
+    tenant: target.tenant,
+    collection: source.collection,
+    previous,
+    revision,
+    ...unchanged > 0 && { listUnchanged: (place) => listPromoted(send, source, place, keys) },
+  })
+}
+
+/** Lists the values of the target whose keys a promotion covers. */
+async function listPromoted (
+  send: StreamCall, source: ListedPlace, target: ListedPlace, keys: string[]
+): Promise<ListedValue[]> {
+  const listOwn = async (place: ListedPlace): Promise<ListedValue[]> => (
+    (await listValues(send, place)).filter(({ isInChild, isTemporary }) => !isInChild && !isTemporary))
+  const chosen = (await listOwn(source)).filter(({ key }) => keys.length === 0 || keys.includes(key))
+  const names = new Set(chosen.map(({ collection, key }) => nameOf(collection, key)))
+  return (await listOwn(target)).filter(({ collection, key }) => names.has(nameOf(collection, key)))
 }
 
 /** Returns the target tenant. The collection of the source need not exist in it. */

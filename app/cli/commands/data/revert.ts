@@ -8,6 +8,7 @@ import { isDecimal } from '../../../../model/names.ts'
 import { count } from '../../../../model/api/amounts.ts'
 import { ExplainedError } from '../../../../model/explained-error.ts'
 import { addWaitOptions, assertCanWait, waitForConsumers, type WaitOptions } from '../../writes/wait.ts'
+import { listValues, type ListedPlace, type ListedValue } from '../../writes/other-values.ts'
 import { confirm } from '../../terminal/confirm.ts'
 import { printWarning } from '../../terminal/print-warning.ts'
 import {
@@ -77,7 +78,12 @@ async function run (name: string, key: string | undefined, options: Options): Pr
   if (result === null) throw new ExplainedError(await explainMissing(call, send, name, meanings, at))
   await print(call, name, key, result, options)
   const { place, answer: { previous, revision } } = result
-  await waitForConsumers(options, { ...place, previous, revision })
+  async function listUnchanged (reverted: ListedPlace): Promise<ListedValue[]> {
+    // The revert can have deleted the collection.
+    const values = await unlessMissing(listValues(send, reverted)) ?? []
+    return values.filter((value) => (children || !value.isInChild) && (key === undefined || value.key === key))
+  }
+  await waitForConsumers(options, { ...place, previous, revision, listUnchanged })
 }
 
 async function print (
