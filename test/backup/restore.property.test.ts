@@ -5,6 +5,7 @@ import { readBackup } from '../../model/backup/read.ts'
 import { restoreBackup } from '../../storage/backup/restore.ts'
 import { Database } from '../../storage/database/database.ts'
 import { restartLeases, startNewCluster } from '../../storage/database/new-cluster.ts'
+import { takeOver } from '../../storage/database/take-over.ts'
 import { readExpiringKeys } from '../../storage/read/expiry.ts'
 import { deadlineRows } from '../../storage/rows/expiry.ts'
 import { catalogRevisionKey, metaKeys } from '../../storage/rows/keys.ts'
@@ -13,7 +14,7 @@ import type { Store } from '../../storage/rows/store.ts'
 import type { Command, WriteCommand } from '../../model/types.ts'
 import { answersOf, historyOf } from '../support/backup/answers.ts'
 import { createPart } from '../support/backup/create-part.ts'
-import { beginning, housekeeping, rejection, write } from '../support/database/arbitrary-commands.ts'
+import { beginning, housekeeping, rejection, schemaWrite, tokenCommand, version3, write } from '../support/database/arbitrary-commands.ts'
 import { assertExpiryIndex } from '../support/database/expiry-index.ts'
 import { allRows, applyAll, streamed } from '../support/database/filled-database.ts'
 import { MemoryRows, MemoryStore } from '../support/store/memory-store.ts'
@@ -55,7 +56,7 @@ const temporaryWrite = simpleWrite.map((command): Command => (
 const expiry: fc.Arbitrary<Step> = fc.constant(async ({ store, applied: { term } }: Database): Promise<Command> => (
   { kind: 'expiry', timestamp: 1, term, clock: 1, keys: await readExpiringKeys(store, 0, 100), ended: [], renewed: [] }))
 
-const commands: fc.Arbitrary<Step[]> = fc.array(fc.oneof(
+const step: fc.Arbitrary<Step> = fc.oneof(
   { weight: 6, arbitrary: write },
   { weight: 6, arbitrary: simpleWrite },
   { weight: 4, arbitrary: temporaryWrite },
@@ -64,10 +65,15 @@ const commands: fc.Arbitrary<Step[]> = fc.array(fc.oneof(
   { weight: 2, arbitrary: trim },
   { weight: 1, arbitrary: rejection },
   { weight: 1, arbitrary: housekeeping }
-), { maxLength: 16, size: 'max' })
+)
+
+const commands = fc.array(step, { maxLength: 16, size: 'max' })
+const laterCommands = fc.array(fc.oneof(step, step, tokenCommand, tokenCommand, schemaWrite), { maxLength: 24, size: 'max' })
+  .map((list) => [version3, ...list])
 
 /** Commands to apply before each part of the backup, and commands to apply after the restore. */
-const runs = fc.record({ before: fc.array(commands, { minLength: 1, maxLength: 4 }), after: commands })
+const runs = fc.oneof(...[commands, laterCommands].map((list) => (
+  fc.record({ before: fc.array(list, { minLength: 1, maxLength: 4 }), after: list }))))
 
 async function applySteps (database: Database, steps: Step[]): Promise<void> {
   for (const step of steps) await applyAll(database, [typeof step === 'function' ? await step(database) : step])
@@ -99,9 +105,9 @@ t.test('a restored database answers like the original, also after the same write
       continued = { revision: original.revision, clusterId: 'a' }
     }
     const copy = new MemoryRows()
-    await restoreBackup(new MemoryStore(copy), readBackup(streamed(parts)), { now })
+    const { clusterId } = await restoreBackup(new MemoryStore(copy), readBackup(streamed(parts)), { now })
     await original.close()
-    await convert(new MemoryStore(rows))
+    await convert(new MemoryStore(rows), clusterId)
 
     original = await Database.open(new MemoryStore(rows))
     const restored = await Database.open(new MemoryStore(copy))
@@ -138,21 +144,22 @@ t.test('a backup of one tenant has the earlier states of this tenant, and nothin
 })
 
 /** Turns the original data into a new cluster, as a restore does. */
-async function convert (store: Store): Promise<void> {
+async function convert (store: Store, clusterId: string): Promise<void> {
   const batch = store.batch()
   const position = decodePosition(await store.get('meta', metaKeys.applied))
-  startNewCluster(batch, position, decodeLostRanges(await store.get('meta', metaKeys.lostRanges)), now)
+  startNewCluster(batch, position, decodeLostRanges(await store.get('meta', metaKeys.lostRanges)), now, clusterId)
   await batch.write()
   await restartLeases(store)
+  await takeOver(store, {}, now)
   await store.close()
 }
 
 /**
- * Returns all rows without the random cluster id and without the checksum. The checksum also depends on commands that
- * changed no data. Rows that undo a change to a tenant depend on the time of each trim, so only their answers count.
+ * Returns all rows without the checksum, which also depends on commands that changed no data. Rows that undo a change
+ * to a tenant depend on the time of each trim, so only their answers count.
  */
 async function comparableRows (store: Store): Promise<string[]> {
-  const skipped = [metaKeys.clusterId, metaKeys.applied].map((key) => `meta ${key.toString('hex')} `)
+  const skipped = [`meta ${metaKeys.applied.toString('hex')} `]
   skipped.push(`history ${catalogRevisionKey(0).toString('hex', 0, 1)}`)
   // The deadlines of a deleted collection stay until they are due, and a backup lacks them.
   skipped.push(`catalog ${deadlineRows.start.toString('hex')}`)

@@ -14,11 +14,15 @@ import { readReceipt } from '../../storage/read/receipts.ts'
 import { openRocksStore } from '../../storage/engine/rocksdb.ts'
 import { families, type Store } from '../../storage/rows/store.ts'
 import type { Command, NodeCommand, NodeRemoveCommand, Outcome, RejectCommand, WriteCommand, WritesCommand } from '../../model/types.ts'
-import { beginning, combinedWrites, configuration, housekeeping, nodeCommand, rejection, tenantTrim, write } from '../support/database/arbitrary-commands.ts'
-import { MemoryStore } from '../support/store/memory-store.ts'
+import {
+  beginning, combinedWrites, configuration, housekeeping, nodeCommand, rejection, schemaWrite, tenantTrim, tokenCommand,
+  version3, write,
+} from '../support/database/arbitrary-commands.ts'
+import { MemoryRows, MemoryStore } from '../support/store/memory-store.ts'
 import { tempDir } from '../support/temp-dir.ts'
 import { Model, type ModelOutcome } from '../support/database/model.ts'
 import { NodeModel } from '../support/database/node-model.ts'
+import { TokenModel } from '../support/database/token-model.ts'
 import { assertUsage } from '../support/database/usage.ts'
 
 type ClusterStep = { node: NodeCommand | NodeRemoveCommand } | { configuration: AppliedConfiguration }
@@ -97,6 +101,35 @@ test('matches a simple model of the node list after any commands', async () => {
   }), { numRuns: 300 })
 })
 
+test('matches a simple model of tokens and their leases after any commands, restarts and restores', async () => {
+  const step = fc.oneof({ weight: 9, arbitrary: tokenCommand }, { weight: 1, arbitrary: fc.constantFrom('restart' as const, 'image' as const) })
+  await fc.assert(fc.asyncProperty(fc.array(step, { maxLength: 40, size: 'max' }), async (list) => {
+    const rows = new MemoryRows()
+    let database = await Database.open(new MemoryStore(rows))
+    const model = new TokenModel()
+    const apply = (command: Command) => (
+      database.apply([fromLog({ index: database.applied.index + 1, term: 1, command })]))
+    await apply(beginning)
+    await apply(version3)
+    for (const step of list) {
+      if (step === 'restart') {
+        await database.close()
+        database = await Database.open(new MemoryStore(rows))
+      } else if (step === 'image') {
+        await installImage(database, (await createImage(await database.store.view())).chunks)
+      } else {
+        const [outcome] = await apply(step)
+        same(outcome!.ok ? null : outcome!.code, model.execute(step))
+      }
+      const { access, leases } = database
+      same(access.tokenNames, [...model.tokens.keys()].sort())
+      same([...leases.byId.keys()].sort(), [...model.leases.keys()].sort())
+      same(access.epoch, model.epoch)
+      same([access.places.total, leases.keyCount], [model.tokens.size, model.leasedKeys.size])
+    }
+  }), { numRuns: 100 })
+})
+
 test('stores the same bytes if the same entries are applied in different batches', async (t) => {
   let run = 0
   const root = tempDir(t)
@@ -106,7 +139,11 @@ test('stores the same bytes if the same entries are applied in different batches
     { weight: 1, arbitrary: fc.record({ command: fc.oneof(housekeeping, tenantTrim) }) },
     { weight: 1, arbitrary: clusterStep }
   )
-  const log = fc.array(entry, { minLength: 1, maxLength: 30 })
+  const laterEntry = fc.oneof(entry, fc.record({ command: fc.oneof(tokenCommand, tokenCommand, schemaWrite) }))
+  const log = fc.oneof(
+    fc.array(entry, { minLength: 1, maxLength: 30 }),
+    fc.array(laterEntry, { maxLength: 20, size: 'max' }).map((entries) => [{ command: version3 }, ...entries])
+  )
   await fc.assert(fc.asyncProperty(log, fc.integer({ min: 1, max: 30 }), async (entries, size) => {
     const logged = [{ command: beginning }, ...entries].map((one, at) => ({ index: at + 1, term: 1, ...one }))
     const found: string[] = []

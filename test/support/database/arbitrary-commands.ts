@@ -1,4 +1,6 @@
 import fc from 'fast-check'
+import { allRights, tokenIdentity, type AccessChange } from '../../../model/access.ts'
+import { encodeCollectionUpdate } from '../../../model/collection-update.ts'
 import type { AppliedConfiguration } from '../../../storage/database/database.ts'
 import type {
   ExpectedTenantName, Command, NodeCommand, NodeRemoveCommand, Operation, Receipt, RejectCommand, TenantLimits,
@@ -162,3 +164,76 @@ export const configuration: fc.Arbitrary<AppliedConfiguration> = fc.record({
   const are = (part: string): string[] => ['n1', 'n2', 'n3', 'n4'].filter((_, at) => parts[at] === part)
   return { bytes: Buffer.from(bytes), voters: are('voter'), learners: are('learner') }
 })
+
+export const version3: Command = { kind: 'cluster-version', timestamp: 1, version: 3 }
+
+const tokenName = fc.constantFrom('parent', 'child')
+/** A name can return with another id. The empty id is that of a token from before cluster version 3. */
+const tokenId = fc.constantFrom('1', '1', '1', '1', '')
+const hash = fc.constantFrom('old', 'new')
+const leaseId = fc.constantFrom('a', 'b').map((digit) => digit.repeat(16))
+
+const token = fc.record({ name: tokenName, id: tokenId, hash, expiresAt: fc.option(timestamp, { freq: 2 }) })
+  .map(({ name, id, hash, expiresAt }) => ({
+    name,
+    ...id !== '' && { id },
+    rights: allRights,
+    hash: `${name} ${hash}`,
+    expiresAt,
+    ...name === 'child' ? { creator: tokenIdentity('parent'), parent: 'parent' } : { creator: null },
+    createdAt: 1,
+  }))
+
+const accessChange: fc.Arbitrary<AccessChange> = fc.oneof(
+  { weight: 6, arbitrary: fc.record({ action: fc.constant('token-create' as const), token }) },
+  { weight: 1, arbitrary: fc.record({ action: fc.constant('token-rotate' as const), token }) },
+  { weight: 1, arbitrary: fc.record({ action: fc.constant('token-revoke' as const), name: tokenName }) },
+  { weight: 2, arbitrary: fc.record({ action: fc.constant('token-expire' as const), names: fc.uniqueArray(tokenName) }) },
+  { weight: 1, arbitrary: fc.constant({ action: 'rule-delete' as const, subject: 'user:ann' }) }
+)
+
+const expectedToken = fc.record({ name: tokenName, id: tokenId, hash: fc.option(hash) })
+  .map(({ name, id, hash }) => ({ name, id, ...hash !== null && { hash: `${name} ${hash}` } }))
+
+const accessCommand: fc.Arbitrary<Command> = fc.record({
+  kind: fc.constant('access' as const),
+  timestamp,
+  epoch: fc.oneof({ weight: 4, arbitrary: fc.constant(1000) }, { weight: 1, arbitrary: fc.nat({ max: 3 }) }),
+  expectedTokens: fc.constantFrom(0, 0, 2).chain((maxLength) => fc.array(expectedToken, { maxLength })),
+  change: accessChange,
+  author: tokenName.map(tokenIdentity),
+})
+
+const tokenWrite: fc.Arbitrary<Command> = fc.record({
+  name: tokenName, tokenId, timestamp, key: keyName, lease: fc.option(leaseId, { freq: 2 }),
+}).map(({ name, tokenId, timestamp, key, lease }) => ({
+  kind: 'write',
+  timestamp,
+  author: tokenIdentity(name),
+  attribution: { tokenId, ...name === 'child' && { root: tokenIdentity('parent') } },
+  compare: [],
+  then: [{ type: 'put', tenant: 'a', collection: 'c', key, data: Buffer.from('1'), ...lease !== null && { lease } }],
+}))
+
+const leaseCommand: fc.Arbitrary<Command> = fc.oneof(
+  {
+    weight: 3,
+    arbitrary: fc.record({
+      kind: fc.constant('lease-grant' as const),
+      timestamp,
+      lease: fc.record({ id: leaseId, ttlSeconds: fc.constant(60), holder: tokenName.map(tokenIdentity), tokenId }),
+    }),
+  },
+  { weight: 1, arbitrary: fc.record({ kind: fc.constant('lease-revoke' as const), timestamp, id: leaseId }) }
+)
+
+/** Changes tokens, and writes and grants leases with them. Needs `version3`. */
+export const tokenCommand: fc.Arbitrary<Command> = fc.oneof(
+  { weight: 2, arbitrary: accessCommand }, { weight: 2, arbitrary: tokenWrite }, { weight: 1, arbitrary: leaseCommand })
+
+/** Sets or removes a schema. From cluster version 3, it counts for the limits in `housekeeping`. */
+export const schemaWrite: fc.Arbitrary<Command> = fc.record({
+  tenant: tenantReference, pattern: keyName, schema: fc.constantFrom(null, '{}', 'true'), timestamp,
+}).map(({ tenant, timestamp, ...update }) => ({
+  kind: 'write', timestamp, compare: [], then: [{ type: 'collection-update', tenant, collection: 'c', data: encodeCollectionUpdate(update) }],
+}))
