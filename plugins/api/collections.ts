@@ -13,7 +13,9 @@ import {
   accepted, ackQuery, collection, collectionParams, consistency, exampleCollection, location,
   missing, newTags, problems, tenantParams, withHeaders, writeHeaders, written,
 } from '../http/schemas.ts'
+import type { WriteRequest } from '../writes/index.ts'
 import { confirmInherit, inheritHeader, inheritQuery } from './inherit.ts'
+import { confirmRepeated, mayBeRepeated, updated } from './repeated-update.ts'
 
 const inherit = Type.Optional({ ...inheritQuery.inherit, description: 'Includes the collections that the tenant inherits from its ancestors.' })
 
@@ -165,12 +167,18 @@ async function collections (instance: FastifyInstance): Promise<void> {
         params: collectionParams(missing),
         headers: writeHeaders,
         querystring: ackQuery,
-        response: { 200: written, 202: accepted, ...problems },
+        response: { 200: updated, 202: accepted, ...problems },
       },
-      handler: async (request, reply) => app.write(request, reply, {
-        then: [{ type: 'collection-update', ...request.params, data: encodeCollectionUpdate({ shared }) }],
-        fields: { tenant: 'tenant', collection: 'collection' },
-      }, ({ written: [done] }) => ({ revision: done!.revision, timestamp: new Date(done!.timestamp).toISOString() })),
+      async handler (request, reply) {
+        const write: WriteRequest = {
+          then: [{ type: 'collection-update', ...request.params, data: encodeCollectionUpdate({ shared }) }],
+          fields: { tenant: 'tenant', collection: 'collection' },
+        }
+        const canSkip = (request.query.ack ?? 'commit') === 'commit' && mayBeRepeated(reply, write)
+        const repeated = canSkip ? await confirmRepeated(request, write) : null
+        return repeated ?? await app.write(request, reply, write, ({ written: [done] }) => (
+          { revision: done!.revision, timestamp: new Date(done!.timestamp).toISOString() }))
+      },
     })
   }
 
@@ -183,4 +191,4 @@ async function collections (instance: FastifyInstance): Promise<void> {
   }
 }
 
-export default fp(collections, { name: 'api/collections', fastify: '5.x', encapsulate: true, dependencies: ['storage', 'raft', 'auth', 'writes'] })
+export default fp(collections, { name: 'api/collections', fastify: '5.x', encapsulate: true, dependencies: ['storage', 'raft', 'auth', 'writes', 'schemas'] })

@@ -11,6 +11,7 @@ import { checkFault } from '../../http/checks.ts'
 import { useRawBodies } from '../../http/raw-bodies.ts'
 import { missing, newMessage, problems, writeHeaders, written } from '../../http/schemas.ts'
 import type { WriteRequest } from '../../writes/index.ts'
+import { confirmRepeated, mayBeRepeated, updated } from '../repeated-update.ts'
 import {
   exampleSchema, fields, jsonSchema, schemaParams, schemaRoute, toWritten, truncated, violations, type Written,
 } from './shared.ts'
@@ -23,6 +24,7 @@ const setQuery = Type.Object({
 export const setResult = Type.Object({
   revision: Type.Optional(written.properties.revision),
   timestamp: Type.Optional(written.properties.timestamp),
+  unchanged: updated.properties.unchanged,
   violations: Type.Optional(violations),
   truncated,
 }, { description: 'The schema is set. A dry run returns `violations` instead.', examples: [{ revision: 1043, timestamp: '2026-11-23T21:45:10.057Z' }] })
@@ -73,7 +75,11 @@ async function putRoute (instance: FastifyInstance): Promise<void> {
     }
     let found: Violations = { violations: [] }
     try {
-      if (!dryRun) return await app.write(request, reply, { ...write, skipsSchemas: force }, toWritten) as Written
+      if (!dryRun) {
+        const real = { ...write, skipsSchemas: force }
+        const repeated = mayBeRepeated(reply, real) ? await confirmRepeated(request, real) : null
+        return repeated ?? await app.write(request, reply, real, toWritten) as Written
+      }
       await app.tryWrite(request, write)
       return found
     } catch (error) {
@@ -89,4 +95,4 @@ async function putRoute (instance: FastifyInstance): Promise<void> {
   })
 }
 
-export default fp(putRoute, { name: 'api/schemas/put', fastify: '5.x', encapsulate: true, dependencies: ['storage', 'auth', 'writes', 'schemas'] })
+export default fp(putRoute, { name: 'api/schemas/put', fastify: '5.x', encapsulate: true, dependencies: ['storage', 'raft', 'auth', 'writes', 'schemas'] })
