@@ -1,9 +1,10 @@
 import { createHash } from 'node:crypto'
 import { importBytesMax, importChangesMax } from '../../model/import-limits.ts'
+import { matchesPattern } from '../../model/key-pattern.ts'
 import { Problem } from '../../model/problem.ts'
 import { Slices } from '../../model/slices.ts'
 import type { CollectionIds, Compare, StoredValue } from '../../model/types.ts'
-import type { Catalog, CollectionRow, TenantNode } from '../rows/catalog.ts'
+import type { Catalog, CollectionRow, SchemaRow, TenantNode } from '../rows/catalog.ts'
 import { valueKey } from '../rows/keys.ts'
 import type { View } from '../rows/store.ts'
 import { decodeValue, isLive } from '../rows/value.ts'
@@ -11,7 +12,7 @@ import { sourcesOf } from './inheritance.ts'
 import type { PlannedOperation } from './planned-changes.ts'
 import { currentValues } from './values.ts'
 
-/** A promotion lists this many of the kept and of the skipped keys. It counts all of them. */
+/** A promotion lists this many of the kept, the skipped and the excluded keys. It counts all of them. */
 export const keptListedMax = 1000
 
 /** Number of keys to load together. */
@@ -40,6 +41,9 @@ export interface Promotion {
   /** Keys that expire in the source, or have a lease in either tenant. */
   skipped: Array<{ collection: string, key: string }>
   skippedCount: number
+  /** Keys whose schema has `"x-promote": false` in either tenant. */
+  excluded: Array<{ collection: string, key: string }>
+  excludedCount: number
   /** Hash of the promoted keys and values of the source, including the unchanged ones. */
   sourceHash: string
 }
@@ -69,6 +73,8 @@ interface Pair {
   target: CollectionIds | null
   /** The shared collections from which the target inherits, nearest first. */
   defaults: Array<CollectionIds & { name: string }>
+  /** The patterns of the keys that are not promoted. */
+  excluded: string[]
 }
 
 /** The own values of one key. */
@@ -95,12 +101,27 @@ function pairOf (catalog: Catalog, { from, to }: PromotionScope, collection: str
     target: target === undefined ? null : idsOf(target),
     defaults: sourcesOf(catalog, to, collection).filter(({ tenant }) => tenant.id !== to.id)
       .map(({ tenant, collection: row }) => ({ ...idsOf(row), name: tenant.name })),
+    excluded: [...new Set([...from.path, ...to.path])]
+      .flatMap((id) => catalog.tenantById(id)!.collections.get(collection)?.schemas ?? [])
+      .filter(excludesKeys).map(({ pattern }) => pattern),
   }
+}
+
+function excludesKeys ({ text }: SchemaRow): boolean {
+  return (JSON.parse(text) as { 'x-promote'?: unknown })['x-promote'] === false
 }
 
 class Planner {
   readonly #result: Omit<Promotion, 'sourceHash'> = {
-    changes: [], compare: [], unchanged: 0, kept: [], keptCount: 0, skipped: [], skippedCount: 0,
+    changes: [],
+    compare: [],
+    unchanged: 0,
+    kept: [],
+    keptCount: 0,
+    skipped: [],
+    skippedCount: 0,
+    excluded: [],
+    excludedCount: 0,
   }
 
   readonly #sourceHash = createHash('sha256')
@@ -129,7 +150,7 @@ class Planner {
     let differing: Sides[] = []
     for await (const sides of this.#keys === undefined ? this.#allKeys(pair) : this.#chosenKeys(pair, this.#keys)) {
       if (this.#slices.isOver) await this.#slices.next()
-      if (this.#needsChange(collection, sides)) differing.push(sides)
+      if (this.#needsChange(pair, sides)) differing.push(sides)
       if (differing.length < chunkSize) continue
       await this.#change(pair, differing)
       differing = []
@@ -178,10 +199,15 @@ class Planner {
   }
 
   /** Counts the key if it stays as it is. */
-  #needsChange (collection: string, { key, source, target }: Sides): boolean {
+  #needsChange ({ collection, excluded }: Pair, { key, source, target }: Sides): boolean {
     const result = this.#result
     if ((source?.ttlSeconds ?? source?.lease ?? target?.lease) !== undefined) {
       if (result.skippedCount++ < keptListedMax) result.skipped.push({ collection, key })
+      return false
+    }
+    const isConcerned = source !== null || (target !== null && !this.#isUpward)
+    if (isConcerned && excluded.some((pattern) => matchesPattern(pattern, key))) {
+      if (result.excludedCount++ < keptListedMax) result.excluded.push({ collection, key })
       return false
     }
     if (source !== null) {

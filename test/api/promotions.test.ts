@@ -206,6 +206,18 @@ test('promotions', async (t) => {
     t.equal((await acme.promote({}, bearer('deployer'))).body.changes.length, 2)
   })
 
+  t.test('leaves keys alone whose schema has "x-promote": false in either tenant or in an ancestor', async (t) => {
+    const acme = await create('own', { 'c/db.host': '1', 'c/a': '1', 'c/b': '1', 'c/d': '1' }, { 'c/db.host': '2', 'c/db.port': '2' })
+    await acme.call('POST', `${acme.path('')}/collections`, { name: 'c' })
+    for (const [child, pattern, promotes] of [['', 'db.*', false], ['staging', 'a', false], ['production', 'b', false], ['', '*', true]] as const) {
+      t.equal((await acme.call('PUT', `${acme.path(child, 'c')}/schemas/${pattern}`, { schema: { 'x-promote': promotes } })).status, 200)
+    }
+    matches(t, (await acme.promote({ collection: 'c', keys: ['db.host'] })).body, { changes: [], excludedCount: 1 })
+    const { excluded } = (await acme.promote({ delete: true })).body
+    t.strictSame(excluded, ['a', 'b', 'db.host', 'db.port'].map((key) => ({ collection: 'c', key })))
+    t.strictSame(await acme.values('production'), { 'c/d': '1', 'c/db.host': '2', 'c/db.port': '2' })
+  })
+
   t.test('makes random tenants equal, and a revert undoes it', async (t) => {
     // UTF-8 and UTF-16 sort the last two keys differently.
     const names = ['a', 'b'].flatMap((collection) => ['a', 'a b', 'ab', 'é', '\uff5e', '😀'].map((key) => `${collection}/${key}`))

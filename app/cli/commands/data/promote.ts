@@ -18,6 +18,7 @@ import { messageOption } from '../../options/arguments.ts'
 import { callOf, openStreamCall, RejectedError, type Call, type StreamCall } from '../../api/call.ts'
 import { addNodeOptions } from '../../options/node-options.ts'
 import { describeChange, parseWithChanges, undoHint } from '../../writes/listed-changes.ts'
+import { printSkippedChecks } from '../../terminal/print-skipped-checks.ts'
 import { shellWord } from '../../terminal/shell-word.ts'
 
 interface Options extends WaitOptions {
@@ -38,11 +39,12 @@ const namesMax = 10
 export default function promote (command: Command): void {
   addWaitOptions(addNodeOptions(command))
     .description('Copies the own values of a tenant, a collection or chosen keys to another tenant, in one atomic write. ' +
-      'Creates missing collections. Does not copy inherited values, keys that expire, child tenants, sharing or schemas.')
+      'Creates missing collections. Does not copy inherited values, keys that expire, child tenants, sharing or schemas. ' +
+      'Leaves keys alone whose schema has "x-promote": false.')
     .argument('<source>', 'A tenant, such as acme/staging, or a collection, such as acme/staging/config')
     .argument('<target>', 'An existing tenant, such as acme/production, or its collection with the same name')
     .argument('[keys...]', 'Promote only these keys of the collection')
-    .option('-n, --dry-run', 'Print the changes and their plan, and check that the cluster would accept them')
+    .option('-n, --dry-run', 'Print the changes and their plan, and check that the cluster would accept them. Needs only the read role.')
     .option('--plan <plan>', 'Make exactly the changes of an earlier dry run, or fail. Does not ask for confirmation.')
     .option('--delete', 'Also delete the keys that only the target has')
     .option('--yes', 'Do not ask for confirmation')
@@ -87,6 +89,7 @@ async function run (sourceName: string, targetName: string, keys: string[], opti
   const summary = promotion.changes.map((change) => describeChange(change)).join('') +
     describeReach(reach) + describeKept(promotion, target) + children
   if (!json) stdout.write(summary)
+  printSkippedChecks(promotion)
   if (asks && promotion.changes.length > 0) {
     if (json) stderr.write(summary)
     await confirm(`Make ${total} in ${target.tenant}?`, 'the promotion')
@@ -94,7 +97,7 @@ async function run (sourceName: string, targetName: string, keys: string[], opti
   }
   const { text, changes, plan, unchanged } = promotion
   if (json) stdout.write(`${withReach(text, reach)}\n`)
-  else if (changes.length === 0) stdout.write(`Nothing to do: ${target.tenant} already has the own values of ${sourceName} (${count(unchanged, 'key')}).\n`)
+  else if (changes.length === 0) stdout.write(`Nothing to do: ${target.tenant} already has the ${promotion.excludedCount > 0 ? 'other' : 'own'} values of ${sourceName} (${count(unchanged, 'key')}).\n`)
   else if (dryRun) stdout.write(`Nothing was written. To make exactly ${changes.length === 1 ? 'this change' : `these ${total}`}, replace --dry-run with: --plan ${plan}\n`)
   else stdout.write(`Promoted ${total} to ${target.tenant}. ${undoHint(promotion.revision)}\n`)
   const { previous, revision } = promotion
@@ -151,11 +154,14 @@ function explain (error: RejectedError): Error {
   }
 }
 
-function describeKept ({ kept, keptCount, skipped, skippedCount }: Promotion, { tenant }: Place): string {
+function describeKept (promotion: Promotion, { tenant }: Place): string {
+  // Nodes of earlier releases exclude no keys.
+  const { kept, keptCount, skipped, skippedCount, excluded = [], excludedCount = 0 } = promotion
   const line = (title: string, keys: Promotion['kept'], total: number): string => (
     total === 0 ? '' : `${inLine(`${title}: ${shortList(keys.map(({ collection, key }) => `${collection}/${key}`), total)}`)}\n`)
   return line(`Only in ${tenant}, and kept without --delete`, kept, keptCount) +
-    line('Not promoted, because they expire or have a lease', skipped, skippedCount)
+    line('Not promoted, because they expire or have a lease', skipped, skippedCount) +
+    line('Not promoted, because their schema has "x-promote": false', excluded, excludedCount)
 }
 
 /** Other commands include the child tenants, so the output says that they are left out. */
