@@ -2,6 +2,7 @@ import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import t, { test } from 'tap'
 import { inferSchema } from '../../app/cli/commands/schema/infer.ts'
+import { bearer, files, tokenOf } from '../auth/files.ts'
 import { commandsOf } from '../app/command.ts'
 import { matches } from '../support/matches.ts'
 import { startNode } from '../support/node.ts'
@@ -73,11 +74,62 @@ test('copies schemas and sharing with dump and load', async (t) => {
   const target = await startSchemaNode(t)
   const load = (...args: string[]): ReturnType<typeof changewell> => commandsOf(t, target)('load', dump, ...args)
   const updates = '~ copied/config/: schema for old set\n~ copied/config/: schema for __proto__ set\n~ copied/config/: shared\n'
-  t.ok((await load('--dry-run')).stdout.includes(updates))
-  matches(t, await load(), { code: 0, stdout: `${updates}1 added, 0 changed, 0 deleted, 0 unchanged\n`, stderr: /existing values violate it.\n {2}copied\/config old/ })
+  for (const args of [['--dry-run'], []]) {
+    const stderr = /nothing was written.*\n.*\n {2}copied\/config old: .*\n.*add --force/
+    matches(t, await load(...args), { code: 1, stderr })
+  }
+  t.equal(target.app.database.revision, 0)
+  t.ok((await load('--dry-run', '--force')).stdout.includes(updates))
+  matches(t, await load('--force'), { code: 0, stdout: `${updates}1 added, 0 changed, 0 deleted, 0 unchanged\n`, stderr: /existing values violate it.\n {2}copied\/config old/ })
   t.match((await target.get(`${configOf('copied')}/schemas/__proto__`)).text, /"const":9007199254740993/)
   t.equal((await target.get(configOf('copied'))).body.shared, true)
   t.strictSame(await load(), { code: 0, stdout: '0 added, 0 changed, 0 deleted, 1 unchanged\n', stderr: '' })
   const old = await startNode(t, { clusterVersionMax: 1 })
   matches(t, await commandsOf(t, old)('load', dump), { code: 1, stderr: /all values are written, but .*schema for old set.*\n.*cluster version 2/ })
+})
+
+test('load checks the schemas of its file, also in parts and during an upgrade', async (t) => {
+  const dumpOf = (tenant: string, values: unknown[]): string => file(`${tenant}.ndjson`, [
+    { tenant: { name: tenant } },
+    { collection: { tenant, name: 'config', schemas: { '*': integer } } },
+    ...values.map((data, at) => ({ entry: { tenant, collection: 'config', key: `k${at}`, data } })),
+  ].map((line) => `${JSON.stringify(line)}\n`).join(''))
+  t.equal((await changewell('load', dumpOf('valid', [1]))).code, 0)
+  t.equal((await node.put(`${configOf('valid')}/keys/k0`, { data: 'text' })).status, 422)
+  matches(t, await changewell('load', dumpOf('parts', ['text', ...Array(300).fill(1)])), { code: 1, stderr: /parts\/config k0: / })
+  t.equal((await node.get(`${configOf('parts')}/keys/k0`)).status, 404)
+  const old = commandsOf(t, await startSchemaNode(t, { clusterVersionMax: 2 }))
+  t.equal((await old('load', dumpOf('valid', [1]))).code, 0)
+  matches(t, await old('load', dumpOf('invalid', ['text'])), { code: 1, stderr: /all values are written.*\n {2}invalid\/config k0: / })
+})
+
+test('a repeated share, unshare or schema set writes nothing', async (t) => {
+  await addTenants(node, ['again'])
+  for (const args of [['collections', 'share', 'again/config'], ['collections', 'unshare', 'again/config'], ['schema', 'set', 'again/config', '*', 'true']]) {
+    const revision = node.app.database.revision + 1
+    matches(t, await changewell(...args), { code: 0, stdout: `revision ${revision}\n` })
+    matches(t, await changewell(...args), { code: 0, stdout: `revision ${revision}\n`, stderr: /nothing was written/ })
+    t.equal(node.app.database.revision, revision)
+  }
+  const share = async (): Promise<unknown> => (await node.request('PUT', `${configOf('again')}/sharing`, undefined, { 'idempotency-key': 'once' })).body
+  const first = await share()
+  await node.put(`${configOf('again')}/keys/k`, { data: 'text' })
+  t.strictSame(await share(), first, 'a retry gets the first response')
+  await node.put(`${configOf('again')}/schemas/k?force=true`, { schema: integer })
+  t.equal((await node.put(`${configOf('again')}/schemas/k`, { schema: integer })).status, 422, 'existing values are still checked')
+})
+
+test('dry runs of import and promote work for a reader, and name the checks that they lack', async (t) => {
+  const identities = { root: { read: ['*'], write: ['*'] }, reader: { read: ['a'] } }
+  const guarded = await startNode(t, files(t, { tokens: Object.keys(identities), policy: { identities } }).config)
+  const changes = [
+    ...['a', 'a/b', 'a/c'].flatMap((tenant) => [{ type: 'tenant-create', tenant }, { type: 'collection-create', tenant, collection: 'config' }]),
+    { type: 'collection-update', tenant: 'a', collection: 'config', pattern: 'host', schema: { 'x-promote': false } },
+    ...['host', 'k'].map((key) => ({ tenant: 'a/b', collection: 'config', key, data: 1 })),
+  ]
+  await guarded.post('/imports', { changes }, bearer('root'))
+  const run = (...args: string[]): ReturnType<typeof changewell> => commandsOf(t, guarded)(...args, '--token', tokenOf('reader'))
+  const stderr = /left out: validation hooks, quotas\./
+  matches(t, await run('import', file('values.json', '{"k":2}'), 'a/c/config', '--dry-run'), { code: 0, stderr })
+  matches(t, await run('promote', 'a/b', 'a/c', '--dry-run'), { code: 0, stderr, stdout: /"x-promote": false: config\/host\n/ })
 })

@@ -6,11 +6,14 @@ import { ExplainedError } from '../../../model/explained-error.ts'
 import { messageOption } from '../options/arguments.ts'
 import { addNodeOptions } from '../options/node-options.ts'
 import { confirm } from '../terminal/confirm.ts'
-import { collectChanges, isDenied, NotAtomicError, OldNodeError, writeAtomically } from './atomic-write.ts'
+import { printSkippedChecks } from '../terminal/print-skipped-checks.ts'
+import {
+  collectChanges, isDenied, NotAtomicError, OldNodeError, SeparateUpdatesError, writeAtomically,
+} from './atomic-write.ts'
 import type { Change } from '../api/change.ts'
-import { listUpdates, writeUpdates } from './collection-updates.ts'
+import { listUpdates, writeSchemasEarly, writeUpdates } from './collection-updates.ts'
 import { compareWithCluster } from './compare-with-cluster.ts'
-import type { KeyListener } from './comparison.ts'
+import type { KeyListener, MissingUpdate } from './comparison.ts'
 import { describeChanges, listDifferences } from './describe.ts'
 import type { Source } from '../api/item.ts'
 import { describeReach, readReach } from '../api/reach.ts'
@@ -24,6 +27,8 @@ export interface ApplyOptions {
   message?: string
   /** Only `import` has this option. For other commands, it is undefined, and large data is always written in parts. */
   inParts?: boolean
+  /** Refuse values that violate the schemas of the source. Otherwise, these schemas are forced after the values. */
+  checksSchemas?: boolean
   /** Gets each key that is not in the atomic write, because it is unchanged or written in parts. */
   onKey?: KeyListener
 }
@@ -69,24 +74,50 @@ export async function apply (source: Source, options: ApplyOptions): Promise<Imp
     stdout.write(`${(stdout.isTTY ? values : null) ?? listDifferences(comparison)}${listUpdates(updates)}${summary}\n`)
     const reach = describeReach(await readReach(url, [...comparison.differences(), ...comparison.removals]))
     if (reach !== '') (stdout.isTTY ? stdout : stderr).write(reach)
-    return check(changes, options).then(() => null, allowParts)
+    return check(changes, updates, options).then(() => null, allowParts)
   }
   if (deleted > 0 && yes !== true) await confirm(`${summary}. Continue?`, 'the deletion of keys')
-  const written = changes === null ? null : await writeAtomically(url, changes, options).catch(allowParts)
-  if (written === null && changes?.length !== 0) await writeInParts(comparison, source, { url, message, count, onKey })
-  await writeUpdates(url, updates, message)
+  const result = changes === null ? null : await writeTogether(changes, updates, options).catch(allowParts)
+  const written = result?.written ?? null
+  let remaining = result?.remaining ?? updates
+  const beforeValues = async (): Promise<void> => {
+    if (options.checksSchemas === true) remaining = await writeSchemasEarly(remaining, options)
+  }
+  if (result === null) await writeInParts(comparison, source, { url, message, count, onKey, beforeValues })
+  await writeUpdates(remaining, options)
   stdout.write(`${listUpdates(updates)}${added} added, ${changed} changed, ${deleted} deleted, ${unchanged} unchanged\n`)
   return written
 }
 
-/** Asks the cluster whether it would accept the changes. Only `import` fails without the permission to write. */
-async function check (changes: Change[] | null, options: ApplyOptions): Promise<void> {
+/** Makes one atomic write, which includes the updates if possible. `remaining` has the updates that it lacks. */
+async function writeTogether (
+  changes: Change[], updates: MissingUpdate[], options: ApplyOptions
+): Promise<{ written: Import | null, remaining: MissingUpdate[] }> {
+  try {
+    if (options.checksSchemas === true) {
+      return { written: await writeAtomically(options.url, changes, options, updates), remaining: [] }
+    }
+  } catch (error) {
+    if (!(error instanceof SeparateUpdatesError)) throw error
+  }
+  return { written: await writeAtomically(options.url, changes, options), remaining: updates }
+}
+
+/** Asks the cluster whether it would accept the changes. */
+async function check (changes: Change[] | null, updates: MissingUpdate[], options: ApplyOptions): Promise<void> {
   if (changes === null) {
     if (stderr.isTTY || options.inParts) stderr.write('changewell: the cluster has not checked these changes, because they are too large for one write\n')
     return
   }
-  await writeAtomically(options.url, changes, options).catch((error: Error) => {
-    if (options.inParts !== undefined || !isDenied(error)) throw error
-    stderr.write(`changewell: the cluster has not checked these changes. ${error.message}\n`)
-  })
+  try {
+    const { written, remaining } = await writeTogether(changes, updates, options)
+    printSkippedChecks(written)
+    if (options.checksSchemas === true && remaining.some(({ update }) => 'pattern' in update)) {
+      stderr.write('changewell: the cluster has not checked the values against the schemas of the file\n')
+    }
+  } catch (error) {
+    // Nodes of earlier releases require the write role.
+    if (!isDenied(error)) throw error
+    stderr.write(`changewell: the cluster has not checked these changes. ${(error as Error).message}\n`)
+  }
 }

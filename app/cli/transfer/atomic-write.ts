@@ -1,11 +1,13 @@
 import { json } from 'node:stream/consumers'
 import type { Import } from '../../../model/api/responses.ts'
+import { encodeCollectionUpdate } from '../../../model/collection-update.ts'
 import { importBytesMax, importChangesMax } from '../../../model/import-limits.ts'
 import { ExplainedError } from '../../../model/explained-error.ts'
 import { openStreamCall, RejectedError } from '../api/call.ts'
 import { creationsOf, deletesOf, putsOf, reasonOf, targetOf } from './changes.ts'
 import { renderChange, type Change } from '../api/change.ts'
-import type { Comparison } from './comparison.ts'
+import { forceHint, isSchemaRefusal } from './collection-updates.ts'
+import type { Comparison, MissingUpdate } from './comparison.ts'
 import type { Source } from '../api/item.ts'
 
 /** Thrown before anything is written, if the changes cannot be one atomic write. */
@@ -17,6 +19,9 @@ export class NotAtomicError extends ExplainedError {
 
 /** Thrown before anything is written, if the node runs a release without `POST /imports`. */
 export class OldNodeError extends Error {}
+
+/** Thrown before anything is written, if the cluster cannot take sharing and schemas in this write. */
+export class SeparateUpdatesError extends Error {}
 
 /** Room for the message and the other fields of the body. */
 const envelopeBytes = 16 * 1024
@@ -50,28 +55,44 @@ export async function collectChanges (comparison: Comparison, source: Source, co
 /**
  * Makes all changes or none. Returns null if there are no changes.
  *
- * @throws NotAtomicError, OldNodeError; ExplainedError if the node rejects a change
+ * @throws NotAtomicError, OldNodeError, SeparateUpdatesError; ExplainedError if the node rejects a change
  */
 export async function writeAtomically (
-  url: string, changes: Change[], options: { message?: string | undefined, dryRun?: true | undefined }
+  url: string, changes: Change[], options: { message?: string | undefined, dryRun?: true | undefined },
+  updates: readonly MissingUpdate[] = []
 ): Promise<Import | null> {
-  if (changes.length === 0) return null
+  if (changes.length + updates.length === 0) return null
   const fields = JSON.stringify({ message: options.message, dryRun: options.dryRun ?? false }).slice(0, -1)
   const send = await openStreamCall(url)
   try {
-    const content = `${fields},"changes":[${changes.map(renderChange).join()}]}`
+    const content = `${fields},"changes":[${[...changes.map(renderChange), ...updates.map(renderUpdate)].join()}]}`
     const { body } = await send('POST', '/imports', { 'content-type': 'application/json' }, content)
     return await json(body) as Import
   } catch (error) {
-    throw error instanceof RejectedError ? explain(error, changes) : error
+    if (!(error instanceof RejectedError)) throw error
+    if (updates.length > 0 && needsSeparateUpdates(error)) throw new SeparateUpdatesError()
+    if (updates.some(({ update }) => 'pattern' in update) && isSchemaRefusal(error)) {
+      throw new ExplainedError(`nothing was written.\n${reasonOf({ ...error.problem, detail: error.message })}\n${forceHint}`)
+    }
+    throw explain(error, [...changes, ...updates])
   }
+}
+
+function renderUpdate ({ tenant, collection, update }: MissingUpdate): string {
+  const names = JSON.stringify({ type: 'collection-update', tenant, collection }).slice(0, -1)
+  return `${names},${encodeCollectionUpdate(update).toString().slice(1)}`
+}
+
+/** The cluster runs an earlier release, or the updates make the write too large. */
+function needsSeparateUpdates ({ problem: { status, code = '' } }: RejectedError): boolean {
+  return status === 413 || ['ROUTE_NOT_FOUND', 'INVALID_FIELD', 'CLUSTER_VERSION_TOO_LOW'].includes(code)
 }
 
 export function isDenied (error: unknown): boolean {
   return error instanceof RejectedError && (error.code === 'FORBIDDEN' || error.code === 'UNAUTHENTICATED')
 }
 
-function explain (error: RejectedError, changes: Change[]): Error {
+function explain (error: RejectedError, changes: Array<Change | MissingUpdate>): Error {
   const { status, code, pointer, field } = error.problem
   const place = /^\/changes\/(\d+)/.exec(pointer ?? field ?? '')?.[1]
   if (place === undefined) {

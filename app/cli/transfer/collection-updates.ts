@@ -14,37 +14,74 @@ export function listUpdates (updates: readonly MissingUpdate[]): string {
   return updates.map((missing) => `~ ${describe(missing)}\n`).join('')
 }
 
+interface UpdateOptions {
+  url: string
+  message?: string | undefined
+  /** If false, a schema is set even if values violate it. */
+  checksSchemas?: boolean
+}
+
+export const forceHint = 'Correct the values. To keep values that violate the schemas of the file, add --force.'
+
+export function isSchemaRefusal ({ code = '' }: RejectedError): boolean {
+  return ['SCHEMA_VIOLATED', 'SCHEMA_TOO_SLOW'].includes(code)
+}
+
+/** Sets the schemas that the cluster accepts before the values are written. Returns the other updates. */
+export async function writeSchemasEarly (
+  updates: readonly MissingUpdate[], { url, message }: UpdateOptions
+): Promise<MissingUpdate[]> {
+  const send = await openStreamCall(url)
+  const remaining: MissingUpdate[] = []
+  for (const missing of updates) {
+    try {
+      if ('shared' in missing.update) remaining.push(missing)
+      else await write(send, missing, { url, message, checksSchemas: true })
+    } catch (error) {
+      if (!(error instanceof RejectedError)) throw error
+      remaining.push(missing)
+    }
+  }
+  return remaining
+}
+
 /**
- * Shares collections and sets schemas. Call it after the values are written, because a source can contain values that
- * are older than its schemas.
+ * Shares collections and sets schemas, after the values are written.
  *
  * @throws ExplainedError
  */
-export async function writeUpdates (url: string, updates: readonly MissingUpdate[], message?: string): Promise<void> {
-  const send = await openStreamCall(url)
+export async function writeUpdates (updates: readonly MissingUpdate[], options: UpdateOptions): Promise<void> {
+  const send = await openStreamCall(options.url)
   for (const missing of updates) {
-    await write(send, missing, message).catch((error: unknown) => {
+    await write(send, missing, options).catch((error: unknown) => {
       if (!(error instanceof RejectedError)) throw error
+      if (isSchemaRefusal(error)) {
+        throw new ExplainedError(`all values are written, but this step failed: ${describe(missing)}, because ${reasonOf(error)}\n${forceHint}`)
+      }
       const reason = error.code === 'ROUTE_NOT_FOUND' ? 'This node runs a release without sharing and schemas. Upgrade all members.' : error.message
       throw new ExplainedError(`all values are written, but this step failed: ${describe(missing)}. Run the command again to write the rest.\n${reason}`)
     })
   }
 }
 
-async function write (send: StreamCall, { update, ...target }: MissingUpdate, message?: string): Promise<void> {
+async function write (
+  send: StreamCall, { update, ...target }: MissingUpdate, { message, checksSchemas }: UpdateOptions
+): Promise<void> {
   if ('shared' in update) {
     const headers = message === undefined ? {} : { 'changewell-message': Buffer.from(message).toString('latin1') }
     return void (await send('PUT', `${collectionPath(target)}/sharing`, headers)).body.resume()
   }
   const { pattern, schema } = update
   await setSchema(send, target, pattern, schema!, { message }).catch(async (error: unknown) => {
-    if (!(error instanceof RejectedError) || !['SCHEMA_VIOLATED', 'SCHEMA_TOO_SLOW'].includes(error.code ?? '')) throw error
+    if (checksSchemas === true || !(error instanceof RejectedError) || !isSchemaRefusal(error)) throw error
     await setSchema(send, target, pattern, schema!, { message, force: true })
-    const { violations } = error.problem
-    printWarning(`${describe({ update, ...target })}, but ${violations === undefined
-      ? 'the check of the existing values took too long.'
-      : `existing values violate it.${listViolations(error.problem as Violations)}`}`)
+    printWarning(`${describe({ update, ...target })}, but ${reasonOf(error)}`)
   })
+}
+
+function reasonOf ({ problem }: RejectedError): string {
+  if (problem.violations === undefined) return 'the check of the existing values took too long.'
+  return `existing values violate it.${listViolations(problem as Violations)}`
 }
 
 function describe ({ tenant, collection, update }: MissingUpdate): string {

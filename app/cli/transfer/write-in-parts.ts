@@ -5,19 +5,27 @@ import type { Comparison } from './comparison.ts'
 import type { Source } from '../api/item.ts'
 import { sendWrites, type SendOptions } from './send-writes.ts'
 
+interface PartsOptions extends SendOptions {
+  url: string
+  count: number
+  /** Called when all tenants and collections exist. */
+  beforeValues?: () => Promise<void>
+}
+
 /**
  * Makes each change with a write of its own. Deletes keys only after all other writes have succeeded.
  *
  * @throws ExplainedError if a write fails. Other writes may have succeeded.
  */
 export async function writeInParts (
-  comparison: Comparison, source: Source, { url, count, ...options }: SendOptions & { url: string, count: number }
+  comparison: Comparison, source: Source, { url, count, beforeValues, ...options }: PartsOptions
 ): Promise<void> {
   const call = await openCall(url)
   for (const { tenant, collection } of creationsOf(comparison)) {
     const path = collection === undefined ? '/tenants' : `/tenants/${encodeURIComponent(tenant)}/collections`
     await call('POST', path, { name: collection ?? tenant })
   }
+  await beforeValues?.()
   const deletes = deletesOf(comparison)
   const puts = count - deletes.length
   const send = await openStreamCall(url)
