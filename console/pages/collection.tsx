@@ -63,7 +63,7 @@ export function CollectionPage ({ tenant, collection }: { tenant: string, collec
         <button onClick={() => setDialog('schemas')}>Schemas</button>
         {canWrite(caller, tenant) && facts !== undefined && <button onClick={() => setDialog('sharing')}>{isShared ? 'Unshare' : 'Share'}</button>}
         {isOwn && <button onClick={() => setDialog('export')}>Export</button>}
-        {canWrite(caller, tenant) && isOwn && <button onClick={() => { setDialog('import'); setImports(imports + 1) }}>Import</button>}
+        {isOwn && <button onClick={() => { setDialog('import'); setImports(imports + 1) }}>{canWrite(caller, tenant) ? 'Import' : 'Preview a file'}</button>}
         {canWrite(caller, tenant) && isOwn && <button onClick={() => setDialog('revert')}>Revert</button>}
       </div>
       {dialog === 'export' && <Export tenant={tenant} collection={collection} onClose={close} />}

@@ -1,5 +1,4 @@
 import { useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks'
-import { canWrite, useCaller } from '../api/caller.ts'
 import { CellDetails } from './compare/cell-details.tsx'
 import type { Comparison, Row } from './compare/comparison.ts'
 import { familyOf } from './compare/family.ts'
@@ -117,7 +116,6 @@ type Task = { type: 'cell', tenant: string, key: string } | { type: 'promote', s
 /** The table with its filters and dialogs. */
 function Keys ({ comparison, view, show, onWritten }: KeysProps) {
   const { collection, collections, columns, rows, isComplete } = comparison
-  const caller = useCaller()
   const [chosen, setChosen] = useState<ReadonlySet<string>>(new Set())
   const [task, setTask] = useState<Task>()
   const [written, setWritten] = useState<Written>()
@@ -132,9 +130,9 @@ function Keys ({ comparison, view, show, onWritten }: KeysProps) {
     if (document.activeElement !== search.current) search.current!.value = view.search
   }, [view.search])
   const tenants = columns.map(({ tenant }) => tenant)
-  const canPromote = (source?: string): boolean => (
-    tenants.length > 1 && tenants.some((name) => name !== source && canWrite(caller, name)))
-  const start = tenants.includes(view.start) && canPromote(view.start) ? view.start : undefined
+  // A caller without the write role gets a preview.
+  const canPromote = tenants.length > 1
+  const start = tenants.includes(view.start) ? view.start : undefined
   const found = rows.filter(({ key }) => key.toLowerCase().includes(view.search.toLowerCase()))
   const matching = found.filter(filters[view.show]!.matches)
   const choose = (keys: string[], isChosen: boolean): void => setChosen((last) => (
@@ -160,7 +158,7 @@ function Keys ({ comparison, view, show, onWritten }: KeysProps) {
             </button>
           ))}
         </div>
-        {canPromote() && (
+        {canPromote && (
           <button class='primary' onClick={() => setTask({ type: 'promote', source: start, keys: [...chosen] })}>
             Promote {chosen.size === 0 ? 'all keys' : countText(chosen.size, 'key')}
           </button>
@@ -178,7 +176,7 @@ function Keys ({ comparison, view, show, onWritten }: KeysProps) {
         </Notice>
       )}
       <CompareTable
-        columns={columns} rows={matching.slice(0, shownMax)} chosen={canPromote() ? chosen : null}
+        columns={columns} rows={matching.slice(0, shownMax)} chosen={canPromote ? chosen : null}
         onChoose={choose} onOpen={(tenant, key) => setTask({ type: 'cell', tenant, key })} onColumns={(tenant) => show({ tenant })}
       />
       <div class='legend muted'>
@@ -197,7 +195,7 @@ function Keys ({ comparison, view, show, onWritten }: KeysProps) {
         <Dialog label={`${task.key} in ${task.tenant}`} onClose={close}>
           <CellDetails
             comparison={comparison} tenant={task.tenant} name={task.key} onWritten={finish}
-            onPromote={canPromote(task.tenant) ? () => setTask({ type: 'promote', source: task.tenant, keys: [task.key] }) : null}
+            onPromote={canPromote ? () => setTask({ type: 'promote', source: task.tenant, keys: [task.key] }) : null}
           />
         </Dialog>
       )}

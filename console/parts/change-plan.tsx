@@ -3,6 +3,7 @@ import { deletionsText, isDeletion, keysByCollection } from '../../model/api/dif
 import type { Promotion, Undo } from '../../model/api/responses.ts'
 import { describeNotes } from '../../model/plan-note.ts'
 import { describeViolation } from '../../model/schema-violation.ts'
+import { describeSkippedChecks } from '../../model/skipped-checks.ts'
 import { ApiError, call } from '../api/call.ts'
 import { placeOf, updateText } from '../api/change.ts'
 import { countText, numberText } from '../../model/api/amounts.ts'
@@ -54,6 +55,8 @@ interface Props {
   label: string
   /** The reason why the changes cannot be made */
   refusal?: Error | undefined
+  /** The checks that the preview lacks, because the caller may not make the changes */
+  skippedChecks?: readonly string[] | undefined
   onConfirm: (message: string) => Promise<void>
   onCancel: () => void
 }
@@ -68,7 +71,7 @@ const openedMax = 10
 const reachesMax = 20
 
 /** Shows changes before they are made, and asks for a message. */
-export function ChangePlan ({ changes, warnings = [], label, refusal, onConfirm, onCancel }: Props) {
+export function ChangePlan ({ changes, warnings = [], label, refusal, skippedChecks, onConfirm, onCancel }: Props) {
   const [error, setError] = useState<Error>()
   const [isBusy, setBusy] = useState(false)
   const onSubmit = (event: SubmitEvent): void => {
@@ -80,7 +83,7 @@ export function ChangePlan ({ changes, warnings = [], label, refusal, onConfirm,
       setError(reason)
     })
   }
-  const isPossible = changes.length > 0 && refusal === undefined
+  const isPossible = changes.length > 0 && refusal === undefined && skippedChecks === undefined
   const deletions = changes.filter(isDeletion)
   // The list is limited, and must not hide the deletions.
   const shown = [...deletions, ...changes.filter((change) => !isDeletion(change))].slice(0, shownMax)
@@ -91,6 +94,7 @@ export function ChangePlan ({ changes, warnings = [], label, refusal, onConfirm,
         : <p><b>{countText(changes.length, 'change')}</b></p>}
       {deletions.length > 0 && <Notice kind='warning'><b>This deletes {deletionsText(deletions)}.</b></Notice>}
       {warnings.map((warning) => <Notice key={warning} kind='warning'>{warning}</Notice>)}
+      {skippedChecks !== undefined && <Notice kind='warning'>{describeSkippedChecks(skippedChecks)}</Notice>}
       {shown.map((change) => (
         <Details key={`${change.type} ${placeOf(change)} ${updateText(change)}`} isOpen={changes.length <= openedMax} summary={<Summary change={change} />}>
           {change.key !== undefined && (

@@ -28,13 +28,13 @@ export async function planImport (place: Place, values: Map<string, string>): Pr
 }
 
 /**
- * Makes all changes or none. Returns the revision before them.
+ * Makes all changes or none. Returns the response.
  *
  * @throws OutdatedPlanError if another client has changed one of the keys since `planImport`; Error
  */
 export async function sendImport (
   changes: ImportedChange[], options: { dryRun: true } | { message?: string }
-): Promise<number> {
+): Promise<Import> {
   if (changes.length > importChangesMax) {
     throw tooLarge(`${numberText(changes.length)} changes, and one atomic write can have ${numberText(importChangesMax)}`)
   }
@@ -44,7 +44,7 @@ export async function sendImport (
   if (size > importBytesMax) throw tooLarge(`${bytesText(size)}, and one atomic write can have ${importBytesMax / 2 ** 20} MiB`)
   try {
     const response = await call('imports', { method: 'POST', body })
-    return (await response.json() as Import).previous
+    return await response.json() as Import
   } catch (error) {
     if (!(error instanceof ApiError)) throw error
     if (error.code === 'PRECONDITION_FAILED') throw new OutdatedPlanError()

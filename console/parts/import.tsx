@@ -19,6 +19,7 @@ interface Preview {
   changes: ImportedChange[]
   /** The reason why the import would fail */
   refusal: Error | undefined
+  skippedChecks: string[] | undefined
 }
 
 /** Imports a file into a collection in one atomic write, after a preview and a dry run. */
@@ -49,7 +50,7 @@ export function Import ({ tenant, collection, onDone, onClose }: Props) {
   const confirm = async (message: string): Promise<void> => {
     const { changes } = preview!
     try {
-      const previous = await sendImport(changes, message === '' ? {} : { message })
+      const { previous } = await sendImport(changes, message === '' ? {} : { message })
       onDone({ text: `Imported ${countText(changes.length, 'key')}`, tenant: place.tenant, previous, revision: previous + changes.length })
     } catch (reason) {
       if (reason instanceof OutdatedPlanError) setPreview(await previewOf(place, preview!))
@@ -81,7 +82,10 @@ export function Import ({ tenant, collection, onDone, onClose }: Props) {
         {preview === undefined && <div class='actions'><button onClick={onClose}>Cancel</button></div>}
       </div>
       {preview !== undefined && (
-        <ChangePlan label='Import' changes={preview.changes} refusal={preview.refusal} onConfirm={confirm} onCancel={onClose} />
+        <ChangePlan
+          label='Import' changes={preview.changes} refusal={preview.refusal} skippedChecks={preview.skippedChecks}
+          onConfirm={confirm} onCancel={onClose}
+        />
       )}
     </>
   )
@@ -90,13 +94,14 @@ export function Import ({ tenant, collection, onDone, onClose }: Props) {
 async function previewOf (place: Place, { values, warnings }: Pick<Preview, 'values' | 'warnings'>): Promise<Preview> {
   const changes = await planImport(place, values)
   let refusal: Error | undefined
+  let skippedChecks: string[] | undefined
   try {
-    if (changes.length > 0) await sendImport(changes, { dryRun: true })
+    if (changes.length > 0) ({ skippedChecks } = await sendImport(changes, { dryRun: true }))
   } catch (error) {
     // Confirming an outdated plan writes nothing, and makes a new preview.
     if (!(error instanceof OutdatedPlanError)) refusal = error as Error
   }
-  return { values, warnings, changes, refusal }
+  return { values, warnings, changes, refusal, skippedChecks }
 }
 
 function selectionOf (text: string): Selection | undefined {

@@ -267,6 +267,18 @@ test('environments', { skip: without('chromium') }, async (t) => {
     await cellOf(page, 'nginx', 0).getByText('from acme').waitFor()
   })
 
+  await t.test('previews a promotion without the write role, and lists the keys that it leaves alone', async (t) => {
+    await request('PUT', `${config(staging)}/schemas/host`, { schema: { 'x-promote': false } })
+    for (const key of ['host', 'previewed']) await put(staging, key, 1)
+    await click('Promote all keys')
+    await dialog.getByLabel('From').selectOption(staging)
+    await dialog.getByLabel('To').first().selectOption(production)
+    await dialog.getByText('these checks were left out: validation hooks').waitFor()
+    await dialog.getByText('"x-promote": false: config/host').waitFor()
+    t.equal(await dialog.getByRole('button', { name: `Promote to ${production}` }).count(), 0)
+    await page.keyboard.press('Escape')
+  })
+
   await t.test('shows a part of many keys, and finds the others by their prefix', async (t) => {
     for (let part = 0; part < 6; part++) {
       const changes = Array.from({ length: 1000 }, (_, at) => ({ tenant: staging, collection: 'config', key: `k${part}-${at}`, data: at }))

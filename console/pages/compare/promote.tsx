@@ -1,7 +1,7 @@
 import { useLayoutEffect, useState } from 'preact/hooks'
 import type { Promotion } from '../../../model/api/responses.ts'
 import { canWrite, useCaller } from '../../api/caller.ts'
-import { countText } from '../../../model/api/amounts.ts'
+import { countText, shortList } from '../../../model/api/amounts.ts'
 import { ChangePlan, postPlan, refreshWith } from '../../parts/change-plan.tsx'
 import { Failure } from '../../parts/notice.tsx'
 import type { Written } from '../../api/written.ts'
@@ -23,7 +23,9 @@ export function Promote ({ comparison, source, keys, onDone, onCancel }: Props) 
   const { collection, columns, rows } = comparison
   const tenants = columns.map(({ tenant }) => tenant)
   const caller = useCaller()
-  const targets = tenants.filter((tenant) => canWrite(caller, tenant))
+  const writable = tenants.filter((tenant) => canWrite(caller, tenant))
+  // A reader gets only the preview.
+  const targets = writable.some((tenant) => tenant !== source) ? writable : tenants
   const [{ from, to }, setPair] = useState(() => pairOf(tenants, targets, source))
   const [scope, setScope] = useState<Scope>(keys.length > 0 ? 'keys' : 'collection')
   const [deletes, setDeletes] = useState(false)
@@ -64,7 +66,7 @@ export function Promote ({ comparison, source, keys, onDone, onCancel }: Props) 
         <label>
           To
           <select value={to} onChange={({ currentTarget }) => setPair({ from, to: currentTarget.value })}>
-            {targets.map(option)}
+            {tenants.map(option)}
           </select>
         </label>
         <label>
@@ -85,9 +87,20 @@ export function Promote ({ comparison, source, keys, onDone, onCancel }: Props) 
         {plan !== undefined && plan.keptCount > 0 && ` ${to} keeps ${countText(plan.keptCount, 'other key')}.`}
         {plan !== undefined && plan.skippedCount > 0 && ` It leaves out ${countText(plan.skippedCount, 'key')} with a time or a lease.`}
       </p>
+      {plan !== undefined && plan.excludedCount > 0 && (
+        <p>
+          Not promoted, because their schema has <code>"x-promote": false</code>:{' '}
+          {shortList(plan.excluded.map((item) => `${item.collection}/${item.key}`), plan.excludedCount)}
+        </p>
+      )}
       {isEmpty && <p>Nothing would change, because {from} does not set these keys itself.</p>}
       <Failure error={error} />
-      {plan !== undefined && <ChangePlan label={`Promote to ${to}`} changes={plan.changes} onConfirm={confirm} onCancel={onCancel} />}
+      {plan !== undefined && (
+        <ChangePlan
+          label={`Promote to ${to}`} changes={plan.changes} skippedChecks={plan.skippedChecks}
+          onConfirm={confirm} onCancel={onCancel}
+        />
+      )}
     </>
   )
 }
