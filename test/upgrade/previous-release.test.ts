@@ -3,8 +3,11 @@ import { version } from '../../app/version.ts'
 import { program } from '../support/build.ts'
 import { createCollection } from '../support/cluster/clients.ts'
 import { Cluster } from '../support/cluster/cluster.ts'
+import { matches } from '../support/matches.ts'
 import { buildRelease, previousRelease, programIn, withoutHistory as skip } from '../support/release.ts'
+import { tempDir } from '../support/temp-dir.ts'
 import { waitFor } from '../support/wait-for.ts'
+import { withFiles } from '../tree/folders.ts'
 import { checkLogin, compareOutput } from './commands.ts'
 import { rollingUpgrade } from './rolling-upgrade.ts'
 import { restartWith, runProgram, waitForVersion } from './steps.ts'
@@ -62,3 +65,15 @@ t.test('offers no state inside a write that the old release has trimmed', { skip
 
 t.test('prints the same output with the commands and the server of either release', { skip }, (t) => (
   compareOutput(t, old, `the backup has cluster version 3, but this release supports only version 2. Use release ${version} or later.`)))
+
+t.test('applies the values of a folder, but refuses sharing and schemas', { skip }, async (t) => {
+  const { url } = await new Cluster(t, {}, old).add()
+  const folder = withFiles(tempDir(t), { 'web.yaml': 'a: 1' })
+  const apply = (): ReturnType<typeof runProgram> => runProgram(t, program(), ['apply', folder, 'acme', '--url', url])
+  matches(t, await apply(), { code: 0, stdout: /Applied 3 changes/ })
+  for (const settings of ['shared: [web]', 'schemas: {web: {a: {}}}']) {
+    withFiles(folder, { '_tenant.yaml': settings })
+    const stderr = /cannot change sharing and schemas.* Nothing was written\. Upgrade all members/
+    matches(t, await apply(), { code: 1, stderr })
+  }
+})
