@@ -235,9 +235,9 @@ async function assertSame (database: Database, model: Model): Promise<void> {
     for (const [collectionName, { id, keys }] of tenant.collections) {
       same(catalog.collection(node, collectionName)!.id, id)
       const { values } = await readKeys(store, node.id, id, { prefix: '', after: null, limit: 100, bytesMax: 1e6, scanMax: 1e6 })
-      same(values.map(({ key, revision, data }) => [key, revision, data.toString()]),
+      same(values.map(({ key, revision, data, previousJson }) => [key, revision, data.toString(), previousJson]),
         [...keys].sort(([a], [b]) => Buffer.compare(Buffer.from(a), Buffer.from(b)))
-          .map(([key, value]) => [key, value.revision, JSON.stringify(value.data)]))
+          .map(([key, value]) => [key, value.revision, JSON.stringify(value.data), value.previousJson]))
     }
     const whole = { since: 0, until: revision, limit: 1e6, bytesMax: 1e9, scanMax: 1e9 }
     const feed = await readTenantFeed(store, node.id, whole)

@@ -52,6 +52,13 @@ test('always accepts writes that reduce the usage of a tenant', async (t) => {
     ['ok', 'ok', { tenant: 'a', limit: 'bytesMax', max: 3, current: 10, added: 1 }, 'ok'])
 })
 
+test('counts the previous value that a put keeps', async (t) => {
+  const { apply } = await withLimits({ tenant: 'a', bytesMax: 7 })
+  const temporary = (data: string): WriteCommand => write({ ...put('k', data), ttlSeconds: 60, keepPrevious: true })
+  t.strictSame(await apply(write(put('k', '12345')), temporary('123'), temporary('12'), temporary('34'), write(put('k', '1234567'))),
+    ['ok', { tenant: 'a', limit: 'bytesMax', max: 7, current: 5, added: 3 }, 'ok', 'ok', 'ok'])
+})
+
 test('frees the quota when a tenant or collection is deleted', async (t) => {
   const { apply } = await withLimits({ tenant: 'a', keysMax: 2 })
   const fill = write(put('k', '1', child), put('l', '1', child))

@@ -18,8 +18,11 @@ const tags = fc.array(fc.constantFrom('red', 'blue', 'redder'), { maxLength: 2 }
 const data = fc.jsonValue({ maxDepth: 2 }).map((value) => Buffer.from(JSON.stringify(value)))
 const place = { tenant: tenantReference, collection: collectionName, key: keyName }
 
+const temporary = { ttlSeconds: fc.constant(60), keepPrevious: fc.constant(true) }
+
 const operation: fc.Arbitrary<Operation> = fc.oneof(
   { weight: 8, arbitrary: fc.record({ type: fc.constant('put' as const), ...place, tags, data }) },
+  { weight: 2, arbitrary: fc.record({ type: fc.constant('put' as const), ...place, ...temporary, tags, data }) },
   { weight: 1, arbitrary: fc.record({ type: fc.constant('put' as const), tags, data }) },
   { weight: 1, arbitrary: fc.record({ type: fc.constant('put' as const), tenant: tenantReference, data }) },
   { weight: 1, arbitrary: fc.record({ type: fc.constant('put' as const), tenant: tenantReference, collection: collectionName, data }) },

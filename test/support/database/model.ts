@@ -1,7 +1,13 @@
 import type { Operation, RejectCommand, WriteCommand } from '../../../model/types.ts'
 
+interface Expiry {
+  ttlSeconds?: number
+  expiresAt?: string
+  previousJson?: string
+}
+
 /** A change in the history of the model. */
-export interface ModelChange {
+export interface ModelChange extends Expiry {
   revision: number
   type: string
   tenant?: string
@@ -16,7 +22,7 @@ export interface ModelChange {
 
 interface ModelCollection {
   id: number
-  keys: Map<string, { revision: number, data: unknown }>
+  keys: Map<string, Expiry & { revision: number, data: unknown }>
 }
 
 interface ModelTenant {
@@ -119,7 +125,11 @@ export class Model {
         if (operation.tenant !== undefined) this.#tenant(name)
         if (operation.collection !== undefined) this.#collection(name, collection)
         const revision = this.#append(operation, value)
-        if (key !== undefined) this.#collection(name, collection).keys.set(key, { revision, data: value ?? null })
+        if (key === undefined) return
+        const { keys } = this.#collection(name, collection)
+        const expiry = this.#expiryOf(operation, keys.get(key))
+        Object.assign(this.changes.at(-1)!, expiry)
+        keys.set(key, { revision, ...expiry, data: value ?? null })
         return
       }
       case 'delete': {
@@ -189,6 +199,14 @@ export class Model {
       if (deleted.has(collectionId)) return false
       return !own.slice(at + 1).some((later) => later.collectionId === collectionId && later.key === key)
     }).map(({ revision }) => revision)
+  }
+
+  #expiryOf ({ ttlSeconds, keepPrevious }: Operation, before: Expiry & { data: unknown } | undefined): Expiry {
+    if (ttlSeconds === undefined) return {}
+    const expiry = { ttlSeconds, expiresAt: new Date(this.clock + ttlSeconds * 1000).toISOString() }
+    if (keepPrevious !== true || before === undefined) return expiry
+    const previousJson = before.ttlSeconds === undefined ? JSON.stringify(before.data) : before.previousJson
+    return previousJson === undefined ? expiry : { ...expiry, previousJson }
   }
 
   #childrenFirst (name: string): string[] {
