@@ -1,3 +1,5 @@
+import { connect } from 'node:net'
+import { text } from 'node:stream/consumers'
 import { test } from 'tap'
 import { bearer, files } from '../auth/files.ts'
 import { matches } from '../support/matches.ts'
@@ -95,4 +97,24 @@ test('a dry run of a reader calls no hook, and reveals no hidden schema or quota
   t.equal((await send('child', [put('acme', 'k', 1)])).status, 403)
   t.strictSame(Object.keys((await send('root', [put('acme/eu', 'old', 1)])).body), ['previous', 'revision'])
   t.equal(hook.calls.length, 2)
+})
+
+test('refuses sharing, schemas and deletions in an import before cluster version 3', async (t) => {
+  const node = await startSchemaNode(t, { clusterVersionMax: 2 })
+  await addTenants(node, ['acme'])
+  for (const changes of [[bind('acme', integer)], [update('acme', { shared: true })], drop('acme')]) {
+    matches(t, (await node.post('/imports', { changes })).body, { code: 'CLUSTER_VERSION_TOO_LOW', required: 3 })
+  }
+})
+
+test('writes a share that follows an unshare on the same connection', async (t) => {
+  const node = await startSchemaNode(t)
+  await addTenants(node, ['acme'])
+  await node.request('PUT', `${configOf('acme')}/sharing`)
+  const { hostname, port, host } = new URL(node.url)
+  const socket = connect(Number(port), hostname)
+  const head = (method: string): string => `${method} ${configOf('acme')}/sharing HTTP/1.1\r\nHost: ${host}\r\nContent-Length: 0\r\n`
+  socket.write(`${head('DELETE')}\r\n${head('PUT')}Connection: close\r\n\r\n`)
+  t.strictSame((await text(socket)).match(/"revision":\d+/g), ['"revision":4', '"revision":5'])
+  t.equal((await node.get(configOf('acme'))).body.shared, true)
 })
