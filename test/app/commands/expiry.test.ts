@@ -79,6 +79,12 @@ test('keys that expire', async (t) => {
     t.match((await changewell('put', 'acme/settings', 'pool', '1', '--ttl', '1h', '--dry-run')).stderr, 'With --for, it would return.')
     matches(t, await changewell('put', 'acme/settings', 'pool', '1', '--for', '1h', '--ttl', '1h'), { code: 2 })
 
+    const folder = join(tempDir(t), 'config')
+    await changewell('export', 'acme', folder, '--tree')
+    t.match(readFileSync(join(folder, 'settings.yaml'), 'utf8'), 'size: 50')
+    matches(t, await changewell('apply', folder, 'acme', '--delete', '--yes'), { code: 0 })
+    matches(t, await read('pool'), { data: { size: 80 }, previousJson: '{"size":50}' })
+
     await node.put(`${keysPath}/banner`, { data: 1, ttlSeconds: 600 })
     t.match((await changewell('put', 'acme/settings', 'banner', '2', '--for', '1h')).stderr, 'the current value does not return')
     const dump = join(tempDir(t), 'dump.ndjson')

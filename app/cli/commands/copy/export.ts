@@ -65,9 +65,10 @@ async function exportTree (tenant: string, path: string, options: Options, comma
   if (isStandardOutput(path) || formatOf(path) !== null) throw new ExplainedError(`--tree needs a folder, but ${path} would be a single file.`, 2)
   const send = await openStreamCall(url)
   const tree = await readTree(send, tenant, at)
+  const collections = [...tree.values()].flatMap((byName) => [...byName.values()])
+  for (const { values } of collections) usePermanentValues(values)
   const removed = await writeFolder(path, tree, command.getOptionValueSource('format') === 'cli' ? format : 'yaml')
     .catch((error: unknown) => { throw explainPathFailure(error, path) })
-  const collections = [...tree.values()].flatMap((byName) => [...byName.values()])
   const values = collections.flatMap(({ values }) => [...values.values()])
   const temporary = values.filter(isTemporary).length
   if (temporary > 0) printWarning(`the export leaves out ${countText(temporary, 'value')} with a lease or an expiry`)
@@ -75,6 +76,13 @@ async function exportTree (tenant: string, path: string, options: Options, comma
   if (await mayInherit(send, top)) warnOfOmittedInheritance('the folder', top)
   for (const file of removed) stdout.write(`Removed ${file}.\n`)
   stdout.write(`Saved ${countText(values.length - temporary, 'key')} of ${countText(tree.size, 'tenant')} in ${path}.\n`)
+}
+
+/** If the folder lacked a key that was written with `--for`, a later `apply --delete` would delete the key. */
+function usePermanentValues (values: Map<string, Value>): void {
+  for (const { key, previousJson } of values.values()) {
+    if (previousJson !== undefined) values.set(key, { key, data: Buffer.from(previousJson) })
+  }
 }
 
 async function run (target: Target, path: string, options: Options, command: Command): Promise<void> {
