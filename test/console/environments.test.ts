@@ -162,6 +162,9 @@ test('environments', { skip: without('chromium') }, async (t) => {
     await page.getByRole('checkbox', { name: 'url' }).uncheck()
     // Both tenants inherit one of the chosen keys.
     await click('Promote 3 keys')
+    const target = dialog.getByRole('combobox', { name: /^To/ })
+    t.equal(await target.inputValue(), '')
+    await target.selectOption(production)
     await dialog.getByText('+  listen 8080;').waitFor()
     await dialog.getByText('-  listen 80;').waitFor()
     await checkAccessibility(t, page, 'promotion')
@@ -231,6 +234,15 @@ test('environments', { skip: without('chromium') }, async (t) => {
     await open(`data/${encodeURIComponent(production)}/config/Curency`)
     await page.getByText('Did you mean the existing key').getByRole('link', { name: 'currency' }).click()
     await page.getByText('inherited from acme').waitFor()
+  })
+
+  await t.test('promotes from the tenant on whose page the comparison was opened', async (t) => {
+    await open(`data/${encodeURIComponent(dev)}`)
+    await page.getByRole('main').getByRole('link', { name: 'Compare' }).click()
+    await click('Promote all keys')
+    t.equal(await dialog.getByRole('combobox', { name: /^From/ }).inputValue(), dev)
+    t.equal(await dialog.getByRole('combobox', { name: /^To/ }).inputValue(), '')
+    await page.keyboard.press('Escape')
   })
 
   await t.test('sets a schema only by force if existing values violate it', async (t) => {

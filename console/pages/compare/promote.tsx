@@ -23,10 +23,7 @@ export function Promote ({ comparison, source, keys, onDone, onCancel }: Props) 
   const { collection, columns, rows } = comparison
   const tenants = columns.map(({ tenant }) => tenant)
   const caller = useCaller()
-  const writable = tenants.filter((tenant) => canWrite(caller, tenant))
-  // A reader gets only the preview.
-  const targets = writable.some((tenant) => tenant !== source) ? writable : tenants
-  const [{ from, to }, setPair] = useState(() => pairOf(tenants, targets, source))
+  const [{ from, to }, setPair] = useState({ from: source ?? tenants.at(-2)!, to: '' })
   const [scope, setScope] = useState<Scope>(keys.length > 0 ? 'keys' : 'collection')
   const [deletes, setDeletes] = useState(false)
   const [{ plan, error }, setPreview] = useState<{ plan?: Promotion<string>, error?: Error }>({})
@@ -34,14 +31,14 @@ export function Promote ({ comparison, source, keys, onDone, onCancel }: Props) 
   const unset = new Set(rows.filter(({ cells }) => (
     [from, to].every((tenant) => cells[tenants.indexOf(tenant)]?.value?.from !== tenant))).map(({ key }) => key))
   const sent = keys.filter((key) => !unset.has(key))
-  const isEmpty = scope === 'keys' && sent.length === 0
+  const isEmpty = to !== '' && scope === 'keys' && sent.length === 0
   const request = { from, to, ...scope !== 'tenant' && { collection }, ...scope === 'keys' && { keys: sent }, delete: deletes }
   const send = (fields: object): Promise<Promotion<string>> => postPlan('promotions', { ...request, ...fields })
 
   useLayoutEffect(() => {
     let isCurrent = true
     setPreview({})
-    if (isEmpty) return
+    if (to === '' || isEmpty) return
     send({ dryRun: true }).then((found) => ({ plan: found }), (reason: Error) => ({ error: reason }))
       .then((preview) => { if (isCurrent) setPreview(preview) })
     return () => { isCurrent = false }
@@ -66,6 +63,7 @@ export function Promote ({ comparison, source, keys, onDone, onCancel }: Props) 
         <label>
           To
           <select value={to} onChange={({ currentTarget }) => setPair({ from, to: currentTarget.value })}>
+            <option value='' disabled>Choose a tenant</option>
             {tenants.map(option)}
           </select>
         </label>
@@ -107,12 +105,4 @@ export function Promote ({ comparison, source, keys, onDone, onCancel }: Props) 
 
 function option (tenant: string) {
   return <option key={tenant} value={tenant}>{tenant}</option>
-}
-
-/** Changes usually move from a column to the next one on its right. */
-function pairOf (tenants: string[], targets: string[], source: string | undefined): { from: string, to: string } {
-  const others = targets.filter((tenant) => tenant !== source)
-  const later = source === undefined ? [] : tenants.slice(tenants.indexOf(source) + 1)
-  const to = later.find((tenant) => others.includes(tenant)) ?? others.at(-1)!
-  return { from: source ?? tenants[tenants.indexOf(to) - 1] ?? tenants[1]!, to }
 }
