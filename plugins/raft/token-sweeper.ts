@@ -4,6 +4,7 @@ import type { Database } from '../../storage/database/database.ts'
 
 /** Each search reads all tokens. */
 const searchIntervalMs = 3_600_000
+const crowdedIntervalMs = 10_000
 
 /** Above this size, the table keeps no token that has ended. */
 const crowdedSize = 0.9 * tokensMax
@@ -15,6 +16,7 @@ const namesMax = 1000
 export class TokenSweeper {
   readonly #database: Pick<Database, 'access' | 'clusterVersion'>
   #nextSearchAt = 0
+  #nextCrowdedSearchAt = 0
 
   constructor (database: Pick<Database, 'access' | 'clusterVersion'>) {
     this.#database = database
@@ -24,14 +26,17 @@ export class TokenSweeper {
   next (now: number): Proposal | null {
     const { access, clusterVersion } = this.#database
     const isCrowded = access.places.total > crowdedSize
-    if (clusterVersion < 3 || (!isCrowded && now < this.#nextSearchAt)) return null
+    if (clusterVersion < 3 || now < (isCrowded ? this.#nextCrowdedSearchAt : this.#nextSearchAt)) return null
     const names: string[] = []
     for (const token of access.tokens.values()) {
       const isOld = (token.expiresAt ?? Infinity) <= now - expiredTokenKeptMs
       if (isOld || (isCrowded && access.hasEnded(token, now))) names.push(token.name)
       if (names.length === namesMax) break
     }
-    if (names.length < namesMax) this.#nextSearchAt = now + searchIntervalMs
+    if (names.length < namesMax) {
+      this.#nextSearchAt = now + searchIntervalMs
+      if (isCrowded) this.#nextCrowdedSearchAt = now + crowdedIntervalMs
+    }
     return names.length === 0 ? null : { kind: 'access', epoch: access.epoch, change: { action: 'token-expire', names } }
   }
 }

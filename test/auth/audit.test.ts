@@ -1,5 +1,7 @@
 import t from 'tap'
-import { allRights, auditRecordsMax, type AccessChange, type AuditRecord, type TokenRecord } from '../../model/access.ts'
+import {
+  allRights, auditRecordsMax, tokensMax, type AccessChange, type AuditRecord, type TokenRecord,
+} from '../../model/access.ts'
 import { decodeCommand, encodeCommand } from '../../model/command.ts'
 import type { Command } from '../../model/types.ts'
 import { TokenSweeper } from '../../plugins/raft/token-sweeper.ts'
@@ -132,4 +134,7 @@ t.test('deletes a token a week after its end, unless it gets a new lifetime firs
   await change('token-rotate', 'renewed', 20)
   await applyAll(database, [decodeCommand(encodeCommand({ ...sweep, timestamp: 10 * day } as Command))])
   t.strictSame(database.access.tokenNames, ['recent', 'renewed'])
+  database.access.places.add('token:greedy', tokensMax)
+  t.not(sweeper.next(10 * day), null, 'a full table is searched at once')
+  t.equal(sweeper.next(10 * day + 1000), null, 'but not every second')
 })

@@ -1,6 +1,5 @@
 import { useLayoutEffect, useState } from 'preact/hooks'
 import type { Promotion } from '../../../model/api/responses.ts'
-import { canWrite, useCaller } from '../../api/caller.ts'
 import { countText, shortList } from '../../../model/api/amounts.ts'
 import { ChangePlan, postPlan, refreshWith } from '../../parts/change-plan.tsx'
 import { Failure } from '../../parts/notice.tsx'
@@ -22,7 +21,6 @@ type Scope = 'keys' | 'collection' | 'tenant'
 export function Promote ({ comparison, source, keys, onDone, onCancel }: Props) {
   const { collection, columns, rows } = comparison
   const tenants = columns.map(({ tenant }) => tenant)
-  const caller = useCaller()
   const [{ from, to }, setPair] = useState({ from: source ?? tenants.at(-2)!, to: '' })
   const [scope, setScope] = useState<Scope>(keys.length > 0 ? 'keys' : 'collection')
   const [deletes, setDeletes] = useState(false)
