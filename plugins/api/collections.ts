@@ -12,7 +12,7 @@ import { referenceTo } from '../http/references.ts'
 import {
   accepted, ackQuery, collection, collectionParams, consistency, exampleCollection, location,
   missing, newTags, problems, tenantParams, withHeaders, writeHeaders, written,
-} from '../http/schemas.ts'
+} from '../http/route-schemas.ts'
 import type { WriteRequest } from '../writes/index.ts'
 import { confirmInherit, inheritHeader, inheritQuery } from './inherit.ts'
 import { confirmRepeated, mayBeRepeated, updated } from './repeated-update.ts'

@@ -8,7 +8,7 @@ import { Type } from '../../model/schema-type.ts'
 import type { TenantNode } from '../../storage/rows/catalog.ts'
 import { anonymous, type Principal } from '../auth/credentials/principal.ts'
 import { lagMax } from '../consumers/backlog.ts'
-import { problems, tenantParams } from '../http/schemas.ts'
+import { problems, tenantParams } from '../http/route-schemas.ts'
 
 const revision = (description: string) => Type.Integer({
   minimum: 0, maximum: Number.MAX_SAFE_INTEGER, description, examples: [3],

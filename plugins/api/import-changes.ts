@@ -10,7 +10,7 @@ import { checkFault } from '../http/checks.ts'
 import {
   collectionNameLimits, expiryLimits, keyLimits, referenceLimits, tenantNameLimits, type Limits,
 } from '../http/limits.ts'
-import { data, newExpiry } from '../http/schemas.ts'
+import { data, newExpiry } from '../http/route-schemas.ts'
 
 /** The fields of each kind of change, besides `type` and `tenant`. */
 const kinds = [

@@ -4,7 +4,7 @@ import { Type } from '../../model/schema-type.ts'
 import type { Static } from 'typebox'
 import { pageLimits } from '../http/limits.ts'
 import { checkLimit } from '../http/pages.ts'
-import { problems } from '../http/schemas.ts'
+import { problems } from '../http/route-schemas.ts'
 import { modeNames, nameOf, type LockedResource } from '../locks/table.ts'
 import type { Owner } from '../locks/manager.ts'
 

@@ -6,7 +6,7 @@ import { Type } from '../../model/schema-type.ts'
 import { Slices } from '../../model/slices.ts'
 import type { Operation } from '../../model/types.ts'
 import type { PlannedOperation } from '../../storage/read/planned-changes.ts'
-import { changeType, data } from '../http/schemas.ts'
+import { changeType, data } from '../http/route-schemas.ts'
 import type { WriteRequest } from '../writes/index.ts'
 
 /* Reverts, undos and promotions are planned writes: the node computes their changes, and a dry run shows them. */

@@ -14,7 +14,7 @@ import { metaKeys } from '../../storage/rows/keys.ts'
 import { decodePosition } from '../../storage/rows/meta.ts'
 import { checkFault, checkKey } from '../http/checks.ts'
 import { keyLimits, referenceLimits } from '../http/limits.ts'
-import { messageHeader, newMessage, problems } from '../http/schemas.ts'
+import { messageHeader, newMessage, problems } from '../http/route-schemas.ts'
 import { sendJson } from '../http/send-json.ts'
 import {
   messageOf, operationsOf, plannedChange, renderPlan, renderWithChanges, shouldPlanAgain, skippedChecks, writePlan,

@@ -7,7 +7,7 @@ import { sourcesOf } from '../../storage/read/inheritance.ts'
 import { reachListedMax, reachReadsMax, readReach } from '../../storage/read/reach.ts'
 import { checkKey } from '../http/checks.ts'
 import { keyLimits } from '../http/limits.ts'
-import { collectionParams, consistencyQuery, problems } from '../http/schemas.ts'
+import { collectionParams, consistencyQuery, problems } from '../http/route-schemas.ts'
 
 const body = Type.Object({
   keys: Type.Array(Type.String({ limits: keyLimits }), { minItems: 1, maxItems: 100, description: 'Names of the keys. The keys need not exist.' }),

@@ -6,7 +6,7 @@ import { Type } from '../../model/schema-type.ts'
 import type { Operation } from '../../model/types.ts'
 import type { Catalog } from '../../storage/rows/catalog.ts'
 import { requestKey } from '../../storage/rows/keys.ts'
-import { written } from '../http/schemas.ts'
+import { written } from '../http/route-schemas.ts'
 import type { WriteRequest } from '../writes/index.ts'
 
 export const updated = Type.Object({

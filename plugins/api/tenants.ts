@@ -11,7 +11,7 @@ import { referenceTo } from '../http/references.ts'
 import {
   accepted, ackQuery, consistency, consistencyQuery, exampleTenant, location, missing, problems, newTags, tenant,
   tenantParams, withHeaders, writeHeaders, written,
-} from '../http/schemas.ts'
+} from '../http/route-schemas.ts'
 
 const listQuery = Type.Object({
   parent: Type.Optional(Type.String({ description: 'Name or id of a tenant. Lists only the tenants below it.', examples: ['acme'], limits: referenceLimits })),

@@ -4,7 +4,7 @@ import type { TypeBoxTypeProvider } from '@fastify/type-provider-typebox'
 import { Type } from '../../model/schema-type.ts'
 import { Problem } from '../../model/problem.ts'
 import { batchLimits, changeLimits, keyLimits, referenceLimits } from '../http/limits.ts'
-import { accepted, ackQuery, problems, writeHeaders, written } from '../http/schemas.ts'
+import { accepted, ackQuery, problems, writeHeaders, written } from '../http/route-schemas.ts'
 import { newChange, operationOf } from './changes/body.ts'
 
 /** Maximum revision in a condition. In the Raft log, MAX_SAFE_INTEGER means "any revision". */

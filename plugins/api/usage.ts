@@ -8,7 +8,7 @@ import type { TenantNode } from '../../storage/rows/catalog.ts'
 import type { Access } from '../auth/rights/caller.ts'
 import { pageLimits, referenceLimits } from '../http/limits.ts'
 import { pageOf } from '../http/pages.ts'
-import { consistency, problems } from '../http/schemas.ts'
+import { consistency, problems } from '../http/route-schemas.ts'
 
 const query = Type.Object({
   tenant: Type.Optional(Type.String({

@@ -2,7 +2,7 @@ import type { FastifyInstance } from 'fastify'
 import fp from 'fastify-plugin'
 import type { TypeBoxTypeProvider } from '@fastify/type-provider-typebox'
 import { Type } from '../../model/schema-type.ts'
-import { problems } from '../http/schemas.ts'
+import { problems } from '../http/route-schemas.ts'
 
 const tenants = (role: string) => Type.Array(Type.String(), {
   description: `Names or patterns of the tenants on which the caller has the \`${role}\` role. It includes their child tenants. \`*\` means all tenants.`,

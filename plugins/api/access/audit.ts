@@ -4,7 +4,7 @@ import type { Static } from 'typebox'
 import { auditActions, auditRecordsMax } from '../../../model/access.ts'
 import { Type } from '../../../model/schema-type.ts'
 import { readAudit } from '../../../storage/read/access.ts'
-import { consistency, problems } from '../../http/schemas.ts'
+import { consistency, problems } from '../../http/route-schemas.ts'
 
 const example = {
   id: 7,

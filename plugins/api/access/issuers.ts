@@ -10,7 +10,7 @@ import { audiencesOf, type Issuer } from '../../auth/jwt/issuer.ts'
 import { keysMax } from '../../auth/jwt/key-cache.ts'
 import { checkSettings, type IssuerSettings } from '../../auth/jwt/settings.ts'
 import { rejectConditions } from '../../http/checks.ts'
-import { consistencyQuery, missing, problems } from '../../http/schemas.ts'
+import { consistencyQuery, missing, problems } from '../../http/route-schemas.ts'
 
 const peopleTokenDays = 365
 

@@ -4,7 +4,7 @@ import type { TypeBoxTypeProvider } from '@fastify/type-provider-typebox'
 import { Problem } from '../../../model/problem.ts'
 import { Type } from '../../../model/schema-type.ts'
 import { createLoginToken } from '../../auth/credentials/login-token.ts'
-import { problems } from '../../http/schemas.ts'
+import { problems } from '../../http/route-schemas.ts'
 
 export const loginToken = Type.Object({ token: Type.String({ description: 'Bearer token.' }) }, { examples: [{ token: 'cwl_YW5u.1795470310057.hV3kq8' }] })
 

@@ -5,7 +5,7 @@ import { Type } from '../../../model/schema-type.ts'
 import { Delegation } from '../../auth/rights/delegation.ts'
 import { checkSubject, subjectCharactersMax, subjectPattern } from '../../auth/credentials/principal.ts'
 import { rejectConditions } from '../../http/checks.ts'
-import { consistencyQuery, missing, problems } from '../../http/schemas.ts'
+import { consistencyQuery, missing, problems } from '../../http/route-schemas.ts'
 import { grantWarnings, warnings } from './grant-warnings.ts'
 import { grantOf, newRights, renderRights, rights } from './rights.ts'
 

@@ -4,7 +4,7 @@ import { Problem } from '../../../model/problem.ts'
 import { Type } from '../../../model/schema-type.ts'
 import { clientNetwork } from '../../auth/credentials/failure-limiter.ts'
 import { SignIn, type Proof } from '../../auth/jwt/sign-in.ts'
-import { missing, problems } from '../../http/schemas.ts'
+import { missing, problems } from '../../http/route-schemas.ts'
 import { SharedLimit } from '../../shares/shared-limit.ts'
 import { issuerParams } from './issuers.ts'
 

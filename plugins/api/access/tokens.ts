@@ -8,7 +8,7 @@ import { Slices } from '../../../model/slices.ts'
 import { Delegation } from '../../auth/rights/delegation.ts'
 import { newSecret } from '../../auth/credentials/secret.ts'
 import { rejectConditions } from '../../http/checks.ts'
-import { consistency, missing, problems } from '../../http/schemas.ts'
+import { consistency, missing, problems } from '../../http/route-schemas.ts'
 import { grantWarnings, warnings } from './grant-warnings.ts'
 import { grantOf, newRights, renderRights, rights } from './rights.ts'
 

@@ -4,7 +4,7 @@ import { Problem } from '../../../model/problem.ts'
 import { type RawJson, timestampText, writtenText } from '../../../model/json/raw-json.ts'
 import type { Operation } from '../../../model/types.ts'
 import { batchLimits, changeLimits, keyLimits, referenceLimits, type Limits } from '../../http/limits.ts'
-import { data, newExpiry, newMessage, newTags, written } from '../../http/schemas.ts'
+import { data, newExpiry, newMessage, newTags, written } from '../../http/route-schemas.ts'
 import type { SuccessfulOutcome, WriteRequest } from '../../writes/index.ts'
 
 export const newChange = {

@@ -3,7 +3,7 @@ import { firstClusterVersion } from '../../../model/cluster-version.ts'
 import { Type } from '../../../model/schema-type.ts'
 import type { Static } from 'typebox'
 import { Health, healthOf } from '../health/report.ts'
-import { problems } from '../../http/schemas.ts'
+import { problems } from '../../http/route-schemas.ts'
 import { exampleMember, nodeId } from './schemas.ts'
 
 /** Time after which a node counts as not responding */

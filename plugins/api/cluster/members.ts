@@ -4,7 +4,7 @@ import { Type } from '../../../model/schema-type.ts'
 import type { Static } from 'typebox'
 import { Problem } from '../../../model/problem.ts'
 import type { Proposal } from '../../../model/types.ts'
-import { consistencyQuery, problems } from '../../http/schemas.ts'
+import { consistencyQuery, problems } from '../../http/route-schemas.ts'
 import { checkAddresses } from './check-addresses.ts'
 import {
   addBody, changeBody, exampleJoining, exampleMember, leaderBody, member as memberSchema,

@@ -2,7 +2,7 @@ import type { FastifyInstance } from 'fastify'
 import { Type } from '../../../model/schema-type.ts'
 import type { Static } from 'typebox'
 import { writePhases, type WritePhase } from '../../../model/write-phases.ts'
-import { problems } from '../../http/schemas.ts'
+import { problems } from '../../http/route-schemas.ts'
 import { exampleMember } from './schemas.ts'
 
 /** Time after which a node counts as not responding. */

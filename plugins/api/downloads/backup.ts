@@ -3,7 +3,7 @@ import type { TypeBoxTypeProvider } from '@fastify/type-provider-typebox'
 import { Type } from '../../../model/schema-type.ts'
 import { createBackup } from '../../../storage/backup/create.ts'
 import { Problem } from '../../../model/problem.ts'
-import { consistency, problems } from '../../http/schemas.ts'
+import { consistency, problems } from '../../http/route-schemas.ts'
 import type { Downloads } from './downloads.ts'
 
 const query = Type.Object({

@@ -14,7 +14,7 @@ import { keyLimits, referenceLimits } from '../../http/limits.ts'
 import { checkLimit } from '../../http/pages.ts'
 import {
   change, exampleChange, keyParams, messageHeader, newMessage, problems, revision, tenantParams,
-} from '../../http/schemas.ts'
+} from '../../http/route-schemas.ts'
 import { sendJson } from '../../http/send-json.ts'
 import { assertReadable, pastQuery, pastRevisionOf } from '../past-revision.ts'
 import {

@@ -7,7 +7,7 @@ import type { Violations } from '../../../model/schema-violation.ts'
 import { planUndo, type Undo } from '../../../storage/read/undo.ts'
 import { readWholeWrite, type WholeWrite } from '../../../storage/read/whole-write.ts'
 import { checkFault } from '../../http/checks.ts'
-import { messageHeader, newMessage, problems } from '../../http/schemas.ts'
+import { messageHeader, newMessage, problems } from '../../http/route-schemas.ts'
 import { sendJson } from '../../http/send-json.ts'
 import { boundValuesOf } from '../../schemas/bindings.ts'
 import {

@@ -2,7 +2,7 @@ import { Problem } from '../../../model/problem.ts'
 import { Type } from '../../../model/schema-type.ts'
 import type { Compare } from '../../../model/types.ts'
 import { revisionPattern } from '../../http/limits.ts'
-import { etag, writeHeaders } from '../../http/schemas.ts'
+import { etag, writeHeaders } from '../../http/route-schemas.ts'
 
 /** The second part exists only in the tags of reads with `inherit=true`. */
 const tagPattern = `"${revisionPattern}(\\.[0-9]{1,10})?"`

@@ -11,7 +11,7 @@ import { checkLimit } from '../../http/pages.ts'
 import {
   accepted, ackQuery, collectionParams, consistency, data, etag, exampleKey, keyParams, keyWithValue, newExpiry,
   newMessage, newTags, problems, withHeaders, written, writtenKey,
-} from '../../http/schemas.ts'
+} from '../../http/route-schemas.ts'
 import { sendJson } from '../../http/send-json.ts'
 import { counter, gauge } from '../../metrics/collectors.ts'
 import {

@@ -3,7 +3,7 @@ import type { Static } from 'typebox'
 import { timestampText } from '../../../model/json/raw-json.ts'
 import { Type } from '../../../model/schema-type.ts'
 import type { Operation, OperationResult } from '../../../model/types.ts'
-import { consistency, newMessage, newTags, type writtenKey } from '../../http/schemas.ts'
+import { consistency, newMessage, newTags, type writtenKey } from '../../http/route-schemas.ts'
 import { inheritQuery } from '../inherit.ts'
 import { pastQuery } from '../past-revision.ts'
 

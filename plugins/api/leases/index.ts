@@ -15,7 +15,7 @@ import type { Access } from '../../auth/rights/caller.ts'
 import { checkFault, rejectConditions } from '../../http/checks.ts'
 import { messageLimits } from '../../http/limits.ts'
 import { referenceTo } from '../../http/references.ts'
-import { attribution, leaseId, location, problems, withHeaders } from '../../http/schemas.ts'
+import { attribution, leaseId, location, problems, withHeaders } from '../../http/route-schemas.ts'
 import { fastRenewals } from './fast-renewals.ts'
 
 /** Maximum number of keys that a list shows for each lease. */

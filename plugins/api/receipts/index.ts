@@ -6,7 +6,7 @@ import type { Static } from 'typebox'
 import { Problem } from '../../../model/problem.ts'
 import { decodeReceipt } from '../../../model/receipt.ts'
 import { redactParams } from '../../auth/visibility/redaction.ts'
-import { problem as problemSchema, problems } from '../../http/schemas.ts'
+import { problem as problemSchema, problems } from '../../http/route-schemas.ts'
 import { OutcomeLookup } from './outcome-lookup.ts'
 
 const params = Type.Object({

@@ -9,7 +9,7 @@ import { Type } from '../../../model/schema-type.ts'
 import type { Violations } from '../../../model/schema-violation.ts'
 import { checkFault } from '../../http/checks.ts'
 import { useRawBodies } from '../../http/raw-bodies.ts'
-import { missing, newMessage, problems, writeHeaders, written } from '../../http/schemas.ts'
+import { missing, newMessage, problems, writeHeaders, written } from '../../http/route-schemas.ts'
 import type { WriteRequest } from '../../writes/index.ts'
 import { confirmRepeated, mayBeRepeated, updated } from '../repeated-update.ts'
 import {

@@ -6,7 +6,7 @@ import { patternBytesMax } from '../../../model/key-pattern.ts'
 import { Type } from '../../../model/schema-type.ts'
 import { violationsMax } from '../../../model/schema-violation.ts'
 import { keyLimits } from '../../http/limits.ts'
-import { collectionParams, type written } from '../../http/schemas.ts'
+import { collectionParams, type written } from '../../http/route-schemas.ts'
 import type { SuccessfulOutcome } from '../../writes/index.ts'
 
 export type Written = Static<typeof written>
