@@ -28,7 +28,8 @@ export function randomRequest (
   const valueOf = (name: string, schema: Schema): unknown => {
     if (name in values) return values[name]
     if (schema.enum !== undefined) return random.pick(schema.enum)
-    if (schema.anyOf !== undefined) return valueOf(name, random.pick(schema.anyOf))
+    // Beside `properties`, `anyOf` only relates the fields to each other.
+    if (schema.anyOf !== undefined && schema.properties === undefined) return valueOf(name, random.pick(schema.anyOf))
     if (schema.type === 'boolean') return random.chance(0.5)
     if (schema.type === 'array') return [valueOf(name, schema.items!)]
     if (schema.properties !== undefined) {
