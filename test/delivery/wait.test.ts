@@ -5,6 +5,7 @@ import { files, tokenOf } from '../auth/files.ts'
 import { containing, matches } from '../support/matches.ts'
 import { tempDir } from '../support/temp-dir.ts'
 import { waitFor } from '../support/wait-for.ts'
+import { withFiles } from '../tree/folders.ts'
 import { production, Site } from './setup.ts'
 
 const config = 'acme/production/config'
@@ -161,7 +162,7 @@ test('import fails if a value in a part, or an unchanged one, is replaced during
   matches(t, await importWhile(many(3), { k8: undefined }), replaced('k8'), 'beside an atomic write')
 })
 
-test('promote and revert fail while a consumer lacks a key that they leave unchanged', async (t) => {
+test('apply, promote and revert fail while a consumer lacks a key that they leave unchanged', async (t) => {
   const site = await Site.start(t)
   await site.node.post('/tenants', { name: 'source' })
   await site.node.post('/tenants/source/collections', { name: 'config' })
@@ -171,6 +172,9 @@ test('promote and revert fail while a consumer lacks a key that they leave uncha
   await report(site, 'web', good, { rejected: { revision: bad, reason: 'too many' } })
   const run = (...args: string[]) => site.run([...args, '--yes', '--wait', '60s'])
   const lacks = { code: 1, stderr: containing(`unchanged keys:\n  web (one) in acme/production: rejects revision ${bad}: too many`) }
+  const folder = withFiles(tempDir(t), { 'config.yaml': 'workers: 800\nhidden: 2' })
+  matches(t, await run('apply', folder, 'acme'), lacks, 'apply')
+  matches(t, await run('apply', folder, 'acme'), { code: 1, stderr: containing('too many') }, 'apply again')
   matches(t, await run('promote', 'source', 'acme'), lacks, 'promote')
   matches(t, await run('revert', 'acme', '--at', String(bad)), lacks, 'revert')
   await site.write({ same: 1 }, 'source')

@@ -44,7 +44,7 @@ test('applies every format in one write, and one undo takes deletions back', asy
   t.equal(await node.revision(), revision)
   const result = JSON.parse((await changewell('apply', folder, 'one', '--delete', '--yes', '--json')).stdout)
   t.strictSame(result.changes.map(({ type }: { type: string }) => type),
-    ['delete', 'collection-delete', 'tenant-delete', 'collection-update', 'collection-update'])
+    ['collection-update', 'delete', 'collection-delete', 'tenant-delete', 'collection-update'])
   t.equal((await node.post(`/changes/${result.revision}/undo`, {})).status, 200)
   t.strictSame(await dataOf('one'), before)
 })
@@ -146,4 +146,32 @@ test('updates an export without touching unchanged and foreign files', async (t)
   matches(t, await changewell('apply', folder, 'seven', '--check'), { code: 0, stderr: '' })
   symlinkSync(withFiles(tempDir(t), { 'other.yaml': '{}' }), join(folder, 'linked'))
   matches(t, await changewell('export', 'seven', folder, '--tree'), { code: 1, stderr: /other\.yaml is reached through a link/ })
+})
+
+test('shares no value that a write removes before the sharing, or adds after it', async (t) => {
+  const folder = tempDir(t)
+  const applyWith = async (shared: string, content: string): Promise<void> => {
+    withFiles(folder, { '_tenant.yaml': `shared: [${shared}]`, 'web.yaml': content, 'child/web.yaml': '{}' })
+    matches(t, await changewell('apply', folder, 'eight', '--delete', '--yes'), { code: 0 })
+  }
+  await applyWith('', 'a: secret\nb: secret')
+  const start = await node.revision()
+  await applyWith('web', 'a: public')
+  await applyWith('', 'a: secret')
+  for (let revision = await node.revision(); revision > start; revision--) {
+    const { status, text } = await node.get(`/tenants/eight%2Fchild/collections/web/keys?inherit=true&revision=${revision}`)
+    t.equal(status, 200)
+    t.notMatch(text, 'secret')
+  }
+})
+
+test('fails if the value that returns after a temporary one differs from the folder', async (t) => {
+  const folder = withFiles(tempDir(t), { 'web.yaml': 'a: 1\nb: 1\nc: 1' })
+  await changewell('apply', folder, 'nine')
+  for (const key of ['a', 'b']) await node.put(keyPath('nine', 'web', key), { data: 9, ttlSeconds: 600, keepPrevious: true })
+  matches(t, await changewell('apply', folder, 'nine', '--check'), { code: 0 })
+  withFiles(folder, { 'web.yaml': 'a: 2\nc: 2' })
+  matches(t, await changewell('apply', folder, 'nine', '--delete'), { code: 1, stderr: /block 2 changes: nine\/web\/a.*nine\/web\/b/ })
+  matches(t, (await node.get('/tenants/nine/collections/web/keys')).body.keys, [{ data: 9 }, { data: 9 }, { data: 2 }])
+  matches(t, await changewell('apply', folder, 'nine', '--check'), { code: 1, stdout: /^Only in .*: nine\/web\/b\nDifferent .*: nine\/web\/a\n/ })
 })

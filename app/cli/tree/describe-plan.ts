@@ -33,7 +33,7 @@ export function planMarkdown (plan: Plan, reach: Reach): string {
 
 /** Returns a plan as JSON, with the whole values and all their digits. */
 export function planJson (plan: Plan, reach: Reach, fields: object): string {
-  const { id, changes, kept, skipped, unchanged } = plan
+  const { id, changes, kept, blocked, skipped, unchanged } = plan
   const listOf = (list: PlannedChange[]): string => list.map(({ before, ifRevision, ...change }) => {
     const text = renderChange(change)
     return before === undefined ? text : `${text.slice(0, -1)},"before":${before.toString()}}`
@@ -41,7 +41,7 @@ export function planJson (plan: Plan, reach: Reach, fields: object): string {
   const head = JSON.stringify({
     ...fields, plan: id, unchanged, skipped, reach: reach.keys, reachOmitted: reach.omitted,
   })
-  return `${head.slice(0, -1)},"changes":[${listOf(changes)}],"kept":[${listOf(kept)}]}\n`
+  return `${head.slice(0, -1)},"changes":[${listOf(changes)}],"kept":[${listOf(kept)}],"blocked":[${listOf(blocked)}]}\n`
 }
 
 function summaryOf ({ changes, unchanged }: Plan): string {
@@ -74,9 +74,10 @@ function linesOf ({ name, type, before, after }: Difference): string[] {
   return [head, ...(lines.length === 0 ? ['other order of members'] : lines).map((line) => `    ${line}`)]
 }
 
-function notesOf ({ kept, skipped }: Plan): string[] {
+function notesOf ({ kept, blocked, skipped }: Plan): string[] {
   const lists = {
     'Only in the cluster, and kept without --delete': kept.map(subjectOf),
+    'Different from the folder, but blocked by a temporary value': blocked.map(subjectOf),
     'Left alone, because they expire or have a lease': skipped.map(({ tenant, collection, key }) => nameOf(tenant, collection, key)),
   }
   return Object.entries(lists).filter(([, names]) => names.length > 0).map(([title, names]) => `${title}: ${shortList(names)}`)

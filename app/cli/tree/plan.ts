@@ -17,6 +17,8 @@ export interface Plan {
   kept: PlannedChange[]
   /** Keys of the folder that have a value with a lease or an expiry in the cluster. */
   skipped: Array<{ tenant: string, collection: string, key: string }>
+  /** Deletions and puts that must wait: the permanent value differs from the folder, but a temporary one hides it. */
+  blocked: PlannedChange[]
   /** Number of keys that already have their value. */
   unchanged: number
   /** Number of child tenants, collections, schemas and keys that both sides have. */
@@ -32,7 +34,7 @@ type Place = { tenant: string, collection: string }
  * @param options.parents missing ancestors of the top tenant, the highest first
  */
 export function planChanges (wanted: Tree, current: Tree, options: { deletes: boolean, parents: string[] }): Plan {
-  const found: Findings = { changes: [], kept: [], skipped: [], unchanged: 0, common: 0 }
+  const found: Findings = { changes: [], kept: [], skipped: [], blocked: [], unchanged: 0, common: 0 }
   for (const tenant of options.parents) found.changes.push({ type: 'tenant-create', tenant })
   for (const [tenant, collections] of wanted) {
     if (!current.has(tenant)) found.changes.push({ type: 'tenant-create', tenant })
@@ -45,8 +47,16 @@ export function planChanges (wanted: Tree, current: Tree, options: { deletes: bo
     }
   }
   const deletions = [...deletionsOf(wanted, current)]
-  const changes = options.deletes ? found.changes.concat(deletions) : found.changes
-  return { ...found, id: idOf(changes), changes, kept: options.deletes ? [] : deletions }
+  const hidden = [...hiddenDeletionsOf(wanted, current)]
+  const changes = (options.deletes ? found.changes.concat(deletions) : found.changes).toSorted(bySharing)
+  const blocked = options.deletes ? found.blocked.concat(hidden) : found.blocked
+  return { ...found, id: idOf(changes), changes, blocked, kept: options.deletes ? [] : deletions.concat(hidden) }
+}
+
+/** Sharing ends first and starts last, so that descendants never see values of a state that was not shared. */
+function bySharing (a: Change, b: Change): number {
+  const rankOf = ({ shared }: Change): number => shared === undefined ? 0.5 : Number(shared)
+  return rankOf(a) - rankOf(b)
 }
 
 /** Returns true if a change takes a tenant, a collection, a key, a schema or the sharing away. */
@@ -66,7 +76,9 @@ function addWrites (found: Findings, place: Place, wanted: Collection, current: 
   for (const { key, data } of wanted.values.values()) {
     const value = current.values.get(key)
     if (value !== undefined) found.common++
-    if (value !== undefined && isTemporary(value)) found.skipped.push({ ...place, key })
+    const returnsToOther = value?.previousJson !== undefined && !isSameJson(Buffer.from(value.previousJson), data)
+    if (returnsToOther) found.blocked.push({ type: 'put', ...place, key, data })
+    else if (value !== undefined && isTemporary(value)) found.skipped.push({ ...place, key })
     else if (value !== undefined && isSameJson(value.data, data)) found.unchanged++
     else found.changes.push({ type: 'put', ...place, key, ifRevision: value?.revision ?? 0, data, before: value?.data })
   }
@@ -98,6 +110,18 @@ function * deletionsIn (place: Place, wanted: Collection, current: Collection): 
     if (!wanted.schemas.has(pattern)) yield { type: 'collection-update', ...place, pattern, schema: null, before }
   }
   if (current.shared && !wanted.shared) yield { type: 'collection-update', ...place, shared: false }
+}
+
+/** Finds the keys that the folder lacks, and whose permanent value will return. */
+function * hiddenDeletionsOf (wanted: Tree, current: Tree): Generator<PlannedChange> {
+  for (const [tenant, collections] of current) {
+    for (const [collection, { values }] of collections) {
+      const remaining = wanted.get(tenant)?.get(collection)?.values
+      for (const { key, previousJson } of values.values()) {
+        if (previousJson !== undefined && !remaining?.has(key)) yield { type: 'delete', tenant, collection, key }
+      }
+    }
+  }
 }
 
 /** Returns a change as the JSON of `POST /imports`. */

@@ -30,7 +30,7 @@ interface Written extends Write {
   /** Keys of the collection that the consumers must also have. See `OtherValues`. */
   otherValues?: KeyRevisions
   /** Like `otherValues`, but for several collections. Later writes may replace these values. */
-  listUnchanged?: (place: ListedPlace) => Promise<ListedValue[]>
+  listUnchanged?: (place: ListedPlace) => Promise<Array<Pick<ListedValue, 'revision' | 'isTemporary'>>>
 }
 
 interface Watch {

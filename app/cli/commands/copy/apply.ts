@@ -2,6 +2,7 @@ import { stderr, stdout } from 'node:process'
 import { Option, type Command } from 'commander'
 import { count, shortList } from '../../../../model/api/amounts.ts'
 import type { Import } from '../../../../model/api/responses.ts'
+import { escapeLine } from '../../../../model/escape-controls.ts'
 import { ExplainedError } from '../../../../model/explained-error.ts'
 import { isDecimal, validateMessage } from '../../../../model/names.ts'
 import { callOf, nullIfRefused, openStreamCall, type StreamCall } from '../../api/call.ts'
@@ -10,9 +11,10 @@ import { explainPathFailure } from '../../failures/path-failure.ts'
 import { messageOption } from '../../options/arguments.ts'
 import { addNodeOptions } from '../../options/node-options.ts'
 import { confirm } from '../../terminal/confirm.ts'
+import { isTemporary } from '../../terminal/expiry.ts'
 import { printWarning } from '../../terminal/print-warning.ts'
 import { deletionDoubt } from '../../tree/deletion-doubt.ts'
-import { planJson, planMarkdown, planText } from '../../tree/describe-plan.ts'
+import { planJson, planMarkdown, planText, subjectOf } from '../../tree/describe-plan.ts'
 import { isRemoval, planChanges, type Plan } from '../../tree/plan.ts'
 import { reachOf } from '../../tree/reach.ts'
 import { readFolder, type Folder } from '../../tree/read-folder.ts'
@@ -21,6 +23,7 @@ import { intendedTenant } from '../../tree/tenant-file.ts'
 import { parentOf, readTree, type Tree } from '../../tree/tree.ts'
 import { assertFitsOneWrite } from '../../tree/write-limit.ts'
 import { undoHint } from '../../writes/listed-changes.ts'
+import type { ListedValue } from '../../writes/other-values.ts'
 import { addWaitOptions, assertCanWait, waitForConsumers, type WaitOptions } from '../../writes/wait.ts'
 
 interface Options extends WaitOptions {
@@ -84,7 +87,7 @@ async function run (path: string, tenant: string, options: Options): Promise<voi
     plan.changes.length === 0 ? null : await sendPlan(send, plan.changes, { folder, dryRun, message }))
   if (options.check ?? options.dryRun) {
     stdout.write(report(prepared, await submit(true), options))
-    if (options.check && plan.changes.length + plan.kept.length > 0) process.exitCode = 1
+    if (options.check && differs(plan)) process.exitCode = 1
     return
   }
   await assertCanWait(options, folder.top)
@@ -98,7 +101,24 @@ async function run (path: string, tenant: string, options: Options): Promise<voi
   const written = await submit(false)
   const isShown = asks && !options.json && options.format === 'text'
   stdout.write(isShown ? `${outcomeOf(plan, written, options)}\n` : report(prepared, written, options))
-  await waitForConsumers(options, { tenant: folder.top, ...written })
+  await waitForConsumers(options, { tenant: folder.top, ...written, listUnchanged: async () => listCommon(prepared) })
+  if (plan.blocked.length === 0) return
+  const names = escapeLine(shortList(plan.blocked.map(subjectOf)))
+  throw new ExplainedError(`temporary values block ${count(plan.blocked.length, 'change')}: ${names}. ` +
+    'When they end, values return that differ from the folder. Run the command again then, or undo their writes first.')
+}
+
+function differs ({ changes, kept, blocked }: Plan): boolean {
+  return changes.length + kept.length + blocked.length > 0
+}
+
+/** Lists the values that the keys of the folder had before the write. */
+function listCommon ({ folder, current }: Prepared): Array<Pick<ListedValue, 'revision' | 'isTemporary'>> {
+  return [...current].flatMap(([tenant, collections]) => [...collections].flatMap(([collection, { values }]) => {
+    const wanted = folder.tree.get(tenant)?.get(collection)?.values
+    const common = [...values.values()].filter(({ key }) => wanted?.has(key))
+    return common.map((value) => ({ revision: value.revision!, isTemporary: isTemporary(value) }))
+  }))
 }
 
 /** Computes the changes, and rejects those that must not be sent. */
@@ -144,9 +164,10 @@ function report ({ folder, current, plan }: Prepared, result: Import | null, opt
 }
 
 /** Contains no names, so it is also valid Markdown. */
-function outcomeOf ({ id, changes, kept }: Plan, result: Import | null, { check, dryRun }: Options): string {
-  if (check) return changes.length + kept.length === 0 ? 'The cluster is equal to the folder.' : 'The cluster differs from the folder.'
-  if (result === null) return 'Nothing to do.'
+function outcomeOf (plan: Plan, result: Import | null, { check, dryRun }: Options): string {
+  const { id, changes, blocked } = plan
+  if (check) return differs(plan) ? 'The cluster differs from the folder.' : 'The cluster is equal to the folder.'
+  if (result === null) return blocked.length === 0 ? 'Nothing to do.' : 'Nothing was written.'
   if (!dryRun) return `Applied ${count(changes.length, 'change')}. ${undoHint(result.revision)}`
   return `Nothing was written. To make exactly these changes, replace --dry-run with: --plan ${id}`
 }
