@@ -4,8 +4,8 @@ import type { RawJson } from '../../model/json/raw-json.ts'
 import { patternBytesMax, validatePattern } from '../../model/key-pattern.ts'
 import { Problem } from '../../model/problem.ts'
 import { Type } from '../../model/schema-type.ts'
-import type { Operation } from '../../model/types.ts'
-import type { Catalog } from '../../storage/rows/catalog.ts'
+import type { ExpectedCollection, Operation } from '../../model/types.ts'
+import { expectedCollection, type Catalog } from '../../storage/rows/catalog.ts'
 import { checkFault } from '../http/checks.ts'
 import {
   collectionNameLimits, expiryLimits, keyLimits, referenceLimits, tenantNameLimits, type Limits,
@@ -19,13 +19,13 @@ const kinds = [
   { type: 'tenant-create', fields: [] },
   { type: 'collection-create', fields: ['collection'] },
   { type: 'collection-update', fields: ['collection', 'shared'] },
-  { type: 'collection-update', fields: ['collection', 'pattern', 'schema'] },
-  { type: 'collection-delete', fields: ['collection'] },
+  { type: 'collection-update', fields: ['collection', 'pattern', 'schema', 'ifSchemas'] },
+  { type: 'collection-delete', fields: ['collection', 'ifSchemas'] },
   { type: 'tenant-delete', fields: [] },
 ] satisfies Array<{ type: Operation['type'], fields: string[] }>
 
 const allFields = [...new Set(kinds.flatMap(({ fields }) => fields))]
-const optionalFields = ['ifRevision', 'ttlSeconds', 'keepPrevious', 'lease']
+const optionalFields = ['ifRevision', 'ifSchemas', 'ttlSeconds', 'keepPrevious', 'lease']
 
 /** States these rules in the OpenAPI document. */
 const changeLimits: Limits = (config) => ({
@@ -62,13 +62,17 @@ export const change = Type.Object({
   schema: Type.Optional(Type.Unsafe<unknown>({
     type: ['object', 'boolean', 'null'], description: 'The JSON Schema for the pattern. Null removes the schema.',
   })),
+  ifSchemas: Type.Optional(Type.Record(Type.String(), Type.String(), {
+    description: 'Required schemas of the collection before the import, by pattern. Each is JSON text without white space. ' +
+      'If the collection has other schemas, the import fails with the code `PLAN_OUTDATED`.',
+  })),
 }, { additionalProperties: false, limits: changeLimits })
 
 /** @throws Problem INVALID_FIELD, BODY_TOO_LARGE */
 export function operationOf (
   content: Static<typeof change>, pointer: string, message: string | undefined, valueBytesMax: number
 ): Operation {
-  const { type = 'put', ifRevision, data: value, shared, pattern, schema, ...names } = content
+  const { type = 'put', ifRevision, ifSchemas, data: value, shared, pattern, schema, ...names } = content
   const candidates = kinds.filter((kind) => kind.type === type)
   const fields: string[] = candidates.at(shared === undefined ? -1 : 0)!.fields
   for (const field of allFields) {
@@ -90,6 +94,17 @@ function updateOf ({ shared, pattern, schema }: Static<typeof change>, pointer: 
   const text = bytes.toString()
   if (!/^(\{|true|false|null)/.test(text)) checkFault('must be an object, a boolean or null', `${pointer}/schema`)
   return encodeCollectionUpdate({ pattern: pattern!, schema: text === 'null' ? null : text })
+}
+
+/** A condition that fails is left to the state machine, because a retry must get the outcome of its first attempt. */
+export function expectationOf (content: Static<typeof change>, catalog: Catalog): ExpectedCollection {
+  const { tenant, collection = '', ifSchemas = {} } = content
+  const row = catalog.tenant(tenant)?.collections.get(collection)
+  const schemas = row?.schemas ?? []
+  const isEqual = schemas.length === Object.keys(ifSchemas).length &&
+    schemas.every(({ pattern, text }) => ifSchemas[pattern] === text)
+  if (row !== undefined && isEqual) return expectedCollection(tenant, row)
+  return { tenant, collection, shared: false, revisions: [] }
 }
 
 /**

@@ -13,7 +13,7 @@ import { writeStartOf } from '../../storage/read/write-bounds.ts'
 import { checkFault } from '../http/checks.ts'
 import { newMessage, newTags, problems, writeHeaders } from '../http/route-schemas.ts'
 import type { SuccessfulOutcome, WriteRequest } from '../writes/index.ts'
-import { assertUndoable, change, operationOf } from './import-changes.ts'
+import { assertUndoable, change, expectationOf, operationOf } from './import-changes.ts'
 import { skippedChecks } from './planned-write.ts'
 
 /** Interval between reads of the history while a snapshot is being installed. */
@@ -70,16 +70,24 @@ async function imports (instance: FastifyInstance): Promise<void> {
       return { tenant, collection, key, revision: ifRevision } as Compare
     })
     const at = (branch: string, place: number): string => `/changes/${branch === 'compare' ? conditional[place] : place}`
-    const write = { compare, then, at, fields: { tags: '/tags' }, allowsReaders: dryRun === true }
+    const write: WriteRequest = { compare, then, at, fields: { tags: '/tags' }, allowsReaders: dryRun === true }
     const hasLaterTypes = then.some(({ type }) => laterTypes.includes(type))
+    async function completeWrite (): Promise<void> {
+      await checkLaterTypes(request, write)
+      write.expectedCollections = changes.flatMap((one, place) => {
+        if (one.ifSchemas === undefined) return []
+        app.access.of(request).assert('read', one.tenant, `/changes/${place}`)
+        return expectationOf(one, app.database.catalog)
+      })
+    }
     if (dryRun === true) {
       const skipped = await app.responses.inTurn(request, async () => {
-        if (hasLaterTypes) await checkLaterTypes(request, write)
+        if (hasLaterTypes) await completeWrite()
         return await app.tryWrite(request, write).catch(withoutForceHint)
       })
       return { previous: app.database.revision, revision: app.database.revision, ...skipped }
     }
-    if (hasLaterTypes) await app.responses.inTurn(request, () => checkLaterTypes(request, write))
+    if (hasLaterTypes) await app.responses.inTurn(request, completeWrite)
     const outcome = await app.write(request, reply, write, (done) => done).catch(withoutForceHint)
     const { written: [first], revision } = outcome as SuccessfulOutcome
     // The first put can create an inherited collection, which is an earlier change of the same write.

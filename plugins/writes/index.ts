@@ -121,10 +121,11 @@ async function writes (app: FastifyInstance): Promise<void> {
     // A cluster of version 1 has no schemas, and its nodes do not know the flag.
     if (skipsSchemas && app.database.clusterVersion >= 2) write.skipsSchemas = true
     if (plannedNames.length > 0) write.expectedTenantNames = plannedNames
-    if (expectedCollections.length > 0) write.expectedCollections = expectedCollections
     const key = idempotencyKeyOf(request, idempotencyKey, config.idempotencyKeyBytesMax)
     const { authored } = access
     if (key !== null) write.idempotency = { key: keyWithIdentity(key, authored), fingerprint: fingerprintOf(write) }
+    // Not part of the fingerprint, because a retry finds other revisions.
+    if (expectedCollections.length > 0) write.expectedCollections = expectedCollections
     if (authored.author !== undefined) write.author = authored.author
     if (authored.attribution !== undefined) write.attribution = authored.attribution
     // Permissions apply to tenant names, and a tenant in the write may be renamed before the write is applied. The

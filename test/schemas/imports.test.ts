@@ -36,6 +36,18 @@ test('an import with sharing, schemas and deletions', async (t) => {
     t.equal((await send([put('a/old', 'stays', 'text'), bind('a', null)])).status, 200)
   })
 
+  t.test('ifSchemas protects the schemas of another client, and lets a retry pass', async (t) => {
+    await addTenants(node, ['guarded'])
+    const post = (change: object, headers = {}): Promise<ApiResponse> => node.post('/imports', { changes: [change] }, headers)
+    const first = { ...bind('guarded', integer), ifSchemas: {} }
+    const { body } = await post(first, { 'idempotency-key': 'first' })
+    matches(t, await post(first, { 'idempotency-key': 'first' }), { status: 200, body })
+    for (const change of [first, { ...first, ifSchemas: { '*': 'true' } }, { ...drop('guarded')[0], ifSchemas: {} }]) {
+      matches(t, await post(change), { status: 412, body: { code: 'PLAN_OUTDATED' } })
+    }
+    t.equal((await post({ ...bind('guarded', null), ifSchemas: { '*': JSON.stringify(integer) } })).status, 200)
+  })
+
   t.test('keeps the text of a schema', async (t) => {
     await addTenants(node, ['b'])
     const schema = '{"maximum":9007199254740993,"minimum":1.0}'

@@ -2,6 +2,11 @@ import { readFileSync, renameSync, rmSync, symlinkSync } from 'node:fs'
 import { join } from 'node:path'
 import { marked } from 'marked'
 import t, { test } from 'tap'
+import { openStreamCall } from '../../app/cli/api/call.ts'
+import { planChanges } from '../../app/cli/tree/plan.ts'
+import { readFolder } from '../../app/cli/tree/read-folder.ts'
+import { sendPlan } from '../../app/cli/tree/send-plan.ts'
+import { readTree } from '../../app/cli/tree/tree.ts'
 import { commandsOf } from '../app/command.ts'
 import { containing, matches } from '../support/matches.ts'
 import { startNode } from '../support/node.ts'
@@ -174,4 +179,15 @@ test('fails if the value that returns after a temporary one differs from the fol
   matches(t, await changewell('apply', folder, 'nine', '--delete'), { code: 1, stderr: /block 2 changes: nine\/web\/a.*nine\/web\/b/ })
   matches(t, (await node.get('/tenants/nine/collections/web/keys')).body.keys, [{ data: 9 }, { data: 9 }, { data: 2 }])
   matches(t, await changewell('apply', folder, 'nine', '--check'), { code: 1, stdout: /^Only in .*: nine\/web\/b\nDifferent .*: nine\/web\/a\n/ })
+})
+
+test('does not replace a schema that another client sets between the plan and the write', async (t) => {
+  const path = withFiles(tempDir(t), { 'web.yaml': '{}', '_tenant.yaml': 'schemas: {web: {data: {title: "é 1"}}}' })
+  await changewell('apply', path, 'ten')
+  const folder = await readFolder(withFiles(path, { '_tenant.yaml': 'schemas: {web: {data: {title: ours}}}' }), 'ten')
+  const send = await openStreamCall(node.url)
+  const { changes } = planChanges(folder.tree, await readTree(send, 'ten'), { deletes: false, parents: [] })
+  await sendPlan(send, changes, { folder, dryRun: true, message: undefined })
+  await node.put('/tenants/ten/collections/web/schemas/data', { schema: { title: 'theirs' } })
+  await t.rejects(sendPlan(send, changes, { folder, dryRun: false, message: undefined }), { code: 'PLAN_OUTDATED' })
 })

@@ -14,6 +14,8 @@ export interface Change {
   shared?: boolean
   pattern?: string
   schema?: Buffer | null
+  /** The schemas that the comparison has found in the collection, as JSON texts by pattern. */
+  ifSchemas?: Record<string, string>
 }
 
 /** Returns a change as JSON, with all digits of its data. */

@@ -34,7 +34,7 @@ export function planMarkdown (plan: Plan, reach: Reach): string {
 /** Returns a plan as JSON, with the whole values and all their digits. */
 export function planJson (plan: Plan, reach: Reach, fields: object): string {
   const { id, changes, kept, blocked, skipped, unchanged } = plan
-  const listOf = (list: PlannedChange[]): string => list.map(({ before, ifRevision, ...change }) => {
+  const listOf = (list: PlannedChange[]): string => list.map(({ before, ifRevision, ifSchemas, ...change }) => {
     const text = renderChange(change)
     return before === undefined ? text : `${text.slice(0, -1)},"before":${before.toString()}}`
   }).join()

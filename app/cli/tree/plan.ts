@@ -49,8 +49,21 @@ export function planChanges (wanted: Tree, current: Tree, options: { deletes: bo
   const deletions = [...deletionsOf(wanted, current)]
   const hidden = [...hiddenDeletionsOf(wanted, current)]
   const changes = (options.deletes ? found.changes.concat(deletions) : found.changes).toSorted(bySharing)
+  addSchemaConditions(changes, current)
   const blocked = options.deletes ? found.blocked.concat(hidden) : found.blocked
   return { ...found, id: idOf(changes), changes, blocked, kept: options.deletes ? [] : deletions.concat(hidden) }
+}
+
+/** The first change that could replace or delete a schema of a collection gets the condition. */
+function addSchemaConditions (changes: PlannedChange[], current: Tree): void {
+  const covered = new Set<Collection>()
+  for (const change of changes) {
+    if (change.pattern === undefined && change.type !== 'collection-delete') continue
+    const existing = current.get(change.tenant)?.get(change.collection!)
+    if (existing === undefined || covered.has(existing)) continue
+    covered.add(existing)
+    change.ifSchemas = Object.fromEntries([...existing.schemas].map(([pattern, text]) => [pattern, text.toString()]))
+  }
 }
 
 /** Sharing ends first and starts last, so that descendants never see values of a state that was not shared. */

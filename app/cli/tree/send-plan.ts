@@ -94,7 +94,7 @@ async function explain (error: RejectedError, changes: PlannedChange[], { folder
       `Apply subfolders one by one.\n${singleFileAdvice}`)
   }
   const change = changes[Number(index)]!
-  const isUnknown = code === 'INVALID_FIELD' && !earlierTypes.includes(change.type) && ['type', 'shared', 'pattern', 'schema'].includes(part!)
+  const isUnknown = code === 'INVALID_FIELD' && !earlierTypes.includes(change.type) && ['type', 'shared', 'pattern', 'schema', 'ifSchemas'].includes(part!)
   if (isUnknown && /allowed|one of|known/.test(error.message)) {
     return new ExplainedError('the node runs a release that cannot change sharing and schemas, or delete collections and tenants, ' +
       'in one write. Nothing was written. Upgrade all members, then retry. To see which members remain, run: changewell status')
