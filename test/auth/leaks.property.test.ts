@@ -106,6 +106,11 @@ class Run {
     }
     if (route.path === '/leases') Object.assign(values, { ttlSeconds: 3600, after: undefined })
     if (route.path.startsWith('/leases/')) values.id = await this.#leaseWithKey(user, values)
+    if (route.path === '/imports') {
+      const { tenant, collection, key, data } = values
+      const kinds = [{ key, data }, { type: 'collection-update', pattern: '*', schema: false }, { type: 'collection-delete' }]
+      values.changes = [{ tenant, collection, ...this.#random.pick<object>(kinds) }]
+    }
     // A report shows its words to all readers of the tenant, so they must not be secrets.
     if (route.operation.operationId === 'reportConsumer') values.name = user
     const request = randomRequest(this.#random, route, values)

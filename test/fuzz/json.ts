@@ -33,7 +33,9 @@ function oddJson (schema: Schema, name: string): Json {
 }
 
 function fittingJson (schema: Schema, name: string, inner: Inner): Json {
-  if (schema.anyOf !== undefined) return fc.oneof(...schema.anyOf.map((branch) => fittingJson(branch, name, inner)))
+  if (schema.anyOf !== undefined && schema.type !== 'object') {
+    return fc.oneof(...schema.anyOf.map((branch) => fittingJson(branch, name, inner)))
+  }
   if (schema.enum !== undefined) return fc.constantFrom(...schema.enum.map((value) => JSON.stringify(value)))
   const isPlain = inner === plainJson
   switch (schema.type) {

@@ -66,6 +66,23 @@ test('shows where a default arrives, and makes only the changes of a plan', asyn
   matches(t, await changewell('apply', folder, 'two', '--plan', (await planned()).plan), { code: 0, stdout: /"error" → "warn"/ })
 })
 
+test('needs --force for a folder of another tenant, and says who loses a default', async (t) => {
+  const repository = withFiles(tempDir(t), {
+    'config/_tenant.yaml': 'tenant: slip\nshared: [web]', 'config/web.yaml': 'a: 1\nb: 2', 'config/dev/db.yaml': 'c: 3',
+  })
+  const folder = join(repository, 'config')
+  matches(t, await changewell('apply', repository, 'slip'), { code: 1, stderr: /config is meant for the tenant slip, not for slip\/config/ })
+  matches(t, await changewell('apply', folder, 'other'), { code: 1, stderr: /meant for the tenant slip, not for other/ })
+  matches(t, await changewell('apply', folder, 'other', '--force'), { code: 0 })
+  matches(t, await changewell('apply', folder, 'slip'), { code: 0 })
+  await node.post('/tenants/slip%2Fdev/collections', { name: 'web' })
+  matches(t, await changewell('apply', folder, 'slip', '--check'), { code: 0 }, 'an empty collection is no drift')
+  renameSync(join(folder, '_tenant.yaml'), join(folder, '_tenant.yaml.bak'))
+  const preview = ['apply', folder, 'slip', '--delete', '--dry-run']
+  matches(t, await changewell(...preview), { code: 1, stderr: /_tenant\.yaml\.bak has an unknown format/ })
+  matches(t, await changewell(...preview, '--force'), { stdout: containing('slip/web/a is no longer shared, and leaves 1 tenant: slip/dev') })
+})
+
 test('leaves keys that expire alone, and deletes nothing for a wrong folder', async (t) => {
   const folder = withFiles(tempDir(t), { ...example, '_tenant.yaml': 'tenant: three' })
   await changewell('apply', folder, 'three')

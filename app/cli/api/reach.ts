@@ -8,7 +8,7 @@ import type { Target } from './target.ts'
 import { nameOf } from './item.ts'
 
 /** The tenants that a change of a shared key affects. */
-type KeyReach = Target & ReachResponse['keys'][number]
+type KeyReach = Target & ReachResponse['keys'][number] & { unshared?: true }
 
 export interface Reach {
   /** Empty if no changed collection is shared. */
@@ -43,10 +43,12 @@ export async function readReach (
 
 /** Returns an empty text if nothing is shared. */
 export function describeReach ({ keys, omitted }: Reach): string {
-  const lines = keys.flatMap(({ tenant, collection, key, reaches, reachesCount, overriddenBy, overriddenByCount }) => [
-    `${nameOf(tenant, collection, key)} is shared and reaches ${listOf(reaches, reachesCount)}`,
-    ...overriddenByCount === 0 ? [] : [`    overridden in ${listOf(overriddenBy, overriddenByCount)}`],
-  ])
+  const lines: string[] = []
+  for (const { tenant, collection, key, unshared, reaches, reachesCount, overriddenBy, overriddenByCount } of keys) {
+    const effect = unshared ? 'is no longer shared, and leaves' : 'is shared and reaches'
+    lines.push(`${nameOf(tenant, collection, key)} ${effect} ${listOf(reaches, reachesCount)}`)
+    if (overriddenByCount > 0) lines.push(`    overridden in ${listOf(overriddenBy, overriddenByCount)}`)
+  }
   if (keys.length > 0 && omitted > 0) lines.push(`The reach of ${count(omitted, 'other key')} is not shown.`)
   return lines.map((line) => `${inLine(line)}\n`).join('')
 }

@@ -33,6 +33,7 @@ export function reachOf (changes: PlannedChange[], current: Tree): Reach {
     const overriddenBy = candidates.filter(has)
     return {
       ...place,
+      ...after.get(source)?.get(collection)?.shared === false && { unshared: true as const },
       reaches: reaches.slice(0, namesMax),
       reachesCount: reaches.length,
       overriddenBy: overriddenBy.slice(0, namesMax),

@@ -13,13 +13,12 @@ import { addNodeOptions } from '../../options/node-options.ts'
 import { confirm } from '../../terminal/confirm.ts'
 import { isTemporary } from '../../terminal/expiry.ts'
 import { printWarning } from '../../terminal/print-warning.ts'
-import { deletionDoubt } from '../../tree/deletion-doubt.ts'
+import { deletionDoubt, placeDoubt } from '../../tree/doubts.ts'
 import { planJson, planMarkdown, planText, subjectOf } from '../../tree/describe-plan.ts'
 import { isRemoval, planChanges, type Plan } from '../../tree/plan.ts'
 import { reachOf } from '../../tree/reach.ts'
 import { readFolder, type Folder } from '../../tree/read-folder.ts'
 import { sendPlan } from '../../tree/send-plan.ts'
-import { intendedTenant } from '../../tree/tenant-file.ts'
 import { parentOf, readTree, type Tree } from '../../tree/tree.ts'
 import { assertFitsOneWrite } from '../../tree/write-limit.ts'
 import { undoHint } from '../../writes/listed-changes.ts'
@@ -55,7 +54,7 @@ export default function apply (command: Command): void {
     .option('-n, --dry-run', 'Print the changes and their plan, and check that the cluster would accept them')
     .option('--plan <plan>', 'Make exactly the changes of an earlier dry run, or fail. Does not ask for confirmation.')
     .option('--delete', 'Also delete the tenants, collections, keys, schemas and sharing that only the cluster has')
-    .option('--force', 'With --delete, accept a folder that is empty, lacks more than half of the data, or names another tenant')
+    .option('--force', 'Accept a folder that names another tenant. With --delete, also one that is empty or lacks more than half of the data.')
     .option('--yes', 'Do not ask for confirmation before deletions')
     .addOption(messageOption())
     .addOption(new Option('--format <format>', 'Format of the plan. Markdown fits a comment on a pull request.')
@@ -77,7 +76,6 @@ async function run (path: string, tenant: string, options: Options): Promise<voi
   const { message } = options
   const fault = message === undefined ? null : validateMessage(message)
   if (fault !== null) throw new ExplainedError(`--message ${fault}`, 2)
-  if (options.force && !options.delete) throw new ExplainedError('--force needs --delete', 2)
   const send = await openStreamCall(options.url)
   const prepared = await prepare(send, path, tenant, options).catch((error: NodeJS.ErrnoException) => {
     throw explainPathFailure(error, error.path ?? path)
@@ -109,7 +107,8 @@ async function run (path: string, tenant: string, options: Options): Promise<voi
 }
 
 function differs ({ changes, kept, blocked }: Plan): boolean {
-  return changes.length + kept.length + blocked.length > 0
+  // A temporary override leaves an empty collection behind. If a collection has content, `kept` also lists that.
+  return changes.length + blocked.length > 0 || kept.some(({ type }) => type !== 'collection-delete')
 }
 
 /** Lists the values that the keys of the folder had before the write. */
@@ -136,10 +135,8 @@ async function prepare (send: StreamCall, path: string, tenant: string, options:
     throw new ExplainedError('the folder would now make other changes than in the preview, so nothing was written. ' +
       'The files, the data or the arguments have changed. Preview it again.')
   }
-  const intended = await intendedTenant(path)
-  const doubt = options.force ? null : deletionDoubt(plan, folder, intended)
-  if (doubt !== null) throw new ExplainedError(`nothing was written, because ${doubt}. Check the folder and the tenant. To delete anyway, add --force.`)
-  if (intended !== undefined && intended !== top) printWarning(`${path} is meant for the tenant ${intended}, not for ${top}`)
+  const doubt = options.force ? null : await placeDoubt(folder) ?? deletionDoubt(plan, folder)
+  if (doubt !== null) throw new ExplainedError(`nothing was written, because ${doubt}. Check the folder and the tenant. To continue anyway, add --force.`)
   assertFitsOneWrite(plan.changes, folder)
   return { folder, current, plan }
 }

@@ -1,0 +1,42 @@
+import { basename, join, relative, sep } from 'node:path'
+import { nameOf } from '../api/item.ts'
+import { stemsOf } from './file-names.ts'
+import { isRemoval, type Plan } from './plan.ts'
+import type { Folder } from './read-folder.ts'
+import { intendedTenant } from './tenant-file.ts'
+import { parentOf } from './tree.ts'
+
+/** Returns why a folder is probably not meant for its tenant, or null. */
+export async function placeDoubt ({ path, top, tree }: Folder): Promise<string | null> {
+  const intended = await intendedTenant(path)
+  if (intended !== undefined) return intended === top ? null : `${path} is meant for the tenant ${intended}, not for ${top}`
+  // People also name the repository instead of the folder in it.
+  for (const tenant of tree.keys()) {
+    if (parentOf(tenant) !== top) continue
+    const folder = join(path, tenant.slice(top.length + 1))
+    const named = await intendedTenant(folder).catch(() => undefined)
+    if (named !== undefined && named !== tenant) return `${folder} is meant for the tenant ${named}, not for ${tenant}`
+  }
+  return null
+}
+
+/** Returns why the deletions of a plan are probably a mistake, or null. */
+export function deletionDoubt (plan: Plan, folder: Folder): string | null {
+  const { path, top, tree, ignored } = folder
+  const removals = plan.changes.filter(isRemoval)
+  if (removals.length === 0) return null
+  if ([...tree.values()].every(({ size }) => size === 0)) return `${path} contains no collection`
+  if (removals.length > plan.common) return `${path} lacks more than half of ${top}`
+  const hidden = ignored.find((file) => basename(file).startsWith('_tenant.'))
+  if (hidden !== undefined && removals.some(({ type }) => type === 'collection-update')) {
+    return `${hidden} has an unknown format, so sharing or schemas would be removed`
+  }
+  for (const { type, tenant, collection } of removals) {
+    if (type !== 'collection-delete' || ignored.length === 0) continue
+    const names = [...tenant.split('/').slice(top.split('/').length), collection!]
+    const stem = join(...names.map((name) => stemsOf([name]).get(name)!))
+    const file = ignored.find((file) => [`${stem}.`, stem + sep].some((start) => `${relative(path, file)}.`.startsWith(start)))
+    if (file !== undefined) return `${file} has an unknown format, so the collection ${nameOf(tenant, collection)} would be deleted`
+  }
+  return null
+}
