@@ -170,21 +170,19 @@ test('updates an export without touching unchanged and foreign files', async (t)
   matches(t, await changewell('export', 'seven', folder, '--tree'), { code: 1, stderr: /other\.yaml is reached through a link/ })
 })
 
-test('shares no value that a write removes before the sharing, or adds after it', async (t) => {
-  const folder = tempDir(t)
-  const applyWith = async (shared: string, content: string): Promise<void> => {
-    withFiles(folder, { '_tenant.yaml': `shared: [${shared}]`, 'web.yaml': content, 'child/web.yaml': '{}' })
-    matches(t, await changewell('apply', folder, 'eight', '--delete', '--yes'), { code: 0 })
-  }
-  await applyWith('', 'a: secret\nb: secret')
-  const start = await node.revision()
-  await applyWith('web', 'a: public')
-  await applyWith('', 'a: secret')
-  for (let revision = await node.revision(); revision > start; revision--) {
-    const { status, text } = await node.get(`/tenants/eight%2Fchild/collections/web/keys?inherit=true&revision=${revision}`)
-    t.equal(status, 200)
-    t.notMatch(text, 'secret')
-  }
+test('starts sharing last, and the history shows no value that was shared only inside a write', async (t) => {
+  const folder = withFiles(tempDir(t), { 'web.yaml': 'a: secret', 'mid/_tenant.yaml': 'shared: [web]', 'mid/web.yaml': '{}', 'mid/leaf/web.yaml': '{}' })
+  const { changes: planned } = JSON.parse((await changewell('apply', folder, 'eight', '--json')).stdout)
+  matches(t, planned.at(-1), { tenant: 'eight/mid', shared: true })
+  const changes = [
+    { type: 'collection-update', tenant: 'eight', collection: 'web', shared: true },
+    { tenant: 'eight/mid', collection: 'web', key: 'a', data: 'public' },
+    { type: 'delete', tenant: 'eight', collection: 'web', key: 'a' },
+  ]
+  t.equal((await node.post('/imports', { changes })).status, 200)
+  const { text } = await node.get('/tenants/eight%2Fmid%2Fleaf/history?inherit=true')
+  t.match(text, '"shared":true')
+  t.notMatch(text, 'secret')
 })
 
 test('fails if the value that returns after a temporary one differs from the folder', async (t) => {

@@ -133,8 +133,9 @@ class InheritedHistory {
     }
     // Readers never saw the states inside a write, so its old or its new value was not shared with them.
     const isInWrite = (other: number): boolean => other > this.#previous && other <= lastOfWrite(change)
-    if (isInWrite(tenant.id) || switches.some((one) => isInWrite(one.revision))) return null
     const sources = sourcesOf(this.#catalog, tenant, collection!)
+    const sourceSwitches = sources.flatMap((source) => this.#switches.get(source.collection.id) ?? [])
+    if (isInWrite(tenant.id) || sourceSwitches.some((one) => isInWrite(one.revision))) return null
     if (!sources.some((source) => source.collection.id === scope.collection)) return null
     const moment = { path: this.#path, catalog: this.#catalog, revision }
     const effective = await effectiveChange(this.#database, moment, change)
