@@ -111,7 +111,8 @@ test('the setting userinfo needs cluster version 3', async (t) => {
   const { raft } = node.app
   const propose = raft.propose.bind(raft)
   t.capture(raft, 'propose', (...args: Parameters<typeof propose>) => {
-    if (args[0].kind === 'access') proposals.push(args[0])
+    // A node of version 2 sends no `expectedTokens`, which need version 3 themselves.
+    if (args[0].kind === 'access') proposals.push({ kind: 'access', epoch: args[0].epoch, change: args[0].change })
     return propose(...args)
   })
   const { settings } = await MockProvider.start(t)
