@@ -3,8 +3,6 @@ import { ApiError, get, hasCredentials, setCredentials, signedOutEvent } from '.
 import { CallerContext } from './api/caller.ts'
 import type { Caller } from '../model/api/responses.ts'
 import { toMarkers } from './parts/text/invisible.ts'
-import { ChangePage } from './pages/change.tsx'
-import { ChangesPage } from './pages/changes.tsx'
 import { DataPage } from './pages/data.tsx'
 import { OverviewPage } from './pages/overview.tsx'
 import { SearchPage } from './pages/search.tsx'
@@ -15,6 +13,8 @@ import { link, useRoute, type Route } from './parts/route.ts'
 import { SignInAgain } from './parts/sso/sign-in-again.tsx'
 
 const AccessPage = lazy(async () => (await import('./pages/access.tsx')).AccessPage)
+const ChangePage = lazy(async () => (await import('./pages/change.tsx')).ChangePage)
+const ChangesPage = lazy(async () => (await import('./pages/changes.tsx')).ChangesPage)
 const ComparePage = lazy(async () => (await import('./pages/compare.tsx')).ComparePage)
 const LeasesPage = lazy(async () => (await import('./pages/leases.tsx')).LeasesPage)
 const OperationsPage = lazy(async () => (await import('./pages/operations.tsx')).OperationsPage)
