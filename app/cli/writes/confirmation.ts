@@ -42,11 +42,13 @@ export class Confirmation {
   /** @param askedAt the start of the requests, as in `performance.now()` */
   update (lists: ConsumerList[], askedAt: number): void {
     const { collection } = this.#expected
-    const listed = new Map(lists.flatMap(({ consumers }) => consumers)
-      .filter(({ collections }) => collection === undefined || (collections?.includes(collection) ?? true))
+    const listed = new Map<string, Consumer>()
+    for (const consumer of lists.flatMap(({ consumers }) => consumers)) {
+      const readsCollection = collection === undefined || (consumer.collections?.includes(collection) ?? true)
       // The report of a revoked token must not hide that of a new token with the same name.
-      .sort((a, b) => Number(b.revoked === true) - Number(a.revoked === true))
-      .map((consumer) => [keyOf(consumer), consumer]))
+      const wouldHide = consumer.revoked === true && listed.has(keyOf(consumer))
+      if (readsCollection && !wouldHide) listed.set(keyOf(consumer), consumer)
+    }
     this.#gaps = [...new Set(lists.flatMap(gapsOf))]
     this.#ignored ??= new Map([...listed].filter(([, consumer]) => this.#hasStoppedEarlier(consumer)))
     for (const [key, consumer] of listed) {
