@@ -12,8 +12,8 @@ import { isRunning, Site } from './setup.ts'
 const config = 'acme/production/config'
 
 /** After a signal, the main process lets its worker finish. The worker has no handler. */
-const pool = `const worker = require('node:child_process').spawn('sh', ['-c', 'echo working; read line; sleep 0.3'], { stdio: ['pipe', 1, 2] })
-  for (const name of ['SIGTERM', 'SIGQUIT']) process.on(name, () => worker.stdin.end())
+const pool = `for (const name of ['SIGTERM', 'SIGQUIT']) process.on(name, () => worker.stdin.end())
+  const worker = require('node:child_process').spawn('sh', ['-c', 'echo working; read line; sleep 0.3'], { stdio: ['pipe', 1, 2] })
   worker.on('exit', (code, signal) => { console.log(signal ?? 'finished'); process.exit() })`
 
 test('lets the main process finish the jobs of its workers', async (t) => {
