@@ -16,10 +16,12 @@ import { tempDir } from '../support/temp-dir.ts'
 const text = fc.oneof(fc.string(), fc.string({ unit: 'binary', maxLength: 6 }), fc.constantFrom(
   'web', 'Web', 'WEB', 'web.yaml', 'ß', 'ss', 'é', '_tenant', '.git', 'con', 'NUL.txt', 'a.', 'a/b', 'a%2Fb', '<<', 'no', '__proto__',
   '0644', 'a\nb\n', ' a', 'a\u2028b', '%'.repeat(120), 'x'.repeat(256)))
+/** Every schema rejects this value. */
+const duplicates = '{"a":1,"a":2}'
 const json = fc.oneof(
   fc.jsonValue({ maxDepth: 2 }).map((value) => JSON.stringify(value)),
   text.map((value) => JSON.stringify(value)),
-  fc.constantFrom('1.0', '-0', '1E400', '12345678901234567890123', '{"a":1,"a":2}', '"\\u0041\\/"', '"\\ud800"', '{"2":1,"1":2}', '{"<<":{}}'))
+  fc.constantFrom('1.0', '-0', '1E400', '12345678901234567890123', duplicates, '"\\u0041\\/"', '"\\ud800"', '{"2":1,"1":2}', '{"<<":{}}'))
 const key = text.filter((name) => validateKey(name, 256) === null)
 const collection = fc.record({
   values: fc.array(fc.tuple(key, json), { maxLength: 5 }),
@@ -35,6 +37,7 @@ type State = typeof tenants extends fc.Arbitrary<infer Content> ? Content : neve
 
 function treeOf (top: string, content: State): Tree {
   const tree: Tree = new Map([[top, new Map()]])
+  const withSchemas = content.flatMap(([, all]) => all).filter(([, { schemas }]) => schemas.length > 0).map(([name]) => name)
   for (const [path, collections] of content) {
     let tenant = top
     for (const segment of path.flatMap((name) => name.split('/'))) {
@@ -43,7 +46,8 @@ function treeOf (top: string, content: State): Tree {
     }
     for (const [name, { values, shared, schemas }] of collections) {
       const content = { ...emptyCollection(), shared }
-      for (const [key, data] of values) content.values.set(key, { key, data: Buffer.from(data) })
+      const valid = values.filter(([, data]) => data !== duplicates || !withSchemas.includes(name))
+      for (const [key, data] of valid) content.values.set(key, { key, data: Buffer.from(data) })
       for (const [pattern, schema] of schemas) content.schemas.set(pattern, Buffer.from(schema))
       tree.get(tenant)!.set(name, content)
     }
