@@ -37,7 +37,8 @@ type State = typeof tenants extends fc.Arbitrary<infer Content> ? Content : neve
 
 function treeOf (top: string, content: State): Tree {
   const tree: Tree = new Map([[top, new Map()]])
-  const withSchemas = content.flatMap(([, all]) => all).filter(([, { schemas }]) => schemas.length > 0).map(([name]) => name)
+  const withSchemas = content.flatMap(([, all]) => all)
+    .filter(([, { schemas }]) => schemas.length > 0).map(([name]) => name)
   for (const [path, collections] of content) {
     let tenant = top
     for (const segment of path.flatMap((name) => name.split('/'))) {
