@@ -73,6 +73,17 @@ t.test('names the tokens that lose and regain their rights with a rule', async (
   const stderr = /warning: bob has created the tokens ci\. .*changewell tokens revoke/
   matches(t, await as(tokenOf('root'), 'rules delete user:bob', node.url), { code: 0, stderr })
   matches(t, await as(tokenOf('root'), 'rules set user:bob --write acme', node.url), { code: 0, stderr })
+
+  await node.put('/rules/user:bob', { admin: true, write: ['acme'] }, admin)
+  const { secret } = (await node.post('/tokens', { name: 'last', admin: true }, admin)).body
+  const propose = node.app.raft.propose.bind(node.app.raft)
+  t.capture(node.app.raft, 'propose', async (...args: Parameters<typeof propose>) => {
+    const outcome = await propose(...args)
+    const [proposal] = args
+    if (proposal.kind === 'access' && proposal.change.action === 'rule-delete') await node.delete('/tokens/last', admin)
+    return outcome
+  })
+  matches(t, await as(secret, 'rules delete user:bob', node.url), { code: 0, stderr: /cannot list the tokens/ }, 'a later failure')
 })
 
 t.test('replaces a lost token with the help of a token file', async (t) => {

@@ -67,11 +67,16 @@ async function warnAboutTokens (url: string, subject: string): Promise<void> {
   if (!subject.startsWith('user:')) return
   const identity = subject.slice('user:'.length)
   const names: string[] = []
-  for await (const { name, creator } of readList<Token>(await openStreamCall(url), '/tokens')) {
-    if (creator === identity) names.push(name)
+  try {
+    for await (const { name, creator } of readList<Token>(await openStreamCall(url), '/tokens')) {
+      if (creator === identity) names.push(name)
+    }
+  } catch (error) {
+    // The rule has changed, so the command has succeeded.
+    return printWarning(`cannot list the tokens that ${identity} has created: ${(error as Error).message}`)
   }
   if (names.length === 0) return
-  printWarning(`${identity} has created the tokens ${shortList(names)}. They work whenever a rule gives this name their permissions. ` +
+  printWarning(`${identity} has created the tokens ${shortList(names)}. They work whenever ${identity} has their permissions. ` +
     'If the person has left, run: changewell tokens revoke')
 }
 
