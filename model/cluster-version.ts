@@ -35,8 +35,8 @@ function describesCredential (proposal: Proposal): boolean {
   return 'attribution' in proposal
 }
 
-function needsVersion3 ({ keepPrevious }: Operation): boolean {
-  return keepPrevious === true
+function needsVersion3 ({ keepPrevious, ring }: Operation): boolean {
+  return keepPrevious === true || ring === true
 }
 
 function needsVersion2 ({ type, promotedFrom, ttlSeconds, lease, keepsExpiry }: Operation): boolean {

@@ -32,7 +32,7 @@ const fieldFlags = { tenant: 1, collection: 2, key: 4, tags: 8, data: 16, name: 
 
 /** `fieldFlags` is full. If this bit is set in the type of an operation, a byte with `laterFlags` follows. */
 const hasLaterFlags = 128
-const laterFlags = { promotedFrom: 1, ttlSeconds: 2, lease: 4, keepsExpiry: 8, keepPrevious: 16 }
+const laterFlags = { promotedFrom: 1, ttlSeconds: 2, lease: 4, keepsExpiry: 8, keepPrevious: 16, ring: 32 }
 const allLaterFlags = Object.values(laterFlags).reduce((all, flag) => all | flag)
 
 /** Each field has one bit in a byte of flags, and the fields follow in this order. */
@@ -432,11 +432,11 @@ function writeOperations (out: BinaryWriter, operations: Operation[]): void {
 }
 
 function writeTypeAndLaterFields (out: BinaryWriter, operation: Operation): void {
-  const { type, promotedFrom, ttlSeconds, lease, keepsExpiry, keepPrevious } = operation
+  const { type, promotedFrom, ttlSeconds, lease, keepsExpiry, keepPrevious, ring } = operation
   const flags = (promotedFrom === undefined ? 0 : laterFlags.promotedFrom) |
     (ttlSeconds === undefined ? 0 : laterFlags.ttlSeconds) | (lease === undefined ? 0 : laterFlags.lease) |
     (keepsExpiry === undefined ? 0 : laterFlags.keepsExpiry) |
-    (keepPrevious === true ? laterFlags.keepPrevious : 0)
+    (keepPrevious === true ? laterFlags.keepPrevious : 0) | (ring === true ? laterFlags.ring : 0)
   out.u8(changeTypes.indexOf(type) | (flags === 0 ? 0 : hasLaterFlags))
   if (flags === 0) return
   out.u8(flags)
@@ -452,6 +452,7 @@ function readLaterFields (from: BinaryReader, operation: Operation): void {
   if ((flags & laterFlags.lease) !== 0) operation.lease = from.text()
   if ((flags & laterFlags.keepsExpiry) !== 0) operation.keepsExpiry = true
   if ((flags & laterFlags.keepPrevious) !== 0) operation.keepPrevious = true
+  if ((flags & laterFlags.ring) !== 0) operation.ring = true
 }
 
 function readOperations (from: BinaryReader): Operation[] {

@@ -31,6 +31,8 @@ export interface Operation {
   name?: string
   /** For tenant-delete and collection-delete: also delete the content. */
   recursive?: boolean
+  /** For tenant-create: the tenant is a ring. Needs cluster version 3. */
+  ring?: true
   /** For collection-create: the deleted collections whose history the new collection continues, newest first. */
   continues?: CollectionIds[]
   promotedFrom?: PromotionSource
@@ -415,6 +417,7 @@ export interface Tenant {
   name: string
   /** The revision at which the tenant was created or last renamed. */
   revision: number
+  ring?: true
 }
 
 export interface Collection {

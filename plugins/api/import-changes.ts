@@ -10,13 +10,13 @@ import { checkFault } from '../http/checks.ts'
 import {
   collectionNameLimits, expiryLimits, keyLimits, referenceLimits, tenantNameLimits, type Limits,
 } from '../http/limits.ts'
-import { data, newExpiry } from '../http/route-schemas.ts'
+import { data, newExpiry, newRing } from '../http/route-schemas.ts'
 
 /** The fields of each kind of change, besides `type` and `tenant`. */
 const kinds = [
   { type: 'put', fields: ['collection', 'key', 'data', 'ifRevision', 'ttlSeconds', 'keepPrevious', 'lease'] },
   { type: 'delete', fields: ['collection', 'key', 'ifRevision'] },
-  { type: 'tenant-create', fields: [] },
+  { type: 'tenant-create', fields: ['ring'] },
   { type: 'collection-create', fields: ['collection'] },
   { type: 'collection-update', fields: ['collection', 'shared'] },
   { type: 'collection-update', fields: ['collection', 'pattern', 'schema', 'ifSchemas'] },
@@ -25,7 +25,7 @@ const kinds = [
 ] satisfies Array<{ type: Operation['type'], fields: string[] }>
 
 const allFields = [...new Set(kinds.flatMap(({ fields }) => fields))]
-const optionalFields = ['ifRevision', 'ifSchemas', 'ttlSeconds', 'keepPrevious', 'lease']
+const optionalFields = ['ifRevision', 'ifSchemas', 'ttlSeconds', 'keepPrevious', 'lease', 'ring']
 
 /** States these rules in the OpenAPI document. */
 const changeLimits: Limits = (config) => ({
@@ -54,6 +54,7 @@ export const change = Type.Object({
     // In the Raft log, MAX_SAFE_INTEGER means "any revision".
     minimum: 0, maximum: Number.MAX_SAFE_INTEGER - 1, description: 'Required revision of the key before the import. 0 requires that the key does not exist.',
   })),
+  ring: newRing,
   shared: Type.Optional(Type.Boolean({ description: 'True if the descendants of the tenant inherit the collection.' })),
   pattern: Type.Optional(Type.String({
     description: 'Key pattern of the schema. `*` matches any characters.',
@@ -72,7 +73,7 @@ export const change = Type.Object({
 export function operationOf (
   content: Static<typeof change>, pointer: string, message: string | undefined, valueBytesMax: number
 ): Operation {
-  const { type = 'put', ifRevision, ifSchemas, data: value, shared, pattern, schema, ...names } = content
+  const { type = 'put', ifRevision, ifSchemas, data: value, ring, shared, pattern, schema, ...names } = content
   const candidates = kinds.filter((kind) => kind.type === type)
   const fields: string[] = candidates.at(shared === undefined ? -1 : 0)!.fields
   for (const field of allFields) {
@@ -83,7 +84,7 @@ export function operationOf (
   }
   const bytes = type === 'collection-update' ? updateOf(content, pointer) : (value as RawJson | undefined)?.bytes
   if ((bytes?.length ?? 0) > valueBytesMax) throw new Problem('BODY_TOO_LARGE', { limitBytes: valueBytesMax }, { pointer })
-  return { type, ...names, ...bytes && { data: bytes }, ...message !== undefined && { message } }
+  return { type, ...names, ...ring && { ring }, ...bytes && { data: bytes }, ...message !== undefined && { message } }
 }
 
 function updateOf ({ shared, pattern, schema }: Static<typeof change>, pointer: string): Buffer {

@@ -9,8 +9,8 @@ import { pageLimits, referenceLimits, tenantNameLimits } from '../http/limits.ts
 import { pageOf } from '../http/pages.ts'
 import { referenceTo } from '../http/references.ts'
 import {
-  accepted, ackQuery, consistency, consistencyQuery, exampleTenant, location, missing, problems, newTags, tenant,
-  tenantParams, withHeaders, writeHeaders, written,
+  accepted, ackQuery, consistency, consistencyQuery, exampleTenant, location, missing, problems, newRing, newTags,
+  tenant, tenantParams, withHeaders, writeHeaders, written,
 } from '../http/route-schemas.ts'
 
 const listQuery = Type.Object({
@@ -27,6 +27,7 @@ export const list = Type.Object({
 
 const newTenant = Type.Object({
   name: Type.String({ description: 'Path of the tenant, such as `acme` or `acme/deployments`. Create the parent tenant first.', limits: tenantNameLimits }),
+  ring: newRing,
   tags: Type.Optional(newTags),
 }, { additionalProperties: false, examples: [{ name: 'acme' }] })
 
@@ -79,13 +80,14 @@ async function tenants (instance: FastifyInstance): Promise<void> {
       response: { 201: withHeaders(tenant, location), 202: accepted, ...problems },
     },
   }, async (request, reply) => {
-    const { name, tags: changeTags } = request.body
+    const { name, ring, tags: changeTags } = request.body
+    const flags = ring === true ? { ring } : {}
     return app.write(request, reply, {
-      then: [{ type: 'tenant-create', tenant: name, ...(changeTags === undefined ? {} : { tags: changeTags }) }],
-      fields: { tenant: '/name' },
+      then: [{ type: 'tenant-create', tenant: name, ...flags, ...(changeTags === undefined ? {} : { tags: changeTags }) }],
+      fields: { tenant: '/name', ring: '/ring' },
     }, ({ written: [created] }) => {
       reply.code(201).header('location', referenceTo(`/tenants/${encodeURIComponent(name)}`, request.url))
-      return { id: String(created!.revision), name, revision: created!.revision }
+      return { id: String(created!.revision), name, revision: created!.revision, ...flags }
     })
   })
 
@@ -126,7 +128,10 @@ async function tenants (instance: FastifyInstance): Promise<void> {
     return app.write(request, reply, {
       then: [{ type: 'tenant-rename', tenant: request.params.tenant, name, ...(changeTags === undefined ? {} : { tags: changeTags }) }],
       fields: { tenant: 'tenant' },
-    }, ({ written: [renamed] }) => ({ id: String(renamed!.id), name, revision: renamed!.revision }))
+    }, ({ written: [renamed] }) => {
+      const ring = database.catalog.tenantById(renamed!.id!)?.ring
+      return { id: String(renamed!.id), name, revision: renamed!.revision, ...ring && { ring } }
+    })
   })
 
   app.delete('/tenants/:tenant', {
@@ -158,8 +163,8 @@ async function tenants (instance: FastifyInstance): Promise<void> {
   }
 }
 
-function toJson ({ id, name, revision }: TenantNode): Static<typeof tenant> {
-  return { id: String(id), name, revision }
+function toJson ({ id, name, revision, ring }: TenantNode): Static<typeof tenant> {
+  return { id: String(id), name, revision, ...ring && { ring } }
 }
 
 export default fp(tenants, { name: 'api/tenants', fastify: '5.x', encapsulate: true, dependencies: ['storage', 'raft', 'auth', 'writes'] })

@@ -120,12 +120,18 @@ export const writtenKey = Type.Object({ revision, timestamp, expiresAt }, {
   examples: [{ revision: 1043, timestamp: exampleTime }],
 })
 
+export const newRing = Type.Optional(Type.Boolean({
+  description: 'Creates a ring: a child tenant that inherits everything that its parent sees, also collections that are not shared. ' +
+    'This cannot be changed later. Requires cluster version 3.',
+}))
+
 export const exampleTenant = { id: '1', name: 'acme', revision: 1 }
 
 export const tenant = Type.Object({
   id: Type.String({ description: 'Permanent id. It is the same on every node and survives a rename.' }),
   name: Type.String({ description: 'Path of the tenant. The name of a child starts with the name of its parent.' }),
   revision: Type.Integer({ minimum: 0, description: 'Revision that created or last renamed the tenant.' }),
+  ring: Type.Optional(Type.Boolean({ description: 'True if the tenant is a ring: it inherits everything that its parent sees. Otherwise absent.' })),
 }, { examples: [exampleTenant] })
 
 export const exampleCollection = { id: '2', name: 'settings', tenant: 'acme', revision: 2 }

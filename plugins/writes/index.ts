@@ -296,6 +296,7 @@ function checkOperation (operation: Operation, place: Place, limits: NameLimits)
   if (name !== undefined) check(place, 'name', validateTenantName(name))
   if (key !== undefined) check(place, 'key', keyFault(key, limits.keyBytesMax))
   if (message !== undefined) check(place, 'message', validateMessage(message))
+  if (operation.ring && !tenant!.includes('/')) check(place, 'ring', 'requires a parent: name the ring like acme/canary')
   if (operation.keepPrevious && operation.ttlSeconds === undefined) check(place, 'keepPrevious', 'requires ttlSeconds')
   if (operation.ttlSeconds !== undefined || operation.lease !== undefined) checkExpiry(operation, place)
   if (tags === undefined) return

@@ -232,8 +232,9 @@ export class Writer {
     if (parentName !== '' && parent === null) throw new Problem('TENANT_NOT_FOUND', { tenant: parentName })
     const id = this.#staging.position.revision + 1
     const before = this.#staging.savepoint()
-    this.#staging.setTenant({ id, parent: parent?.id ?? 0, segment, revision: id, trimmedRevision: 0 })
-    const data = json({ id: String(id) })
+    const flags = operation.ring === true && parent !== null ? { ring: operation.ring } : {}
+    this.#staging.setTenant({ id, parent: parent?.id ?? 0, segment, revision: id, trimmedRevision: 0, ...flags })
+    const data = json({ id: String(id), ...flags })
     this.#append({ type: operation.type, data, ...notesOf(operation) }, catalog.tenantById(id), null, true)
     this.#recordUndo(before)
   }
@@ -249,7 +250,7 @@ export class Writer {
     this.#assertNameLengths(tenant, name)
     const before = this.#staging.savepoint()
     this.#staging.setTenant({ ...rowOf(tenant), segment, revision: this.#staging.position.revision + 1 })
-    const data = json({ id: String(tenant.id), previous })
+    const data = json({ id: String(tenant.id), previous, ring: tenant.ring })
     this.#append({ type: operation.type, data, ...notesOf(operation) }, tenant, null, false)
     this.#recordUndo(before)
     this.written.at(-1)!.id = tenant.id

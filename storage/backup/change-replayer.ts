@@ -1,6 +1,6 @@
 import { Database } from '../database/database.ts'
 import type { Store } from '../rows/store.ts'
-import { dataOf } from '../rows/change.ts'
+import { dataOf, ringFlagOf } from '../rows/change.ts'
 import { encodeGap, type HistoryGap } from '../rows/history-gap.ts'
 import { expiryKey, gapKey, requestKey } from '../rows/keys.ts'
 import { decodeRequest } from '../rows/outcomes.ts'
@@ -119,6 +119,7 @@ function commandOf ({ scope, text, head }: BackupChange): Command {
     then: [{
       type,
       ...(id === undefined ? {} : { tenant: type === 'tenant-create' ? tenant! : String(id) }),
+      ...(type === 'tenant-create' ? ringFlagOf({ text }) : {}),
       ...(type === 'tenant-rename' ? { name: tenant! } : {}),
       ...(collection === undefined ? {} : { collection }),
       ...(key === null ? {} : { key }),

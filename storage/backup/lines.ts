@@ -35,6 +35,7 @@ export interface BackupTenant {
   revision: number
   /** See `TenantRow.trimmedRevision`. */
   trimmedRevision: number
+  ring?: true
 }
 
 export interface BackupCollection extends Omit<CollectionRow, 'id' | 'tenant'> {

@@ -91,12 +91,13 @@ export class RowWriter {
     return this.#header.statesSince ?? since
   }
 
-  #tenant (batch: Batch, { id: idText, name, revision, trimmedRevision }: BackupTenant): void {
+  #tenant (batch: Batch, { id: idText, name, revision, trimmedRevision, ring }: BackupTenant): void {
     const id = Number(idText)
     const end = name.lastIndexOf('/')
     const parent = end === -1 ? 0 : this.#tenantIds.get(name.slice(0, end))!
     this.#tenantIds.set(name, id)
-    batch.put('catalog', tenantRowKey(id), json({ id, parent, segment: name.slice(end + 1), revision, trimmedRevision }))
+    const segment = name.slice(end + 1)
+    batch.put('catalog', tenantRowKey(id), json({ id, parent, segment, revision, trimmedRevision, ring }))
   }
 
   #collection (batch: Batch, line: BackupCollection): void {

@@ -30,7 +30,7 @@ interface Content {
 }
 
 /** Raise this number with each change of `Content`. */
-const version = 1
+const version = 2
 
 /** The file is not synced, because the checksum reveals an incomplete file. */
 export async function writeCatalogCache (path: string, id: StateId, state: CachedState): Promise<void> {

@@ -3,7 +3,7 @@ import { decodeCollectionUpdate } from '../../model/collection-update.ts'
 import { isCatalogChange } from '../../model/types.ts'
 import { Catalog, updatedCollection, type CollectionRow, type Mutation } from '../rows/catalog.ts'
 import type { Batch, Range, Row, Store } from '../rows/store.ts'
-import { dataOf, decodeChange, type Change } from '../rows/change.ts'
+import { dataOf, decodeChange, ringFlagOf, type Change } from '../rows/change.ts'
 import { putChange } from '../rows/change-rows.ts'
 import { allKeys, catalogRevisionKey, changeRange, revisionOfKey, versionKey } from '../rows/keys.ts'
 import type { HistoryGap } from '../rows/history-gap.ts'
@@ -118,7 +118,8 @@ function mutationsOf ({ revision, scope, text }: Change, catalog: Catalog): Muta
     case 'tenant-create':
     case 'tenant-rename': {
       const segment = name.slice(name.lastIndexOf('/') + 1)
-      return [{ kind: 'tenant', id: tenant, row: { id: tenant, parent: tenants.at(-2) ?? 0, segment, revision, trimmedRevision: 0 } }]
+      const row = { id: tenant, parent: tenants.at(-2) ?? 0, segment, revision, trimmedRevision: 0 }
+      return [{ kind: 'tenant', id: tenant, row: { ...row, ...ringFlagOf({ text }) } }]
     }
     case 'tenant-delete': {
       const collections = [...catalog.collections(catalog.tenantById(tenant)!)]

@@ -67,6 +67,11 @@ export class PlannedChanges {
     put(lease === undefined ? { data, ttlSeconds: ttlSeconds! } : { data, lease })
   }
 
+  /** Creates a deleted tenant again. */
+  createTenant (tenant: string, { ring }: TenantNode): void {
+    this.add({ type: 'tenant-create', tenant, ...ring && { ring } })
+  }
+
   update (place: Place, update: CollectionUpdate): void {
     this.add({ type: 'collection-update', ...place, data: encodeCollectionUpdate(update) })
   }

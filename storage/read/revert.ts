@@ -106,7 +106,7 @@ class Planner {
       const after = this.#findNow(before)
       const name = nameNow(this.#states, before)
       if (after !== null) kept.add(after.id)
-      else if (now.tenantByName(name) === null) this.plan.add({ type: 'tenant-create', tenant: name })
+      else if (now.tenantByName(name) === null) this.plan.createTenant(name, before)
       // An older tenant was renamed and now has the name of the deleted tenant.
       else throw new Problem('TENANT_EXISTS', { tenant: name })
       await this.#revertTenant(before, after, name)

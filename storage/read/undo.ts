@@ -214,7 +214,7 @@ class Planner {
     if (hasLostParent) throw this.#tenantConflict(past.parent)
     const parent = now.tenantById(past.parent)
     if (parent !== null) this.#expectedTenantNames.push({ id: String(parent.id), name: parent.name })
-    this.#plan.add({ type: 'tenant-create', tenant })
+    this.#plan.createTenant(tenant, past)
     if (this.#restored !== null) throw this.#conflict(this.#restored)
     this.#result.mutate({ kind: 'tenant', id: past.id, row: rowOf(past) })
     return null

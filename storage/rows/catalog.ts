@@ -13,6 +13,8 @@ export interface TenantRow {
   revision: number
   /** Revision of the newest deletion or event that was trimmed from the feed of this tenant. 0 if there is none. */
   trimmedRevision: number
+  /** The tenant inherits everything that its parent sees. Never changes, and is never set at the top level. */
+  ring?: true
 }
 
 export interface CollectionRow {
@@ -232,7 +234,7 @@ export class Catalog {
 export type { TenantNode }
 
 export function toTenant (node: TenantNode): Tenant {
-  return { id: node.id, name: node.name, revision: node.revision }
+  return { id: node.id, name: node.name, revision: node.revision, ...node.ring && { ring: true } }
 }
 
 /**
@@ -252,15 +254,17 @@ export function collectionNames (
   }
 }
 
-export function rowOf ({ id, parent, segment, revision, trimmedRevision }: TenantNode): TenantRow {
-  return { id, parent, segment, revision, trimmedRevision }
+export function rowOf ({ id, parent, segment, revision, trimmedRevision, ring }: TenantNode): TenantRow {
+  const row: TenantRow = { id, parent, segment, revision, trimmedRevision }
+  if (ring === true) row.ring = true
+  return row
 }
 
 /** Copies the members one by one. With a spread, each node would get its own hidden class in V8. */
 function nodeOf (
-  { id, parent, segment, revision, trimmedRevision }: TenantRow, name = '', path: number[] = []
+  { id, parent, segment, revision, trimmedRevision, ring }: TenantRow, name = '', path: number[] = []
 ): TenantNode {
-  return {
+  const node: TenantNode = {
     id,
     parent,
     segment,
@@ -274,6 +278,8 @@ function nodeOf (
     collectionCount: 0,
     schemaBytes: 0,
   }
+  if (ring === true) node.ring = true
+  return node
 }
 
 function addSize (size: CatalogSize, by: CatalogSize, sign: 1 | -1): void {

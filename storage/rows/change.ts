@@ -240,6 +240,12 @@ export function previousNameOf ({ text }: Change): string {
   return data.previous
 }
 
+/** For the creation or the rename of a tenant, returns the flag `ring` of its row. */
+export function ringFlagOf ({ text }: Pick<Change, 'text'>): { ring?: true } {
+  const { data } = JSON.parse(text.toString()) as { data?: { ring?: true } }
+  return data?.ring === true ? { ring: true } : {}
+}
+
 const dataMark = Buffer.from(',"data":')
 
 /** The members before `data` in the JSON text of a change. */

@@ -7,13 +7,27 @@ export interface Source {
   collection: CollectionRow
 }
 
-/** Returns the tenant's own collection of this name, then the shared ones of its ancestors, nearest first. */
+/**
+ * The rule of inheritance: a tenant gets values from its own collections, and from the shared ones of its ancestors.
+ * A ring also gets everything that its parent gets (docs/decisions/0158).
+ *
+ * @param collection belongs to the reader or to one of its ancestors
+ */
+export function isSourceOf (
+  catalog: Catalog, reader: Pick<TenantNode, 'id' | 'parent' | 'ring'>, collection: Pick<CollectionRow, 'tenant' | 'shared'>
+): boolean {
+  if (collection.shared === true || collection.tenant === reader.id) return true
+  const parent = reader.ring === true ? catalog.tenantById(reader.parent) : null
+  return parent !== null && isSourceOf(catalog, parent, collection)
+}
+
+/** Returns the tenant's own collection of this name, then those that it inherits, nearest first. */
 export function sourcesOf (catalog: Catalog, tenant: TenantNode, name: string): Source[] {
   const sources: Source[] = []
   for (let node: TenantNode | null = tenant; node !== null; node = catalog.tenantById(node.parent)) {
     const collection = node.collections.get(name)
     if (collection === undefined) continue
-    if (node === tenant || collection.shared === true) sources.push({ tenant: node, collection })
+    if (isSourceOf(catalog, tenant, collection)) sources.push({ tenant: node, collection })
   }
   return sources
 }
@@ -41,7 +55,7 @@ export function effectiveCollections (catalog: Catalog, tenant: TenantNode): Sou
   for (const id of tenant.path) {
     const node = catalog.tenantById(id)!
     for (const collection of node.collections.values()) {
-      if (node === tenant || collection.shared === true) nearest.set(collection.name, { tenant: node, collection })
+      if (isSourceOf(catalog, tenant, collection)) nearest.set(collection.name, { tenant: node, collection })
     }
   }
   return [...nearest.values()].sort((a, b) => a.collection.name < b.collection.name ? -1 : 1)

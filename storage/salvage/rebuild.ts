@@ -3,7 +3,7 @@ import { decodeCollectionUpdate } from '../../model/collection-update.ts'
 import { updatedCollection, type CollectionRow, type TenantRow } from '../rows/catalog.ts'
 import { accessRows, auditRows } from '../rows/access.ts'
 import type { Batch, Family, Row, Store } from '../rows/store.ts'
-import { dataOf, decodeChange, headOf, timestampOf, type Change } from '../rows/change.ts'
+import { dataOf, decodeChange, headOf, ringFlagOf, timestampOf, type Change } from '../rows/change.ts'
 import { putChange } from '../rows/change-rows.ts'
 import {
   allKeys, changeKey, collectionRange, collectionRowKey, collectionRows, isInRange, metaKeys, tenantRowKey, tenantRows,
@@ -150,9 +150,11 @@ class SalvagedCatalog {
     const [parent = 0, id = 0] = [tenants.at(-2), tenants.at(-1)]
     switch (type) {
       case 'tenant-create':
-      case 'tenant-rename':
-        this.#tenants.set(id, { id, parent, segment: name.slice(name.lastIndexOf('/') + 1), revision, trimmedRevision: 0 })
+      case 'tenant-rename': {
+        const segment = name.slice(name.lastIndexOf('/') + 1)
+        this.#tenants.set(id, { id, parent, segment, revision, trimmedRevision: 0, ...ringFlagOf({ text }) })
         break
+      }
       case 'tenant-delete': this.#tenants.set(id, null); break
       case 'collection-create':
         this.#collections.set(collection, { id: collection, tenant: id, name: collectionName, revision })

@@ -20,14 +20,14 @@ Examples:
   changewell tenants
   changewell tenants acme
   changewell tenants create acme/web
+  changewell tenants create acme/web/canary --ring
   changewell tenants rename acme/web acme/website
   changewell tenants delete acme/website --yes`)
 
   addNodeCommand(command, 'list', 'List tenants', true).argument('[parent]', 'List only the tenants below this tenant').action(list)
   addNodeCommand(command, 'create', 'Create a tenant').argument('<name>', 'Name, such as acme/web. The parent must exist.')
-    .action(async (name: string, { url, json }: NodeOptions) => {
-      printRevision(await callOnce<Tenant>(url, 'POST', '/tenants', { name }), json)
-    })
+    .option('--ring', 'Create a ring: it inherits everything that its parent sees, also collections that are not shared')
+    .action(create)
   addNodeCommand(command, 'rename', 'Rename a tenant. Its child tenants are renamed too.')
     .argument('<name>', 'Current name').argument('<new-name>', 'New name with the same parent, such as acme/website')
     .action(async (name: string, newName: string, { url, json }: NodeOptions) => {
@@ -44,8 +44,12 @@ async function list (parent: string | undefined, { url, json }: NodeOptions): Pr
   const send = await openStreamCall(url)
   for await (const tenant of readList<Tenant>(send, '/tenants', parent === undefined ? {} : { parent })) all.push(tenant)
   if (json) printJson({ tenants: all })
-  else if (stdout.isTTY) printRows(['TENANT', 'ID'], all.map(({ name, id }) => [name, id]))
+  else if (stdout.isTTY) printRows(['TENANT', 'ID', ''], all.map(({ name, id, ring }) => [name, id, ring ? 'ring' : '']))
   else for (const { name } of all) stdout.write(`${name}\n`)
+}
+
+async function create (name: string, { url, json, ring }: NodeOptions & { ring?: true }): Promise<void> {
+  printRevision(await callOnce<Tenant>(url, 'POST', '/tenants', { name, ring }), json)
 }
 
 async function remove (name: string, { url, json, yes }: NodeOptions & { yes?: true }): Promise<void> {
