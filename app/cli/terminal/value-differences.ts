@@ -1,6 +1,7 @@
 import { RawJson } from '../../../model/json/raw-json.ts'
 import { splitMembers } from '../../../model/json/envelope.ts'
 import { quote } from '../../../model/json/scanner.ts'
+import { isSealed, readEnvelope, shownValue } from '../../../model/sealed/format.ts'
 
 /** Maximum length of a value in a description. */
 const shownMax = 60
@@ -38,8 +39,14 @@ export function valueChanges (before: Buffer, after: Buffer, findsTexts: boolean
       else compare(old.get(name)!, current.get(name)!, `${path}${name}.`)
     }
   }
-  compare(before, after, '')
+  if (before.equals(after)) return found
+  if (isEnvelope(before) || isEnvelope(after)) found.lines.push(`${startOf(before.toString())} → ${startOf(after.toString())}`)
+  else compare(before, after, '')
   return found
+}
+
+function isEnvelope (value: Buffer): boolean {
+  return isSealed(value) && readEnvelope(value.toString()) !== null
 }
 
 /** Returns the texts if both values are strings and one of them has a line break. */
@@ -87,7 +94,8 @@ function shorten (before: string, after: string): [string, string] {
   return [part(before), part(after)]
 }
 
-/** Returns the text, or its start if the text is long. */
-export function startOf (text: string): string {
+/** Returns a value for people: its text, the start of a long text, or the recipients of a sealed value. */
+export function startOf (json: string): string {
+  const text = shownValue(json)
   return text.length <= shownMax ? text : `${text.slice(0, shownMax)}…`
 }

@@ -10,6 +10,7 @@ import { placeArgument } from '../../options/arguments.ts'
 import { callOf, openStreamCall } from '../../api/call.ts'
 import { addNodeOptions } from '../../options/node-options.ts'
 import { momentOption } from '../../options/moment.ts'
+import { shownValue } from '../../../../model/sealed/format.ts'
 
 export default function find (command: Command): void {
   addNodeOptions(command)
@@ -43,7 +44,8 @@ async function run (
     top ??= tenant
     if (value === undefined || (value.from !== undefined && tenant !== top)) continue
     const { key, data } = value
-    if (![`${collection!}/${key}`, data.toString()].some((part) => part.toLowerCase().includes(wanted))) continue
+    // A ciphertext contains short texts by chance.
+    if (![`${collection!}/${key}`, shownValue(data.toString())].some((part) => part.toLowerCase().includes(wanted))) continue
     found.push({ tenant: value.from ?? tenant, collection: collection!, key, data: new RawJson(data) })
   }
   if (json) {
@@ -51,7 +53,7 @@ async function run (
     return
   }
   printRows(['COLLECTION', 'KEY', 'VALUE'], found.map(({ tenant, collection, key, data }) => (
-    [`${tenant}/${collection.replaceAll('/', '%2F')}`, key, stdout.isTTY ? from(data.bytes.toString(), wanted) : data.bytes.toString()])))
+    [`${tenant}/${collection.replaceAll('/', '%2F')}`, key, stdout.isTTY ? from(shownValue(data.bytes.toString()), wanted) : data.bytes.toString()])))
 }
 
 /** Removes the start of a long value if necessary, so that the table shows the found text. */

@@ -14,6 +14,7 @@ import { momentOption } from '../../options/moment.ts'
 import type { Moment } from '../../api/place.ts'
 import { collectionPath } from '../../api/paths.ts'
 import { endText, isTemporary } from '../../terminal/expiry.ts'
+import { shownValue } from '../../../../model/sealed/format.ts'
 
 interface Options {
   url: string
@@ -58,7 +59,7 @@ async function run (target: Target, { url, prefix, at, own, json }: Options): Pr
     printRows(['KEY', 'REVISION', 'CHANGED', ...hasEnds ? ['EXPIRES'] : [], ...hasSources ? ['SOURCE'] : [], 'VALUE'], keys.map((value) => [
       value.key, String(value.revision), timeText(value.timestamp),
       ...hasEnds ? [endOf(value)] : [],
-      ...hasSources ? [sourceOf(value)] : [], value.data!.bytes.toString(),
+      ...hasSources ? [sourceOf(value)] : [], shownValue(value.data!.bytes.toString()),
     ]))
   } else {
     for (const { key } of keys) stdout.write(`${key}\n`)

@@ -15,6 +15,7 @@ import { addWithholdOption } from '../../processes/withhold-credentials.ts'
 import { RejectedError } from '../../api/call.ts'
 import { addNodeOptions } from '../../options/node-options.ts'
 import { expiryNote, type Expiry } from '../../terminal/expiry.ts'
+import { shownValue } from '../../../../model/sealed/format.ts'
 
 interface Options {
   url: string
@@ -79,6 +80,7 @@ function describe (change: Buffer): string {
   const { timestamp, type, tenant = '', collection, key, from } = fields
   const notes = [from === undefined ? undefined : `from ${from}`, expiryNote(fields, type === 'delete')].filter((note) => note !== undefined)
   if (stdout.isTTY && fields.author !== undefined) notes.push(inLine(`by ${authorText(fields.author, fields)}`))
-  const data = splitMembers(change)!.get('data')?.toString() ?? ''
+  const json = splitMembers(change)!.get('data')?.toString() ?? ''
+  const data = stdout.isTTY ? shownValue(json) : json
   return `${[timeText(timestamp!), type, nameOf(tenant, collection, key), data, ...notes].join(stdout.isTTY ? '  ' : '\t').trimEnd()}\n`
 }
