@@ -104,9 +104,11 @@ export const errors: ErrorTable = {
   FORBIDDEN: {
     status: 403,
     title: 'Permission denied',
-    detail: ({ identity, role, tenant, certificate }) =>
+    detail: ({ identity, role, tenant, certificate, mayPropose }) =>
       `${unnamedCertificate(certificate)}${identity === null ? 'An anonymous caller' : `Identity ${quoted(identity)}`} does not have ` +
-      `${describeRole(role, tenant)}. An administrator can grant the role with a token, a rule or the policy file (CHANGEWELL_AUTH_POLICY).`,
+      `${describeRole(role, tenant)}. ${mayPropose === true
+        ? 'It can propose the change to a second person: add --propose to the command, or send "propose":true to POST /imports.'
+        : 'An administrator can grant the role with a token, a rule or the policy file (CHANGEWELL_AUTH_POLICY).'}`,
     example: { identity: 'ann', role: 'write', tenant: 'acme' },
   },
   CREDENTIAL_EXPIRED: {

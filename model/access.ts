@@ -10,7 +10,17 @@ export interface Grant {
   write: readonly string[]
   admin: boolean
   metrics: boolean
+  /** These three roles need cluster version 3, and are absent unless they are granted. */
+  propose?: readonly string[]
+  approve?: readonly string[]
+  audit?: boolean
 }
+
+/** The roles that are granted on tenants. */
+export const tenantRoles = ['read', 'write', 'propose', 'approve'] as const
+
+/** The roles that are granted for the whole cluster. */
+export const clusterRoles = ['admin', 'metrics', 'audit'] as const
 
 export const allRights: Grant = { read: ['*'], write: ['*'], admin: true, metrics: true }
 
@@ -40,6 +50,8 @@ export interface TokenRecord {
   sponsor?: Sponsor
   /** The root of the creator, if that is another identity. The state machine sets it from cluster version 3. */
   root?: string
+  /** The roots before other callers took the token over. They may still know one of its secrets, or of its tokens. */
+  formerRoots?: string[]
   createdAt: number
   lastUsedAt?: number
 }

@@ -1,3 +1,4 @@
+import type { AccessChange } from './access.ts'
 import { Problem } from './problem.ts'
 import type { Operation, Proposal } from './types.ts'
 
@@ -20,6 +21,7 @@ function versionFor (proposal: Proposal): number {
   if (describesCredential(proposal) || 'expectedTokens' in proposal) return 3
   if (proposal.kind === 'settings' && proposal.settings.webhooks?.some((hook) => 'inherit' in hook)) return 3
   if (proposal.kind === 'access' && proposal.change.action === 'token-expire') return 3
+  if (proposal.kind === 'access' && grantsLaterRole(proposal.change)) return 3
   if (proposal.kind === 'access' || proposal.kind === 'tokens-used') return 2
   if (proposal.kind === 'expiry' || proposal.kind === 'lease-grant' || proposal.kind === 'lease-revoke') return 2
   if (proposal.kind !== 'write') return 'author' in proposal ? 2 : firstClusterVersion
@@ -27,6 +29,11 @@ function versionFor (proposal: Proposal): number {
   const { skipsSchemas, then, else: otherwise = [] } = proposal
   if (then.some(needsVersion3) || otherwise.some(needsVersion3)) return 3
   return skipsSchemas === true || then.some(needsVersion2) || otherwise.some(needsVersion2) ? 2 : firstClusterVersion
+}
+
+function grantsLaterRole (change: AccessChange): boolean {
+  const rights = 'token' in change ? change.token.rights : 'rule' in change ? change.rule.rights : {}
+  return 'propose' in rights || 'approve' in rights || 'audit' in rights
 }
 
 function describesCredential (proposal: Proposal): boolean {

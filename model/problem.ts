@@ -27,7 +27,9 @@ export interface Problems {
   // Authentication and permissions
   /** Here and in FORBIDDEN, `certificate` is the subject of a client certificate that does not identify the caller. */
   UNAUTHENTICATED: { reason: string, schemes: string[], certificate?: string | undefined }
-  FORBIDDEN: { identity: string | null, role: string, tenant: string | null, certificate?: string | undefined }
+  FORBIDDEN: {
+    identity: string | null, role: string, tenant: string | null, certificate?: string | undefined, mayPropose?: true
+  }
   CREDENTIAL_EXPIRED: { expiredAt: string }
   /** The caller may not give these rights to others, or may not change this token. */
   GRANT_REFUSED: { reason: string }

@@ -266,9 +266,14 @@ export interface Audited {
 }
 
 /** Changes a token, a rule or an issuer. */
-export interface AccessCommand extends Audited {
+export interface AccessCommand extends Audited, AccessCheck {
   kind: 'access'
   timestamp: number
+  change: AccessChange
+}
+
+/** The records on which a check of rights depends. */
+export interface AccessCheck {
   /** The epoch at which the rights of the author were checked. The command is rejected in a later epoch. */
   epoch: number
   /**
@@ -276,7 +281,6 @@ export interface AccessCommand extends Audited {
    * Needs cluster version 3.
    */
   expectedTokens?: ExpectedToken[]
-  change: AccessChange
 }
 
 /** A token that the checks of a change have read. Without `hash`, the token may have been rotated since. */

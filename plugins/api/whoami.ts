@@ -3,6 +3,7 @@ import fp from 'fastify-plugin'
 import type { TypeBoxTypeProvider } from '@fastify/type-provider-typebox'
 import { Type } from '../../model/schema-type.ts'
 import { problems } from '../http/route-schemas.ts'
+import { laterRights, renderRights } from './access/rights.ts'
 
 const tenants = (role: string) => Type.Array(Type.String(), {
   description: `Names or patterns of the tenants on which the caller has the \`${role}\` role. It includes their child tenants. \`*\` means all tenants.`,
@@ -14,6 +15,7 @@ const caller = Type.Object({
   write: tenants('write'),
   admin: Type.Boolean({ description: 'True if the caller has the `admin` role.' }),
   metrics: Type.Boolean({ description: 'True if the caller has the `metrics` role.' }),
+  ...laterRights,
 }, { examples: [{ identity: 'ann', read: ['acme'], write: ['acme/deployments'], admin: false, metrics: true }] })
 
 export const everyone = Type.Object({
@@ -35,11 +37,11 @@ async function whoami (instance: FastifyInstance): Promise<void> {
     },
   }, async (request) => {
     const { identity, grant } = app.access.of(request)
-    return { identity, ...grant, read: [...grant.read], write: [...grant.write] }
+    return { identity, ...renderRights(grant) }
   })
 
   app.get('/access', {
-    config: { role: 'admin' },
+    config: { role: 'audit' },
     schema: {
       operationId: 'listPermissions',
       summary: 'List the permissions of all callers',
@@ -49,7 +51,7 @@ async function whoami (instance: FastifyInstance): Promise<void> {
       response: { 200: everyone, ...problems },
     },
   }, async () => ({
-    identities: app.access.list().map(({ read, write, ...rest }) => ({ ...rest, read: [...read], write: [...write] })),
+    identities: app.access.list().map(({ identity, ...grant }) => ({ identity, ...renderRights(grant) })),
   }))
 }
 

@@ -3,7 +3,7 @@ import {
 } from '../../model/access.ts'
 import { Problem } from '../../model/problem.ts'
 import { hasRoom } from '../../model/shares.ts'
-import type { AccessCommand, TokensUsedCommand } from '../../model/types.ts'
+import type { AccessCheck, AccessCommand, TokensUsedCommand } from '../../model/types.ts'
 import { ownerOfToken, placesOf, type AccessRecords } from '../rows/access-records.ts'
 import type { AccessItem } from '../rows/access.ts'
 import { listed, type AuditEvent } from './audit.ts'
@@ -23,6 +23,8 @@ export interface AccessState {
 
 /** Before cluster version 3, the creation of a token searches for expired ones, once for this many audit records. */
 const sweepInterval = 1000
+
+const formerRootsMax = 16
 
 /**
  * Returns the effects of a change. The node that proposed it has checked the rights of its author. That check is still
@@ -50,7 +52,7 @@ export function accessEffects (
 }
 
 /** Returns true if the records that the checks of a command have read are unchanged. */
-function isCurrent (records: AccessRecords, { epoch, expectedTokens }: AccessCommand): boolean {
+export function isCurrent (records: AccessRecords, { epoch, expectedTokens }: AccessCheck): boolean {
   if (expectedTokens === undefined) return epoch === records.epoch
   return (records.rulesEpoch ?? 0) <= epoch && expectedTokens.every(({ name, id, hash }) => {
     const token = records.tokenOf(tokenIdentity(name), id)
@@ -75,7 +77,7 @@ function effectsOf (
       return effects(token.name, { ...token.rights, expiresAt: timeText(token.expiresAt) }, [{ token }])
     }
     case 'token-rotate': {
-      const token = version >= 3 ? withRoot(records, change.token) : change.token
+      const token = version >= 3 ? withFormerRoots(records, withRoot(records, change.token)) : change.token
       const previousExpiresAt = timeText(token.previous?.expiresAt ?? null)
       const details = { expiresAt: timeText(token.expiresAt), previousExpiresAt }
       return effects(tokenNamed(records, token.name).name, details, [{ token }])
@@ -113,6 +115,12 @@ function effectsOf (
 function withRoot (records: AccessRecords, { root: _, ...token }: TokenRecord): TokenRecord {
   const root = token.creator === null ? null : records.rootOf(token.creator)
   return root === null || root === token.creator ? token : { ...token, root }
+}
+
+/** A takeover must not turn one person into two, who could approve each other's proposals. */
+function withFormerRoots (records: AccessRecords, token: TokenRecord): TokenRecord {
+  if (tokenNamed(records, token.name).creator === token.creator) return token
+  return { ...token, formerRoots: records.rootsOf(tokenIdentity(token.name)).slice(0, formerRootsMax) }
 }
 
 function assertPlace ({ places }: AccessRecords, token: TokenRecord): void {

@@ -1,4 +1,6 @@
-import { tokenIdentity, tokenNameOf, type IssuerRecord, type RuleRecord, type TokenRecord } from '../../model/access.ts'
+import {
+  tenantRoles, tokenIdentity, tokenNameOf, type IssuerRecord, type RuleRecord, type TokenRecord,
+} from '../../model/access.ts'
 import { Problem } from '../../model/problem.ts'
 import type { AccessItem } from './access.ts'
 import { Tally } from './tally.ts'
@@ -84,9 +86,22 @@ export class AccessRecords {
   rootOf (identity: string): string {
     const token = this.tokens.get(tokenNameOf(identity) ?? '')
     if (token === undefined) return identity
-    const line = this.lineOf(token)
-    const top = line.find((_, at) => line[at + 1]?.rights.admin === true) ?? line.at(-1)!
+    const top = this.#lineToRoot(token).at(-1)!
     return top.sponsor === undefined ? tokenIdentity(top.name) : top.creator!
+  }
+
+  /** Returns the root of an identity, followed by the earlier roots that can still know its secret. */
+  rootsOf (identity: string): string[] {
+    const token = this.tokens.get(tokenNameOf(identity) ?? '')
+    const line = token === undefined ? [] : this.#lineToRoot(token)
+    return [...new Set([this.rootOf(identity), ...line.flatMap(({ formerRoots = [] }) => formerRoots)])]
+  }
+
+  /** Like `lineOf`, but ends before the token of an administrator. */
+  #lineToRoot (token: TokenRecord): TokenRecord[] {
+    const line = this.lineOf(token)
+    const admin = line.findIndex(({ rights }, at) => at > 0 && rights.admin)
+    return admin === -1 ? line : line.slice(0, admin)
   }
 
   /** Returns true if a token has expired, or has lost the token or the issuer that it depends on. */
@@ -153,8 +168,8 @@ const placeBytes = 2048
 const nameBytes = 32
 
 /** A token with long lists of tenants takes several places. The state machine uses this number. */
-export function placesOf ({ rights: { read, write }, sponsor }: TokenRecord): number {
-  const names = [...read, ...write, ...sponsor?.subjects ?? []]
+export function placesOf ({ rights, sponsor, formerRoots = [] }: TokenRecord): number {
+  const names = [...tenantRoles.flatMap((role) => rights[role] ?? []), ...sponsor?.subjects ?? [], ...formerRoots]
   const bytes = names.reduce((sum, name) => sum + nameBytes + name.length, 0)
   return 1 + Math.floor(bytes / placeBytes)
 }

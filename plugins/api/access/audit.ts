@@ -36,7 +36,7 @@ export function auditRoute (instance: FastifyInstance): void {
   const app = instance.withTypeProvider<TypeBoxTypeProvider>()
 
   app.get('/audit', {
-    config: { role: 'admin' },
+    config: { role: 'audit' },
     schema: {
       operationId: 'listAuditRecords',
       summary: 'Read the audit log',

@@ -1,11 +1,11 @@
-import type { Grant } from '../../../model/access.ts'
+import { tenantRoles, type Grant } from '../../../model/access.ts'
 import { Type } from '../../../model/schema-type.ts'
 import type { Catalog } from '../../../storage/rows/catalog.ts'
 import { sourcesOf } from '../../../storage/rows/sources.ts'
 import type { Access } from '../../auth/rights/caller.ts'
 
 export const warnings = Type.Optional(Type.Array(Type.String(), {
-  description: 'Explains to people which names in `read` and `write` refer to a collection instead of a tenant. Absent if there are none.',
+  description: 'Explains to people which of the names refer to a collection instead of a tenant. Absent if there are none.',
 }))
 
 /** Bounds the work for a pattern with many stars. */
@@ -13,7 +13,7 @@ const examplesMax = 9
 
 /** Returns the field `warnings`. A name of a collection is valid, because a tenant can get this name later. */
 export function grantWarnings (grant: Grant, catalog: Catalog, access: Access): { warnings?: string[] } {
-  const found = [...new Set([...grant.read, ...grant.write])].flatMap((name) => {
+  const found = [...new Set(tenantRoles.flatMap((role) => grant[role] ?? []))].flatMap((name) => {
     const places = examplesOf(name, catalog).map((path) => collectionAt(path, catalog))
     // The warning reveals that the collection exists.
     const place = places.find((each) => each !== null && (access.can('read', each.tenant) || access.can('write', each.tenant)))

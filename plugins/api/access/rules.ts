@@ -36,7 +36,7 @@ export function ruleRoutes (instance: FastifyInstance): void {
   const tags = ['access']
 
   app.get('/rules', {
-    config: { role: 'admin' },
+    config: { role: 'audit' },
     schema: {
       operationId: 'listRules',
       summary: 'List rules',

@@ -102,7 +102,7 @@ export function tokenRoutes (instance: FastifyInstance): void {
       operationId: 'listTokens',
       summary: 'List tokens',
       description: 'Returns the tokens that the caller manages, ordered by name: its own token, the tokens that it has created, and the tokens ' +
-        'with no more rights than the caller, on tenants to which it can write. The role `admin` manages all tokens.',
+        'with no more rights than the caller, on tenants to which it can write. The role `admin` manages all tokens, and the role `audit` lists them.',
       tags,
       querystring: Type.Object({
         after: Type.Optional(Type.String({ description: 'Returns only the tokens after this name.', examples: ['a'] })),
@@ -125,7 +125,7 @@ export function tokenRoutes (instance: FastifyInstance): void {
         delegation = delegationOf(request)
       }
       const found = database.access.tokens.get(each)
-      if (found === undefined || !delegation.manages(found)) continue
+      if (found === undefined || !delegation.sees(found)) continue
       if (page.length === limit) return { tokens: page, next: page.at(-1)!.name }
       page.push(render(found))
     }

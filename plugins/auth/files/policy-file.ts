@@ -1,7 +1,7 @@
 import { parse, type MemberNode, type ObjectNode, type ValueNode } from '@humanwhocodes/momoa'
 import { validateTenantName } from '../../../model/names.ts'
 import { identityFault, type Fault, type Parsed } from './parsing.ts'
-import { allRights, mergeGrants, noRights, Rights, type Grant } from '../rights/rights.ts'
+import { allRights, isTenantRole, mergeGrants, noRights, Rights, type Grant } from '../rights/rights.ts'
 
 /** The rights of each identity. */
 export class Policy {
@@ -76,8 +76,8 @@ class PolicyReader {
   #grant (node: ValueNode): Grant {
     const grant = { ...noRights }
     for (const { name, node: value } of this.#members(node, rightsShape)) {
-      if (name === 'read' || name === 'write') grant[name] = this.#names(name, value)
-      else if (name !== 'admin' && name !== 'metrics') this.#fault(value, `unknown role ${JSON.stringify(name)}; ${rightsShape}`)
+      if (isTenantRole(name)) grant[name] = this.#names(name, value)
+      else if (name !== 'admin' && name !== 'metrics' && name !== 'audit') this.#fault(value, `unknown role ${JSON.stringify(name)}; ${rightsShape}`)
       else if (value.type !== 'Boolean') this.#fault(value, `${name} must be true or false, because it does not apply to single tenants`)
       else grant[name] = value.value
     }

@@ -47,9 +47,10 @@ export interface Access {
    *
    * @param reference name or id of the tenant
    * @param pointer the rejected part of the request body
+   * @param role replaces `write`
    * @throws Problem FORBIDDEN, UNAUTHENTICATED
    */
-  assertWritesParent: (reference: string, pointer?: string) => void
+  assertWritesParent: (reference: string, pointer?: string, role?: DataRole) => void
   /**
    * Returns the filter for the changes that the caller can read.
    *
@@ -248,13 +249,13 @@ export class Caller implements Access {
     if (!rights.covers(role, name)) throw this.#denied(role, reference, pointer)
   }
 
-  assertWritesParent (reference: string, pointer?: string): void {
+  assertWritesParent (reference: string, pointer?: string, role: DataRole = 'write'): void {
     // The error below contains the name of the parent. A caller who knows only the id of a tenant, and has no rights on
     // the tenant, must not learn the name of the parent.
-    if (isDecimal(reference)) this.assert('write', reference, pointer)
+    if (isDecimal(reference)) this.assert(role, reference, pointer)
     const name = this.#context.database().catalog.tenant(reference)?.name ?? reference
     const end = name.lastIndexOf('/')
-    this.assert('write', end > 0 ? name.slice(0, end) : undefined, pointer)
+    this.assert(role, end > 0 ? name.slice(0, end) : undefined, pointer)
   }
 
   view (tenant: number | null, known?: string): View {
@@ -284,6 +285,12 @@ export class Caller implements Access {
     return problem
   }
 
+  /** @param tenant a name or an id, or null for any tenant */
+  #mayPropose (tenant: string | null): boolean {
+    if (tenant === null) return this.#rights.has('propose')
+    return this.can('propose', this.#context.database().catalog.tenant(tenant)?.name ?? tenant)
+  }
+
   #denied (role: string, tenant: string | null, pointer?: string): Problem {
     const { permissions, onDenied } = this.#context
     if (this.#lacksRule) return permissions.trust.problem
@@ -292,9 +299,10 @@ export class Caller implements Access {
     const reason = this.identity === null
       ? `anonymous callers do not have ${describeRole(role, tenant)}`
       : this.standing !== null ? null : 'the credentials are no longer valid'
+    const hint = role === 'write' && this.#mayPropose(tenant) && { mayPropose: true as const }
     const problem = reason !== null && schemes.length > 0
       ? new Problem('UNAUTHENTICATED', { reason, schemes, certificate }, { pointer: pointer || undefined })
-      : new Problem('FORBIDDEN', { identity: this.identity, role, tenant, certificate }, { pointer: pointer || undefined })
+      : new Problem('FORBIDDEN', { identity: this.identity, role, tenant, certificate, ...hint }, { pointer: pointer || undefined })
     onDenied(problem)
     return problem
   }

@@ -1,4 +1,4 @@
-import type { Sponsor, TokenRecord } from '../../../model/access.ts'
+import { tenantRoles, type TokenRecord } from '../../../model/access.ts'
 import { Problem } from '../../../model/problem.ts'
 import type { Caller } from './caller.ts'
 import type { Permissions } from './permissions.ts'
@@ -38,6 +38,10 @@ export class Delegation {
     if (missing !== null) throw refused(`you do not have ${missing}, so you cannot grant it`)
   }
 
+  sees (token: TokenRecord): boolean {
+    return this.manages(token) || (this.#rights.audit && this.#caller.identity !== null)
+  }
+
   /** Returns true if the caller may see and revoke a token. */
   manages (token: TokenRecord): boolean {
     const rights = this.#rights
@@ -45,9 +49,10 @@ export class Delegation {
     if (rights.admin) return true
     if (this.#line.includes(token)) return token === this.#line[0]
     if (this.#hasCreated(token)) return true
-    const { read, write, admin, metrics } = token.rights
-    return !admin && !metrics && read.every((name) => rights.covers('read', name)) &&
-      [...read, ...write].every((name) => rights.covers('write', name))
+    const { admin, metrics, audit = false } = token.rights
+    const tenants = tenantRoles.flatMap((role) => token.rights[role] ?? [])
+    return !admin && !metrics && !audit && rights.missingFrom(token.rights) === null &&
+      tenants.every((name) => rights.covers('write', name))
   }
 
   /** @throws Problem TOKEN_NOT_FOUND, which does not reveal whether the token exists */
@@ -156,11 +161,7 @@ export class Delegation {
     if (principal.kind === 'token') return { creator, parent: this.#line[0]!.name }
     // An administrator can also write permanent rules. Its tokens belong to the cluster.
     if (this.#rights.admin || principal.kind === 'anonymous') return { creator }
-    const { rules } = this.#permissions.records
-    const sponsor: Sponsor = principal.kind === 'issuer'
-      ? { source: 'issuer', name: principal.credential.issuer, subjects: principal.credential.subjects.filter((each) => rules.has(each)) }
-      : { source: principal.kind, name: principal.identity, subjects: [] }
-    return { creator, sponsor }
+    return { creator, sponsor: this.#permissions.sponsorOf(principal) }
   }
 }
 

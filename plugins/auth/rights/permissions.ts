@@ -78,7 +78,7 @@ export class Permissions {
     if (line.at(-1)!.parent !== undefined) return { grant: noRights, expiresAt: 0 }
     const { sponsor } = line.at(-1)!
     const limits = line.slice(1).map(({ rights }) => new Rights(rights))
-    if (sponsor !== undefined) limits.push(this.#ofSponsor(sponsor))
+    if (sponsor !== undefined) limits.push(this.ofSponsor(sponsor))
     return {
       grant: limits.reduce((grant, rights) => rights.limit(grant), token.rights),
       expiresAt: this.records.expiryOf(token),
@@ -97,6 +97,18 @@ export class Permissions {
     const { hash } = this.records.tokenOf(identity, id)!
     const { rights } = this.standingOf({ kind: 'token', identity, hash })!
     return rights.has('write') ? null : new Problem('FORBIDDEN', { identity, role: 'write', tenant: null })
+  }
+
+  /** Describes a caller without a token, so that `ofSponsor` can find its rights after the request. */
+  sponsorOf (principal: Exclude<Principal, { kind: 'anonymous' | 'token' }>): Sponsor {
+    if (principal.kind !== 'issuer') return { source: principal.kind, name: principal.identity, subjects: [] }
+    const { issuer, subjects } = principal.credential
+    return { source: 'issuer', name: issuer, subjects: subjects.filter((each) => this.records.rules.has(each)) }
+  }
+
+  ofSponsor ({ source, name, subjects }: Sponsor): Rights {
+    if (source === 'issuer') return this.records.issuers.has(name) ? new Rights(this.#ofSubjects(subjects)) : none
+    return source === 'certificate' || this.#files.hasCredentials(name) ? this.ofLocal(name).rights : none
   }
 
   isInFiles (identity: string): boolean {
@@ -134,11 +146,6 @@ export class Permissions {
       this.#credentials.set(credential, standing)
     }
     return standing
-  }
-
-  #ofSponsor ({ source, name, subjects }: Sponsor): Rights {
-    if (source === 'issuer') return this.records.issuers.has(name) ? new Rights(this.#ofSubjects(subjects)) : none
-    return source === 'certificate' || this.#files.hasCredentials(name) ? this.ofLocal(name).rights : none
   }
 
   #ofSubjects (subjects: readonly string[]): Grant {

@@ -3,7 +3,7 @@ import type { RouteOptions } from 'fastify'
 /**
  * The role that a route requires, set in the route's `config`.
  *
- * - `open`: no role. `any`: any role. `admin`, `metrics`: the role with this name.
+ * - `open`: no role. `any`: any role. `admin`, `metrics`, `audit`: the role with this name.
  * - `read`, `write`: this role on the tenants that `tenant` selects:
  *   `path`: the tenant in the path parameter `tenant`.
  *   `parent`: the parent of the tenant in the path. For a top-level tenant, the role is required on all tenants.
@@ -11,7 +11,7 @@ import type { RouteOptions } from 'fastify'
  *   `body`: the request body names the tenants, and `app.write` checks each tenant.
  */
 export type RouteRule =
-  { role: 'open' | 'any' | 'admin' | 'metrics', tenant?: undefined } |
+  { role: 'open' | 'any' | 'admin' | 'metrics' | 'audit', tenant?: undefined } |
   { role: 'read', tenant: 'path' | 'visible' } |
   { role: 'write', tenant: 'path' | 'parent' | 'body' }
 
@@ -33,6 +33,7 @@ const tenantOptions: Record<RouteRole, readonly (string | undefined)[]> = {
   any: [undefined],
   admin: [undefined],
   metrics: [undefined],
+  audit: [undefined],
   read: ['path', 'visible'],
   write: ['path', 'parent', 'body'],
 }
