@@ -6,6 +6,7 @@ export interface OpenOptions {
   tenant: string
   folder?: string
   inherit?: boolean
+  rings?: string
   consumer?: false | { name?: string, instance?: string, collections?: string[], manual?: true }
   /** File with the bearer token. The client reads it before each request. */
   tokenFile?: string

@@ -4,7 +4,7 @@ import { Type } from '../../model/schema-type.ts'
 
 export const inheritQuery = {
   inherit: Type.Optional(Type.Boolean({
-    description: 'Includes the values that the tenant inherits from the shared collections of its ancestors. The nearest tenant wins.',
+    description: 'Includes the values that the tenant inherits from the shared collections of its ancestors. A ring inherits everything that its parent sees. The nearest tenant wins.',
     examples: [true],
   })),
 }

@@ -14,13 +14,15 @@ const body = Type.Object({
 }, { additionalProperties: false, examples: [{ keys: ['checkout'] }] })
 
 export const reach = Type.Object({
-  shared: Type.Boolean({ description: 'False if the collection is not shared. All lists are then empty.' }),
+  shared: Type.Boolean({ description: 'False if the collection is not shared. The lists then contain only rings.' }),
   keys: Type.Array(Type.Object({
     key: Type.String({ description: 'Name of the key.' }),
     reaches: Type.Array(Type.String(), { description: `The first ${reachListedMax} descendants that get the key from this collection.` }),
     reachesCount: Type.Integer({ minimum: 0, description: 'Number of all these descendants.' }),
     overriddenBy: Type.Array(Type.String(), { description: `The first ${reachListedMax} descendants that have a value of their own instead.` }),
     overriddenByCount: Type.Integer({ minimum: 0, description: 'Number of all these descendants.' }),
+    rings: Type.Optional(Type.Array(Type.String(), { description: `The first ${reachListedMax} rings that get the key even if the collection is not shared. Absent if there are none.` })),
+    ringsCount: Type.Optional(Type.Integer({ minimum: 0, description: 'Number of all these rings.' })),
   }), {
     description: `In the order of the request. Each key needs one read for each descendant that has a collection with this name. Keys that exceed ${reachReadsMax} reads in total are omitted, except the first key.`,
   }),

@@ -54,7 +54,7 @@ async function lastSourceChange (database: ReadableDatabase, view: View, scope: 
   // Each row restores the catalog as it was before a change.
   const differs = (before: Mutation): boolean => {
     if (before.kind === 'tenant' || before.row === null || !scope.lineage.includes(before.tenant)) return false
-    const wasSource = before.tenant === scope.tenant || before.row.shared === true
+    const wasSource = scope.isSource(before.row)
     return keyPrefixIn(scope.selection, before.name) !== null && wasSource !== scope.collections.has(before.row.id)
   }
   const history = await readViewHistory(view, database, { references: [String(scope.tenant)] }, since + 1)

@@ -3,6 +3,7 @@ import type { ReadableDatabase } from '../../storage/read/readable-database.ts'
 import { sourcesOf } from '../../storage/read/inheritance.ts'
 import type { CollectionRow } from '../../storage/rows/catalog.ts'
 import { headOf, type Change } from '../../storage/rows/change.ts'
+import { isSourceOf } from '../../storage/rows/sources.ts'
 import { keyPrefixIn, selects, type Selection } from './paths.ts'
 import { findTenant } from './tenant.ts'
 
@@ -21,6 +22,8 @@ export class Scope {
   readonly sources = new Map<string, CollectionRow[]>()
   /** By id. */
   readonly collections = new Map<number, CollectionRow>()
+  /** Returns true if the tenant gets values from a collection of its lineage. */
+  readonly isSource: (row: CollectionRow) => boolean
 
   /** @throws Problem CONSUL_TENANT_MISSING */
   constructor ({ catalog, revision }: ReadableDatabase, tenantName: string, selection: Selection) {
@@ -30,6 +33,7 @@ export class Scope {
     this.revision = revision
     this.tenant = tenant.id
     this.lineage = tenant.path
+    this.isSource = (row) => isSourceOf(catalog, tenant, row)
     this.named = Math.max(...tenants.map((one) => one.revision))
     this.trimmed = Math.max(...tenants.map((one) => one.trimmedRevision))
     const names = selection.isPrefix && !selection.path.includes('/')

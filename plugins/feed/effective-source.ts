@@ -6,9 +6,9 @@ import { copyLineage, readLineage, type Lineage } from '../../storage/read/linea
 import { writeEndOf, writeStartOf } from '../../storage/read/write-bounds.ts'
 import type { Catalog } from '../../storage/rows/catalog.ts'
 import { headOf, type Change } from '../../storage/rows/change.ts'
-import { sourcesOf } from '../../storage/rows/sources.ts'
+import { isSourceOf, sourcesOf } from '../../storage/rows/sources.ts'
 import { effectiveChange } from './effective-change.ts'
-import { firstInheritanceChange } from './inheritance-change.ts'
+import { inheritanceChanges } from './inheritance-change.ts'
 import { SharedSlices } from './shared-slices.ts'
 import { readTail, type ReadLimits, type Source } from './source.ts'
 import type { Tail } from './tail.ts'
@@ -24,7 +24,7 @@ export interface EffectiveQuery extends Pick<Filter, 'key' | 'tags' | 'author'> 
   startedAt: number
 }
 
-/** Maps the id of each collection that the tenant inherits to the id of its tenant, from the top level down. */
+/** Maps the id of each collection that the tenant inherits to the id of its tenant. */
 type Inherited = Map<number, number>
 
 interface Size {
@@ -99,11 +99,13 @@ export class EffectiveSource implements Source {
     this.assertNoGap(since)
     const lineage = await this.#lineageBefore(base + 1)
     this.assertNoGap(since)
-    const changed = firstInheritanceChange(lineage, this.#tenant, collection)
+    const { changed, created } = inheritanceChanges(lineage, this.#tenant, collection)
     if (changed !== null && (changed <= since || since < startedAt)) throw await this.#changedProblem(changed)
     const inherited = lineage.catalog === this.#newest?.catalog
       ? this.#newest.inherited
       : this.#inheritedIn(lineage.catalog)
+    // The newest lineage has no steps, so this never changes its map.
+    for (const { id, tenant } of created) inherited.set(id, tenant)
     const size = { limit, bytesMax }
     while (slices.isOver) await slices.next()
     let written = since < startedAt
@@ -148,10 +150,11 @@ export class EffectiveSource implements Source {
   #inheritedIn (catalog: Catalog): Inherited {
     const { path, collection } = this.#query
     const inherited: Inherited = new Map()
-    if (catalog.tenantById(this.#tenant) === null) return inherited
+    const reader = catalog.tenantById(this.#tenant)
+    if (reader === null) return inherited
     for (const ancestor of path.slice(0, -1)) {
-      for (const { id, name, shared } of catalog.tenantById(ancestor)!.collections.values()) {
-        if (shared === true && name === (collection ?? name)) inherited.set(id, ancestor)
+      for (const row of catalog.tenantById(ancestor)!.collections.values()) {
+        if (row.name === (collection ?? row.name) && isSourceOf(catalog, reader, row)) inherited.set(row.id, ancestor)
       }
     }
     return inherited
@@ -179,7 +182,8 @@ export class EffectiveSource implements Source {
       const { scope } = change
       if (key !== null && scope.key !== key && (scope.type === 'put' || scope.type === 'delete')) return false
       const isOwn = scope.tenants.at(-1) === this.#tenant
-      if (!isOwn) return inheritsKeys && scope.key !== null && inherited.has(scope.collection)
+      const isInheritable = scope.key !== null || scope.type === 'collection-create'
+      if (!isOwn) return inheritsKeys && isInheritable && inherited.has(scope.collection)
       if (!matches(own, change)) return false
       return collection === null || scope.type.startsWith('tenant-') || headOf(change.text).collection === collection
     }
@@ -188,7 +192,8 @@ export class EffectiveSource implements Source {
       return readTail(this.#tail, since, size.limit, { pageScanMax, pageBytesMax: size.bytesMax }, isVisible, until)
     }
     // The list of a tenant includes its descendants.
-    const top = [...inherited.values()][0] ?? this.#tenant
+    const sharers = new Set(inherited.values())
+    const top = this.#query.path.find((id) => sharers.has(id)) ?? this.#tenant
     return readHistory(this.#database.store, {
       ...size,
       since,

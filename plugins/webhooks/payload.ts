@@ -1,4 +1,5 @@
 import type { Catalog } from '../../storage/rows/catalog.ts'
+import { isSourceOf } from '../../storage/rows/sources.ts'
 import type { Attribution } from '../../model/access.ts'
 import { encodeCollectionUpdate } from '../../model/collection-update.ts'
 import type { Authored, Compare, Operation, Webhook } from '../../model/types.ts'
@@ -61,11 +62,19 @@ function inheritedOperations (hookTenant: string, write: Write, catalog: Catalog
     tenant !== undefined && collection !== undefined && isWithin(hookTenant, nameOf(tenant, catalog))))
   const placeOf = ({ tenant, collection }: Operation): string => JSON.stringify([nameOf(tenant!, catalog), collection])
   const switched = new Set(above.filter(switchesSharing).map(placeOf))
-  const isShared = (operation: Operation): boolean => switched.has(placeOf(operation)) ||
-    catalog.tenant(operation.tenant!)?.collections.get(operation.collection!)?.shared === true
+  const isShared = (operation: Operation): boolean => (
+    switched.has(placeOf(operation)) || isInherited(hookTenant, operation, catalog))
   const changesValues = (operation: Operation): boolean => (
     operation.key !== undefined || operation.type === 'collection-delete' || switchesSharing(operation))
   return new Set(above.filter((operation) => changesValues(operation) && isShared(operation)))
+}
+
+function isInherited (hookTenant: string, { tenant, collection }: Operation, catalog: Catalog): boolean {
+  const writer = catalog.tenant(tenant!)
+  if (writer === null) return false
+  // The write can create the collection.
+  const row = writer.collections.get(collection!) ?? { tenant: writer.id }
+  return isSourceOf(catalog, catalog.tenantByName(hookTenant), row)
 }
 
 const sharingUpdates = [true, false].map((shared) => encodeCollectionUpdate({ shared }))

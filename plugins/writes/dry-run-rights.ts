@@ -1,6 +1,7 @@
 import { isDecimal } from '../../model/names.ts'
 import type { Operation } from '../../model/types.ts'
 import type { Catalog } from '../../storage/rows/catalog.ts'
+import { isSourceOf } from '../../storage/rows/sources.ts'
 import type { Access } from '../auth/rights/caller.ts'
 import type { BoundValue } from '../schemas/bindings.ts'
 
@@ -37,8 +38,12 @@ export class DryRunRights {
 
   /** Removes the schemas that the list of schemas would not show to the caller. */
   withVisibleSchemas (value: BoundValue): BoundValue {
-    const isVisible = (from: string): boolean => this.#access.can('read', from) ||
-      this.#catalog().tenantByName(from)?.collections.get(value.collection)?.shared === true
+    const catalog = this.#catalog()
+    const reader = catalog.tenantByName(value.tenant)
+    const isVisible = (from: string): boolean => {
+      const row = catalog.tenantByName(from)?.collections.get(value.collection)
+      return this.#access.can('read', from) || (row !== undefined && isSourceOf(catalog, reader, row))
+    }
     return { ...value, sources: value.sources.filter(({ from }) => isVisible(from)) }
   }
 

@@ -1,10 +1,11 @@
-import type { Catalog, Mutation } from '../rows/catalog.ts'
+import type { Catalog, CollectionRow, Mutation } from '../rows/catalog.ts'
+import { isSourceOf } from '../rows/sources.ts'
 
 /** The part of the catalog from which a read has taken its collections. */
 export interface Watched {
   /** The ids of a tenant and its ancestors, from the top level down. */
   path: readonly number[]
-  /** Selects collections by name: those of the tenant, and the shared ones of its ancestors. */
+  /** Selects collections by name: those of the tenant, and those that it inherits. */
   selects: (collection: string) => boolean
 }
 
@@ -35,17 +36,19 @@ export class CatalogWatch {
   /** Applies a mutation to the catalog of readers. */
   mutate (catalog: Catalog, mutation: Mutation): void {
     const before = catalog.mutate(mutation)
-    for (const running of this.#running) running.isOutdated ||= affects(running.watched, before, mutation)
+    for (const running of this.#running) running.isOutdated ||= affects(catalog, running.watched, before, mutation)
   }
 }
 
 /** Schemas and trimming do not change which rows a read needs. */
-function affects ({ path, selects }: Watched, before: Mutation, after: Mutation): boolean {
+function affects (catalog: Catalog, { path, selects }: Watched, before: Mutation, after: Mutation): boolean {
   if (before.kind === 'tenant' && after.kind === 'tenant') {
     return path.includes(after.id) && before.row?.segment !== after.row?.segment
   }
   if (before.kind !== 'collection' || after.kind !== 'collection') return false
   if (!path.includes(after.tenant) || !selects(after.name)) return false
-  const isOwn = after.tenant === path.at(-1)
-  return isOwn ? before.row?.id !== after.row?.id : before.row?.shared !== after.row?.shared
+  const reader = catalog.tenantById(path.at(-1)!)
+  if (reader === null) return true
+  const sourceId = (row: CollectionRow | null): number => row !== null && isSourceOf(catalog, reader, row) ? row.id : 0
+  return sourceId(before.row) !== sourceId(after.row)
 }

@@ -2,6 +2,7 @@ import type { PlanNote } from '../../model/plan-note.ts'
 import type { CollectionIds, StoredValue } from '../../model/types.ts'
 import type { Catalog, CollectionRow, TenantNode } from '../rows/catalog.ts'
 import { versionKeyName } from '../rows/keys.ts'
+import { isSourceOf } from '../rows/sources.ts'
 import type { Store } from '../rows/store.ts'
 import { sortedByBytes, type ChangedKeys } from './changed-keys.ts'
 import { oldestStateOf } from './history-gaps.ts'
@@ -37,9 +38,12 @@ export async function * inheritedDifferences (
   const { store } = database
   const { now, current, past, revision } = states
   const tenant = nameNow(states, top)
-  const pastShared = sharedBy(past, past.tenantById(top.parent))
-  const nowShared = sharedBy(now, now.tenantByName(tenant.slice(0, tenant.lastIndexOf('/'))))
+  const pastShared = inheritedBy(past, top)
+  const parent = now.tenantByName(tenant.slice(0, tenant.lastIndexOf('/')))
+  // The revert creates a deleted tenant again.
+  const nowShared = inheritedBy(now, now.tenantByName(tenant) ?? { ...top, parent: parent?.id ?? 0 })
   const names = only === undefined ? new Set([...pastShared.keys(), ...nowShared.keys()]) : [only]
+  const readers = descendants ? past.unsortedTenants(top) : [top]
   for (const collection of names) {
     const [before, after] = [pastShared.get(collection) ?? [], nowShared.get(collection) ?? []]
     const isTrimmed = before.some((ids) => oldestStateOf(database, { ...allChanges, tenant: ids.tenant }) > revision)
@@ -49,8 +53,7 @@ export async function * inheritedDifferences (
       continue
     }
     const own = top.collections.get(collection)
-    // The overrides in a collection that is not shared do not apply to child tenants.
-    const overridesForAll = own !== undefined && (own.shared === true || !descendants || top.children.size === 0)
+    const overridesForAll = own !== undefined && readers.every((reader) => isSourceOf(past, reader, own))
     const overrides = overridesForAll ? [idsOf(own)] : []
     for (const key of keys) {
       if (await nearestValue(store, overrides, key, revision) !== null) continue
@@ -78,12 +81,12 @@ export async function * inheritedDifferences (
   }
 }
 
-/** Returns the shared collections of a tenant and its ancestors by name, nearest first. */
-function sharedBy (catalog: Catalog, parent: TenantNode | null): Map<string, CollectionIds[]> {
+/** Returns the collections that a tenant inherits by name, nearest first. */
+function inheritedBy (catalog: Catalog, tenant: TenantNode): Map<string, CollectionIds[]> {
   const shared = new Map<string, CollectionIds[]>()
-  for (let node = parent; node !== null; node = catalog.tenantById(node.parent)) {
+  for (let node = catalog.tenantById(tenant.parent); node !== null; node = catalog.tenantById(node.parent)) {
     for (const row of node.collections.values()) {
-      if (row.shared === true) shared.set(row.name, [...shared.get(row.name) ?? [], idsOf(row)])
+      if (isSourceOf(catalog, tenant, row)) shared.set(row.name, [...shared.get(row.name) ?? [], idsOf(row)])
     }
   }
   return shared

@@ -1,4 +1,5 @@
 import { Catalog, rowOf, type Mutation } from '../rows/catalog.ts'
+import { isSourceOf } from '../rows/sources.ts'
 import { readCatalogHistory } from './branch.ts'
 import type { ReadableDatabase } from './readable-database.ts'
 
@@ -10,7 +11,7 @@ export interface LineageStep {
 
 /** A tenant and its ancestors at one revision. */
 export interface Lineage {
-  /** Contains these tenants, the collections of the last one, and at least the shared collections of the others. */
+  /** Contains these tenants, and at least the collections that the last one has or inherits. */
   catalog: Catalog
   /** The later changes, oldest first. Apply their mutations to advance `catalog`. */
   steps: LineageStep[]
@@ -23,12 +24,13 @@ export interface Lineage {
  */
 export function copyLineage (catalog: Catalog, path: readonly number[]): Catalog {
   const copy = new Catalog()
+  const reader = catalog.tenantById(path.at(-1)!)
   for (const id of path) {
     const node = catalog.tenantById(id)
     if (node === null) break
     copy.mutate({ kind: 'tenant', id, row: rowOf(node) })
     for (const row of node.collections.values()) {
-      if (id === path.at(-1) || row.shared === true) copy.mutate({ kind: 'collection', tenant: id, name: row.name, row })
+      if (isSourceOf(catalog, reader, row)) copy.mutate({ kind: 'collection', tenant: id, name: row.name, row })
     }
   }
   return copy

@@ -206,7 +206,7 @@ class Planner {
     const successor = now.tenantByName(tenant)
     if (successor !== null) {
       const conflict = { tenant, revision: successor.revision }
-      if (successor.id <= this.#write.revision) throw this.#conflict(conflict)
+      if (successor.id <= this.#write.revision || successor.ring !== past.ring) throw this.#conflict(conflict)
       this.#restored ??= conflict
       return successor
     }

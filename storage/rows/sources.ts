@@ -1,5 +1,5 @@
 import type { Collection } from '../../model/types.ts'
-import type { Catalog, CollectionRow, TenantNode } from './catalog.ts'
+import type { Catalog, CollectionRow, TenantNode, TenantRow } from './catalog.ts'
 
 /** A collection from which a tenant gets values. */
 export interface Source {
@@ -11,14 +11,14 @@ export interface Source {
  * The rule of inheritance: a tenant gets values from its own collections, and from the shared ones of its ancestors.
  * A ring also gets everything that its parent gets (docs/decisions/0158).
  *
+ * @param reader null for a tenant that does not exist
  * @param collection belongs to the reader or to one of its ancestors
  */
 export function isSourceOf (
-  catalog: Catalog, reader: Pick<TenantNode, 'id' | 'parent' | 'ring'>, collection: Pick<CollectionRow, 'tenant' | 'shared'>
+  catalog: Catalog, reader: TenantRow | null, collection: Pick<CollectionRow, 'tenant' | 'shared'>
 ): boolean {
-  if (collection.shared === true || collection.tenant === reader.id) return true
-  const parent = reader.ring === true ? catalog.tenantById(reader.parent) : null
-  return parent !== null && isSourceOf(catalog, parent, collection)
+  if (collection.shared === true || collection.tenant === reader?.id) return true
+  return reader?.ring === true && isSourceOf(catalog, catalog.tenantById(reader.parent), collection)
 }
 
 /** Returns the tenant's own collection of this name, then those that it inherits, nearest first. */

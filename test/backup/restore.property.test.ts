@@ -67,8 +67,11 @@ const step: fc.Arbitrary<Step> = fc.oneof(
   { weight: 1, arbitrary: housekeeping }
 )
 
+const ringWrite = fc.constantFrom('a/y', 'a/x/z', 'b/x').map((tenant): Command => (
+  { kind: 'write', timestamp: 1_000_000, compare: [], then: [{ type: 'tenant-create', tenant, ring: true }] }))
+
 const commands = fc.array(step, { maxLength: 16, size: 'max' })
-const laterCommands = fc.array(fc.oneof(step, step, tokenCommand, tokenCommand, schemaWrite), { maxLength: 24, size: 'max' })
+const laterCommands = fc.array(fc.oneof(step, step, tokenCommand, tokenCommand, schemaWrite, ringWrite), { maxLength: 24, size: 'max' })
   .map((list) => [version3, ...list])
 
 /** Commands to apply before each part of the backup, and commands to apply after the restore. */

@@ -81,7 +81,8 @@ class Run implements World {
   async run (): Promise<void> {
     const random = this.#random
     await this.#start()
-    for (const tenant of ['x', 'x/x', 'x/x/x']) await this.#propose([{ type: 'tenant-create', tenant }])
+    await this.#propose([{ type: 'tenant-create', tenant: 'x' }])
+    for (const tenant of ['x/x', 'x/x/x']) await this.#propose([this.#childCreation(tenant)])
     for (let step = 0; step < steps; step++) {
       await this.catchUp()
       this.#addReaders()
@@ -158,6 +159,10 @@ class Run implements World {
     await raft.propose({ kind: 'expiry', term, clock, keys: await readExpiringKeys(store, 0, 2), ended: [], renewed: [] })
   }
 
+  #childCreation (tenant: string): Operation {
+    return { type: 'tenant-create', tenant, ...this.#random.chance(0.5) && { ring: true } }
+  }
+
   #operation (): Operation {
     const random = this.#random
     const { name: tenant, collections: own } = random.pick(this.model.tenants())
@@ -176,7 +181,7 @@ class Run implements World {
       [existing === undefined ? 6 : 0, { type: 'collection-create', ...place }],
       [existing === undefined ? 0 : 1, { type: 'collection-delete', ...place, recursive: true }],
       [existing === undefined ? 0 : existing.shared ? 2 : 8, { type: 'collection-update', ...place, data: encodeCollectionUpdate({ shared }) }],
-      [depth < 4 && this.model.tenants().length < 5 ? 3 : 0, { type: 'tenant-create', tenant: `${tenant}/${random.pick(segments)}` }],
+      [depth < 4 && this.model.tenants().length < 5 ? 3 : 0, this.#childCreation(`${tenant}/${random.pick(segments)}`)],
       [1, { type: 'tenant-rename', tenant, name: tenant.slice(0, -1) + random.pick(segments) }],
       [depth > 1 ? 0.4 : 0, { type: 'tenant-delete', tenant, recursive: true }],
     ])

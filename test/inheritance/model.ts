@@ -34,6 +34,7 @@ interface Collection {
 interface Tenant {
   id: number
   name: string
+  ring: boolean
   collections: Map<string, Collection>
 }
 
@@ -71,7 +72,7 @@ export class Model {
     const { revision, type, tenant: name, collection = '', key, data } = change
     let state = structuredClone(this.tenants())
     const collections = state.find((tenant) => tenant.name === name)?.collections
-    if (type === 'tenant-create') state.push({ id: revision, name, collections: new Map() })
+    if (type === 'tenant-create') state.push({ id: revision, name, ring: data.ring === true, collections: new Map() })
     if (type === 'tenant-delete') state = state.filter((tenant) => tenant.name !== name)
     if (type === 'tenant-rename') {
       for (const tenant of state) {
@@ -117,7 +118,8 @@ export class Model {
   changesInheritance (id: number, revision: number, only: string | undefined): boolean {
     const isSelected = ({ collection }: { collection: string }): boolean => collection === (only ?? collection)
     return this.#writeOf(revision).some(({ revision: at, type, collection }) => {
-      if (this.effective(id, at) === null) return false
+      // A ring gets a new collection of its parent without a restart.
+      if (this.effective(id, at) === null || type === 'collection-create') return false
       const [before, after] = [at - 1, at].map((each) => this.#sources(id, each).filter(isSelected))
       const inherited = (sources: typeof before): string => (
         sources!.filter(({ tenant }) => tenant !== id).map((source) => `${source.tenant} ${source.collection}`).join())
@@ -140,10 +142,13 @@ export class Model {
   #sources (id: number, revision: number): Array<Collection & { tenant: number, from: string, collection: string }> {
     const state = this.tenants(revision)
     const name = state.find((tenant) => tenant.id === id)?.name ?? ''
-    return state.filter((tenant) => isWithin(name, tenant.name)).sort((a, b) => a.name.length - b.name.length)
+    const lineage = state.filter((tenant) => isWithin(name, tenant.name)).sort((a, b) => a.name.length - b.name.length)
+    const seesAllOf = (tenant: number): boolean => (
+      lineage.slice(lineage.findIndex((each) => each.id === tenant) + 1).every(({ ring }) => ring))
+    return lineage
       .flatMap((tenant) => [...tenant.collections].sort(([a], [b]) => a < b ? -1 : 1)
         .map(([collection, row]) => ({ ...row, tenant: tenant.id, from: tenant.name, collection })))
-      .filter(({ tenant, shared }) => shared || tenant === id)
+      .filter(({ tenant, shared }) => shared || seesAllOf(tenant))
   }
 }
 

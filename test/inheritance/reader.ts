@@ -218,6 +218,14 @@ export function assertEffective (model: Model, selection: Selection, change: Fee
   const written = model.changes[revision - 1]!
   const { timestamp, collection, key, writeEnd } = written
   const { tenant } = model.effective(selection.tenant, revision) ?? model.effective(selection.tenant, revision - 1)!
+  if (written.type === 'collection-create' && written.tenant !== tenant) {
+    const { type, data, tenant: from } = written
+    assert.ok(!model.effective(selection.tenant, revision - 1)!.collections.includes(collection!))
+    assert.deepEqual(change, {
+      revision, timestamp, type, tenant, collection, from, ...(writeEnd && { writeEnd }), data: { id: data.id },
+    })
+    return
+  }
   if (key === undefined) {
     assert.deepEqual(change, { ...written, tenant, from: tenant })
     assert.equal(written.tenant, tenant)

@@ -7,7 +7,7 @@ import { openStreamCall } from '../../app/cli/api/call.ts'
 import { planChanges } from '../../app/cli/tree/plan.ts'
 import { readFolder } from '../../app/cli/tree/read-folder.ts'
 import { sendPlan } from '../../app/cli/tree/send-plan.ts'
-import { emptyCollection, readTree, type Tree } from '../../app/cli/tree/tree.ts'
+import { emptyCollection, readTree, Tree } from '../../app/cli/tree/tree.ts'
 import { writeFolder } from '../../app/cli/tree/write-folder.ts'
 import { validateCollectionName, validateKey, validateTenantName } from '../../model/names.ts'
 import { startNode } from '../support/node.ts'
@@ -36,7 +36,7 @@ const tenants = fc.array(fc.tuple(path, collections), { maxLength: 5 })
 type State = typeof tenants extends fc.Arbitrary<infer Content> ? Content : never
 
 function treeOf (top: string, content: State): Tree {
-  const tree: Tree = new Map([[top, new Map()]])
+  const tree = new Tree([[top, new Map()]])
   const withSchemas = content.flatMap(([, all]) => all)
     .filter(([, { schemas }]) => schemas.length > 0).map(([name]) => name)
   for (const [path, collections] of content) {
@@ -44,6 +44,8 @@ function treeOf (top: string, content: State): Tree {
     for (const segment of path.flatMap((name) => name.split('/'))) {
       tenant += `/${segment}`
       tree.set(tenant, tree.get(tenant) ?? new Map())
+      // Both states must agree on the rings.
+      if (segment.length % 2 === 0) tree.rings.add(tenant)
     }
     for (const [name, { values, shared, schemas }] of collections) {
       const content = { ...emptyCollection(), shared }
@@ -64,7 +66,7 @@ test('finds no difference after an export, for any names and data', async (t) =>
   await fc.assert(fc.asyncProperty(fc.tuple(tenants, tenants), fc.constantFrom('yaml', 'json'), async (states, format) => {
     const top = `top-${runs++}`
     const path = join(directory, top)
-    let current: Tree = new Map()
+    let current = new Tree()
     // The second state replaces the first one, in the cluster and in the folder.
     for (const state of states) {
       const wanted = treeOf(top, state)

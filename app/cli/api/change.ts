@@ -10,6 +10,8 @@ export interface Change {
   keepPrevious?: true | undefined
   lease?: string | undefined
   data?: Buffer
+  /** For a `tenant-create`. */
+  ring?: true | undefined
   /** A `collection-update` has either `shared`, or `pattern` and `schema`. A null schema removes the pattern. */
   shared?: boolean
   pattern?: string

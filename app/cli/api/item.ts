@@ -5,6 +5,8 @@ export interface Item {
   /** Position in the file, for errors. */
   place: string
   tenant: string
+  /** Set if the item is a tenant that is a ring. */
+  ring?: true
   /** Undefined if the item is a tenant. */
   collection?: string
   /** Undefined if the item is a tenant or a collection. */

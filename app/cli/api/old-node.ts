@@ -9,7 +9,17 @@ import { RejectedError } from './call.ts'
 export function explainOldNode (feature: string): (error: unknown) => never {
   return (error) => {
     if (!(error instanceof RejectedError) || error.code !== 'ROUTE_NOT_FOUND') throw error
-    throw new ExplainedError(`the node runs a release without ${feature}. Nothing was written. Upgrade all members, then retry. ` +
-      'To see which members remain, run: changewell status')
+    throw oldNodeError(feature)
   }
+}
+
+/** Handles the error of a request that can create a ring. */
+export function explainMissingRings (error: unknown): never {
+  const isAboutRing = error instanceof RejectedError && /\/ring$/.test(error.problem.field ?? '')
+  throw isAboutRing && /not a known|unknown/i.test(error.message) ? oldNodeError('rings') : error
+}
+
+function oldNodeError (feature: string): ExplainedError {
+  return new ExplainedError(`the node runs a release without ${feature}. Nothing was written. Upgrade all members, then retry. ` +
+    'To see which members remain, run: changewell status')
 }

@@ -16,8 +16,8 @@ export function warnOfOmittedInheritance (copy: string, tenant: string): void {
 }
 
 /**
- * Returns false if no ancestor has a shared collection or a schema. Returns true if this is unknown, for example
- * because the caller cannot read the ancestors.
+ * Returns false if the tenant is no ring, and no ancestor has a shared collection or a schema. Returns true if this is
+ * unknown, for example because the caller cannot read the ancestors.
  *
  * @param tenant a name
  */
@@ -25,6 +25,9 @@ export async function mayInherit (send: StreamCall, tenant: string): Promise<boo
   // The cluster may have no leader.
   const query = { consistency: 'local' }
   try {
+    if (!tenant.includes('/')) return false
+    const { ring } = await readJson<{ ring?: true }>(send, `${tenantPath(tenant)}?${new URLSearchParams(query)}`)
+    if (ring === true) return true
     for (const ancestor of ancestorsOf(tenant)) {
       const collections = readList<{ name: string, shared?: true }>(send, `${tenantPath(ancestor)}/collections`, query)
       for await (const { name, shared } of collections) {

@@ -7,11 +7,16 @@ import { inLine } from '../terminal/guard.ts'
 import type { Target } from './target.ts'
 import { nameOf } from './item.ts'
 
-/** The tenants that a change of a shared key affects. */
-type KeyReach = Target & ReachResponse['keys'][number] & { unshared?: true }
+/** The tenants that a change of a key affects. */
+type KeyReach = Target & ReachResponse['keys'][number] & {
+  /** The write ends the sharing. */
+  unshared?: true
+  /** The collection is not shared, so the key reaches only rings. */
+  ringsOnly?: true
+}
 
 export interface Reach {
-  /** Empty if no changed collection is shared. */
+  /** Empty if no changed collection is shared or has rings. */
   keys: KeyReach[]
   /** Number of changed keys that may be shared, but are not in `keys`. */
   omitted: number
@@ -34,23 +39,38 @@ export async function readReach (
       ? { shared: true, keys: [] }
       : await call<ReachResponse>('POST', `${collectionPath(target)}/reach`, { keys: keys.slice(0, keysMax) })
         .then(({ body }) => body, nullIfRefused)
-    if (body?.shared !== true) continue
-    reach.keys.push(...body.keys.map((key) => ({ ...target, ...key })))
+    if (body === null) continue
+    const hasHeirs = body.keys.some(({ reachesCount, overriddenByCount }) => reachesCount + overriddenByCount > 0)
+    if (!body.shared && !hasHeirs) continue
+    reach.keys.push(...body.keys.map((key) => ({ ...target, ...key, ...!body.shared && { ringsOnly: true as const } })))
     reach.omitted += keys.length - body.keys.length
   }
   return reach
 }
 
-/** Returns an empty text if nothing is shared. */
+/** Returns the part of a reach that ends with the sharing. Rings keep the keys. */
+export function withoutRings ({ keys, omitted }: Reach): Reach {
+  const lost = keys.filter(({ ringsOnly }) => !ringsOnly).map(({ rings = [], ringsCount = 0, ...key }) => ({
+    ...key, reaches: key.reaches.filter((name) => !rings.includes(name)), reachesCount: key.reachesCount - ringsCount,
+  }))
+  return { keys: lost, omitted }
+}
+
+/** Returns an empty text if no key is inherited. */
 export function describeReach ({ keys, omitted }: Reach): string {
   const lines: string[] = []
-  for (const { tenant, collection, key, unshared, reaches, reachesCount, overriddenBy, overriddenByCount } of keys) {
-    const effect = unshared ? 'is no longer shared, and leaves' : 'is shared and reaches'
-    lines.push(`${nameOf(tenant, collection, key)} ${effect} ${listOf(reaches, reachesCount)}`)
+  for (const reach of keys) {
+    const { tenant, collection, key, reaches, reachesCount, overriddenBy, overriddenByCount } = reach
+    lines.push(`${nameOf(tenant, collection, key)} ${effectOf(reach)} ${listOf(reaches, reachesCount)}`)
     if (overriddenByCount > 0) lines.push(`    overridden in ${listOf(overriddenBy, overriddenByCount)}`)
   }
   if (keys.length > 0 && omitted > 0) lines.push(`The reach of ${count(omitted, 'other key')} is not shown.`)
   return lines.map((line) => `${inLine(line)}\n`).join('')
+}
+
+function effectOf ({ unshared, ringsOnly }: KeyReach): string {
+  if (unshared) return 'is no longer shared, and leaves'
+  return ringsOnly ? 'is inherited by rings and reaches' : 'is shared and reaches'
 }
 
 function listOf (names: string[], total: number): string {

@@ -114,7 +114,7 @@ function toItem ({ number, kind, content }: DumpLine, name: string): Item {
     if (typeof text === 'string') return text
     throw new ExplainedError(`${place}: the field "${field}" is missing or not a string. Correct or delete the line.`)
   }
-  if (kind === 'tenant') return { place, tenant: textOf('name') }
+  if (kind === 'tenant') return { place, tenant: textOf('name'), ...fields.ring === true && { ring: true } }
   if (kind === 'collection') {
     const item = { place, tenant: textOf('tenant'), collection: textOf('name'), updates: updatesOf(content, place) }
     return fields.changedOnly === true ? { ...item, isChangedOnly: true } : item

@@ -4,6 +4,7 @@ import { encodeCollectionUpdate } from '../../../model/collection-update.ts'
 import { importBytesMax, importChangesMax } from '../../../model/import-limits.ts'
 import { ExplainedError } from '../../../model/explained-error.ts'
 import { openStreamCall, RejectedError } from '../api/call.ts'
+import { explainMissingRings } from '../api/old-node.ts'
 import { creationsOf, deletesOf, putsOf, reasonOf, targetOf } from './changes.ts'
 import { renderChange, type Change } from '../api/change.ts'
 import { forceHint, isSchemaRefusal } from './collection-updates.ts'
@@ -66,7 +67,7 @@ export async function writeAtomically (
   const send = await openStreamCall(url)
   try {
     const content = `${fields},"changes":[${[...changes.map(renderChange), ...updates.map(renderUpdate)].join()}]}`
-    const { body } = await send('POST', '/imports', { 'content-type': 'application/json' }, content)
+    const { body } = await send('POST', '/imports', { 'content-type': 'application/json' }, content).catch(explainMissingRings)
     return await json(body) as Import
   } catch (error) {
     if (!(error instanceof RejectedError)) throw error

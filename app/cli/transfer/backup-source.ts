@@ -6,6 +6,7 @@ import { readBackup } from '../../../model/backup/read.ts'
 import { restoreBackup } from '../../../storage/backup/restore.ts'
 import { openRocksStore } from '../../../storage/engine/rocksdb.ts'
 import { readCatalog } from '../../../storage/read/catalog.ts'
+import { isSourceOf } from '../../../storage/rows/sources.ts'
 import type { Store } from '../../../storage/rows/store.ts'
 import { createDump } from '../../../storage/snapshots/dump.ts'
 import { completeBytes, counted } from './backup-input.ts'
@@ -72,7 +73,7 @@ async function checkTenant (store: Store, reference: string, only: string | unde
     throw new ExplainedError(`the backup contains only the tenant ${only}. Select this tenant, or use a backup of ${tenant.name}.`)
   }
   const ofAncestors = tenant.path.slice(0, -1).flatMap((id) => [...catalog.tenantById(id)!.collections.values()])
-  const inherits = ofAncestors.some(({ shared, schemas }) => shared === true || schemas !== undefined)
+  const inherits = ofAncestors.some((row) => isSourceOf(catalog, tenant, row) || row.schemas !== undefined)
   if (inherits || only?.includes('/') === true) warnOfOmittedInheritance('the restored data', tenant.name)
 }
 

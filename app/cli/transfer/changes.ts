@@ -6,7 +6,7 @@ import type { Change } from '../api/change.ts'
 
 export function creationsOf (comparison: Comparison): Change[] {
   return [
-    ...comparison.missingTenants().map((tenant): Change => ({ type: 'tenant-create', tenant })),
+    ...comparison.missingTenants().map((missing): Change => ({ type: 'tenant-create', ...missing })),
     ...[...comparison.missingCollections()].map((place): Change => ({ type: 'collection-create', ...place })),
   ]
 }

@@ -5,9 +5,11 @@ import { escapeLineSeparators } from '../../../model/json/raw-json.ts'
 import { validateCollectionName, validateKey, validateTenantName } from '../../../model/names.ts'
 import { nameOf, type Item, type Value } from '../api/item.ts'
 import type { PlaceName } from '../api/place.ts'
+import { warnOnce } from './warn-once.ts'
 
 interface Tenant {
   isMissing: boolean
+  ring?: true
   collections: Map<string, Collection>
 }
 
@@ -67,6 +69,7 @@ export class Comparison {
       if (fault !== null) return `the tenant ${JSON.stringify(tenant)} ${fault}`
       this.#tenants.set(tenant, { isMissing: true, collections: new Map() })
     }
+    if (item.ring) this.#tenants.get(tenant)!.ring = true
     return collection === undefined ? null : this.#wantInTenant(this.#tenants.get(tenant)!, collection, item)
   }
 
@@ -98,10 +101,11 @@ export class Comparison {
   }
 
   /** Compares an item of the cluster with the wanted data. Returns true if a wanted key has other data. */
-  found ({ tenant, collection: name, value, updates }: Item): boolean {
+  found ({ tenant, collection: name, value, updates, ring }: Item): boolean {
     const wanted = this.#tenants.get(tenant)
     if (wanted === undefined) return false
     wanted.isMissing = false
+    if (name === undefined && wanted.ring && !ring) warnOnce(`${tenant} is a ring in the source, but not in the cluster. It inherits only shared collections.`)
     const collection = name === undefined ? undefined : wanted.collections.get(name)
     if (collection === undefined) return false
     collection.isMissing = false
@@ -137,8 +141,10 @@ export class Comparison {
   }
 
   /** Returns the missing tenants. Parents come before their children. */
-  missingTenants (): string[] {
-    return [...this.#tenants].filter(([, { isMissing }]) => isMissing).map(([name]) => name).sort()
+  missingTenants (): Array<{ tenant: string, ring?: true | undefined }> {
+    const names = [...this.#tenants].filter(([, { isMissing }]) => isMissing).map(([name]) => name).sort()
+    // A restore can give a ring a top-level name.
+    return names.map((tenant) => ({ tenant, ring: tenant.includes('/') ? this.#tenants.get(tenant)!.ring : undefined }))
   }
 
   * missingCollections (): Generator<{ tenant: string, collection: string }> {

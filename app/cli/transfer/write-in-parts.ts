@@ -1,4 +1,5 @@
 import { openCall, openStreamCall } from '../api/call.ts'
+import { explainMissingRings } from '../api/old-node.ts'
 import { withProgress } from '../terminal/progress.ts'
 import { creationsOf, deletesOf, putsOf } from './changes.ts'
 import type { Comparison } from './comparison.ts'
@@ -21,9 +22,9 @@ export async function writeInParts (
   comparison: Comparison, source: Source, { url, count, beforeValues, ...options }: PartsOptions
 ): Promise<void> {
   const call = await openCall(url)
-  for (const { tenant, collection } of creationsOf(comparison)) {
+  for (const { tenant, collection, ring } of creationsOf(comparison)) {
     const path = collection === undefined ? '/tenants' : `/tenants/${encodeURIComponent(tenant)}/collections`
-    await call('POST', path, { name: collection ?? tenant })
+    await call('POST', path, { name: collection ?? tenant, ring }).catch(explainMissingRings)
   }
   await beforeValues?.()
   const deletes = deletesOf(comparison)

@@ -51,9 +51,10 @@ function summaryOf ({ changes, unchanged }: Plan): string {
 }
 
 /** Returns the name of the tenant, collection, key or schema that a change affects. */
-export function subjectOf ({ tenant, collection, key, pattern, shared }: PlannedChange): string {
+export function subjectOf ({ tenant, collection, key, pattern, shared, ring }: PlannedChange): string {
   const name = nameOf(tenant, collection, key)
   if (pattern !== undefined) return `${name}/ (schema for ${pattern})`
+  if (ring) return `${name}/ (ring)`
   if (shared !== undefined) return `${name}/ (sharing)`
   return key === undefined ? `${name}/` : name
 }

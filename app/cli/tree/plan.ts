@@ -1,4 +1,6 @@
 import { createHash } from 'node:crypto'
+import { escapeLine } from '../../../model/escape-controls.ts'
+import { ExplainedError } from '../../../model/explained-error.ts'
 import { renderChange, type Change } from '../api/change.ts'
 import { isTemporary } from '../terminal/expiry.ts'
 import { emptyCollection, isSameJson, parentOf, type Collection, type Tree } from './tree.ts'
@@ -32,12 +34,14 @@ type Place = { tenant: string, collection: string }
  * Returns the changes that make the cluster equal to a folder. Sends nothing.
  *
  * @param options.parents missing ancestors of the top tenant, the highest first
+ * @throws ExplainedError if a tenant is a ring on only one side
  */
 export function planChanges (wanted: Tree, current: Tree, options: { deletes: boolean, parents: string[] }): Plan {
+  assertSameRings(wanted, current)
   const found: Findings = { changes: [], kept: [], skipped: [], blocked: [], unchanged: 0, common: 0 }
   for (const tenant of options.parents) found.changes.push({ type: 'tenant-create', tenant })
   for (const [tenant, collections] of wanted) {
-    if (!current.has(tenant)) found.changes.push({ type: 'tenant-create', tenant })
+    if (!current.has(tenant)) found.changes.push({ type: 'tenant-create', tenant, ...wanted.rings.has(tenant) && { ring: true } })
     else if (wanted.has(parentOf(tenant))) found.common++
     for (const [collection, content] of collections) {
       const existing = current.get(tenant)?.get(collection)
@@ -52,6 +56,17 @@ export function planChanges (wanted: Tree, current: Tree, options: { deletes: bo
   addSchemaConditions(changes, current)
   const blocked = options.deletes ? found.blocked.concat(hidden) : found.blocked
   return { ...found, id: idOf(changes), changes, blocked, kept: options.deletes ? [] : deletions.concat(hidden) }
+}
+
+function assertSameRings (wanted: Tree, current: Tree): void {
+  for (const tenant of wanted.keys()) {
+    const isRing = current.rings.has(tenant)
+    if (!current.has(tenant) || wanted.rings.has(tenant) === isRing) continue
+    const fault = isRing
+      ? 'is a ring in the cluster, but not in the folder. Set "ring" to true in its file _tenant'
+      : 'is a ring in the folder, but not in the cluster. Remove "ring" from its file _tenant'
+    throw new ExplainedError(escapeLine(`nothing was written, because ${tenant} ${fault}, or delete the tenant first.`))
+  }
 }
 
 /** The first change that could replace or delete a schema of a collection gets the condition. */

@@ -6,17 +6,21 @@ import { isWithin, parentOf, type Tree } from './tree.ts'
 const [keysMax, namesMax] = [1000, 100]
 
 /**
- * Finds the tenants that the changes of shared collections affect. The node knows only the current state, but the same
- * write can create descendants, add overrides and share a collection.
+ * Finds the tenants that inherit the changed keys. The node knows only the current state, but the same write can create
+ * descendants, add overrides and share a collection.
  */
 export function reachOf (changes: PlannedChange[], current: Tree): Reach {
   const after = stateAfter(changes, current)
+  const rings = new Set([...current.rings, ...changes.filter(({ ring }) => ring).map(({ tenant }) => tenant)])
+  const ringParents = new Set([...rings].filter((ring) => after.has(ring)).map(parentOf))
+  const seesAllOf = (reader: string, owner: string): boolean => (
+    reader === owner || (rings.has(reader) && seesAllOf(parentOf(reader), owner)))
   const keys = new Map<string, { tenant: string, collection: string, key: string }>()
   for (const { tenant, collection, key, shared } of changes) {
     if (collection === undefined) continue
     const now = current.get(tenant)?.get(collection)
     const later = after.get(tenant)?.get(collection)
-    if (!now?.shared && !later?.shared) continue
+    if (!now?.shared && !later?.shared && !ringParents.has(tenant)) continue
     const changed = shared === undefined ? [key] : [...now?.values.keys() ?? []]
     for (const key of changed) {
       if (key !== undefined) keys.set(JSON.stringify([tenant, collection, key]), { tenant, collection, key })
@@ -25,15 +29,24 @@ export function reachOf (changes: PlannedChange[], current: Tree): Reach {
   const listed = [...keys.values()].slice(0, keysMax).map((place) => {
     const { tenant: source, collection, key } = place
     const has = (tenant: string): boolean => after.get(tenant)?.get(collection)?.keys.has(key) === true
-    const hides = (tenant: string): boolean => (
-      tenant !== source && ((has(tenant) && after.get(tenant)!.get(collection)!.shared) || hides(parentOf(tenant))))
+    const isShared = (tenant: string): boolean => after.get(tenant)?.get(collection)?.shared === true
+    const isHidden = (reader: string, by = parentOf(reader)): boolean => (
+      by !== source && ((has(by) && (isShared(by) || seesAllOf(reader, by))) || isHidden(reader, parentOf(by))))
+    const wasShared = current.get(source)?.get(collection)?.shared === true
+    const ringsOnly = !wasShared && !isShared(source)
+    const unshared = wasShared && after.get(source)?.get(collection)?.shared === false
     const descendants = [...after.keys()].filter((tenant) => tenant !== source && isWithin(tenant, source))
-    const candidates = descendants.filter((tenant) => !hides(parentOf(tenant))).sort()
+    let heirs = descendants
+    if (ringsOnly) heirs = descendants.filter((tenant) => seesAllOf(tenant, source))
+    // Rings keep a collection whose sharing ends.
+    if (unshared) heirs = descendants.filter((tenant) => !seesAllOf(tenant, source))
+    const candidates = heirs.filter((tenant) => !isHidden(tenant)).sort()
     const reaches = candidates.filter((tenant) => !has(tenant))
     const overriddenBy = candidates.filter(has)
     return {
       ...place,
-      ...after.get(source)?.get(collection)?.shared === false && { unshared: true as const },
+      ...unshared && { unshared },
+      ...ringsOnly && { ringsOnly },
       reaches: reaches.slice(0, namesMax),
       reachesCount: reaches.length,
       overriddenBy: overriddenBy.slice(0, namesMax),

@@ -9,7 +9,7 @@ import { printWarning } from '../terminal/print-warning.ts'
 import { nameOfStem, stemOfFile, tenantStem } from './file-names.ts'
 import { SourceFile } from './source-file.ts'
 import { emptySettings, parseSettings, type TenantSettings } from './tenant-file.ts'
-import { emptyCollection, type Collections, type Tree } from './tree.ts'
+import { emptyCollection, Tree, type Collections } from './tree.ts'
 
 export interface Folder {
   path: string
@@ -47,7 +47,7 @@ export async function readFolder (path: string, top: string): Promise<Folder> {
     throw new ExplainedError(`${path} is not a folder. To write one file to a collection, use: changewell import`, 2)
   }
   const { files } = listFolder(path)
-  const reader = new Reader({ path, top, tree: new Map(), sources: new Map(), ignored: files.filter(isTextFile) })
+  const reader = new Reader({ path, top, tree: new Tree(), sources: new Map(), ignored: files.filter(isTextFile) })
   await reader.readTenant(top, directoryOf(path, files.filter((file) => !isTextFile(file))))
   if (reader.faults.length === 0) return reader.folder
   throw new ExplainedError(`nothing was written, because the files have errors:\n${reader.faults.join('\n')}`)
@@ -87,6 +87,8 @@ class Reader {
     tree.set(tenant, collections)
     const isSettings = (file: string): boolean => stemOfFile(basename(file)) === tenantStem
     const settings = await this.#readSettings(files.filter(isSettings), source)
+    if (settings.ring && !tenant.includes('/')) this.#fail(await source.settings!.placeOf('ring'), 'a ring needs a parent tenant.')
+    if (settings.ring) tree.rings.add(tenant)
     const nameOf = (stem: string): string => settings.names.get(stem) ?? nameOfStem(stem)
     for (const file of files.filter((file) => !isSettings(file))) {
       await this.#readCollection(nameOf(stemOfFile(basename(file))), file, collections, source)

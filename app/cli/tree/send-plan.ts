@@ -4,7 +4,7 @@ import { escapeLine } from '../../../model/escape-controls.ts'
 import { ExplainedError } from '../../../model/explained-error.ts'
 import { describeViolation, type Violation, type Violations } from '../../../model/schema-violation.ts'
 import { RejectedError, type StreamCall } from '../api/call.ts'
-import { explainOldNode } from '../api/old-node.ts'
+import { explainMissingRings, explainOldNode } from '../api/old-node.ts'
 import { subjectOf } from './describe-plan.ts'
 import { requestText, type PlannedChange } from './plan.ts'
 import type { Folder } from './read-folder.ts'
@@ -40,7 +40,8 @@ export async function sendPlan (send: StreamCall, changes: PlannedChange[], opti
 
 async function post (send: StreamCall, changes: PlannedChange[], { dryRun, message }: SendOptions): Promise<Import> {
   const content = `${JSON.stringify({ message, dryRun }).slice(0, -1)},"changes":[${changes.map(requestText).join()}]}`
-  const { body } = await send('POST', '/imports', { 'content-type': 'application/json' }, content).catch(explainOldNode('atomic imports'))
+  const { body } = await send('POST', '/imports', { 'content-type': 'application/json' }, content)
+    .catch(explainOldNode('atomic imports')).catch(explainMissingRings)
   return await json(body) as Import
 }
 

@@ -13,6 +13,7 @@ import { SourceFile } from './source-file.ts'
 export interface TenantSettings {
   /** The tenant that the folder is meant for. Only the top folder needs it. */
   tenant?: string | undefined
+  ring: boolean
   /** Names of collections. */
   shared: string[]
   /** JSON texts by collection and key pattern. */
@@ -22,7 +23,7 @@ export interface TenantSettings {
 }
 
 export function emptySettings (): TenantSettings {
-  return { shared: [], schemas: new Map(), names: new Map() }
+  return { ring: false, shared: [], schemas: new Map(), names: new Map() }
 }
 
 /** Returns the valid parts of a file, and an error with the line for each other part. */
@@ -44,6 +45,9 @@ export async function parseSettings (file: SourceFile): Promise<{ settings: Tena
     if (field === 'tenant') {
       if (typeof value === 'string') settings.tenant = value
       else faults.push([[field], '"tenant" must be the name of a tenant.'])
+    } else if (field === 'ring') {
+      if (typeof value === 'boolean') settings.ring = value
+      else faults.push([[field], '"ring" must be true or false.'])
     } else if (field === 'shared') {
       if (Array.isArray(value) && value.every((name) => typeof name === 'string')) settings.shared = value
       else faults.push([[field], '"shared" must be a list of collections, such as ["config"].'])
@@ -52,7 +56,7 @@ export async function parseSettings (file: SourceFile): Promise<{ settings: Tena
     } else if (field === 'names') {
       for (const [stem, name] of membersOf(json, field)) settings.names.set(stem, String(JSON.parse(name.toString())))
     } else {
-      faults.push([[field], `unknown field ${JSON.stringify(field)}. The fields are tenant, shared, schemas and names.`])
+      faults.push([[field], `unknown field ${JSON.stringify(field)}. The fields are tenant, ring, shared, schemas and names.`])
     }
   }
   for (const [name, schemas] of settings.schemas) {
@@ -67,16 +71,17 @@ export async function parseSettings (file: SourceFile): Promise<{ settings: Tena
 }
 
 /** Returns the members of the file. Leaves out empty fields. */
-export function renderSettings ({ tenant, shared, schemas, names }: TenantSettings): Map<string, Buffer> {
+export function renderSettings ({ tenant, ring, shared, schemas, names }: TenantSettings): Map<string, Buffer> {
   const objectOf = (members: Array<[string, Buffer | string]>): string => (
     `{${members.map(([name, json]) => `${JSON.stringify(name)}:${json.toString()}`).join()}}`)
   const fields = {
     tenant: JSON.stringify(tenant ?? ''),
+    ring: String(ring),
     shared: JSON.stringify(shared),
     schemas: objectOf([...schemas].map(([name, patterns]) => [name, objectOf([...patterns])])),
     names: JSON.stringify(Object.fromEntries(names)),
   }
-  const filled = Object.entries(fields).filter(([, json]) => !['""', '[]', '{}'].includes(json))
+  const filled = Object.entries(fields).filter(([, json]) => !['""', 'false', '[]', '{}'].includes(json))
   return new Map(filled.map(([field, json]) => [field, Buffer.from(json)]))
 }
 

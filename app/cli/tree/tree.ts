@@ -4,7 +4,10 @@ import type { Value } from '../api/item.ts'
 import { readPlace, type Moment } from '../api/place.ts'
 
 /** A tenant and its descendants by their full names, in a folder or in a cluster. Parents come first. */
-export type Tree = Map<string, Collections>
+export class Tree extends Map<string, Collections> {
+  /** The names of the tenants that are rings. */
+  readonly rings = new Set<string>()
+}
 
 export type Collections = Map<string, Collection>
 
@@ -22,10 +25,11 @@ export function emptyCollection (): Collection {
 
 /** Reads a tenant of the cluster, at one revision. */
 export async function readTree (send: StreamCall, top: string, moment?: Moment): Promise<Tree> {
-  const tree: Tree = new Map()
-  for await (const { tenant, collection, value, updates = [] } of readPlace(send, { tenant: top }, moment)) {
+  const tree = new Tree()
+  for await (const { tenant, collection, value, ring, updates = [] } of readPlace(send, { tenant: top }, moment)) {
     if (collection === undefined) {
       tree.set(tenant, new Map())
+      if (ring) tree.rings.add(tenant)
     } else if (value === undefined) {
       const content = emptyCollection()
       for (const update of updates) {

@@ -99,6 +99,7 @@ function * filesOf (tree: Tree): Generator<WantedFile> {
     const withSchemas = [...collections].filter(([, { schemas }]) => schemas.size > 0)
     const members = renderSettings({
       tenant: tenant === top ? top : undefined,
+      ring: tree.rings.has(tenant),
       shared: [...collections].filter(([, { shared }]) => shared).map(([name]) => name),
       schemas: new Map(withSchemas.map(([name, { schemas }]) => [name, schemas])),
       names: new Map(shortened.map(([name, stem]) => [stem.normalize('NFC'), name])),

@@ -18,6 +18,7 @@ interface Call extends LeaseCall {
   keepPrevious?: boolean
   folder?: string
   inherit?: boolean
+  rings?: string
   consumer?: false | ConsumerOptions
   token?: string
   tokenFile?: string
@@ -98,6 +99,7 @@ const calls: Record<string, (call: Call) => unknown> = {
       token,
       tokenFile,
       inherit: call.inherit,
+      rings: call.rings,
       consumer: call.consumer,
       ca: fileOf(ca),
       cert: fileOf(cert),
@@ -114,6 +116,8 @@ const calls: Record<string, (call: Call) => unknown> = {
   },
 
   status: ({ replica }) => find(replica).replica.status,
+
+  ring: ({ replica }) => find(replica).replica.ring,
 
   dump ({ replica }) {
     const { revision, collections } = find(replica).replica.view()

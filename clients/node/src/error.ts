@@ -41,6 +41,7 @@ export class ChangewellError extends Error {
    * - `INVALID_RESPONSE`: the response is not from a Changewell node, or it is damaged
    * - `OUTCOME_UNKNOWN`: the time limit of a write ended, and the write may have been applied
    * - `INHERITANCE_UNSUPPORTED`: the option `inherit` needs a newer node
+   * - `RING_NOT_FOUND`: the ring that the option `rings` picks does not exist, or is not a ring
    * - `LEASE_UNCONFIRMED`: a lease or a lock was not renewed in time
    * - `LOCK_LOST`: the key of a lock was deleted or overwritten, or its tenant was renamed
    * - `CLOSED`: the replica was closed, or the holder has ended its lease or lock

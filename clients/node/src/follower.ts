@@ -5,13 +5,18 @@ import { ChangewellError, isRejection } from './error.ts'
 import { readFeed } from './feed.ts'
 import { bodyOf, type Http } from './http.ts'
 import type { Node } from './nodes.ts'
-import { copyNameOf, type Tenant, type Update } from './update.ts'
+import type { GetTenant, RingChoice } from './rings.ts'
+import type { Tenant, Update } from './update.ts'
+import { warn } from './warn.ts'
 
 export interface FollowerOptions {
   http: Http
   copy: Copy
   /** Name or id of the tenant. */
   tenant: string
+  /** With a ring, the follower reads `tenant` only after the ring was deleted. */
+  rings: RingChoice | null
+  copyName: string
   inherit: boolean
   signal: AbortSignal
   /** Called when a node has confirmed the revision. The update contains all changes since the last call. */
@@ -77,9 +82,11 @@ export class Follower {
   }
 
   async #connect (node: Node): Promise<void> {
-    const { copy, onGone } = this.#options
+    const { copy, rings, onGone } = this.#options
     const { tenant } = copy
-    if (tenant !== null) {
+    // A ring that was created again replaces the parent. Like the feeds, this check must work without a leader.
+    const ringId = tenant === null ? null : await rings?.find(this.#tenantsOf(node, '?consistency=local'), false)
+    if (tenant !== null && tenant.id === (ringId ?? tenant.id)) {
       try {
         return await this.#follow(node, tenant, this.#reloadCode === null ? copy.revision : 0)
       } catch (error) {
@@ -98,11 +105,18 @@ export class Follower {
   }
 
   async #find (node: Node): Promise<Tenant> {
-    const { http, tenant, inherit, signal } = this.#options
-    const response = await http.send(node, `/tenants/${encodeURIComponent(tenant)}`, { signal })
-    const { id } = JSON.parse(await bodyOf(response)) as { id: string }
+    const { copy, tenant, rings, copyName } = this.#options
+    const get = this.#tenantsOf(node, '')
+    const ringId = await rings?.find(get, copy.tenant === null)
+    const id = ringId ?? (await get(tenant)).id
+    if (rings?.own != null && ringId === null) warn(`The ring ${rings.own} is gone, so this host reads ${tenant}.`)
     // Only feeds and errors contain the id of the cluster.
-    return { clusterId: '', id, name: copyNameOf(tenant, inherit) }
+    return { clusterId: '', id, name: copyName }
+  }
+
+  #tenantsOf (node: Node, query: string): GetTenant {
+    const { http, signal } = this.#options
+    return async (name) => JSON.parse(await bodyOf(await http.send(node, `/tenants/${encodeURIComponent(name)}${query}`, { signal })))
   }
 
   /** @param since the revision of the copy, or 0 to replace the copy */

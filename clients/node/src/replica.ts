@@ -1,4 +1,5 @@
 import { EventEmitter } from 'node:events'
+import { hostname } from 'node:os'
 import { assertDelay, assertInteger, assertName } from './checks.ts'
 import { TenantRequests } from './client.ts'
 import { Collection } from './collection.ts'
@@ -12,6 +13,7 @@ import { Http, type ConnectionOptions } from './http.ts'
 import type { Lease, LeaseInfo, LeaseOptions } from './lease.ts'
 import type { Lock, LockOptions } from './lock.ts'
 import { Reporter } from './reporter.ts'
+import { RingChoice } from './rings.ts'
 import type { State, Status } from './status.ts'
 import type { Change, Step } from './step.ts'
 import { StepBuffer } from './step-buffer.ts'
@@ -30,6 +32,12 @@ export interface ReplicaOptions extends ConnectionOptions {
   tenant: string
   /** If true, the replica also contains the values that ancestors share. The nearest tenant wins. Default: false. */
   inherit?: boolean | undefined
+  /**
+   * Rings of the tenant with rising percentages of all hosts, such as `canary=5,early=25`. The replica reads the ring
+   * that `consumer.instance` or else the host name picks, or the tenant itself. Writes and locks always use the tenant.
+   * Implies `inherit`.
+   */
+  rings?: string | undefined
   /** The replica reports its revision, so that writers can see that a change has arrived. False turns this off. */
   consumer?: false | ConsumerOptions | undefined
   /**
@@ -64,6 +72,8 @@ const openWarningMs = 5000
  * An open replica does not keep the process running, except while it opens, and while you await one of its methods.
  */
 export class Replica extends EventEmitter<Events> {
+  /** The full name of the ring that the option `rings` has picked, or null. */
+  readonly ring: string | null
   readonly #options: ReplicaOptions
   readonly #copy = new Copy()
   readonly #file: CopyFile | null
@@ -80,12 +90,15 @@ export class Replica extends EventEmitter<Events> {
   #state: State = 'starting'
   #problem: ChangewellError | null = null
 
-  private constructor (options: ReplicaOptions) {
+  private constructor (options: ReplicaOptions, picked: RingChoice | undefined) {
     super()
     assertName('The option "tenant"', options.tenant)
     assertDelay('waitForCurrentMs', options.waitForCurrentMs ?? 0)
     const http = new Http(options)
-    const inherit = options.inherit === true
+    const rings = picked ?? ringChoiceOf(options)
+    const inherit = options.inherit === true || rings !== null
+    this.ring = rings?.own ?? null
+    const copyName = copyNameOf(this.ring ?? options.tenant, inherit)
     this.#options = options
     const consumer = this.#consumer = options.consumer === false ? null : new Consumer(options.consumer ?? {}, inherit)
     this.#reporter = new Reporter(http, () => consumer !== null && this.#state === 'current'
@@ -93,16 +106,20 @@ export class Replica extends EventEmitter<Events> {
       : null)
     this.#file = options.folder === undefined
       ? null
-      : new CopyFile(options.folder, copyNameOf(options.tenant, inherit), this.#copy, () => this.#notify('status', this.status))
+      : new CopyFile(options.folder, copyName, this.#copy, () => this.#notify('status', this.status))
     // The id remains valid if the tenant is renamed. But in another cluster, it can belong to a different tenant, so it
     // is used only while the node of the copy is connected.
-    this.#requests = new TenantRequests(http, () => (
-      this.#state === 'current' ? [this.#copy.tenant!.id, options.tenant] : [options.tenant, this.#copy.tenant?.id]
-    ), inherit)
+    this.#requests = new TenantRequests(http, () => {
+      // All hosts must take their locks in the same tenant.
+      if (this.ring !== null) return [options.tenant]
+      return this.#state === 'current' ? [this.#copy.tenant!.id, options.tenant] : [options.tenant, this.#copy.tenant?.id]
+    }, inherit)
     this.#follower = new Follower({
       http,
       copy: this.#copy,
       tenant: options.tenant,
+      rings,
+      copyName,
       inherit,
       signal: this.#closing.signal,
       onProgress: (revision, update) => this.#apply(revision, update),
@@ -111,9 +128,13 @@ export class Replica extends EventEmitter<Events> {
     })
   }
 
-  /** See `openReplica`. */
-  static async open (options: ReplicaOptions): Promise<Replica> {
-    const replica = new Replica(options)
+  /**
+   * See `openReplica`.
+   *
+   * @param picked replaces the option `rings`
+   */
+  static async open (options: ReplicaOptions, picked?: RingChoice): Promise<Replica> {
+    const replica = new Replica(options, picked)
     try {
       await keepAlive(replica.#open())
       return replica
@@ -401,6 +422,16 @@ export class Replica extends EventEmitter<Events> {
       check()
     })
   }
+}
+
+/** Picks a ring, and prints the choice. */
+function ringChoiceOf ({ tenant, rings, consumer }: ReplicaOptions): RingChoice | null {
+  if (rings === undefined) return null
+  assertName('The option "rings"', rings)
+  const instance = consumer === false ? undefined : consumer?.instance
+  const choice = new RingChoice(tenant, rings, instance ?? hostname())
+  console.error(`changewell: ${choice.description}`)
+  return choice
 }
 
 /**

@@ -6,7 +6,7 @@ import { revisionBeforeWrite } from '../../../storage/read/place-history.ts'
 import type { Catalog, CollectionRow } from '../../../storage/rows/catalog.ts'
 import { headOf, lastOfWrite, type Change } from '../../../storage/rows/change.ts'
 import { revisionOfKey } from '../../../storage/rows/keys.ts'
-import { sourcesOf } from '../../../storage/rows/sources.ts'
+import { isSourceOf, sourcesOf } from '../../../storage/rows/sources.ts'
 import { decodeTenantList, tenantListRange } from '../../../storage/rows/tenant-lists.ts'
 import type { Access } from '../../auth/rights/caller.ts'
 import { effectiveChange } from '../../feed/effective-change.ts'
@@ -27,7 +27,7 @@ export interface InheritedQuery extends PageSize {
 
 /**
  * Reads the changes of ancestors that have reached a tenant, newest first (docs/decisions/0154). Returns null if the
- * tenant does not exist, or if the history knows of no shared collection above it.
+ * tenant does not exist, or if the history knows of no collection that it has inherited.
  */
 export async function readInheritedPage (database: CachedDatabase, query: InheritedQuery): Promise<HistoryPage | null> {
   const tenant = database.catalog.tenant(query.tenant)
@@ -55,7 +55,7 @@ class InheritedHistory {
   readonly #catalog: Catalog
   /** The steps that `#catalog` still contains, oldest first. */
   readonly #steps: UndoStep[]
-  /** Has the id of each selected collection that was shared at some revision. */
+  /** Has the id of each selected collection that the tenant inherited at some revision. */
   readonly #switches = new Map<number, Switch[]>()
   /** Ids of the tenants of these collections. */
   readonly #sharers = new Set<number>()
@@ -166,19 +166,20 @@ interface Sharing {
   switches: Switch[]
 }
 
-/** Returns the collections of the ancestors that were shared at some revision, by id. */
+/** Returns the collections of the ancestors that the tenant inherited at some revision, by id. */
 function sharingsOf ({ path, catalog, steps }: Branch): Map<number, Sharing> {
   const ancestors = path.slice(0, -1)
   const sharings = new Map<number, Sharing>()
+  const reader = catalog.tenantById(path.at(-1)!)
   for (const row of ancestors.flatMap((id) => [...catalog.tenantById(id)?.collections.values() ?? []])) {
-    if (row.shared === true) sharings.set(row.id, { row, switches: [] })
+    if (isSourceOf(catalog, reader, row)) sharings.set(row.id, { row, switches: [] })
   }
   const sharedIds = new Set(sharings.keys())
   for (const { revision, mutations } of steps) {
     for (const { kind, row } of mutations) {
       if (kind !== 'collection' || row === null || !ancestors.includes(row.tenant)) continue
       const sharedAfter = sharedIds.has(row.id)
-      if (sharedAfter === (row.shared === true)) continue
+      if (sharedAfter === isSourceOf(catalog, reader, row)) continue
       if (sharedAfter) sharedIds.delete(row.id)
       else sharedIds.add(row.id)
       if (!sharings.has(row.id)) sharings.set(row.id, { row, switches: [] })

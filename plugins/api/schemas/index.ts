@@ -8,6 +8,7 @@ import { validateReference } from '../../../model/names.ts'
 import { Problem } from '../../../model/problem.ts'
 import { Type } from '../../../model/schema-type.ts'
 import type { SchemaRow, TenantNode } from '../../../storage/rows/catalog.ts'
+import { isSourceOf } from '../../../storage/rows/sources.ts'
 import { checkFault, checkKey } from '../../http/checks.ts'
 import { collectionParams, consistencyQuery, data, keyParams, missing, problems, writeHeaders, written } from '../../http/route-schemas.ts'
 import { sendJson } from '../../http/send-json.ts'
@@ -49,7 +50,7 @@ async function schemaRoutes (instance: FastifyInstance): Promise<void> {
       operationId: 'listSchemas',
       summary: 'List schemas',
       description: 'Returns the schemas that bind a collection: its own, then those of the ancestors, nearest first. The collection need not exist. ' +
-        'The schemas of an ancestor appear if its collection is shared, if the caller can read the ancestor, or if the caller can write to the tenant.',
+        'The schemas of an ancestor appear if the tenant inherits its collection, if the caller can read the ancestor, or if the caller can write to the tenant.',
       tags: ['schemas'],
       params: collectionParams(),
       querystring: consistencyQuery,
@@ -139,7 +140,7 @@ async function schemaRoutes (instance: FastifyInstance): Promise<void> {
     const { catalog } = database
     const access = app.access.of(request)
     const isVisible = (name: string): boolean => access.can('read', name) || access.can('write', tenant.name) ||
-      catalog.tenantByName(name)!.collections.get(collection)!.shared === true
+      isSourceOf(catalog, tenant, catalog.tenantByName(name)!.collections.get(collection)!)
     return schemaSourcesOf(catalog, tenant, collection).filter(({ from }) => isVisible(from)).flatMap((source) => (
       source.schemas.map((row) => ({ ...row, from: source.from })).sort((a, b) => a.pattern < b.pattern ? -1 : 1)))
   }

@@ -19,7 +19,7 @@ import { isRemoval, planChanges, type Plan } from '../../tree/plan.ts'
 import { reachOf } from '../../tree/reach.ts'
 import { readFolder, type Folder } from '../../tree/read-folder.ts'
 import { sendPlan } from '../../tree/send-plan.ts'
-import { parentOf, readTree, type Tree } from '../../tree/tree.ts'
+import { parentOf, readTree, Tree } from '../../tree/tree.ts'
 import { assertFitsOneWrite } from '../../tree/write-limit.ts'
 import { undoHint } from '../../writes/listed-changes.ts'
 import type { ListedValue } from '../../writes/other-values.ts'
@@ -122,7 +122,7 @@ function listCommon ({ folder, current }: Prepared): Array<Pick<ListedValue, 're
 
 /** Computes the changes, and rejects those that must not be sent. */
 async function prepare (send: StreamCall, path: string, tenant: string, options: Options): Promise<Prepared> {
-  const current: Tree = await unlessMissing(readTree(send, tenant)) ?? new Map()
+  const current = await unlessMissing(readTree(send, tenant)) ?? new Tree()
   if (current.size === 0 && isDecimal(tenant)) throwMissing(tenant)
   // `tenant` can be an id.
   const [top = tenant] = current.keys()

@@ -17,7 +17,7 @@ import type { Target } from '../../api/target.ts'
 import { inheriting, ownOption } from '../../api/inheritance.ts'
 import { warnIfTenant } from '../../api/place.ts'
 import { readJson, readList } from '../../api/raw-json.ts'
-import { describeReach, readReach } from '../../api/reach.ts'
+import { describeReach, readReach, withoutRings } from '../../api/reach.ts'
 import { collectionArgument, messageOption } from '../../options/arguments.ts'
 import { callOnce, nullIfRefused, openCall, openStreamCall } from '../../api/call.ts'
 import { addNodeCommand } from '../../options/node-options.ts'
@@ -94,7 +94,7 @@ async function readLosses (target: Target, url: string): Promise<string[]> {
   const path = `${collectionPath(target)}/keys?values=false&limit=${checkedKeysMax}`
   const page = await readJson<KeyPage>(await openStreamCall(url), path).catch(nullIfRefused)
   if (page === null) return []
-  const { keys, omitted } = await readReach(url, page.keys.map(({ key }) => ({ ...target, key })))
+  const { keys, omitted } = withoutRings(await readReach(url, page.keys.map(({ key }) => ({ ...target, key }))))
   return keys.length === 0 ? [] : describeLostKeys(keys, page.next !== null || omitted > 0)
 }
 
@@ -102,7 +102,7 @@ async function previewUnshare (target: Target, { url, json }: Options): Promise<
   const keys: Array<Target & { key: string }> = []
   const listed = readList<Key>(await openStreamCall(url), `${collectionPath(target)}/keys`)
   for await (const { key } of listed) keys.push({ ...target, key })
-  const reach = await readReach(url, keys)
+  const reach = withoutRings(await readReach(url, keys))
   stdout.write(json ? `${JSON.stringify({ reach: reach.keys })}\n` : `${describeReach(reach)}Nothing was written.\n`)
 }
 

@@ -9,6 +9,7 @@ import { printRows } from '../../terminal/print-rows.ts'
 import { readList } from '../../api/raw-json.ts'
 import { callOnce, openCall, openStreamCall } from '../../api/call.ts'
 import { addNodeCommand, type NodeOptions } from '../../options/node-options.ts'
+import { explainMissingRings } from '../../api/old-node.ts'
 import { tenantPath } from '../../api/paths.ts'
 
 export default function tenants (command: Command): void {
@@ -44,12 +45,12 @@ async function list (parent: string | undefined, { url, json }: NodeOptions): Pr
   const send = await openStreamCall(url)
   for await (const tenant of readList<Tenant>(send, '/tenants', parent === undefined ? {} : { parent })) all.push(tenant)
   if (json) printJson({ tenants: all })
-  else if (stdout.isTTY) printRows(['TENANT', 'ID', ''], all.map(({ name, id, ring }) => [name, id, ring ? 'ring' : '']))
+  else if (stdout.isTTY) printRows(['TENANT', 'ID'], all.map(({ name, id, ring }) => [ring ? `${name} (ring)` : name, id]))
   else for (const { name } of all) stdout.write(`${name}\n`)
 }
 
 async function create (name: string, { url, json, ring }: NodeOptions & { ring?: true }): Promise<void> {
-  printRevision(await callOnce<Tenant>(url, 'POST', '/tenants', { name, ring }), json)
+  printRevision(await callOnce<Tenant>(url, 'POST', '/tenants', { name, ring }).catch(explainMissingRings), json)
 }
 
 async function remove (name: string, { url, json, yes }: NodeOptions & { yes?: true }): Promise<void> {

@@ -14,8 +14,9 @@ import type { SubscriptionOptions } from './subscription.ts'
 export class FailedInstances {
   readonly #folder: string | undefined
 
-  constructor ({ url, name, cache }: SubscriptionOptions, target: Target) {
-    const parent = cache ?? cacheDirectory()
+  constructor ({ url, name, instance, cache }: SubscriptionOptions, target: Target) {
+    // With `--instance`, the next start has the same name.
+    const parent = instance === undefined ? cache ?? cacheDirectory() : null
     const identity = hash('sha256', JSON.stringify([hostname(), url, target, name])).slice(0, 16)
     this.#folder = typeof parent === 'string' ? join(parent, `failed-${identity}`) : undefined
   }

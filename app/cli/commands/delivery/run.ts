@@ -13,7 +13,7 @@ import { FailedInstances } from './failed-instances.ts'
 import { Fallback } from './fallback.ts'
 import { forwardSignals } from '../../processes/forward-signals.ts'
 import { exitLike, Program, type Exit } from '../../processes/program.ts'
-import { addSubscriptionOptions, Subscription, type SubscriptionOptions } from './subscription.ts'
+import { addSubscriptionOptions, ringChoiceOf, Subscription, type SubscriptionOptions } from './subscription.ts'
 import { Supervisor, type SupervisorOptions } from './supervisor.ts'
 import { variablesOf } from './variables.ts'
 
@@ -45,6 +45,7 @@ A string becomes its text, and another value its JSON. Keys replace variables wi
 
 Examples:
   changewell run acme/production/env --withhold-credentials -- python app.py
+  changewell run acme/production/env --rings canary=5,early=25 -- python app.py
   changewell run acme/production/env --once -- ./migrate.sh`)
 }
 
@@ -71,7 +72,9 @@ async function runOnce (target: Target, words: string[], options: Options & { na
 }
 
 async function supervise (target: Target, words: string[], options: Options & { name: string }): Promise<Exit> {
-  const failedInstances = new FailedInstances(options, target)
+  // The values of one ring must not be the fallback of another.
+  const source = { ...target, tenant: ringChoiceOf(target, options)?.own ?? target.tenant }
+  const failedInstances = new FailedInstances(options, source)
   const instance = await failedInstances.take()
   let subscription: Subscription
   try {
@@ -82,7 +85,7 @@ async function supervise (target: Target, words: string[], options: Options & { 
     throw error
   }
   try {
-    const fallback = await Fallback.open(subscription.folder, [target, words], options.trialTime)
+    const fallback = await Fallback.open(subscription.folder, [source, words], options.trialTime)
     const { exit, failure } = await new Supervisor(subscription, fallback, words, options).run()
     if (failure !== undefined) {
       await subscription.fail(failure.revision, failure.reason, fallback.lastGood?.revision)

@@ -1,24 +1,30 @@
 import { hash } from 'node:crypto'
+import { hostname } from 'node:os'
 import { join } from 'node:path'
 import { stderr } from 'node:process'
 import { InvalidArgumentError, Option, type Command } from 'commander'
 import { newInstance } from '../../../../clients/node/src/consumer.ts'
 import { ChangewellError, isRejection } from '../../../../clients/node/src/error.ts'
 import { Replica, type ReplicaOptions } from '../../../../clients/node/src/replica.ts'
+import { parseRings, RingChoice } from '../../../../clients/node/src/rings.ts'
 import type { Status } from '../../../../clients/node/src/status.ts'
 import { ExplainedError } from '../../../../model/explained-error.ts'
+import { isDecimal } from '../../../../model/names.ts'
 import { cacheDirectory } from '../../../config.ts'
 import { nodeTimeoutMs, openCall } from '../../api/call.ts'
 import { clientOptionsOf } from '../../api/client-options.ts'
 import { missingCollection } from '../../api/place.ts'
 import type { Target } from '../../api/target.ts'
 import { explainRejection } from '../../failures/rejection.ts'
+import { inLine } from '../../terminal/guard.ts'
 import { printWarning } from '../../terminal/print-warning.ts'
 import type { KeyValue } from './destination.ts'
 
 export interface SubscriptionOptions {
   url: string
   name?: string
+  instance?: string
+  rings?: string
   cache?: string | false
   once?: true
 }
@@ -39,12 +45,32 @@ const onceMs = 30_000
 /** Adds the options that `sync` and `run` have in common. */
 export function addSubscriptionOptions (command: Command, defaultName: string): Command {
   return command
-    .addOption(new Option('--name <name>', `Name in the list of consumers (default: ${defaultName})`).argParser((name) => {
-      if (/^\P{Cc}{1,128}$/u.test(name)) return name
-      throw new InvalidArgumentError('Write 1 to 128 characters without control characters.')
-    }))
+    .addOption(new Option('--name <name>', `Name in the list of consumers (default: ${defaultName})`).argParser(checkLabel))
+    .option('--instance <name>', 'Name of this instance in the list of consumers. It also replaces the host name for --rings.', checkLabel)
+    .option('--rings <list>', 'Read the ring that the host name picks, or else the tenant. Each percentage includes the rings before it, as in canary=5,early=25.', checkRings)
     .option('--cache <folder>', 'Folder for the copy that is used while no node responds (default: ~/.cache/changewell)')
     .option('--no-cache', 'Keep no copy on disk')
+}
+
+function checkLabel (text: string): string {
+  if (/^\P{Cc}{1,128}$/u.test(text)) return text
+  throw new InvalidArgumentError('Write 1 to 128 characters without control characters.')
+}
+
+function checkRings (list: string): string {
+  try {
+    parseRings(list)
+    return list
+  } catch (error) {
+    throw new InvalidArgumentError((error as Error).message)
+  }
+}
+
+/** Returns undefined without `--rings`. */
+export function ringChoiceOf ({ tenant }: Target, { rings, instance }: SubscriptionOptions): RingChoice | undefined {
+  if (rings === undefined) return undefined
+  if (isDecimal(tenant)) throw new ExplainedError('--rings needs the name of the tenant, not its id.', 2)
+  return new RingChoice(tenant, rings, instance ?? hostname())
 }
 
 /** Follows the effective values of a collection with a replica, and reports the results as a consumer. */
@@ -73,7 +99,9 @@ export class Subscription {
     target: Target, options: SubscriptionOptions, consumer: { name: string, instance?: string }
   ): Promise<Subscription> {
     const folder = folderOf(options)
-    const { instance = newInstance() } = consumer
+    const instance = options.instance ?? consumer.instance ?? newInstance()
+    const rings = ringChoiceOf(target, options)
+    if (rings !== undefined) stderr.write(`changewell: ${inLine(rings.description)}\n`)
     // Node.js would print the warnings of the client library with its process id and a hint for programmers.
     process.removeAllListeners('warning').on('warning', ({ message }) => printWarning(message))
     const replica = await openReplica({
@@ -86,7 +114,7 @@ export class Subscription {
       consumer: options.once
         ? false
         : { instance, name: options.name ?? consumer.name, collections: [target.collection], manual: true },
-    })
+    }, rings)
     const subscription = new Subscription(replica, target, folder, instance)
     if (subscription.read().values === null) {
       await replica.close()
@@ -152,9 +180,9 @@ export class Subscription {
   }
 }
 
-async function openReplica (options: ReplicaOptions, inherit = true): Promise<Replica> {
+async function openReplica (options: ReplicaOptions, rings: RingChoice | undefined, inherit = true): Promise<Replica> {
   try {
-    const replica = await Replica.open({ ...options, inherit })
+    const replica = await Replica.open({ ...options, inherit }, rings)
     const { problem } = replica.status
     // The copy is for outages. It must not hide a wrong token or a deleted tenant.
     if (problem === null || !refusals.includes(problem.code)) return replica
@@ -163,7 +191,7 @@ async function openReplica (options: ReplicaOptions, inherit = true): Promise<Re
   } catch (error) {
     if (!(error instanceof ChangewellError)) throw error
     // A node of an older release has no shared collections.
-    if (error.code === 'INHERITANCE_UNSUPPORTED') return await openReplica(options, false)
+    if (error.code === 'INHERITANCE_UNSUPPORTED' && rings === undefined) return await openReplica(options, rings, false)
     if (isRejection(error)) throw new ExplainedError(explain(error, options.tenant))
     throw new ExplainedError(`${error.message}\nThere is no copy on disk yet. Check --url.`)
   }

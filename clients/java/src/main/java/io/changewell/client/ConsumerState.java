@@ -23,9 +23,10 @@ final class ConsumerState {
         }
     }
 
-    /** The lookup can block, so it happens with the first report and not when a replica opens. */
+    /** The lookup can block, so it happens with the first report and not when a replica without rings opens. */
     static final class Host {
-        static final String NAME = shorten(find(), NAME_LENGTH_MAX - 30);
+        static final String FULL_NAME = find();
+        static final String NAME = shorten(FULL_NAME, NAME_LENGTH_MAX - 30);
 
         private static String find() {
             try {

@@ -15,6 +15,8 @@ final class Follower implements Runnable {
 
     private final Http http;
     private final String tenant;
+    /** Null without rings. With a ring, the follower reads the tenant only after the ring was deleted. */
+    private final RingChoice rings;
     private final String copyName;
     private final boolean inherit;
     private final LiveCopy live;
@@ -27,12 +29,13 @@ final class Follower implements Runnable {
     /** True if a node has confirmed the copy since the last error. */
     private boolean isConfirmed;
 
-    Follower(Http http, ReplicaBuilder options, LiveCopy live, Reporter reporter) {
+    Follower(Http http, ReplicaBuilder options, RingChoice rings, LiveCopy live, Reporter reporter) {
         this.http = http;
         this.live = live;
         this.reporter = reporter;
+        this.rings = rings;
         tenant = options.tenant;
-        copyName = options.copyName();
+        copyName = options.copyName(rings);
         inherit = options.inherit;
         clearIfForbidden = options.clearIfForbidden;
         backoff = new Backoff(http, max -> ThreadLocalRandom.current().nextLong(max));
@@ -76,13 +79,27 @@ final class Follower implements Runnable {
     /** Follows the changes until the connection fails, which always ends with an exception. */
     private void follow(Node node) throws InterruptedException {
         Copy copy = live.view().copy;
+        boolean continues = copy.identity != null && !hasNewRing(node, copy.identity);
         try {
-            if (copy.identity != null) follow(node, reloadCode == null ? copy : new Copy(copy.identity, 0, null));
+            if (continues) follow(node, reloadCode == null ? copy : new Copy(copy.identity, 0, null));
         } catch (ChangewellException error) {
             if (!error.code().equals("TENANT_NOT_FOUND") && !error.code().equals("CLUSTER_CHANGED")) throw error;
         }
         // A tenant that was deleted and created again has a new id.
         follow(node, new Copy(findTenant(node), 0, null));
+    }
+
+    /** A ring that was created again replaces the parent. Like the feeds, this check must work without a leader. */
+    private boolean hasNewRing(Node node, Edit.Identity known) throws InterruptedException {
+        String id = rings == null ? null : rings.find(name -> getTenant(node, name, "?consistency=local"), false);
+        return id != null && !id.equals(known.tenantId());
+    }
+
+    private Map<String, Object> getTenant(Node node, String name, String query) throws InterruptedException {
+        try (Response response = get(node, "/tenants/" + Http.escape(name) + query)) {
+            if (response.status != 200) throw response.problem();
+            return Json.readObject(response.text());
+        }
     }
 
     private void follow(Node node, Copy copy) throws InterruptedException {
@@ -175,14 +192,17 @@ final class Follower implements Runnable {
     }
 
     private Edit.Identity findTenant(Node node) throws InterruptedException {
+        Edit.Identity known = live.view().copy.identity;
+        String ringId = rings == null ? null : rings.find(name -> getTenant(node, name, ""), known == null);
+        if (ringId != null) return new Edit.Identity(null, ringId, copyName);
         try (Response response = get(node, "/tenants/" + Http.escape(tenant))) {
             if (response.status == 200) {
+                if (rings != null) rings.warnOfFallback();
                 Object id = Json.readObject(response.text()).get("id");
                 // Only feeds and errors identify the cluster.
                 return new Edit.Identity(null, id.toString(), copyName);
             }
             ChangewellException problem = response.problem();
-            Edit.Identity known = live.view().copy.identity;
             boolean isSameCluster = known != null && known.clusterId().equals(response.clusterId());
             if (isSameCluster && problem.code().equals("TENANT_NOT_FOUND")) live.clear(Status.State.GONE, problem);
             throw problem;

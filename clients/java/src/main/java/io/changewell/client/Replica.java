@@ -3,6 +3,7 @@ package io.changewell.client;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Flow;
@@ -29,6 +30,8 @@ import java.util.function.Function;
 public final class Replica implements AutoCloseable {
     private final Client client;
     private final String tenant;
+    /** Null if the replica reads no ring. */
+    private final String ring;
     private final String copyName;
     private final boolean inherit;
     private final LiveCopy live;
@@ -42,11 +45,13 @@ public final class Replica implements AutoCloseable {
         }
         tenant = options.tenant;
         client = options.client.build();
-        copyName = options.copyName();
+        RingChoice rings = options.pickRing();
+        ring = rings == null ? null : rings.own;
+        copyName = options.copyName(rings);
         inherit = options.inherit;
         live = new LiveCopy(options.reports ? new ConsumerState(options) : null);
         reporter = new Reporter(client.http, live);
-        follower = new Follower(client.http, options, live, reporter);
+        follower = new Follower(client.http, options, rings, live, reporter);
     }
 
     /** Completes when data can be read. Closes the replica if the future fails or is cancelled. */
@@ -117,6 +122,15 @@ public final class Replica implements AutoCloseable {
      */
     public View view() {
         return live.view();
+    }
+
+    /**
+     * Returns the ring that {@link ReplicaBuilder#rings(String)} has picked.
+     *
+     * @return the full name of the ring, or an empty result if this host reads the tenant itself
+     */
+    public Optional<String> ring() {
+        return Optional.ofNullable(ring);
     }
 
     /**
@@ -392,7 +406,7 @@ public final class Replica implements AutoCloseable {
     /** @param send sends the write to the tenant with the given name or id */
     private CompletableFuture<Long> write(WriteOptions options, Function<String, CompletableFuture<Long>> send) {
         Edit.Identity identity = live.view().copy.identity;
-        String id = identity == null ? tenant : identity.tenantId();
+        String id = identity == null || ring != null ? tenant : identity.tenantId();
         // The id stays the same when the tenant is renamed. However, while no node confirms the copy, the URL can lead
         // to another cluster, in which the id belongs to another tenant.
         boolean usesId = live.status().state() == Status.State.CURRENT;

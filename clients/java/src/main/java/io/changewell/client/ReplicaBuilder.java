@@ -14,6 +14,7 @@ public final class ReplicaBuilder {
     Path folder;
     boolean clearIfForbidden;
     boolean inherit;
+    RingList rings;
     boolean reports = true;
     String consumerName;
     String consumerInstance;
@@ -47,11 +48,32 @@ public final class ReplicaBuilder {
     }
 
     /**
+     * Reads the ring of the tenant that this host belongs to, or the tenant itself. The instance of
+     * {@link #consumer(String, String)}, or else the host name, picks the ring. Writes always go to the tenant. Implies
+     * {@link #inherit()}.
+     *
+     * @param list rings with rising percentages of all hosts, such as {@code canary=5,early=25}
+     * @return this builder
+     * @throws IllegalArgumentException if the list is invalid
+     */
+    public ReplicaBuilder rings(String list) {
+        rings = new RingList(list);
+        return inherit();
+    }
+
+    /** Returns null without rings. */
+    RingChoice pickRing() {
+        if (rings == null) return null;
+        return new RingChoice(tenant, rings, consumerInstance != null ? consumerInstance : ConsumerState.Host.FULL_NAME);
+    }
+
+    /**
      * Returns the name that identifies the copy on disk. No tenant name contains a line feed, so a copy with inherited
      * values is never mistaken for one without.
      */
-    String copyName() {
-        return inherit ? tenant + "\ninherit" : tenant;
+    String copyName(RingChoice choice) {
+        String name = choice == null || choice.own == null ? tenant : choice.own;
+        return inherit ? name + "\ninherit" : name;
     }
 
     /**

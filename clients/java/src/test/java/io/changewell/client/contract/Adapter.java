@@ -179,6 +179,7 @@ public final class Adapter {
         if (call.has("token")) builder.token(() -> call.text("token"));
         if (call.has("tokenFile")) builder.tokenFile(Path.of(call.text("tokenFile")));
         if (Boolean.TRUE.equals(call.members.get("inherit"))) builder.inherit();
+        if (call.has("rings")) builder.rings(call.text("rings"));
         if (call.members.get("consumer") instanceof Map<?, ?> consumer) configure(builder, new Call(consumer));
         else if (call.has("consumer")) builder.withoutReports();
         if (call.has("ca")) builder.ca(Path.of(call.text("ca")));
@@ -196,6 +197,7 @@ public final class Adapter {
     private static Object run(Call call) throws InterruptedException {
         return switch (call.text("call")) {
             case "status" -> status(call.replica().status());
+            case "ring" -> call.replica().ring().orElse(null);
             case "dump" -> dump(call.replica());
             case "get" -> {
                 Object value = call.session().map(call.text("collection")).get(call.text("key"));
