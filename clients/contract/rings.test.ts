@@ -23,7 +23,7 @@ async function createRing (parent: Tenant, segment: string, ring = true): Promis
 
 /** The host is in the ring `canary`. */
 function optionsOf ({ name }: Tenant): OpenOptions {
-  return { urls: [node.url], tenant: name, rings: 'canary=15,early=40', consumer: { instance: 'web-2' } }
+  return { urls: [node.url], tenant: name, rings: 'canary=15,early=40', consumer: { name: 'web', instance: 'web-2' } }
 }
 
 async function textsOf (replica: Replica): Promise<string[]> {
@@ -34,7 +34,7 @@ testClients('picks the rings of the test vectors, and rejects invalid lists', as
   const parent = await Tenant.create(node)
   for (const name of ['canary', 'early']) await (await createRing(parent, name)).put('first', name)
   for (const { host, list, ring } of vectors.choices) {
-    const replica = await adapter.open(t, { ...optionsOf(parent), rings: list, consumer: { instance: host } })
+    const replica = await adapter.open(t, { ...optionsOf(parent), rings: list, consumer: { name: 'web', instance: host } })
     const name = ring && `${parent.name}/${ring}`
     t.equal(await replica.call('ring'), name, `${host} with ${list}`)
     matches(t, await replica.dump(), [{ key: 'first', from: name ?? parent.name }])
@@ -49,7 +49,7 @@ testClients('fails only if its own ring is missing or is a plain child', async (
   await t.rejects(adapter.open(t, optionsOf(parent)), { code: 'RING_NOT_FOUND', message: /canary does not exist.* --ring/ })
   await createRing(parent, 'canary', false)
   await t.rejects(adapter.open(t, optionsOf(parent)), { code: 'RING_NOT_FOUND', message: /canary is not a ring/ })
-  const other = await adapter.open(t, { ...optionsOf(parent), consumer: { instance: 'web-1' } })
+  const other = await adapter.open(t, { ...optionsOf(parent), consumer: { name: 'web', instance: 'web-1' } })
   matches(t, await other.dump(), [{ key: 'first' }])
 })
 
@@ -73,7 +73,7 @@ testClients('reads the parent while its ring is deleted', async (t, adapter) => 
   const options = { ...optionsOf(parent), folder: tempDir(t), waitForCurrentMs: 60_000 }
   const replica = await adapter.open(t, options)
   await node.delete(`/tenants/${encodeURIComponent(ring.name)}?recursive=true`)
-  await replica.reached(await node.revision())
+  await waitFor(async () => (await replica.dump())[0]?.from === parent.name, 'the values of the parent', 60)
   t.strictSame(await textsOf(replica), ['1'], 'the key never disappears')
   await replica.close()
   const restarted = await adapter.open(t, options)

@@ -74,7 +74,7 @@ test('rings', async (t) => {
     await createFamily('d')
     const reach = async (): Promise<object> => (await node.post(`${pathOf('d')}/collections/env/reach`, { keys: ['DB'] })).body
     matches(t, await reach(), { shared: false, keys: [{ reaches: ['d/canary', 'd/canary/first'], ringsCount: 2 }] })
-    matches(t, await command('put', 'd/env', 'DB', 'x', '--dry-run'), { stdout: containing('is inherited by rings and reaches 2 tenants') })
+    matches(t, await command('put', 'd/env', 'DB', '1', '--dry-run'), { stdout: containing('is inherited by rings and reaches 2 tenants') })
     await node.put(`${pathOf('d')}/collections/env/sharing`, undefined)
     matches(t, await command('collections', 'unshare', 'd/env', '--dry-run'), { stdout: containing('1 tenant: d/canary/plain\n') })
     await node.put(keyOf('d/canary'), { data: 'own' })
