@@ -166,6 +166,26 @@ export const errors: ErrorTable = {
     detail: ({ subject }) => `There is no rule for ${quoted(subject)}. \`changewell rules\` lists all rules.`,
     example: { subject: 'group:corp:payments' },
   },
+  RECIPIENT_EXISTS: {
+    status: 409,
+    title: 'Recipient exists',
+    detail: ({ tenant, name }) => `The recipient ${quoted(name)} of tenant ${quoted(tenant)} has another key. Choose another name, or remove it first.`,
+    example: { tenant: 'acme', name: 'billing' },
+  },
+  RECIPIENT_NOT_FOUND: {
+    status: 404,
+    title: 'Recipient not found',
+    detail: ({ tenant, name }) => `Tenant ${quoted(tenant)} has no recipient ${quoted(name)} of its own. ` +
+      '`changewell recipients ls` shows the tenant of each recipient.',
+    example: { tenant: 'acme', name: 'billing' },
+  },
+  RECIPIENT_LIMIT_REACHED: {
+    status: 409,
+    title: 'Too many recipients',
+    detail: ({ tenant, limit }) => `${tenant === undefined ? 'The cluster' : `Tenant ${quoted(tenant)}`} has the maximum of ${limit} recipients. ` +
+      'Remove those that are no longer used.',
+    example: { tenant: 'acme', limit: 16 },
+  },
   TOO_MANY_ATTEMPTS: {
     status: 429,
     title: 'Too many failed authentication attempts',

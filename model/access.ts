@@ -1,4 +1,5 @@
 /* The replicated tokens, rules and issuers, and the audit log. Times are in milliseconds since 1970. */
+import type { RecipientRecord } from './sealed/recipient.ts'
 
 /** A set of rights. */
 export interface Grant {
@@ -77,7 +78,15 @@ export interface IssuerRecord {
   settings: Record<string, unknown>
 }
 
+export interface RecipientChange {
+  action: 'recipient-add' | 'recipient-delete'
+  recipient: RecipientRecord
+  /** The name of the tenant, for errors and the audit log. */
+  tenant: string
+}
+
 export type AccessChange =
+  RecipientChange |
   { action: 'auth-enable' | 'token-create' | 'token-rotate', token: TokenRecord } |
   { action: 'token-revoke' | 'issuer-delete', name: string } |
   /** Deletes those of the tokens that have ended. Only the leader proposes this change. */
@@ -91,7 +100,7 @@ export type AccessChange =
 
 export const accessActions: ReadonlyArray<AccessChange['action']> = [
   'auth-enable', 'token-create', 'token-rotate', 'token-revoke', 'rule-set', 'rule-delete', 'issuer-set', 'issuer-delete',
-  'login-key-create', 'token-expire',
+  'login-key-create', 'token-expire', 'recipient-add', 'recipient-delete',
 ]
 
 export const auditActions = [
@@ -110,7 +119,7 @@ export interface AuditRecord {
   /** The root of the caller, if that is another identity. Needs cluster version 3. */
   root?: string
   action: typeof auditActions[number]
-  /** The name of the token, issuer, setting or hook, the subject of the rule, or the id of the member. */
+  /** The name of the token, issuer, recipient, setting or hook, the subject of the rule, or the id of the member. */
   target: string
   details: Record<string, unknown>
 }

@@ -22,6 +22,7 @@ function versionFor (proposal: Proposal): number {
   if (proposal.kind === 'settings' && proposal.settings.webhooks?.some((hook) => 'inherit' in hook)) return 3
   if (proposal.kind === 'access' && proposal.change.action === 'token-expire') return 3
   if (proposal.kind === 'access' && grantsLaterRole(proposal.change)) return 3
+  if (proposal.kind === 'access' && 'recipient' in proposal.change) return 3
   if (proposal.kind === 'access' || proposal.kind === 'tokens-used') return 2
   if (proposal.kind === 'expiry' || proposal.kind === 'lease-grant' || proposal.kind === 'lease-revoke') return 2
   if (proposal.kind !== 'write') return 'author' in proposal ? 2 : firstClusterVersion

@@ -40,6 +40,9 @@ export interface Problems {
   TOKEN_EXISTS: { name: string }
   TOKEN_NOT_FOUND: { name: string }
   RULE_NOT_FOUND: { subject: string }
+  RECIPIENT_EXISTS: { tenant: string, name: string }
+  RECIPIENT_NOT_FOUND: { tenant: string, name: string }
+  RECIPIENT_LIMIT_REACHED: { tenant?: string, limit: number }
   TOO_MANY_ATTEMPTS: { retryAfterSeconds: number }
   SIGN_IN_FAILED: { issuer: string, reason: string }
   ISSUER_NOT_FOUND: { issuer: string }

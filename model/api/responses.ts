@@ -6,6 +6,7 @@ import type { Static } from 'typebox'
 import type { auditPage } from '../../plugins/api/access/audit.ts'
 import type { issuerList } from '../../plugins/api/access/issuers.ts'
 import type { loginToken } from '../../plugins/api/access/login.ts'
+import type { recipientList } from '../../plugins/api/access/recipients.ts'
 import type { ruleList, writtenRule } from '../../plugins/api/access/rules.ts'
 import type {
   authorization, deviceFlow, pending, session, signInIssuers, signOut,
@@ -96,6 +97,8 @@ export type IssuedToken = Static<typeof created>
 export type RevokedTokens = Static<typeof revokedTokens>
 export type RuleList = Static<typeof ruleList>
 export type Rule = Static<typeof writtenRule>
+export type RecipientList = Static<typeof recipientList>
+export type RegisteredRecipient = RecipientList['recipients'][number]
 export type IssuerList = Static<typeof issuerList>
 export type Issuer = IssuerList['issuers'][number]
 export type AuditPage = Static<typeof auditPage>

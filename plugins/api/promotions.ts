@@ -61,6 +61,8 @@ export const promoted = Type.Object({
   skipped: listedKeys,
   excludedCount: Type.Integer({ minimum: 0, description: 'Number of keys that stay as they are, because their schema has `"x-promote": false` in either tenant.' }),
   excluded: listedKeys,
+  sealedCount: Type.Integer({ minimum: 0, description: 'Number of keys that stay as they are, because their value is sealed in either tenant.' }),
+  sealed: listedKeys,
   skippedChecks,
   changes: Type.Array(Type.Object({
     ...plannedChange,
@@ -80,6 +82,8 @@ export const promoted = Type.Object({
     skipped: [],
     excludedCount: 1,
     excluded: [{ collection: 'settings', key: 'db.host' }],
+    sealedCount: 0,
+    sealed: [],
     changes: [{ type: 'put', tenant: 'acme/production', collection: 'settings', key: 'checkout', before: 3, data: 5 }],
   }],
 })
@@ -96,7 +100,7 @@ async function promotions (instance: FastifyInstance): Promise<void> {
       summary: 'Promote values to another tenant',
       description: 'Copies the own values of a tenant, a collection or chosen keys to another tenant, in one atomic write. ' +
         'Creates missing collections. Does not copy inherited values, keys that expire, child tenants, sharing or schemas. ' +
-        'Leaves keys alone whose schema has `"x-promote": false`. ' +
+        'Leaves sealed values alone, and keys whose schema has `"x-promote": false`. ' +
         'Requires the role `read` on both tenants, and `write` on the target, except for a dry run. ' +
         `A promotion can have ${importChangesMax} changes, with ${importBytesMax / 1024 / 1024} MiB of old and new values. ` +
         'Send `dryRun` to see the changes first. A request with `plan` is safe to retry. ' +

@@ -110,6 +110,7 @@ async function replicatedAccess (app: FastifyInstance): Promise<void> {
 function anonymousRole (proposal: Proposal): 'write' | 'admin' | null {
   if ('author' in proposal) return null
   if (proposal.kind === 'write') return 'write'
+  if (proposal.kind === 'access' && 'recipient' in proposal.change) return 'admin'
   return ['settings', 'node', 'node-remove'].includes(proposal.kind) ? 'admin' : null
 }
 

@@ -8,6 +8,7 @@ import type { BoundValue } from './bindings.ts'
 import { CodeCache } from './code-cache.ts'
 import type { JobResult } from './job.ts'
 import { Lane } from './lane.ts'
+import { requiresSealing, sealingViolation } from './sealing.ts'
 import { parseExactly } from './validator/exact-json.ts'
 import { loadValidator, type Validator } from './validator/runtime.ts'
 
@@ -24,6 +25,11 @@ interface Batch {
   from: string
   values: Array<{ value: BoundValue, place: number }>
   bytes: number
+}
+
+interface Found {
+  violation: Violation
+  place: number
 }
 
 interface InlineValidator {
@@ -86,7 +92,8 @@ export class SchemaChecker {
     const end = start + inline.turnMs - this.#spentMs
     let now = start
     const isValid = values.every(({ key, data, sources }) => sources.every(({ schemas }) => schemas.every((schema) => {
-      const isAccepted = !matchesPattern(schema.pattern, key) || this.#accepts(schema.text, data, now)
+      const isAccepted = !matchesPattern(schema.pattern, key) ||
+        (!requiresSealing(schema) && this.#accepts(schema.text, data, now))
       now = performance.now()
       return isAccepted && now < end
     })))
@@ -107,9 +114,9 @@ export class SchemaChecker {
     // A pause of the garbage collector may have used up the time of the last turn.
     await nextTurn()
     if (reader === undefined && this.acceptsAtOnce(values)) return { violations: [] }
-    const found: Array<{ violation: Violation, place: number }> = []
+    const found: Found[] = []
     let isTruncated = false
-    for await (const batch of batchesOf(values)) {
+    for await (const batch of batchesOf(values, found)) {
       const { schema: { pattern }, from } = batch
       const result = await this.#run(batch, batch.values[0]!.value.path, isWanted, reader)
       const name = { from, collection: batch.values[0]!.value.collection, pattern }
@@ -122,6 +129,7 @@ export class SchemaChecker {
       isTruncated ||= result.isTruncated || found.length > violationsMax
       if (found.length > violationsMax) break
     }
+    isTruncated ||= found.length > violationsMax
     const violations = found.sort((a, b) => a.place - b.place).slice(0, violationsMax).map(({ violation }) => violation)
     return isTruncated ? { violations, truncated: true } : { violations }
   }
@@ -199,7 +207,8 @@ function storedSchemaProblem (name: { from: string, collection: string, pattern:
 
 const lineEnd = Buffer.from('\n')
 
-async function * batchesOf (values: readonly BoundValue[]): AsyncGenerator<Batch> {
+/** @param found gets the values that must be sealed and are not. They skip all schemas, whose faults would quote them. */
+async function * batchesOf (values: readonly BoundValue[], found: Found[]): AsyncGenerator<Batch> {
   const batches = new Map<SchemaRow, Batch>()
   const slices = new Slices()
   let count = 0
@@ -208,6 +217,12 @@ async function * batchesOf (values: readonly BoundValue[]): AsyncGenerator<Batch
       yield * batches.values()
       batches.clear()
       count = 0
+    }
+    if (slices.isOver) await slices.next()
+    const violation = sealingViolation(value)
+    if (violation !== null) {
+      if (found.push({ violation, place }) > violationsMax) break
+      continue
     }
     for (const { from, schemas } of value.sources) {
       if (slices.isOver) await slices.next()

@@ -1,5 +1,6 @@
 import {
-  expiredTokenKeptMs, issuersMax, rulesMax, tokenIdentity, tokensMax, type AccessChange, type TokenRecord,
+  expiredTokenKeptMs, issuersMax, rulesMax, tokenIdentity, tokensMax, type AccessChange, type RecipientChange,
+  type TokenRecord,
 } from '../../model/access.ts'
 import { Problem } from '../../model/problem.ts'
 import { hasRoom } from '../../model/shares.ts'
@@ -7,6 +8,7 @@ import type { AccessCheck, AccessCommand, TokensUsedCommand } from '../../model/
 import { ownerOfToken, placesOf, type AccessRecords } from '../rows/access-records.ts'
 import type { AccessItem } from '../rows/access.ts'
 import { listed, type AuditEvent } from './audit.ts'
+import { recipientEffects } from './recipients.ts'
 
 /** The effects of a command on tokens, rules and issuers. */
 export interface AccessEffects {
@@ -38,6 +40,7 @@ export function accessEffects (
   const { change, timestamp } = command
   // This change checks its own conditions, so frequent changes of the epoch cannot prevent it.
   if (change.action === 'token-expire') return expiryEffects(records, change.names, timestamp)
+  if ('recipient' in change) return recipientEffects(records, change)
   if (!isCurrent(records, command)) throw new Problem('ACCESS_CHANGED', { epoch: records.epoch })
   const effects = effectsOf(records, change, version)
   const isCreation = change.action === 'token-create'
@@ -61,7 +64,7 @@ export function isCurrent (records: AccessRecords, { epoch, expectedTokens }: Ac
 }
 
 function effectsOf (
-  records: AccessRecords, change: Exclude<AccessChange, { action: 'token-expire' }>, version: number
+  records: AccessRecords, change: Exclude<AccessChange, { action: 'token-expire' } | RecipientChange>, version: number
 ): AccessEffects {
   const { action } = change
   const effects = (target: string, details: AuditEvent['details'], puts: AccessItem[], deletes: AccessItem[] = []): AccessEffects => (

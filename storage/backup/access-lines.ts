@@ -7,7 +7,7 @@ import type { BackupLine } from './lines.ts'
 const lineFeed = Buffer.from('\n')
 
 /**
- * Yields the pieces of the lines with all tokens, rules and issuers, and with the audit log. Each line is one row.
+ * Yields the pieces of the lines with all access records, and with the audit log. Each line is one row.
  *
  * @param since omits the audit records that were certainly written before this revision
  */
@@ -36,7 +36,7 @@ export class RestoredAccess {
   add (line: BackupLine): void {
     if ('audit' in line) {
       this.#addAudit(line)
-    } else if ('access' in line || 'token' in line || 'rule' in line || 'issuer' in line || 'loginKey' in line) {
+    } else if ('access' in line || 'token' in line || 'rule' in line || 'issuer' in line || 'loginKey' in line || 'recipient' in line) {
       this.#records.push(line)
     }
   }

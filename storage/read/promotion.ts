@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto'
 import { importBytesMax, importChangesMax } from '../../model/import-limits.ts'
 import { matchesPattern } from '../../model/key-pattern.ts'
 import { Problem } from '../../model/problem.ts'
+import { isSealed } from '../../model/sealed/format.ts'
 import { Slices } from '../../model/slices.ts'
 import type { CollectionIds, Compare, StoredValue } from '../../model/types.ts'
 import type { Catalog, CollectionRow, SchemaRow, TenantNode } from '../rows/catalog.ts'
@@ -12,7 +13,7 @@ import { sourcesOf } from './inheritance.ts'
 import type { PlannedOperation } from './planned-changes.ts'
 import { currentValues } from './values.ts'
 
-/** A promotion lists this many of the kept, the skipped and the excluded keys. It counts all of them. */
+/** A promotion lists this many of the keys that stay, for each reason. It counts all of them. */
 export const keptListedMax = 1000
 
 /** Number of keys to load together. */
@@ -44,6 +45,9 @@ export interface Promotion {
   /** Keys whose schema has `"x-promote": false` in either tenant. */
   excluded: Array<{ collection: string, key: string }>
   excludedCount: number
+  /** Keys that are sealed in either tenant. */
+  sealed: Array<{ collection: string, key: string }>
+  sealedCount: number
   /** Hash of the promoted keys and values of the source, including the unchanged ones. */
   sourceHash: string
 }
@@ -122,6 +126,8 @@ class Planner {
     skippedCount: 0,
     excluded: [],
     excludedCount: 0,
+    sealed: [],
+    sealedCount: 0,
   }
 
   readonly #sourceHash = createHash('sha256')
@@ -208,6 +214,10 @@ class Planner {
     const isConcerned = source !== null || (target !== null && !this.#isUpward)
     if (isConcerned && excluded.some((pattern) => matchesPattern(pattern, key))) {
       if (result.excludedCount++ < keptListedMax) result.excluded.push({ collection, key })
+      return false
+    }
+    if (isConcerned && [source, target].some((value) => value !== null && isSealed(value.data))) {
+      if (result.sealedCount++ < keptListedMax) result.sealed.push({ collection, key })
       return false
     }
     if (source !== null) {

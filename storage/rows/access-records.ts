@@ -2,10 +2,11 @@ import {
   tenantRoles, tokenIdentity, tokenNameOf, type IssuerRecord, type RuleRecord, type TokenRecord,
 } from '../../model/access.ts'
 import { Problem } from '../../model/problem.ts'
+import type { RecipientRecord } from '../../model/sealed/recipient.ts'
 import type { AccessItem } from './access.ts'
 import { Tally } from './tally.ts'
 
-/** The tokens, rules and issuers in memory. A change replaces the object of a record. */
+/** The tokens, rules, issuers and recipients in memory. A change replaces the object of a record. */
 export class AccessRecords {
   /** True if authentication is on for the whole cluster. */
   isEnabled = false
@@ -18,6 +19,8 @@ export class AccessRecords {
   readonly tokens = new Map<string, TokenRecord>()
   readonly rules = new Map<string, RuleRecord>()
   readonly issuers = new Map<string, IssuerRecord>()
+  /** By the id of the tenant, and by name. */
+  readonly recipients = new Map<number, Map<string, RecipientRecord>>()
   /** The places that the tokens take in their table, for each result of `ownerOfToken`. */
   readonly places = new Tally()
   readonly #byHash = new Map<string, TokenRecord>()
@@ -28,6 +31,10 @@ export class AccessRecords {
   get tokenNames (): readonly string[] {
     this.#sortedNames ??= [...this.tokens.keys()].sort()
     return this.#sortedNames
+  }
+
+  get recipientCount (): number {
+    return [...this.recipients.values()].reduce((sum, { size }) => sum + size, 0)
   }
 
   /** Returns the token whose current or previous secret has this hash. */
@@ -116,13 +123,26 @@ export class AccessRecords {
     else if ('rule' in item) this.rules.set(item.rule.subject, item.rule)
     else if ('issuer' in item) this.issuers.set(item.issuer.name, item.issuer)
     else if ('loginKey' in item) this.loginKey = item.loginKey
+    else if ('recipient' in item) this.#putRecipient(item.recipient)
     else if ('token' in item) this.#putToken(item.token)
   }
 
   delete (item: AccessItem): void {
     if ('rule' in item) this.rules.delete(item.rule.subject)
     else if ('issuer' in item) this.issuers.delete(item.issuer.name)
+    else if ('recipient' in item) this.#deleteRecipient(item.recipient)
     else if ('token' in item) this.#deleteToken(item.token.name)
+  }
+
+  #putRecipient (recipient: RecipientRecord): void {
+    const own = this.recipients.get(recipient.tenantId) ?? new Map<string, RecipientRecord>()
+    this.recipients.set(recipient.tenantId, own.set(recipient.name, recipient))
+  }
+
+  #deleteRecipient ({ tenantId, name }: RecipientRecord): void {
+    const own = this.recipients.get(tenantId)!
+    own.delete(name)
+    if (own.size === 0) this.recipients.delete(tenantId)
   }
 
   #putToken (token: TokenRecord): void {

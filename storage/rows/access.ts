@@ -1,9 +1,10 @@
 import type { AuditRecord, IssuerRecord, RuleRecord, TokenRecord } from '../../model/access.ts'
 import { writeU64 } from '../../model/binary.ts'
+import type { RecipientRecord } from '../../model/sealed/recipient.ts'
 import { prefixRange } from './keys.ts'
 import type { Range } from './store.ts'
 
-/* The rows of tokens, rules, issuers and the audit log. They are in the family `catalog`, and contain JSON. */
+/* The rows of tokens, rules, issuers, recipients and the audit log. They are JSON in the family `catalog`. */
 
 /** Exists since the first change of access. Authentication is then on for the whole cluster. */
 export interface AccessHead {
@@ -16,7 +17,7 @@ export interface AccessHead {
 /** The content of one row. */
 export type AccessItem =
   { access: AccessHead } | { token: TokenRecord } | { rule: RuleRecord } | { issuer: IssuerRecord } |
-  { loginKey: string } | { audit: AuditRecord }
+  { loginKey: string } | { recipient: RecipientRecord } | { audit: AuditRecord }
 
 export const accessRows = prefixRange(Buffer.from('a'))
 export const tokenRows = prefixRange(Buffer.from('at'))
@@ -26,6 +27,7 @@ export function accessKey (item: AccessItem): Buffer {
   if ('token' in item) return Buffer.from(`at${item.token.name}`)
   if ('rule' in item) return Buffer.from(`ar${item.rule.subject}`)
   if ('issuer' in item) return Buffer.from(`ai${item.issuer.name}`)
+  if ('recipient' in item) return Buffer.from(`as${item.recipient.tenantId}/${item.recipient.name}`)
   if ('loginKey' in item) return Buffer.from('ak')
   return 'audit' in item ? auditKey(item.audit.id) : Buffer.from('a')
 }

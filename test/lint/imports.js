@@ -12,7 +12,7 @@ function cli (...parts) {
   return [...parts.map((part) => `app/cli/${part}/`), ...shared]
 }
 
-const forCommands = cli('transfer', 'tree', 'writes', 'files', 'options', 'api', 'processes', 'certificates', 'failures', 'terminal')
+const forCommands = cli('transfer', 'tree', 'sealing', 'writes', 'files', 'options', 'api', 'processes', 'certificates', 'failures', 'terminal')
 
 /**
  * Maps each layer to the other layers that it may import. A file belongs to the longest path that it starts with. In
@@ -25,8 +25,9 @@ const layers = {
   'app/cli/commands/': forCommands,
   // Restores a backup to a temporary database. `load` imports this file only if it gets a backup.
   'app/cli/transfer/backup-source.ts': [...forCommands, 'storage/'],
-  'app/cli/transfer/': cli('transfer', 'files', 'options', 'api', 'failures', 'terminal'),
+  'app/cli/transfer/': cli('transfer', 'sealing', 'files', 'options', 'api', 'failures', 'terminal'),
   'app/cli/tree/': cli('files', 'api', 'terminal'),
+  'app/cli/sealing/': cli('files', 'api', 'failures', 'terminal'),
   'app/cli/writes/': cli('options', 'api', 'failures', 'terminal'),
   'app/cli/files/': cli('api', 'failures', 'terminal'),
   'app/cli/options/': cli('api'),

@@ -11,6 +11,7 @@ import {
   collectChanges, isDenied, NotAtomicError, OldNodeError, SeparateUpdatesError, writeAtomically,
 } from './atomic-write.ts'
 import type { Change } from '../api/change.ts'
+import { putsOf } from './changes.ts'
 import { listUpdates, writeSchemasEarly, writeUpdates } from './collection-updates.ts'
 import { compareWithCluster } from './compare-with-cluster.ts'
 import type { KeyListener, MissingUpdate } from './comparison.ts'
@@ -18,6 +19,8 @@ import { describeChanges, listDifferences } from './describe.ts'
 import type { Source } from '../api/item.ts'
 import { describeReach, readReach } from '../api/reach.ts'
 import { writeInParts } from './write-in-parts.ts'
+import { assertStaysSealed } from '../sealing/seal-source.ts'
+import { warnAboutValues } from '../sealing/warnings.ts'
 
 export interface ApplyOptions {
   url: string
@@ -56,6 +59,7 @@ export async function apply (source: Source, options: ApplyOptions): Promise<Imp
   const isImport = inParts !== undefined
   const showsValues = dryRun === true && (stdout.isTTY || isImport)
   const { comparison, before } = await compareWithCluster(source, url, { deletes: options.delete, showsValues, onKey })
+  if (isImport) await assertStaysSealed(source, comparison.sealed)
   const { added, changed, deleted, unchanged } = comparison.counts()
   const count = added + changed + deleted
   function allowParts (error: unknown): null {
@@ -65,6 +69,7 @@ export async function apply (source: Source, options: ApplyOptions): Promise<Imp
     return null
   }
   const changes = await collectChanges(comparison, source, count).catch(allowParts)
+  await warnAboutValues(url, changes ?? putsOf(comparison, source))
   const updates = comparison.missingUpdates()
   const summary = `${added} to add, ${changed} to change, ${deleted} to delete, ${unchanged} unchanged`
   if (dryRun === true) {

@@ -3,6 +3,7 @@ import { isDeepStrictEqual } from 'node:util'
 import type { CollectionUpdate } from '../../../model/collection-update.ts'
 import { escapeLineSeparators } from '../../../model/json/raw-json.ts'
 import { validateCollectionName, validateKey, validateTenantName } from '../../../model/names.ts'
+import { isSealed } from '../../../model/sealed/format.ts'
 import { nameOf, type Item, type Value } from '../api/item.ts'
 import type { PlaceName } from '../api/place.ts'
 import { warnOnce } from './warn-once.ts'
@@ -53,6 +54,8 @@ export class Comparison {
   wantedKeys = 0
   /** The keys whose permanent value a wanted value with a TTL replaces. */
   readonly ending = { count: 0, example: '' }
+  /** The names of the wanted keys that have another value in the cluster, which is sealed. */
+  readonly sealed = new Set<string>()
   /** Gets each key that already has the wanted data. */
   onUnchanged: KeyListener | undefined
 
@@ -123,6 +126,7 @@ export class Comparison {
       this.onUnchanged?.(key, revision)
     } else {
       collection.keys.set(key, revision)
+      if (isSealed(value.data)) this.sealed.add(nameOf(tenant, name, key))
       const hasPermanentValue = (value.ttlSeconds ?? lease) === undefined || value.previousJson !== undefined
       const isEnding = hasPermanentValue && isTemporaryDigest(digest)
       if (isEnding && this.ending.count++ === 0) this.ending.example = nameOf(tenant, name, key)

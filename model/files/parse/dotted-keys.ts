@@ -1,15 +1,15 @@
 import type { Members, Tree } from './tree.ts'
 
 /**
- * Replaces nested objects by dotted keys: `{"db":{"port":1}}` becomes `{"db.port":1}`. Lists and empty objects stay
- * values.
+ * Replaces nested objects by dotted keys: `{"db":{"port":1}}` becomes `{"db.port":1}`. Lists, empty objects and
+ * sealed values stay values.
  *
  * @throws Error if two fields get the same key
  */
 export function flatten (members: Members): Members {
   const flat: Members = new Map()
   function add (key: string, tree: Tree): void {
-    if (tree instanceof Map && tree.size > 0) {
+    if (tree instanceof Map && tree.size > 0 && !tree.has('$sealed')) {
       for (const [name, member] of tree) add(`${key}.${name}`, member)
     } else {
       if (flat.has(key)) throw new Error(`two fields become the key ${JSON.stringify(key)}. Remove one of them.`)

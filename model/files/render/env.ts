@@ -1,4 +1,5 @@
 import { ExplainedError } from '../../explained-error.ts'
+import { isSealed } from '../../sealed/format.ts'
 
 /**
  * Returns a line that sh, Docker Compose, dotenv and `changewell import` read as the same value.
@@ -11,6 +12,7 @@ export function renderVariable (key: string, json: string, warn: (warning: strin
     throw new ExplainedError(`${JSON.stringify(key)} cannot be written to an .env file, because ${reason}. Use a .json or .yaml file.`)
   }
   if (!/^[\w.-]+$/.test(key)) refuse('a name can contain only A to Z, digits and _')
+  if (isSealed(json)) throw new ExplainedError(`the value of ${key} is sealed. Add --unseal, or use a .json or .yaml file.`)
   if (!json.startsWith('"')) {
     throw new ExplainedError(`the value of ${key} is not a string. An .env file can contain only strings. Use a .json or .yaml file.`)
   }

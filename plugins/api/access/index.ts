@@ -3,15 +3,17 @@ import fp from 'fastify-plugin'
 import { auditRoute } from './audit.ts'
 import { issuerRoutes } from './issuers.ts'
 import { loginRoute } from './login.ts'
+import { recipientRoutes } from './recipients.ts'
 import { ruleRoutes } from './rules.ts'
 import { ssoRoutes } from './sso.ts'
 import { tokenRoutes } from './tokens.ts'
 
-/** Routes for tokens, rules, issuers, sign-in and the audit log. */
+/** Routes for tokens, rules, issuers, recipients, sign-in and the audit log. */
 async function access (app: FastifyInstance): Promise<void> {
   tokenRoutes(app)
   ruleRoutes(app)
   issuerRoutes(app)
+  recipientRoutes(app)
   ssoRoutes(app)
   loginRoute(app)
   auditRoute(app)

@@ -40,7 +40,7 @@ export const violations = Type.Array(Type.Object({
   rule: Type.String({ description: 'The keyword of the schema, `false` or `duplicateMember`.' }),
   message: Type.String({ description: 'The requirement of the rule.' }),
   value: Type.Optional(Type.Any({ description: 'The invalid part. Absent if `excerpt` is set.' })),
-  excerpt: Type.Optional(Type.String({ description: 'The start of the JSON text of a part that is long, or that has a number that a double cannot hold.' })),
+  excerpt: Type.Optional(Type.String({ description: 'The start of the JSON text of a part that is long, or that has a number that a double cannot hold. For the rule `x-sealed`, a description that reveals nothing of the value.' })),
   pattern: Type.String({ description: 'Key pattern of the schema.' }),
   from,
 }), { maxItems: violationsMax, description: 'The broken rules. The error `SCHEMA_VIOLATED` has the same list.' })

@@ -28,6 +28,12 @@ export function renumber (command: Command, last: number, start: number): Comman
         ...command,
         keys: command.keys.map((key) => ({ ...key, tenant: moved(key.tenant), collection: moved(key.collection) })),
       }
+    case 'access': {
+      const { change } = command
+      if (!('recipient' in change)) return command
+      const recipient = { ...change.recipient, tenantId: moved(change.recipient.tenantId) }
+      return { ...command, change: { ...change, recipient } }
+    }
     default:
       return command
   }

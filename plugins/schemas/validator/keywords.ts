@@ -77,6 +77,8 @@ export function assertKnownWords (root: unknown, dialect: Dialect): void {
       if (all.includes(keyword)) fail(keyword, `is not a keyword of JSON Schema ${dialect}. Set $schema to the version that has it`)
       fail(keyword, `is not a keyword of JSON Schema. ${suggestion(keyword, all) ?? 'Describe a member below "properties", or start the name of an extension with "x-"'}`)
     }
+    const isSealingIgnored = 'x-sealed' in schema && (path.length > 0 || typeof schema['x-sealed'] !== 'boolean')
+    if (isSealingIgnored) fail('x-sealed', 'must be true or false, at the top level. Only a whole value can be sealed')
     const { format, pattern, patternProperties } = schema
     if (typeof format === 'string' && !formats.includes(format)) {
       fail('format', `is the unknown format ${JSON.stringify(format)}. ${suggestion(format, formats) ?? 'Use "pattern" instead, or rename the keyword to "x-format"'}`)

@@ -21,8 +21,9 @@ import { withProgress } from '../../terminal/progress.ts'
 import { mayInherit, warnOfOmittedInheritance } from '../../api/omitted-inheritance.ts'
 import { readTree } from '../../tree/tree.ts'
 import { writeFolder } from '../../tree/write-folder.ts'
+import { Opener, unsealOption, warnIfPublic, type UnsealOptions } from '../../sealing/opener.ts'
 
-interface Options {
+interface Options extends UnsealOptions {
   url: string
   format: 'json' | 'yaml'
   at?: Moment
@@ -49,6 +50,7 @@ export default function exportFiles (command: Command): void {
       'The default format is YAML.').conflicts(['text', 'nest']))
     .addOption(momentOption('--at <time>', 'Save the values at an earlier revision or time'))
     .addOption(ownOption())
+    .addOption(unsealOption().conflicts('tree'))
     .action((source: Target | string, path: string, options: Options) => (
       typeof source === 'string' ? exportTree(source, path, options, command) : run(source, path, options, command)))
     .addHelpText('after', `
@@ -91,6 +93,9 @@ async function run (target: Target, path: string, options: Options, command: Com
     printWarning(`--format is ignored, because the name ${path} determines the format`)
   }
   const send = await openStreamCall(url)
+  const opener = await Opener.of(target.collection, options)
+  // Only the owner can read new files with opened values.
+  if (opener.hasKeys) process.umask(0o077)
   const warnings = new FaultList()
   let [count, inherited, temporary] = [0, 0, 0]
   async function * values (update: (count: number) => void): AsyncGenerator<Value> {
@@ -100,7 +105,7 @@ async function run (target: Target, path: string, options: Options, command: Com
       if (value === undefined) continue
       if (value.from !== undefined) inherited++
       if (isTemporary(value)) temporary++
-      yield value
+      yield opener.hasKeys ? { ...value, data: await opener.openBytes(value.key, value.data) } : value
       update(++count)
     }
     if (!exists) throw await missingCollection(callOf(send), target, at === undefined ? 'has' : 'had')
@@ -109,6 +114,7 @@ async function run (target: Target, path: string, options: Options, command: Com
   await withProgress({ label: 'exporting', unit: 'keys', total: null }, (update) => writeFiles(path, values(update), { ...style, warn }))
     .catch((error: unknown) => { throw explainPathFailure(error, path) })
   if (warnings.count > 0) for (const warning of warnings.text.split('\n')) printWarning(warning)
+  if (opener.hasOpened && !isStandardOutput(path) && formatOf(path) !== null) await warnIfPublic(path)
   if (inherited > 0) {
     printWarning(`${inherited} of the keys ${inherited === 1 ? 'is' : 'are'} inherited. An import would turn them into overrides. To leave them out, add --own`)
   }

@@ -12,9 +12,12 @@ import type { Source } from '../../api/item.ts'
 import { collectionArgument } from '../../options/arguments.ts'
 import { addWaitOptions, assertCanWait, waitForConsumers, type WaitOptions } from '../../writes/wait.ts'
 import { explainPathFailure } from '../../failures/path-failure.ts'
+import { addSealOptions, sealSource, type SealOptions } from '../../sealing/seal-source.ts'
+
+type Options = ApplyOptions & FileOptions & SealOptions & WaitOptions
 
 export default function importFiles (command: Command): void {
-  addWaitOptions(addFileOptions(addApplyOptions(command)))
+  addWaitOptions(addSealOptions(addFileOptions(addApplyOptions(command))))
     .description('Writes JSON, YAML, TOML, .properties, .env and text files to a collection. The differences are one atomic write.')
     .argument('<path>', 'A folder: each file becomes a key, such as eu/checkout for eu/checkout.json. ' +
       'A file: each member or variable becomes a key.')
@@ -25,10 +28,10 @@ export default function importFiles (command: Command): void {
 Examples:
   changewell import config acme/web --dry-run
   changewell import config acme/web --delete --yes -m 'Release 42'
-  changewell import .env acme/web`)
+  changewell import .env acme/web --seal '*_PASSWORD'`)
 }
 
-async function run (path: string, target: Target, options: ApplyOptions & FileOptions & WaitOptions): Promise<void> {
+async function run (path: string, target: Target, options: Options): Promise<void> {
   if (options.inParts && options.revertOnFailure) throw new ExplainedError('--revert-on-failure needs one atomic write. Remove --in-parts.', 2)
   try {
     const { source, warnings, hidden, others } = await openFiles(path, target, options)
@@ -40,7 +43,8 @@ async function run (path: string, target: Target, options: ApplyOptions & FileOp
     await warnIfTenant(await openCall(options.url), target)
     await assertCanWait(options, target.tenant)
     const otherValues = new Map<string, number>()
-    const written = await apply(source, { ...options, onKey: (key, revision) => otherValues.set(key, revision) })
+    const sealed = await sealSource(source, target, options)
+    const written = await apply(sealed, { ...options, onKey: (key, revision) => otherValues.set(key, revision) })
     await waitForConsumers(options, { ...target, ...written, otherValues })
   } catch (error) {
     throw explainPathFailure(error, (error as NodeJS.ErrnoException).path ?? path)

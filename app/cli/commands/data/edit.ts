@@ -20,6 +20,7 @@ import { isTemporary } from '../../terminal/expiry.ts'
 import { patchValue, putValue, type WriteOptions } from '../../writes/key-writes.ts'
 import { textToJson } from '../../files/value-input.ts'
 import { shellWord } from '../../terminal/shell-word.ts'
+import { assertNotSealed, warnAboutValues } from '../../sealing/warnings.ts'
 
 /** A value in a temporary file. */
 interface Draft {
@@ -51,12 +52,14 @@ Examples:
 async function run (target: Target, key: string, options: WriteOptions): Promise<void> {
   const send = await openStreamCall(options.url)
   const stored = await readEffective(send, target, key)
+  assertNotSealed(stored.data.bytes)
   // The directory is private, because values can be secrets. It survives a signal, so that saved work is not lost.
   const directory = await mkdtemp(join(tmpdir(), 'changewell-edit-'))
     .catch((error: unknown) => { throw explainPathFailure(error, tmpdir()) })
   const draft = await createDraft(directory, key, stored.data.bytes)
   try {
     await editAndSave(draft, async (data) => {
+      await warnAboutValues(options.url, [{ ...target, key, data }])
       const from = inheritedFrom(stored)
       const conditional = { ...options, ifRevision: stored.revision }
       // Only a patch keeps the TTL or the lease of a key.

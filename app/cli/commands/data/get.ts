@@ -12,8 +12,11 @@ import { momentOption } from '../../options/moment.ts'
 import type { Moment } from '../../api/place.ts'
 import { keyPath } from '../../api/paths.ts'
 import { endText, isTemporary, returnText } from '../../terminal/expiry.ts'
+import { isSealed, shownValue } from '../../../../model/sealed/format.ts'
+import { RawJson } from '../../../../model/json/raw-json.ts'
+import { Opener, unsealOption, type UnsealOptions } from '../../sealing/opener.ts'
 
-interface Options {
+interface Options extends UnsealOptions {
   url: string
   at?: Moment
   consistency?: string
@@ -32,6 +35,7 @@ export default function get (command: Command): void {
       .choices(['linearizable', 'local']))
     .addOption(new Option('--raw', 'Print a text value byte for byte, without quotes, escapes or an added line end').conflicts('json'))
     .addOption(ownOption())
+    .addOption(unsealOption())
     .option('--json', 'Also print the revision and the time of the last change, the expiry, and the source of an inherited or overriding value')
     .action(run)
     .addHelpText('after', `
@@ -43,7 +47,9 @@ Examples:
   changewell get acme/web/config nginx.conf --raw > nginx.conf`)
 }
 
-async function run (target: Target, key: string, { url, at, consistency, json, raw, own }: Options): Promise<void> {
+async function run (target: Target, key: string, options: Options): Promise<void> {
+  const { url, at, consistency, json, raw, own } = options
+  const opener = await Opener.of(target.collection, options)
   const send = await openStreamCall(url)
   const query = new URLSearchParams({ ...at, ...(consistency === undefined ? {} : { consistency }) })
   const path = `${keyPath(target, key)}?${query}`
@@ -52,7 +58,11 @@ async function run (target: Target, key: string, { url, at, consistency, json, r
     throw error
   })
   if (stdout.isTTY && !json && at === undefined && isTemporary(answer)) stderr.write(`This value expires ${endText(answer)}.${returnText(answer)}\n`)
-  const value = json ? Buffer.from(toJsonText((await originFilter(send, target.tenant))(answer))) : answer.data.bytes
+  if (opener.hasKeys) answer.data = new RawJson(await opener.openBytes(key, answer.data.bytes))
+  const stored = answer.data.bytes
+  if (stdout.isTTY && !json && !raw) return void stdout.write(`${shownValue(stored.toString())}\n`)
+  if (raw && isSealed(stored)) throw new ExplainedError('the value is sealed. To open it, add --unseal with the file of a private key.')
+  const value = json ? Buffer.from(toJsonText((await originFilter(send, target.tenant))(answer))) : stored
   if (!raw) return void stdout.write(Buffer.concat([value, Buffer.from('\n')]))
   const text = textOfValue(value)
   if (text === null) throw new ExplainedError('the value is not a text. To print it as JSON, omit --raw.')

@@ -4,13 +4,14 @@ import { readPatch, type PatchType } from '../../../../model/json/patch/index.ts
 import { Problem } from '../../../../model/problem.ts'
 import { addWaitOptions } from '../../writes/wait.ts'
 import type { Target } from '../../api/target.ts'
-import { readEffective } from '../../api/inheritance.ts'
+import { findEffective, readEffective } from '../../api/inheritance.ts'
 import { collectionArgument, integerOption, messageOption, tagOption } from '../../options/arguments.ts'
 import { openStreamCall } from '../../api/call.ts'
 import { addNodeOptions } from '../../options/node-options.ts'
 import { forOption, ttlOption } from '../../options/duration.ts'
 import { dryRunOption, patchValue, putValue, type WriteOptions } from '../../writes/key-writes.ts'
 import { readJson } from '../../files/value-input.ts'
+import { assertNotSealed, warnAboutValues } from '../../sealing/warnings.ts'
 
 /** The media type for the first character of a patch. */
 const types: Record<string, PatchType> = { '{': 'application/merge-patch+json', '[': 'application/json-patch+json' }
@@ -48,6 +49,10 @@ async function run (
   const text = (await readJson({ argument, file }, 'patch')).toString()
   const type = types[text[0]!]
   if (type === undefined) throw new ExplainedError('the patch must be an object or a list. To replace the whole value, run: changewell put', 2)
+  // A patch would put its members beside the ciphertext, in plain text.
+  const current = await findEffective(await openStreamCall(url), target, key)
+  if (current !== null) assertNotSealed(current.data.bytes)
+  await warnAboutValues(url, [{ ...target, key, data: Buffer.from(text) }])
   if (!options.dryRun) return await patchValue(target, key, type, text, options)
   const stored = await readEffective(await openStreamCall(url), target, key)
   const data = await applyPatch(type, text, stored.data.bytes)

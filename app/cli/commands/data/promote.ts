@@ -40,7 +40,7 @@ export default function promote (command: Command): void {
   addWaitOptions(addNodeOptions(command))
     .description('Copies the own values of a tenant, a collection or chosen keys to another tenant, in one atomic write. ' +
       'Creates missing collections. Does not copy inherited values, keys that expire, child tenants, sharing or schemas. ' +
-      'Leaves keys alone whose schema has "x-promote": false.')
+      'Leaves sealed values alone, and keys whose schema has "x-promote": false.')
     .argument('<source>', 'A tenant, such as acme/staging, or a collection, such as acme/staging/config')
     .argument('<target>', 'An existing tenant, such as acme/production, or its collection with the same name')
     .argument('[keys...]', 'Promote only these keys of the collection')
@@ -97,7 +97,7 @@ async function run (sourceName: string, targetName: string, keys: string[], opti
   }
   const { text, changes, plan, unchanged } = promotion
   if (json) stdout.write(`${withReach(text, reach)}\n`)
-  else if (changes.length === 0) stdout.write(`Nothing to do: ${target.tenant} already has the ${promotion.excludedCount > 0 ? 'other' : 'own'} values of ${sourceName} (${count(unchanged, 'key')}).\n`)
+  else if (changes.length === 0) stdout.write(`Nothing to do: ${target.tenant} already has the ${promotion.excludedCount > 0 || promotion.sealedCount > 0 ? 'other' : 'own'} values of ${sourceName} (${count(unchanged, 'key')}).\n`)
   else if (dryRun) stdout.write(`Nothing was written. To make exactly ${changes.length === 1 ? 'this change' : `these ${total}`}, replace --dry-run with: --plan ${plan}\n`)
   else stdout.write(`Promoted ${total} to ${target.tenant}. ${undoHint(promotion.revision)}\n`)
   const { previous, revision } = promotion
@@ -156,12 +156,13 @@ function explain (error: RejectedError): Error {
 
 function describeKept (promotion: Promotion, { tenant }: Place): string {
   // Nodes of earlier releases exclude no keys.
-  const { kept, keptCount, skipped, skippedCount, excluded = [], excludedCount = 0 } = promotion
+  const { kept, keptCount, skipped, skippedCount, excluded = [], excludedCount = 0, sealed = [], sealedCount = 0 } = promotion
   const line = (title: string, keys: Promotion['kept'], total: number): string => (
     total === 0 ? '' : `${inLine(`${title}: ${shortList(keys.map(({ collection, key }) => `${collection}/${key}`), total)}`)}\n`)
   return line(`Only in ${tenant}, and kept without --delete`, kept, keptCount) +
     line('Not promoted, because they expire or have a lease', skipped, skippedCount) +
-    line('Not promoted, because their schema has "x-promote": false', excluded, excludedCount)
+    line('Not promoted, because their schema has "x-promote": false', excluded, excludedCount) +
+    line('Not promoted, because they are sealed', sealed, sealedCount)
 }
 
 /** Other commands include the child tenants, so the output says that they are left out. */

@@ -10,6 +10,15 @@ import { forOption, ttlOption } from '../../options/duration.ts'
 import { dryRunOption, putValue, warnAboutTemporaryValue, type WriteOptions } from '../../writes/key-writes.ts'
 import { hintAtSimilarKey } from '../../writes/similar-key-hint.ts'
 import { readJson, readText } from '../../files/value-input.ts'
+import { recipientsOption, type RecipientOptions } from '../../sealing/recipients.ts'
+import { sealInput } from '../../sealing/seal-input.ts'
+import { warnAboutValues } from '../../sealing/warnings.ts'
+
+interface Options extends WriteOptions, RecipientOptions {
+  file?: string
+  text?: true
+  seal?: true
+}
 
 export default function put (command: Command): void {
   addWaitOptions(addNodeOptions(command))
@@ -20,6 +29,8 @@ export default function put (command: Command): void {
     .argument('[value]', 'Value as JSON, or - for standard input')
     .option('-f, --file <file>', 'Read the value from this JSON, YAML, TOML, .properties or .env file')
     .option('--text', 'Store the value or the file as a text, byte for byte')
+    .option('--seal', 'Encrypt the value for the recipients of the tenant. Reads a text from a hidden prompt or from standard input, or reads --file.')
+    .addOption(recipientsOption())
     .addOption(integerOption('--if-revision <revision>', 0, Number.MAX_SAFE_INTEGER,
       'Write only if the key is still at this revision. 0 writes only if the key does not exist.'))
     .addOption(ifLockOption())
@@ -40,21 +51,27 @@ Examples:
   changewell put acme/web/config logLevel '"debug"' --for 30m
   changewell put acme/web/config banner --text 'Back soon' --ttl 1h
   changewell put acme/config http '{"timeoutMs":300}' --dry-run
+  changewell put acme/web/env DB_PASSWORD --seal
   jq .http settings.json | changewell put acme/web/config http -`)
 }
 
 async function run (
-  target: Target, key: string, argument: string | undefined, options: WriteOptions & { file?: string, text?: true },
-  command: Command
+  target: Target, key: string, argument: string | undefined, options: Options, command: Command
 ): Promise<void> {
+  if (options.recipients && !options.seal) command.error('--recipients needs --seal')
+  const data = options.seal ? await sealInput(target, key, argument, options) : await readPlain(argument, options, command)
+  await warnAboutValues(options.url, [{ ...target, key, data }])
+  await hintAtSimilarKey(target, key, options)
+  if (options.dryRun) await warnAboutTemporaryValue(target, key, options)
+  await putValue(target, key, data, options)
+}
+
+async function readPlain (argument: string | undefined, options: Options, command: Command): Promise<Buffer> {
   const { file, text } = options
   if (argument === undefined && file === undefined) command.error(`missing value. Add it as ${text ? 'text' : 'JSON'}, or use --file.`)
   if (argument !== undefined && file !== undefined) command.error('set either a value or --file')
   if (text && argument !== undefined && existsSync(argument)) {
     printWarning(`the value is the text ${JSON.stringify(argument)}. To store the file with this name, add --file.`)
   }
-  const data = text ? await readText({ argument, file }) : await readJson({ argument, file }, 'value')
-  await hintAtSimilarKey(target, key, options)
-  if (options.dryRun) await warnAboutTemporaryValue(target, key, options)
-  await putValue(target, key, data, options)
+  return text ? await readText({ argument, file }) : await readJson({ argument, file }, 'value')
 }

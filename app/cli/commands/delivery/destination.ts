@@ -55,14 +55,14 @@ export async function statIfEqual (path: string, content: Buffer): Promise<Stats
 }
 
 /**
- * Writes and syncs a new file. It gets the mode and owner of the file that it replaces, or follows the umask.
+ * Writes and syncs a new file. It gets the mode and owner of the file that it replaces, or `mode` with the umask.
  *
  * @param name the final path, for errors
  */
 export async function writeNewFile (
-  path: string, content: Buffer, replaced: Stats | null, name: string
+  path: string, content: Buffer, { replaced, mode }: { replaced: Stats | null, mode: number }, name: string
 ): Promise<void> {
-  const file = await open(path, 'wx', replaced === null ? 0o666 : 0o600)
+  const file = await open(path, 'wx', replaced === null ? mode : 0o600)
   try {
     await file.writeFile(content)
     if (replaced !== null) {

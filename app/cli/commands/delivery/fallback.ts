@@ -7,7 +7,7 @@ import { replaceFile } from '../../../../model/disk/draft.ts'
 import { printWarning } from '../../terminal/print-warning.ts'
 import { fingerprintOf, type Variables } from './variables.ts'
 
-/** The variables of a program, and the revision that they come from. */
+/** The variables of a program, and the revision that they come from. Sealed values are not opened. */
 export interface Values {
   revision: number
   variables: Variables
@@ -92,11 +92,11 @@ export class Fallback {
     await this.#save()
   }
 
-  /** Notes that the running values are also those of a later revision. */
-  async confirmed (revision: number): Promise<void> {
+  /** Notes that the running values are also those of a later revision, which can have sealed them again. */
+  async confirmed ({ revision, variables }: Values): Promise<void> {
     const [running] = this.#content.entries
     if (this.#running === undefined || running!.revision === revision) return
-    running!.revision = revision
+    Object.assign(running!, { revision, variables })
     await this.#save()
   }
 

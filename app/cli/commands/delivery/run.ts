@@ -15,9 +15,10 @@ import { forwardSignals } from '../../processes/forward-signals.ts'
 import { exitLike, Program, type Exit } from '../../processes/program.ts'
 import { addSubscriptionOptions, ringChoiceOf, Subscription, type SubscriptionOptions } from './subscription.ts'
 import { Supervisor, type SupervisorOptions } from './supervisor.ts'
-import { variablesOf } from './variables.ts'
+import { openVariables, variablesOf } from './variables.ts'
+import { Opener } from '../../sealing/opener.ts'
 
-interface Options extends SubscriptionOptions, SupervisorOptions {
+interface Options extends SubscriptionOptions, Omit<SupervisorOptions, 'opener'> {
   /** In seconds. */
   trialTime: number
 }
@@ -62,16 +63,18 @@ async function run (target: Target, words: string[], options: Options): Promise<
 
 /** Never uses earlier values: a job must not run twice, and no list of consumers would show it. */
 async function runOnce (target: Target, words: string[], options: Options & { name: string }): Promise<Exit> {
+  const opener = await Opener.of(target.collection, options)
   const subscription = await exitOnSignal(Subscription.open(target, options, { name: options.name }))
   const { values } = subscription.read()
   await subscription.close()
-  const environment = environmentWith(variablesOf(values!, options.allow ?? []))
+  const environment = environmentWith(await openVariables(variablesOf(values!, options.allow ?? []), opener))
   let program: Program | undefined
   forwardSignals(() => program)
   return await (program = await Program.start(words, environment, { sharesTerminal: true })).ended
 }
 
 async function supervise (target: Target, words: string[], options: Options & { name: string }): Promise<Exit> {
+  const opener = await Opener.of(target.collection, options)
   // The values of one ring must not be the fallback of another.
   const source = { ...target, tenant: ringChoiceOf(target, options)?.own ?? target.tenant }
   const failedInstances = new FailedInstances(options, source)
@@ -86,7 +89,7 @@ async function supervise (target: Target, words: string[], options: Options & { 
   }
   try {
     const fallback = await Fallback.open(subscription.folder, [source, words], options.trialTime)
-    const { exit, failure } = await new Supervisor(subscription, fallback, words, options).run()
+    const { exit, failure } = await new Supervisor(subscription, fallback, words, { ...options, opener }).run()
     if (failure !== undefined) {
       await subscription.fail(failure.revision, failure.reason, fallback.lastGood?.revision)
       await failedInstances.add(subscription.instance)

@@ -16,11 +16,12 @@ import { clientOptionsOf } from '../../api/client-options.ts'
 import { missingCollection } from '../../api/place.ts'
 import type { Target } from '../../api/target.ts'
 import { explainRejection } from '../../failures/rejection.ts'
+import { unsealOption, type UnsealOptions } from '../../sealing/opener.ts'
 import { inLine } from '../../terminal/guard.ts'
 import { printWarning } from '../../terminal/print-warning.ts'
 import type { KeyValue } from './destination.ts'
 
-export interface SubscriptionOptions {
+export interface SubscriptionOptions extends UnsealOptions {
   url: string
   name?: string
   instance?: string
@@ -48,6 +49,7 @@ export function addSubscriptionOptions (command: Command, defaultName: string): 
     .addOption(new Option('--name <name>', `Name in the list of consumers (default: ${defaultName})`).argParser(checkLabel))
     .option('--instance <name>', 'Name of this instance in the list of consumers. It also replaces the host name for --rings.', checkLabel)
     .option('--rings <list>', 'Read the ring that the host name picks, or else the tenant. Each percentage includes the rings before it, as in canary=5,early=25.', checkRings)
+    .addOption(unsealOption())
     .option('--cache <folder>', 'Folder for the copy that is used while no node responds (default: ~/.cache/changewell)')
     .option('--no-cache', 'Keep no copy on disk')
 }

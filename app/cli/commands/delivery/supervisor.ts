@@ -9,11 +9,13 @@ import type { Failure, Fallback, Values } from './fallback.ts'
 import { forwardSignals } from '../../processes/forward-signals.ts'
 import { Program, type Exit } from '../../processes/program.ts'
 import type { State, Subscription } from './subscription.ts'
-import { variablesOf, type Variables } from './variables.ts'
+import { openVariables, variablesOf, type Variables } from './variables.ts'
+import type { Opener } from '../../sealing/opener.ts'
 
 export interface SupervisorOptions {
   signal?: NodeJS.Signals
   allow?: string[]
+  opener: Opener
   /** In seconds, like `startTime`. */
   stopTimeout: number
   startTime: number
@@ -38,7 +40,9 @@ export class Supervisor {
   #program: Program | undefined
   /** The values of the last attempt to start the program. */
   #values: Values | undefined
-  /** With `--signal`, the variables that the last signal was about. */
+  /** The same variables with opened values. They stay the same if a value is only sealed again. */
+  #opened: Variables | undefined
+  /** With `--signal`, the opened variables that the last signal was about. */
   #announced: Variables | undefined
   /** The signals that this process has sent to the program, except in a restart. */
   readonly #sent = new Set<NodeJS.Signals>()
@@ -104,12 +108,14 @@ export class Supervisor {
         revision = Math.min(revision, blame.revision)
         throw new ExplainedError(blame.reason)
       }
+      const opened = await openVariables(variables, this.#options.opener)
       await this.#fallback.pardon()
-      await this.#apply({ revision, variables })
-      const isInUse = this.#program!.isRunning && isDeepStrictEqual(variables, this.#values!.variables)
+      await this.#apply({ revision, variables }, opened)
+      const isInUse = this.#program!.isRunning && isDeepStrictEqual(opened, this.#opened)
       if (!isInUse) return
+      this.#values = { ...this.#values!, variables }
       this.#subscription.confirm(revision)
-      await this.#fallback.confirmed(revision)
+      await this.#fallback.confirmed({ revision, variables })
     } catch (error) {
       if (!(error instanceof ExplainedError)) throw error
       const { lastGood } = this.#fallback
@@ -124,12 +130,12 @@ export class Supervisor {
   }
 
   /** @throws ExplainedError if the program cannot run with these values */
-  async #apply (values: Values): Promise<void> {
+  async #apply (values: Values, opened: Variables): Promise<void> {
     const { signal, stopTimeout } = this.#options
     const program = this.#program
     if (program === undefined) return await this.#try(values)
-    if (signal !== undefined) return this.#announce(values.variables, signal)
-    if (!program.isRunning || this.#isStopping || isDeepStrictEqual(values.variables, this.#values!.variables)) return
+    if (signal !== undefined) return this.#announce(opened, signal)
+    if (!program.isRunning || this.#isStopping || isDeepStrictEqual(opened, this.#opened)) return
 
     stderr.write(`changewell: the values have changed, restarting ${this.#words[0]}\n`)
     const stoppingUntil = this.#stoppingUntil
@@ -141,7 +147,7 @@ export class Supervisor {
   }
 
   #announce (variables: Variables, signal: NodeJS.Signals): void {
-    if (isDeepStrictEqual(variables, this.#announced ?? this.#values!.variables)) return
+    if (isDeepStrictEqual(variables, this.#announced ?? this.#opened)) return
     stderr.write(`changewell: the values have changed, sending ${signal} to ${this.#words[0]}. Its variables stay the same.\n`)
     this.#announced = variables
     this.#sent.add(signal)
@@ -162,10 +168,12 @@ export class Supervisor {
   }
 
   async #start (values: Values): Promise<Program> {
+    const opened = await openVariables(values.variables, this.#options.opener)
     this.#program = undefined
     this.#values = values
+    this.#opened = opened
     this.#sent.clear()
-    this.#program = await Program.start(this.#words, environmentWith(values.variables), { sharesTerminal: true })
+    this.#program = await Program.start(this.#words, environmentWith(opened), { sharesTerminal: true })
     return this.#program
   }
 

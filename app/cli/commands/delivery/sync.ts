@@ -19,6 +19,8 @@ import { SyncedFile } from './synced-file.ts'
 import { SyncedFolder } from './synced-folder.ts'
 import { Synchronizer, type Scripts } from './synchronizer.ts'
 import { variableText } from './variables.ts'
+import { Opener } from '../../sealing/opener.ts'
+import { renderOpened } from './opened-files.ts'
 
 interface Options extends SubscriptionOptions, Scripts {
   format: 'json' | 'yaml'
@@ -55,15 +57,19 @@ async function run (target: Target, path: string, options: Options, command: Com
   if (command.getOptionValueSource('format') === 'cli' && (format ?? options.format) !== options.format) {
     printWarning(`--format is ignored, because the name ${path} determines the format`)
   }
+  const opener = await Opener.of(target.collection, options)
+  const newFileMode = opener.hasKeys ? 0o600 : 0o666
   const instance = stableInstance(resolve(path))
   const subscription = await Subscription.open(target, options, { name: [...target.collection].slice(0, 128).join(''), instance })
   try {
     const destination = format === null
-      ? await SyncedFolder.open(resolve(path), target.collection)
-      : await SyncedFile.open(resolve(path))
+      ? await SyncedFolder.open(resolve(path), target.collection, newFileMode)
+      : await SyncedFile.open(resolve(path), newFileMode)
     const render = (values: KeyValue[]): Promise<Files> => (
       format === null ? renderToFolder(values, options) : renderToFile(values, format, options))
-    await new Synchronizer(subscription, destination, { ...options, path, render }).run()
+    await new Synchronizer(subscription, destination, {
+      ...options, path, render: renderOpened(render, opener, path), hidesOutput: opener.hasKeys,
+    }).run()
   } catch (error) {
     throw explainPathFailure(error, path)
   } finally {

@@ -11,6 +11,7 @@ import {
 /** One file with all values. During a trial, the previous file has a second, hidden name. */
 export class SyncedFile implements Destination {
   readonly #path: string
+  readonly #newFileMode: number
   /** The file that the path leads to. Another program can replace a link at any time. */
   #target: string
   /** A deleted file or folder returns with its former access. */
@@ -18,13 +19,14 @@ export class SyncedFile implements Destination {
   /** True during a trial that has created the file. */
   #isNew = false
 
-  private constructor (path: string, target: string) {
+  private constructor (path: string, target: string, newFileMode: number) {
+    this.#newFileMode = newFileMode
     this.#path = path
     this.#target = target
   }
 
-  static async open (path: string): Promise<SyncedFile> {
-    return new SyncedFile(path, await followLinks(path))
+  static async open (path: string, newFileMode = 0o666): Promise<SyncedFile> {
+    return new SyncedFile(path, await followLinks(path), newFileMode)
   }
 
   async read (): Promise<Files | null> {
@@ -49,7 +51,8 @@ export class SyncedFile implements Destination {
     if (existing?.isFile() === false) throw new ExplainedError(`${this.#target} is not a regular file. Remove it, or choose another path.`)
     const draft = this.#hidden('new')
     await ensureFolder(dirname(draft), this.#former?.folder ?? null)
-    await writeNewFile(draft, files.get('')!, existing ?? this.#former?.file ?? null, this.#target)
+    const replaced = existing ?? this.#former?.file ?? null
+    await writeNewFile(draft, files.get('')!, { replaced, mode: this.#newFileMode }, this.#target)
     this.#isNew = existing === null
     if (existing !== null) await link(this.#target, this.#hidden('previous'))
     await rename(draft, this.#target)

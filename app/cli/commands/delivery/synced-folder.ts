@@ -37,17 +37,19 @@ const readerMs = 100
 export class SyncedFolder implements Destination {
   readonly #folder: string
   readonly #collection: string
+  readonly #newFileMode: number
   /** A deleted file or folder returns with its former access. */
   #former = new Map<string, Stats>()
 
-  private constructor (folder: string, collection: string) {
+  private constructor (folder: string, collection: string, newFileMode: number) {
+    this.#newFileMode = newFileMode
     this.#collection = collection
     this.#folder = folder
   }
 
   /** @throws ExplainedError if the folder has the files of another collection, which this one would delete */
-  static async open (folder: string, collection: string): Promise<SyncedFolder> {
-    const opened = new SyncedFolder(folder, collection)
+  static async open (folder: string, collection: string, newFileMode = 0o666): Promise<SyncedFolder> {
+    const opened = new SyncedFolder(folder, collection, newFileMode)
     await opened.#assertOwner()
     return opened
   }
@@ -161,7 +163,8 @@ export class SyncedFolder implements Destination {
       throw this.#obstacle(path, 'folder')
     }
     const original = [other, hidden, this.#former.get(path)].find((found) => found?.isFile() === true)
-    await writeNewFile(this.#at(version, path), content, original ?? null, this.#at(path))
+    const access = { replaced: original ?? null, mode: this.#newFileMode }
+    await writeNewFile(this.#at(version, path), content, access, this.#at(path))
   }
 
   #obstacle (path: string, kind: string): ExplainedError {

@@ -19,6 +19,8 @@ interface Options extends Scripts {
   /** The destination as the user has named it. */
   path: string
   once?: true
+  /** True if the files can contain opened values. A script can print them, so reports leave its output out. */
+  hidesOutput: boolean
   render: (values: KeyValue[]) => Promise<Files>
 }
 
@@ -266,7 +268,7 @@ export class Synchronizer {
     let output = ''
     const onOutput = (text: string): void => {
       stderr.write(text)
-      output = (output + text).slice(-outputLengthMax)
+      if (!this.#options.hidesOutput) output = (output + text).slice(-outputLengthMax)
     }
     this.#isInScript = true
     const timeoutSeconds = this.#options.timeout

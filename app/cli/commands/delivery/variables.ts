@@ -2,6 +2,8 @@ import { hash } from 'node:crypto'
 import { ExplainedError } from '../../../../model/explained-error.ts'
 import type { KeyValue } from './destination.ts'
 import { markerVariable } from '../../processes/program.ts'
+import type { Opener } from '../../sealing/opener.ts'
+import { isSealed } from '../../../../model/sealed/format.ts'
 
 export type Variables = Map<string, string>
 
@@ -43,6 +45,17 @@ export function variablesOf (values: KeyValue[], allowed: readonly string[]): Va
   })
   if (faults.length > 0) throw new ExplainedError(faults.join('\n'))
   return variables
+}
+
+/**
+ * Returns the variables for the program. Only those of `variablesOf` may be stored, because they are still sealed.
+ *
+ * @throws ExplainedError if a value cannot be opened, or cannot be a variable
+ */
+export async function openVariables (variables: Variables, opener: Opener): Promise<Variables> {
+  const sealed = [...variables].filter(([, text]) => isSealed(text)).map(([key, data]) => ({ key, data }))
+  const checkedNames = sealed.map(({ key }) => key)
+  return new Map([...variables, ...variablesOf(await opener.openAll(sealed), checkedNames)])
 }
 
 /** Returns a text that is equal for equal variables, in any order. */

@@ -1,0 +1,81 @@
+import { stat } from 'node:fs/promises'
+import { Option } from 'commander'
+import { compactJson } from '../../../model/json/envelope.ts'
+import { unseal } from '../../../model/sealed/cipher.ts'
+import { isSealed } from '../../../model/sealed/format.ts'
+import type { PrivateKey } from '../../../model/sealed/recipient.ts'
+import { printWarning } from '../terminal/print-warning.ts'
+import { readPrivateKey } from './key-files.ts'
+
+export interface UnsealOptions {
+  /** The paths of private keys. */
+  unseal?: string[]
+}
+
+interface KeyValue {
+  key: string
+  /** JSON text. */
+  data: string
+}
+
+export function unsealOption (purpose = 'Open sealed values with the private key in this file.'): Option {
+  return new Option('--unseal <file>', `${purpose} Repeat the option for several keys.`)
+    .argParser((path, paths: string[] = []) => [...paths, path])
+}
+
+/** Opens the sealed values of one collection. Needs no node. */
+export class Opener {
+  /** True after the first opened value. */
+  hasOpened = false
+  readonly #collection: string
+  readonly #keys: PrivateKey[]
+  readonly #warned = new Set<string>()
+
+  constructor (collection: string, keys: PrivateKey[]) {
+    this.#collection = collection
+    this.#keys = keys
+  }
+
+  /** Reads each file once, so it can be a pipe. */
+  static async of (collection: string, { unseal: paths = [] }: UnsealOptions): Promise<Opener> {
+    return new Opener(collection, await Promise.all(paths.map(readPrivateKey)))
+  }
+
+  get hasKeys (): boolean {
+    return this.#keys.length > 0
+  }
+
+  /**
+   * Returns a value that is not sealed as it is.
+   *
+   * @throws ExplainedError
+   */
+  async openBytes (key: string, data: Buffer): Promise<Buffer> {
+    if (!isSealed(data)) return data
+    const json = await unseal(data.toString(), { collection: this.#collection, key }, this.#keys)
+    this.hasOpened = true
+    return compactJson(Buffer.from(json))
+  }
+
+  /** Like `openBytes`. Without keys, sealed values stay sealed, with one warning for each. */
+  async openAll (values: KeyValue[]): Promise<KeyValue[]> {
+    const opened: KeyValue[] = []
+    for (const value of values) opened.push(isSealed(value.data) ? await this.#openOrWarn(value) : value)
+    return opened
+  }
+
+  async #openOrWarn ({ key, data }: KeyValue): Promise<KeyValue> {
+    if (this.hasKeys) return { key, data: (await this.openBytes(key, Buffer.from(data))).toString() }
+    if (!this.#warned.has(key)) printWarning(`the key ${JSON.stringify(key)} is sealed, so the program gets its ciphertext. To open it, add --unseal.`)
+    this.#warned.add(key)
+    return { key, data }
+  }
+}
+
+/** Warns and returns true if a file for opened values exists, and everyone can read it. */
+export async function warnIfPublic (path: string): Promise<boolean> {
+  const found = await stat(path).catch(() => null)
+  const isPublic = found?.isFile() === true && (found.mode & 0o004) !== 0
+  if (isPublic) printWarning(`${path} gets opened values, and keeps a mode that lets every user read it. To change that, run: chmod o-r`)
+  return isPublic
+}

@@ -1,0 +1,49 @@
+import { Option } from 'commander'
+import type { RecipientList, RegisteredRecipient } from '../../../model/api/responses.ts'
+import { ExplainedError } from '../../../model/explained-error.ts'
+import { keyIdOf } from '../../../model/sealed/cipher.ts'
+import type { Envelope } from '../../../model/sealed/format.ts'
+import type { Recipient } from '../../../model/sealed/recipient.ts'
+import { callOnce } from '../api/call.ts'
+import { explainOldNode } from '../api/old-node.ts'
+import { tenantPath } from '../api/paths.ts'
+import { shellWord } from '../terminal/shell-word.ts'
+import { readRecipientsFile } from './key-files.ts'
+
+export interface RecipientOptions {
+  url: string
+  /** The paths of files with public keys. */
+  recipients?: string[]
+}
+
+export function recipientsOption (): Option {
+  return new Option('--recipients <file>', 'Seal for the keys in this file instead of those that the cluster names: ' +
+    'a public key, or the output of `recipients ls --json`. Repeat the option for several files.')
+    .argParser((path, paths: string[] = []) => [...paths, path])
+}
+
+/** Returns the own and the inherited recipients of a tenant. */
+export async function listRecipients (url: string, tenant: string): Promise<RegisteredRecipient[]> {
+  const list = await callOnce<RecipientList>(url, 'GET', `${tenantPath(tenant)}/recipients`).catch(explainOldNode('sealed values'))
+  return list.recipients
+}
+
+/**
+ * Returns the recipients of new values.
+ *
+ * @throws ExplainedError if there are none
+ */
+export async function recipientsFor (tenant: string, { url, recipients: paths }: RecipientOptions): Promise<Recipient[]> {
+  const recipients = paths === undefined
+    ? await listRecipients(url, tenant)
+    : (await Promise.all(paths.map(readRecipientsFile))).flat()
+  if (recipients.length > 0) return recipients
+  throw new ExplainedError(`the tenant ${tenant} has no recipients, so nobody could open the value. Nothing was written. ` +
+    `An administrator adds one with: changewell recipients create ${shellWord(tenant)} NAME --private-key-file FILE`)
+}
+
+/** Returns true if exactly these recipients can open a value. */
+export async function hasRecipients ({ keyIds }: Envelope, recipients: readonly Recipient[]): Promise<boolean> {
+  const wanted = new Set(await Promise.all(recipients.map(({ publicKey }) => keyIdOf(publicKey))))
+  return new Set(keyIds).size === wanted.size && keyIds.every((keyId) => wanted.has(keyId))
+}

@@ -1,0 +1,94 @@
+import { stderr } from 'node:process'
+import { Option, type Command } from 'commander'
+import { shortList } from '../../../model/api/amounts.ts'
+import { ExplainedError } from '../../../model/explained-error.ts'
+import { matchesPattern } from '../../../model/key-pattern.ts'
+import { seal } from '../../../model/sealed/cipher.ts'
+import { isSealed, readEnvelope } from '../../../model/sealed/format.ts'
+import { openStreamCall } from '../api/call.ts'
+import { nameOf, type Item, type Source, type Value } from '../api/item.ts'
+import { readPlace, unlessMissing } from '../api/place.ts'
+import type { Target } from '../api/target.ts'
+import { Opener, unsealOption, type UnsealOptions } from './opener.ts'
+import { hasRecipients, recipientsFor, recipientsOption, type RecipientOptions } from './recipients.ts'
+
+export interface SealOptions extends RecipientOptions, UnsealOptions {
+  /** Key patterns. */
+  seal?: string[]
+}
+
+export function addSealOptions (command: Command): Command {
+  return command
+    .addOption(new Option('--seal <pattern>', 'Encrypt the values of the keys that match, such as \'*_PASSWORD\'. Repeat the option for several patterns.')
+      .argParser((pattern, patterns: string[] = []) => [...patterns, pattern]))
+    .addOption(recipientsOption())
+    .addOption(unsealOption('With --seal, use the private key in this file to leave unchanged secrets alone.'))
+}
+
+/** Returns the source with sealed values. Seals each value once, because each result differs. */
+export async function sealSource (source: Source, target: Target, options: SealOptions): Promise<Source> {
+  const { seal: patterns } = options
+  if (patterns === undefined) {
+    if (options.recipients ?? options.unseal) throw new ExplainedError('--recipients and --unseal need --seal.', 2)
+    return source
+  }
+  const items: Item[] = []
+  for await (const item of source()) items.push({ ...item })
+  for (const pattern of patterns) assertMatches(pattern, items)
+  const opener = await Opener.of(target.collection, options)
+  const recipients = await recipientsFor(target.tenant, options)
+  const stored = await unlessMissing(readSealed(options.url, target)) ?? new Map<string, Buffer>()
+  const isSecret = ({ key, data }: Value): boolean => !isSealed(data) && patterns.some((each) => matchesPattern(each, key))
+  const uncompared: string[] = []
+
+  async function sealedOf ({ key, data }: Value): Promise<Buffer> {
+    const current = stored.get(key)
+    if (current !== undefined) {
+      const opened = await opener.openBytes(key, current).catch(() => null)
+      if (opened === null) uncompared.push(key)
+      else if (opened.equals(data) && await hasRecipients(readEnvelope(current.toString())!, recipients)) return current
+    }
+    return Buffer.from(await seal(data.toString(), { collection: target.collection, key }, recipients))
+  }
+
+  for (const item of items) {
+    const { value } = item
+    if (value !== undefined && isSecret(value)) item.value = { ...value, data: await sealedOf(value) }
+  }
+  if (uncompared.length > 0) {
+    stderr.write(`changewell: these keys count as changed, because only a private key can compare them: ${shortList(uncompared)}. ` +
+      'To leave unchanged secrets alone, add --unseal with the key of a recipient.\n')
+  }
+  return async function * () { yield * items }
+}
+
+/** A misspelled pattern would store a secret in plain text. */
+function assertMatches (pattern: string, items: Item[]): void {
+  if (items.some(({ value }) => value !== undefined && matchesPattern(pattern, value.key))) return
+  throw new ExplainedError(`no key matches --seal ${JSON.stringify(pattern)}. Nothing was written. ` +
+    'Enclose the pattern in single quotes, and check upper and lower case.', 2)
+}
+
+async function readSealed (url: string, target: Target): Promise<Map<string, Buffer>> {
+  const sealed = new Map<string, Buffer>()
+  for await (const { value } of readPlace(await openStreamCall(url), target)) {
+    if (value !== undefined && isSealed(value.data)) sealed.set(value.key, Buffer.from(value.data))
+  }
+  return sealed
+}
+
+/**
+ * Rejects a source that would replace sealed values with plain text. The cause is usually a forgotten `--seal`.
+ *
+ * @param sealed the full names of the keys that are sealed in the cluster
+ */
+export async function assertStaysSealed (source: Source, sealed: ReadonlySet<string>): Promise<void> {
+  if (sealed.size === 0) return
+  const keys: string[] = []
+  for await (const { tenant, collection, value } of source()) {
+    if (value !== undefined && !isSealed(value.data) && sealed.has(nameOf(tenant, collection, value.key))) keys.push(value.key)
+  }
+  if (keys.length === 0) return
+  throw new ExplainedError(`nothing was written, because plain text would replace sealed values: ${shortList(keys)}. ` +
+    'Add --seal for these keys. If they are not secret, delete them first.')
+}

@@ -1,0 +1,60 @@
+import { stderr } from 'node:process'
+import { shortList } from '../../../model/api/amounts.ts'
+import { escapeLine } from '../../../model/escape-controls.ts'
+import { ExplainedError } from '../../../model/explained-error.ts'
+import { isSealed, isSealedFor, readEnvelope } from '../../../model/sealed/format.ts'
+import { looksSecret } from '../../../model/sealed/looks-secret.ts'
+import { RejectedError } from '../api/call.ts'
+import type { Change } from '../api/change.ts'
+import { nameOf } from '../api/item.ts'
+import { printWarning } from '../terminal/print-warning.ts'
+import { listRecipients } from './recipients.ts'
+
+type Put = Pick<Change, 'tenant' | 'collection' | 'key' | 'data'>
+
+const texts = {
+  plain: 'these values look like secrets, and stay in the history as plain text: %. To encrypt a value, use put --seal or import --seal.',
+  damaged: 'these sealed values are damaged, so nobody can open them: %. Seal them again.',
+  moved: 'these values were sealed for another collection or key, so nobody can open them: %. Seal them again.',
+  foreign: 'no recipient of their tenant can open these sealed values: %. Add the recipient, or run: changewell reseal',
+}
+
+/** Warns about sealed values that no recipient can open. On a terminal, also warns about secrets in plain text. */
+export async function warnAboutValues (url: string, puts: Iterable<Put> | AsyncIterable<Put>): Promise<void> {
+  const keyIds = new Map<string, string[] | null>()
+  const found = new Map<keyof typeof texts, string[]>()
+
+  async function faultOf (tenant: string, collection: string, key: string, data: Buffer): Promise<keyof typeof texts | null> {
+    if (!isSealed(data)) return stderr.isTTY && looksSecret(key, data.toString()) ? 'plain' : null
+    const envelope = readEnvelope(data.toString())
+    if (envelope === null) return 'damaged'
+    if (!isSealedFor(envelope, { collection, key })) return 'moved'
+    if (!keyIds.has(tenant)) keyIds.set(tenant, await readKeyIds(url, tenant))
+    return keyIds.get(tenant)?.some((keyId) => envelope.keyIds.includes(keyId)) === false ? 'foreign' : null
+  }
+
+  for await (const { tenant, collection, key, data } of puts) {
+    if (key === undefined || data === undefined) continue
+    const fault = await faultOf(tenant, collection!, key, data)
+    if (fault === null) continue
+    if (!found.has(fault)) found.set(fault, [])
+    found.get(fault)!.push(nameOf(tenant, collection, key))
+  }
+  for (const [fault, names] of found) printWarning(texts[fault].replace('%', () => escapeLine(shortList(names))))
+}
+
+/** Returns null if the node does not tell. A tenant that the write creates gets the recipients of its parent. */
+async function readKeyIds (url: string, tenant: string): Promise<string[] | null> {
+  try {
+    return (await listRecipients(url, tenant)).map(({ keyId }) => keyId)
+  } catch (error) {
+    if (!(error instanceof ExplainedError)) throw error
+    if (!(error instanceof RejectedError) || error.code !== 'TENANT_NOT_FOUND') return null
+    return tenant.includes('/') ? await readKeyIds(url, tenant.slice(0, tenant.lastIndexOf('/'))) : []
+  }
+}
+
+/** For commands that change a part of a value. */
+export function assertNotSealed (value: Buffer): void {
+  if (isSealed(value)) throw new ExplainedError('the value is sealed, so only the whole value can be replaced. Run: changewell put --seal')
+}
