@@ -34,6 +34,7 @@ const dependent = {
   'test/expiry': ['faults'],
   'test/raft': ['cluster-clock'],
   'test/raft/log': ['full-disk'],
+  'test/sealed': ['recipes', 'terminal'],
   'test/storage': ['data-directory', 'info-log'],
   'test/support': ['requirements'],
   'test/tls': ['curl-and-openssl', 'faults'],

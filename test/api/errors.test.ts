@@ -22,6 +22,7 @@ import { sendRaw } from '../support/raw-http.ts'
 import { tempDir } from '../support/temp-dir.ts'
 import { waitFor } from '../support/wait-for.ts'
 import { ask, keyPair } from '../tls/https.ts'
+import { newRecipient } from '../sealed/keys.ts'
 
 type Refusal = Pick<ApiResponse, 'status' | 'headers' | 'body'>
 
@@ -92,6 +93,15 @@ const requests: Record<ProblemCode, (t: Test) => Promise<Refusal>> = {
   TOKEN_EXISTS: () => secured.node.post('/tokens', { name: 'admin', admin: true }, secured.admin),
   TOKEN_NOT_FOUND: () => secured.node.delete('/tokens/web', secured.admin),
   RULE_NOT_FOUND: () => secured.node.delete('/rules/user:ann', secured.admin),
+  RECIPIENT_NOT_FOUND: () => shared.delete('/tenants/acme/recipients/missing'),
+  async RECIPIENT_EXISTS () {
+    await addRecipient('twice')
+    return await addRecipient('twice')
+  },
+  async RECIPIENT_LIMIT_REACHED () {
+    for (let at = 0; at < 16; at++) await addRecipient(`r${at}`)
+    return await addRecipient('last')
+  },
   ISSUER_NOT_FOUND: () => secured.node.delete('/issuers/corp', secured.admin),
   async ISSUER_UNAVAILABLE (t) {
     const [{ node, admin }, issuer] = [await secure(t), await startIssuer(t)]
@@ -431,6 +441,10 @@ const requests: Record<ProblemCode, (t: Test) => Promise<Refusal>> = {
     client.app.raft.readBarrier = () => Promise.reject(new Error('unexpected'))
     return client.get('/tenants')
   },
+}
+
+function addRecipient (name: string): Promise<Refusal> {
+  return shared.put(`/tenants/acme/recipients/${name}`, { publicKey: newRecipient(name).publicKey })
 }
 
 async function nodeWithTrimmedHistory (t: Test): Promise<TestNode> {

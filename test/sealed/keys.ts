@@ -1,4 +1,6 @@
 import { generateKeyPairSync } from 'node:crypto'
+import { lstatSync, readdirSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
 import type { PrivateKey, Recipient } from '../../model/sealed/recipient.ts'
 
 export function newRecipient (name: string): Recipient & { privateKey: PrivateKey } {
@@ -24,4 +26,10 @@ export function forgeriesOf (sealed: string, key: string): Array<{ name: string,
     ...['iv', 'ciphertext', 'tag'].map((member) => ({ name: `changed ${member}`, key, json: changed({ [member]: flipped(jwe[member]) }) })),
     { name: 'changed encrypted_key', key, json: changed({ recipients }) },
   ]
+}
+
+/** Returns the paths of the files below a folder that contain a text. */
+export function filesWith (folder: string, text: string): string[] {
+  const paths = readdirSync(folder, { recursive: true, encoding: 'utf8' })
+  return paths.filter((path) => lstatSync(join(folder, path)).isFile() && readFileSync(join(folder, path)).includes(text))
 }

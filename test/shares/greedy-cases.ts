@@ -44,6 +44,7 @@ export const greedyCases: Record<string, GreedyCase> = {
   'GET /tenants': get('/tenants'),
   'GET /usage': get('/usage'),
   'GET /tenants/:tenant': get(tenant),
+  'GET /tenants/:tenant/recipients': get(`${tenant}/recipients`),
   [`PUT ${collection}/sharing`]: get(`${data}/sharing`),
   [`POST ${collection}/reach`]: send(`${data}/reach`, { keys: changes.slice(0, 100).map((change) => change.key) }),
   [`DELETE ${collection}/sharing`]: get(`${data}/sharing`),

@@ -17,6 +17,7 @@ import { RingChoice } from './rings.ts'
 import type { State, Status } from './status.ts'
 import type { Change, Step } from './step.ts'
 import { StepBuffer } from './step-buffer.ts'
+import { openValue, type Decrypt } from './sealed.ts'
 import { copyNameOf, Update } from './update.ts'
 import { View } from './view.ts'
 import { keepAlive } from './wait.ts'
@@ -50,6 +51,8 @@ export interface ReplicaOptions extends ConnectionOptions {
    * a node rejects the request, the replica opens as `stale`. Default: 0, so the first reads return the stored data.
    */
   waitForCurrentMs?: number | undefined
+  /** Decrypts sealed values for `Replica.unseal`, for example with the package `jose`. */
+  decrypt?: Decrypt | undefined
   /** With `clear`, the replica deletes its copy when the server denies access (403). Default: `keep`. */
   onForbidden?: 'keep' | 'clear' | undefined
   /** Limits the time to wait for the first copy, and for `current`. It has no effect after the replica is open. */
@@ -216,6 +219,19 @@ export class Replica extends EventEmitter<Events> {
   /** Returns all collections at the current revision. The first call for a collection sorts its keys. */
   view (): View {
     return new View(this.#copy)
+  }
+
+  /**
+   * Returns the value of a key, and opens it with the option `decrypt` if it is sealed. Needs no network. The replica
+   * keeps only the sealed value, in memory and on disk.
+   *
+   * @param view reads the key at the revision of this view
+   * @returns undefined if the key does not exist
+   * @throws ChangewellError `UNSEAL_FAILED` if the value was moved or changed, or is sealed for other recipients
+   */
+  async unseal<Value = unknown> (collection: string, key: string, view?: View): Promise<Value | undefined> {
+    const stored = (view === undefined ? this.collection(collection) : view.collection(collection)).entry(key)
+    return stored && await openValue(stored, { collection, key }, this.#options.decrypt) as Value
   }
 
   /**

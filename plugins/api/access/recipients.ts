@@ -119,7 +119,8 @@ export function recipientRoutes (instance: FastifyInstance): void {
   function assertMayList (request: FastifyRequest, reference: string): void {
     const caller = access.of(request)
     const name = database.catalog.tenant(reference)?.name ?? reference
-    const maySeal = caller.isAdmin || caller.can('write', name)
+    // `write` includes `propose`.
+    const maySeal = caller.isAdmin || caller.can('propose', name)
     if (!maySeal) caller.assert('read', reference)
   }
 

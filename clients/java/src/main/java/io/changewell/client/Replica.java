@@ -37,6 +37,7 @@ public final class Replica implements AutoCloseable {
     private final LiveCopy live;
     private final Reporter reporter;
     private final Follower follower;
+    private final Decrypter decrypter;
     private volatile Thread thread;
 
     Replica(ReplicaBuilder options) {
@@ -48,6 +49,7 @@ public final class Replica implements AutoCloseable {
         RingChoice rings = options.pickRing();
         ring = rings == null ? null : rings.own;
         copyName = options.copyName(rings);
+        decrypter = options.decrypter;
         inherit = options.inherit;
         live = new LiveCopy(options.reports ? new ConsumerState(options) : null);
         reporter = new Reporter(client.http, live);
@@ -113,6 +115,32 @@ public final class Replica implements AutoCloseable {
     public <V> ReplicaMap<V> collection(String name, Decoder<V> decoder) {
         return new ReplicaMap<>(live::view, view -> view.copy.rows(name), live.newest.cachedValues(name, decoder),
             decoder, live::add, null, null);
+    }
+
+    /**
+     * Returns the value of a key, and opens it with {@link ReplicaBuilder#decrypter(Decrypter)} if it is sealed. Needs
+     * no network. The replica keeps only the sealed value, in memory and on disk.
+     *
+     * @param collection the name of the collection
+     * @param key the key
+     * @return the JSON text of the value, or null if the key does not exist
+     * @throws ChangewellException {@code UNSEAL_FAILED} if the value was moved or changed, or has other recipients
+     */
+    public String unseal(String collection, String key) {
+        return unseal(collection, key, view());
+    }
+
+    /**
+     * Like {@link #unseal(String, String)}, at the revision of a view.
+     *
+     * @param collection the name of the collection
+     * @param key the key
+     * @param view the view, from {@link #view()}
+     * @return the JSON text of the value, or null if the key does not exist
+     */
+    public String unseal(String collection, String key, View view) {
+        Row row = Tree.get(view.copy.rows(collection), key);
+        return row == null ? null : SealedValues.open(row.text, collection, key, decrypter);
     }
 
     /**

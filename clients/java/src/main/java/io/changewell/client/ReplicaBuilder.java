@@ -12,6 +12,7 @@ public final class ReplicaBuilder {
     final Client.Builder client;
     String tenant;
     Path folder;
+    Decrypter decrypter;
     boolean clearIfForbidden;
     boolean inherit;
     RingList rings;
@@ -99,6 +100,17 @@ public final class ReplicaBuilder {
     public ReplicaBuilder waitForCurrent(Duration time) {
         if (time.isNegative()) throw new IllegalArgumentException("The time must not be negative, but it is " + time);
         waitForCurrent = time;
+        return this;
+    }
+
+    /**
+     * Sets the function with which {@link Replica#unseal(String, String)} opens sealed values.
+     *
+     * @param function decrypts a value with a private key
+     * @return this builder
+     */
+    public ReplicaBuilder decrypter(Decrypter function) {
+        decrypter = function;
         return this;
     }
 

@@ -1,0 +1,138 @@
+import { execFile, spawnSync } from 'node:child_process'
+import { readFile, writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { promisify } from 'node:util'
+import { runInThisContext } from 'node:vm'
+import { generalDecrypt } from 'jose'
+import t, { type Test } from 'tap'
+import { javaClasspath, withoutJdk } from '../../clients/contract/java-classes.ts'
+import { openReplica, type Replica } from '../../clients/node/src/index.ts'
+import { keyIdOf, seal } from '../../model/sealed/cipher.ts'
+import { codeOf } from '../docs/code.ts'
+import { buildGo } from '../support/go.ts'
+import { dependency, download } from '../support/maven.ts'
+import { startNode } from '../support/node.ts'
+import { skipOutsideCi, without } from '../support/requirements.ts'
+import { tempDir } from '../support/temp-dir.ts'
+import { filesWith, forgeriesOf, newRecipient } from './keys.ts'
+
+/* Each program runs the recipe of the manual, and prints one line for each case: the secret, or `refused`. */
+
+const page = 'docs/start/open-sealed-values.md'
+const python = process.env.JWCRYPTO_PYTHON ?? 'python3'
+const hasJwcrypto = spawnSync(python, ['-c', 'import jwcrypto']).status === 0
+const [billing, offline] = [newRecipient('billing'), newRecipient('offline')]
+const secret = 'hunter2 ü'
+
+/** Each case has its own collection. */
+const cases: Array<{ name: string, collection: string, key: string, json: string, line: string }> = []
+const sealFor = (collection: string, recipients = [billing]): Promise<string> => (
+  seal(JSON.stringify(secret), { collection, key: 'DB_PASSWORD' }, recipients))
+for (const [prefix, recipients] of Object.entries({ env: [billing], first: [billing, offline], last: [offline, billing] })) {
+  const json = await sealFor(prefix, recipients)
+  cases.push({ name: prefix, collection: prefix, key: 'DB_PASSWORD', json, line: secret })
+  for (const at of forgeriesOf(json, 'DB_PASSWORD').keys()) {
+    const collection = `${prefix}${at}`
+    cases.push({ ...forgeriesOf(await sealFor(collection, recipients), 'DB_PASSWORD')[at]!, collection, line: 'refused' })
+  }
+}
+cases.push({ name: 'other collection', collection: 'moved', key: 'DB_PASSWORD', json: await sealFor('env'), line: 'refused' })
+cases.push({ name: 'other recipient', collection: 'foreign', key: 'DB_PASSWORD', json: await sealFor('foreign', [offline]), line: 'refused' })
+
+const node = await startNode(t)
+await node.post('/tenants', { name: 'acme' })
+for (const { collection, key, json } of cases) {
+  await node.post('/tenants/acme/collections', { name: collection })
+  await node.put(`/tenants/acme/collections/${collection}/keys/${key}`, `{"data":${json}}`)
+}
+
+/** Returns a folder with the private key and the cases. */
+async function prepare (t: Test): Promise<string> {
+  const cwd = tempDir(t)
+  await writeFile(join(cwd, 'billing.key'), JSON.stringify({ ...billing.privateKey, kid: await keyIdOf(billing.publicKey) }))
+  await writeFile(join(cwd, 'cases'), cases.map(({ collection, key, json }) => `${collection} ${key} ${json}`).join('\n'))
+  return cwd
+}
+
+function check (t: Test, lines: string[]): void {
+  t.strictSame(cases.map(({ name }, at) => `${name}: ${lines[at]}`), cases.map(({ name, line }) => `${name}: ${line}`))
+}
+
+async function checkProgram (t: Test, cwd: string, program: string, ...args: string[]): Promise<void> {
+  const { stdout } = await promisify(execFile)(program, args, { cwd, env: { ...process.env, PYTHONUTF8: '1' } })
+  check(t, stdout.split('\n'))
+}
+
+function checkCache (t: Test, cwd: string): void {
+  t.strictSame([filesWith(join(cwd, 'cache'), '$sealed').length, filesWith(join(cwd, 'cache'), 'hunter2')], [1, []])
+}
+
+t.test('the Node.js replica opens values with jose', async (t) => {
+  const cwd = await prepare(t)
+  const code = (await codeOf(page, 'js')).replace(/'(billing\.key|cache)'/g, (_, name) => JSON.stringify(join(cwd, name)))
+  const recipe = runInThisContext(`async (readFile, openReplica, generalDecrypt, url) => {\n${code}return [replica, password] }`)
+  const [replica, password] = await recipe(readFile, openReplica, generalDecrypt, node.url) as [Replica, string]
+  t.equal(password, secret)
+  check(t, await Promise.all(cases.map(({ collection, key }) => (
+    replica.unseal<string>(collection, key).catch(({ code }) => code === 'UNSEAL_FAILED' ? 'refused' : code)))))
+  const view = replica.view()
+  await replica.reached((await replica.put('env', 'PORT', 80)).revision)
+  t.strictSame([await replica.unseal('env', 'PORT'), await replica.unseal('env', 'PORT', view)], [80, undefined])
+  await replica.close()
+  checkCache(t, cwd)
+})
+
+t.test('the Java replica opens values with Nimbus', { skip: withoutJdk || without('mvn') }, async (t) => {
+  const cwd = await prepare(t)
+  t.equal(await download(cwd, '', dependency('dependency', 'com.nimbusds', 'nimbus-jose-jwt', '<version>10.10</version>')), null)
+  await writeFile(join(cwd, 'Main.java'), `
+    import com.nimbusds.jose.JWEObjectJSON; import com.nimbusds.jose.crypto.MultiDecrypter; import com.nimbusds.jose.jwk.JWK;
+    import io.changewell.client.*; import java.nio.file.*; import java.time.Duration;
+    class Main { public static void main(String[] args) throws Exception {
+      String url = args[0];
+      ${await codeOf(page, 'java')}
+      for (String line : Files.readAllLines(Path.of("cases"))) {
+        String[] words = line.split(" ");
+        try {
+          System.out.write((Json.read(replica.unseal(words[0], words[1])) + "\\n").getBytes("UTF-8"));
+        } catch (ChangewellException error) {
+          System.out.println(error.code().equals("UNSEAL_FAILED") ? "refused" : error);
+        }
+      }
+      replica.close();
+    } }`)
+  await checkProgram(t, cwd, 'java', '-cp', `${javaClasspath()}:${await readFile(join(cwd, 'jars'), 'utf8')}`, 'Main.java', node.url)
+  checkCache(t, cwd)
+})
+
+t.test('jwcrypto opens values', { skip: skipOutsideCi(!hasJwcrypto && 'requires jwcrypto in python3, or in the Python at JWCRYPTO_PYTHON') }, async (t) => {
+  await checkProgram(t, await prepare(t), python, '-c', `${await codeOf(page, 'python')}
+for line in open("cases"):
+    collection, key, value = line.split(" ")
+    try:
+        print(unseal(json.loads(value), collection, key, "billing.key"))
+    except Exception:
+        print("refused")`)
+})
+
+t.test('go-jose opens values', { skip: without('go') }, async (t) => {
+  const cwd = await prepare(t)
+  await writeFile(join(cwd, 'go.mod'), 'module recipe\ngo 1.24\nrequire github.com/go-jose/go-jose/v4 v4.1.9\n')
+  await writeFile(join(cwd, 'main.go'), `package main
+    import ("encoding/json"; "fmt"; "os"; "strings"; "github.com/go-jose/go-jose/v4")
+    ${await codeOf(page, 'go')}
+    func main() {
+      var privateKey jose.JSONWebKey
+      keyFile, _ := os.ReadFile("billing.key")
+      json.Unmarshal(keyFile, &privateKey)
+      cases, _ := os.ReadFile("cases")
+      for _, line := range strings.Split(string(cases), "\\n") {
+        words := strings.Split(line, " ")
+        text := "refused"
+        if plain, err := unseal([]byte(words[2]), words[0], words[1], &privateKey); err == nil { json.Unmarshal(plain, &text) }
+        fmt.Println(text)
+      }
+    }`)
+  await buildGo(cwd, '-mod=mod', '-o', 'recipe', '.')
+  await checkProgram(t, cwd, join(cwd, 'recipe'))
+})

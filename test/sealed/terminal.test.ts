@@ -1,0 +1,33 @@
+import t from 'tap'
+import { unseal } from '../../model/sealed/cipher.ts'
+import { runInTerminal } from '../app/terminal.ts'
+import { run } from '../app/command.ts'
+import { keysPath, startNodeWithCollection } from '../support/node.ts'
+import { newRecipient } from './keys.ts'
+
+const node = await startNodeWithCollection(t)
+const { publicKey, privateKey } = newRecipient('billing')
+await node.put('/tenants/acme/recipients/billing', { publicKey })
+const settings = { CHANGEWELL_URL: node.url }
+const shown = async (...args: string[]): Promise<string> => (await runInTerminal(t, args, [], settings)).output
+
+t.test('reads a secret from a hidden prompt', async (t) => {
+  const { output } = await runInTerminal(t, ['put', 'acme/settings', 'db', '--seal'], [['hidden', 'hunter2\r']], settings)
+  t.notMatch(output, /hunter2/)
+  const sealed = JSON.stringify((await node.get(`${keysPath}/db`)).body.data)
+  t.equal(await unseal(sealed, { collection: 'settings', key: 'db' }, [privateKey]), '"hunter2"')
+})
+
+t.test('shows the recipients instead of the ciphertext', async (t) => {
+  for (const args of [['get', 'acme/settings', 'db'], ['ls', 'acme/settings'], ['find', 'db', 'acme'], ['history', 'acme']]) {
+    const output = await shown(...args)
+    t.match(output, /sealed for billing/, args.join(' '))
+    t.notMatch(output, /\$sealed/, args.join(' '))
+  }
+})
+
+t.test('warns about a secret in plain text only on a terminal', async (t) => {
+  const args = ['put', 'acme/settings', 'API_TOKEN', '--text', 'abc']
+  t.match(await shown(...args), /look like secrets.*API_TOKEN.*\r\nrevision/)
+  t.equal((await run(t, args, settings)).stderr, '')
+})
