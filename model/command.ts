@@ -230,8 +230,7 @@ function readAccessChange (from: BinaryReader): Pick<AccessCommand, 'change' | '
   const { expectedTokens, ...change } = JSON.parse(from.bytes().toString()) as AccessChange & Pick<AccessCommand, 'expectedTokens'>
   if (!accessActions.includes(change.action)) throw new UnknownCommandError(`with the unknown action ${JSON.stringify(change.action)}`)
   assertKnownFields(change, {
-    action: 1, token: 1, name: 1, names: 1, rule: 1, subject: 1, issuer: 1, details: 1, key: 1,
-    recipient: 1, tenant: 1,
+    action: 1, token: 1, name: 1, names: 1, rule: 1, subject: 1, issuer: 1, details: 1, key: 1, recipient: 1, tenant: 1,
   })
   for (const token of expectedTokens ?? []) assertKnownFields(token, { name: 1, id: 1, hash: 1 })
   return expectedTokens === undefined ? { change } : { change, expectedTokens }

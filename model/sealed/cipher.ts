@@ -1,4 +1,4 @@
-/* Seals and opens values, in Node.js and in browsers. `jose` loads with the first call, so other commands stay light. */
+/* Seals and opens values, in Node.js and in browsers. `jose` loads late, so other commands stay light. */
 import { ExplainedError } from '../explained-error.ts'
 import { contentAlgorithm, isSealedFor, keyAlgorithm, readEnvelope, type SealedPlace } from './format.ts'
 import type { PrivateKey, PublicKey, Recipient } from './recipient.ts'
@@ -23,10 +23,11 @@ export async function seal (json: string, place: SealedPlace, recipients: readon
   const byKeyId = new Map<string, Recipient>()
   for (const recipient of recipients) byKeyId.set(await keyIdOf(recipient.publicKey), recipient)
   const names = [...byKeyId.values()].map(({ name }) => name)
-  const encryption = new GeneralEncrypt(padded(json))
-    .setProtectedHeader({ enc: contentAlgorithm, collection: place.collection, key: place.key, names })
+  // With one recipient, Nimbus finds `alg` only in the protected header.
+  const header = { alg: keyAlgorithm, enc: contentAlgorithm, collection: place.collection, key: place.key, names }
+  const encryption = new GeneralEncrypt(padded(json)).setProtectedHeader(header)
   for (const [kid, { publicKey }] of byKeyId) {
-    encryption.addRecipient({ ...publicKey }).setUnprotectedHeader({ alg: keyAlgorithm, kid })
+    encryption.addRecipient({ ...publicKey }).setUnprotectedHeader({ kid })
   }
   return JSON.stringify({ $sealed: await encryption.encrypt() })
 }

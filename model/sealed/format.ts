@@ -8,7 +8,7 @@ export const contentAlgorithm = 'A256GCM'
 
 export const recipientNamePattern = /^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$/
 
-/** A value opens only at the place that it was sealed for. The tenant is no part of it, so that values are inherited. */
+/** A value opens only at the place that it was sealed for. It has no tenant, so descendants can inherit it. */
 export interface SealedPlace {
   collection: string
   key: string
@@ -23,7 +23,7 @@ export interface Jwe {
   tag: string
 }
 
-/** The public parts of a sealed value. Only opening it proves that nobody has changed them. */
+/** The public parts of a sealed value. Only opening it proves that they are unchanged. */
 export interface Envelope extends SealedPlace {
   /** The names that the recipients had when the value was sealed. */
   names: string[]

@@ -1,7 +1,8 @@
 import { isSealed } from './format.ts'
 
 /** The end of a name that announces a secret. `TOKEN_URL` and `passwordFile` only refer to one. */
-const secretName = /(?:password|passwd|passphrase|secret|token|(?:api|secret|private|access|signing|encryption)[_.-]?key|[_.-]pass)$/i
+const secretName =
+  /(?:pass(?:word|wd|phrase)|[_.-]pass|secret|token|(?:api|secret|private|access|signing|encryption)[_.-]?key)$/i
 
 /** Texts that are secrets under any name. */
 const secretTexts = [

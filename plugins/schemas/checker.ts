@@ -207,7 +207,7 @@ function storedSchemaProblem (name: { from: string, collection: string, pattern:
 
 const lineEnd = Buffer.from('\n')
 
-/** @param found gets the values that must be sealed and are not. They skip all schemas, whose faults would quote them. */
+/** @param found gets the values that lack a required seal. They skip all schemas, whose faults would quote them. */
 async function * batchesOf (values: readonly BoundValue[], found: Found[]): AsyncGenerator<Batch> {
   const batches = new Map<SchemaRow, Batch>()
   const slices = new Slices()

@@ -6,7 +6,7 @@ import type { AccessItem } from '../rows/access.ts'
 import type { AuditEvent } from './audit.ts'
 
 /**
- * Returns the effects of a change of recipients. It gives nobody a role, so it neither changes the epoch nor switches
+ * Returns the effects of a change of recipients. It grants no role, so it neither changes the epoch nor switches
  * authentication on.
  *
  * @throws Problem RECIPIENT_EXISTS, RECIPIENT_NOT_FOUND, RECIPIENT_LIMIT_REACHED

@@ -55,7 +55,7 @@ const rejectedWrite = [
 ]
 
 /** The tutorial needs two users. The other pages use a node without authentication. */
-const pages: Array<{ path: string, tokens: string[], section?: string, setup?: string[] }> = [
+const pages: Array<{ path: string, tokens: string[], section?: string, end?: string, setup?: string[] }> = [
   { path: 'docs/concepts/data-model.md', tokens: [], section: 'Text values' },
   { path: 'docs/concepts/expiry.md', tokens: [] },
   { path: 'docs/concepts/inheritance.md', tokens: [] },
@@ -66,6 +66,7 @@ const pages: Array<{ path: string, tokens: string[], section?: string, setup?: s
   { path: 'docs/operating/command-line.md', tokens: [] },
   { path: 'docs/operating/old-value.md', tokens: [], setup: rejectedWrite },
   { path: 'docs/start/environments.md', tokens: [] },
+  { path: 'docs/operating/secrets.md', tokens: [], end: 'Remove a secret that was stored by mistake' },
   { path: 'docs/operating/secrets.md', tokens: [], section: 'Remove a secret that was stored by mistake' },
   { path: 'docs/start/roll-out.md', tokens: [] },
   { path: 'docs/start/getting-started.md', tokens: [] },
@@ -87,7 +88,7 @@ $ keys=$CHANGEWELL_URL/tenants/acme/collections/settings/keys
   return `\`\`\`\n${setup}\`\`\`\n${page.split(/^## /m).find((part) => part.startsWith(`${heading}\n`))}`
 }
 
-for (const { path, tokens, section, setup } of pages) {
+for (const { path, tokens, section, end, setup } of pages) {
   test(`the examples in ${path} have the documented output on a terminal`, async (t) => {
     const { authTokens, authPolicy } = files(t, { tokens, policy }).config
     const { url } = await startNodeProcess(t, {
@@ -95,7 +96,8 @@ for (const { path, tokens, section, setup } of pages) {
       ...(tokens.length === 0 ? {} : { CHANGEWELL_AUTH_TOKENS: authTokens!, CHANGEWELL_AUTH_POLICY: authPolicy! }),
     })
     const page = readFileSync(join(project, path), 'utf8').replaceAll('localhost:9000', new URL(url).host)
-    const examples = examplesOf(section === undefined ? page : sectionOf(page, section))
+    const [start = ''] = end === undefined ? [page] : page.split(`\n## ${end}\n`)
+    const examples = examplesOf(section === undefined ? start : sectionOf(page, section))
     if (setup !== undefined) examples.unshift(...setup.map((command) => ({ command, output: '...' })))
     t.ok(examples.length > 5, `${examples.length} examples`)
     const directory = tempDir(t)

@@ -2,6 +2,7 @@ import { join } from 'node:path'
 import t from 'tap'
 import { versionRefusal } from '../../model/cluster-version.ts'
 import { seal } from '../../model/sealed/cipher.ts'
+import type { Recipient } from '../../model/sealed/recipient.ts'
 import type { AccessCommand } from '../../model/types.ts'
 import { renumber } from '../../plugins/raft/recovery/renumber.ts'
 import { unusedRecipient } from '../../storage/read/recipients.ts'
@@ -15,7 +16,7 @@ import { newRecipient } from './keys.ts'
 const { node, admin, create } = await secure(t)
 const [offline, billing] = [newRecipient('offline'), newRecipient('billing')]
 const pathOf = (tenant: string): string => `/tenants/${encodeURIComponent(tenant)}`
-const add = (tenant: string, { name, publicKey }: { name: string, publicKey: object }, caller = admin): Promise<ApiResponse> => (
+const add = (tenant: string, { name, publicKey }: Recipient, caller = admin): Promise<ApiResponse> => (
   node.put(`${pathOf(tenant)}/recipients/${name}`, { publicKey }, caller))
 const namesOf = async (tenant: string, at = node): Promise<string[]> => (
   (await at.get(`${pathOf(tenant)}/recipients`, admin)).body.recipients.map((each: any) => `${each.name} of ${each.tenant}`))

@@ -71,14 +71,14 @@ t.test('exports opened values to a private file', async (t) => {
   t.equal(statSync(at('opened.json')).mode & 0o777, 0o600)
 })
 
-t.test('keeps sealed values in the folder of apply, and warns about those that nobody can open', async (t) => {
+t.test('keeps sealed values in the folder of apply, and warns about those that cannot be opened', async (t) => {
   await run(['export', 'acme', at('tree'), '--tree'])
   const yaml = readFileSync(at('tree/production/config.yaml'), 'utf8')
-  const stranger = file('stranger.pub', JSON.stringify(newRecipient('').publicKey))
-  const { stdout: foreign } = await pipe('hunter2', ['seal', config, 'FOREIGN', '--recipients', stranger])
+  const other = file('other.pub', JSON.stringify(newRecipient('').publicKey))
+  const { stdout: foreign } = await pipe('hunter2', ['seal', config, 'FOREIGN', '--recipients', other])
   file('tree/production/config.yaml', `${yaml}FOREIGN: ${foreign}MOVED: ${await stored('DB_PASSWORD')}\n`)
   const { stdout, stderr } = await run(['apply', at('tree'), 'acme', '--dry-run'])
-  t.strictSame(stdout.match(/^[+~-] .*/gm), [`+ ${config}/FOREIGN: sealed for stranger`, `+ ${config}/MOVED: sealed for billing`])
+  t.strictSame(stdout.match(/^[+~-] .*/gm), [`+ ${config}/FOREIGN: sealed for other`, `+ ${config}/MOVED: sealed for billing`])
   t.match(stderr, /no recipient of their tenant can open.*FOREIGN.*\n.*sealed for another collection or key.*MOVED/)
 })
 

@@ -30,7 +30,7 @@ test('runs a program with opened values, and stores only sealed ones', async (t)
   const again = await site.write({ DB_PASSWORD: await sealed('hunter2') })
   t.equal((await site.settled(again)).revision, again, 'confirms the same secret without a restart')
   const moved = await site.write({ BANNER: await sealed('hunter2') })
-  t.match((await site.settled(moved)).rejected?.reason, /cannot open the key "BANNER": its value was sealed for the key "DB_PASSWORD"/)
+  t.match((await site.settled(moved)).rejected?.reason, /"BANNER": its value was sealed for the key "DB_PASSWORD"/)
   t.equal(running.output.stdout, 'hunter2\n')
 
   await site.settled(await site.write({ BANNER: undefined, DB_PASSWORD: await sealed('hunter-bad') }))

@@ -13,7 +13,7 @@ test('opens a value with the key of each recipient, and with no other', async (t
   const sealed = await seal(json, place, [billing, offline, billing])
   t.equal(await unseal(sealed, place, [billing.privateKey]), json)
   t.equal(await unseal(sealed, place, [stranger.privateKey, offline.privateKey]), json)
-  await t.rejects(unseal(sealed, place, [stranger.privateKey]), /sealed for billing, offline, but not for this private key/)
+  await t.rejects(unseal(sealed, place, [stranger.privateKey]), /sealed for billing, offline, but not for this/)
   await t.rejects(unseal(sealed, { ...place, collection: 'public' }, [billing.privateKey]), /of the collection "env"/)
 })
 
@@ -43,7 +43,8 @@ test('refuses a change of any character of a value with one recipient', async (t
 
 test('does not quote a plain text that is not JSON', async (t) => {
   const sealed = await seal('hunter2', place, [billing])
-  t.match(await unseal(sealed, place, [billing.privateKey]).catch(String), /: its sealed value was changed or is damaged\. Seal the value again\.$/)
+  const message = await unseal(sealed, place, [billing.privateKey]).catch(String)
+  t.match(message, /: its sealed value was changed or is damaged\. Seal the value again\.$/)
 })
 
 test('shows the recipients of a sealed value, and hides nothing else', async (t) => {

@@ -31,5 +31,6 @@ export function forgeriesOf (sealed: string, key: string): Array<{ name: string,
 /** Returns the paths of the files below a folder that contain a text. */
 export function filesWith (folder: string, text: string): string[] {
   const paths = readdirSync(folder, { recursive: true, encoding: 'utf8' })
-  return paths.filter((path) => lstatSync(join(folder, path)).isFile() && readFileSync(join(folder, path)).includes(text))
+  const files = paths.filter((path) => lstatSync(join(folder, path)).isFile())
+  return files.filter((path) => readFileSync(join(folder, path)).includes(text))
 }

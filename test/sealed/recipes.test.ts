@@ -28,7 +28,8 @@ const secret = 'hunter2 ü'
 const cases: Array<{ name: string, collection: string, key: string, json: string, line: string }> = []
 const sealFor = (collection: string, recipients = [billing]): Promise<string> => (
   seal(JSON.stringify(secret), { collection, key: 'DB_PASSWORD' }, recipients))
-for (const [prefix, recipients] of Object.entries({ env: [billing], first: [billing, offline], last: [offline, billing] })) {
+const lists = { env: [billing], first: [billing, offline], last: [offline, billing] }
+for (const [prefix, recipients] of Object.entries(lists)) {
   const json = await sealFor(prefix, recipients)
   cases.push({ name: prefix, collection: prefix, key: 'DB_PASSWORD', json, line: secret })
   for (const at of forgeriesOf(json, 'DB_PASSWORD').keys()) {

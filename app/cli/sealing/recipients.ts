@@ -33,12 +33,13 @@ export async function listRecipients (url: string, tenant: string): Promise<Regi
  *
  * @throws ExplainedError if there are none
  */
-export async function recipientsFor (tenant: string, { url, recipients: paths }: RecipientOptions): Promise<Recipient[]> {
+export async function recipientsFor (tenant: string, options: RecipientOptions): Promise<Recipient[]> {
+  const { url, recipients: paths } = options
   const recipients = paths === undefined
     ? await listRecipients(url, tenant)
     : (await Promise.all(paths.map(readRecipientsFile))).flat()
   if (recipients.length > 0) return recipients
-  throw new ExplainedError(`the tenant ${tenant} has no recipients, so nobody could open the value. Nothing was written. ` +
+  throw new ExplainedError(`the tenant ${tenant} has no recipients, so no key could open the value. Nothing was written. ` +
     `An administrator adds one with: changewell recipients create ${shellWord(tenant)} NAME --private-key-file FILE`)
 }
 

@@ -38,7 +38,8 @@ export async function sealSource (source: Source, target: Target, options: SealO
   const opener = await Opener.of(target.collection, options)
   const recipients = await recipientsFor(target.tenant, options)
   const stored = await unlessMissing(readSealed(options.url, target)) ?? new Map<string, Buffer>()
-  const isSecret = ({ key, data }: Value): boolean => !isSealed(data) && patterns.some((each) => matchesPattern(each, key))
+  const isSecret = ({ key, data }: Value): boolean => (
+    !isSealed(data) && patterns.some((each) => matchesPattern(each, key)))
   const uncompared: string[] = []
 
   async function sealedOf ({ key, data }: Value): Promise<Buffer> {
@@ -86,7 +87,8 @@ export async function assertStaysSealed (source: Source, sealed: ReadonlySet<str
   if (sealed.size === 0) return
   const keys: string[] = []
   for await (const { tenant, collection, value } of source()) {
-    if (value !== undefined && !isSealed(value.data) && sealed.has(nameOf(tenant, collection, value.key))) keys.push(value.key)
+    if (value === undefined || isSealed(value.data)) continue
+    if (sealed.has(nameOf(tenant, collection, value.key))) keys.push(value.key)
   }
   if (keys.length === 0) return
   throw new ExplainedError(`nothing was written, because plain text would replace sealed values: ${shortList(keys)}. ` +

@@ -12,19 +12,21 @@ import { listRecipients } from './recipients.ts'
 
 type Put = Pick<Change, 'tenant' | 'collection' | 'key' | 'data'>
 
-const texts = {
+type Fault = 'plain' | 'damaged' | 'moved' | 'foreign'
+
+const texts: Record<Fault, string> = {
   plain: 'these values look like secrets, and stay in the history as plain text: %. To encrypt a value, use put --seal or import --seal.',
-  damaged: 'these sealed values are damaged, so nobody can open them: %. Seal them again.',
-  moved: 'these values were sealed for another collection or key, so nobody can open them: %. Seal them again.',
+  damaged: 'these sealed values are damaged, and cannot be opened: %. Seal them again.',
+  moved: 'these values were sealed for another collection or key, and cannot be opened: %. Seal them again.',
   foreign: 'no recipient of their tenant can open these sealed values: %. Add the recipient, or run: changewell reseal',
 }
 
 /** Warns about sealed values that no recipient can open. On a terminal, also warns about secrets in plain text. */
 export async function warnAboutValues (url: string, puts: Iterable<Put> | AsyncIterable<Put>): Promise<void> {
   const keyIds = new Map<string, string[] | null>()
-  const found = new Map<keyof typeof texts, string[]>()
+  const found = new Map<Fault, string[]>()
 
-  async function faultOf (tenant: string, collection: string, key: string, data: Buffer): Promise<keyof typeof texts | null> {
+  async function faultOf (tenant: string, collection: string, key: string, data: Buffer): Promise<Fault | null> {
     if (!isSealed(data)) return stderr.isTTY && looksSecret(key, data.toString()) ? 'plain' : null
     const envelope = readEnvelope(data.toString())
     if (envelope === null) return 'damaged'

@@ -67,7 +67,9 @@ export function recipientRoutes (instance: FastifyInstance): void {
     access.recheck(request)
     assertMayList(request, reference)
     const lineage = findTenant(reference).path.map((id) => database.catalog.tenantById(id)!)
-    return { recipients: lineage.flatMap((tenant) => ownRecipients(database.access, tenant).map((own) => render(own, tenant))) }
+    const recipients = lineage.flatMap((tenant) => (
+      ownRecipients(database.access, tenant).map((own) => render(own, tenant))))
+    return { recipients }
   })
 
   app.put('/tenants/:tenant/recipients/:name', {

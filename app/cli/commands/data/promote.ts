@@ -156,7 +156,8 @@ function explain (error: RejectedError): Error {
 
 function describeKept (promotion: Promotion, { tenant }: Place): string {
   // Nodes of earlier releases exclude no keys.
-  const { kept, keptCount, skipped, skippedCount, excluded = [], excludedCount = 0, sealed = [], sealedCount = 0 } = promotion
+  const { excluded = [], excludedCount = 0, sealed = [], sealedCount = 0 } = promotion
+  const { kept, keptCount, skipped, skippedCount } = promotion
   const line = (title: string, keys: Promotion['kept'], total: number): string => (
     total === 0 ? '' : `${inLine(`${title}: ${shortList(keys.map(({ collection, key }) => `${collection}/${key}`), total)}`)}\n`)
   return line(`Only in ${tenant}, and kept without --delete`, kept, keptCount) +

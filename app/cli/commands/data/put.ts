@@ -59,7 +59,9 @@ async function run (
   target: Target, key: string, argument: string | undefined, options: Options, command: Command
 ): Promise<void> {
   if (options.recipients && !options.seal) command.error('--recipients needs --seal')
-  const data = options.seal ? await sealInput(target, key, argument, options) : await readPlain(argument, options, command)
+  const data = options.seal
+    ? await sealInput(target, key, argument, options)
+    : await readPlain(argument, options, command)
   await warnAboutValues(options.url, [{ ...target, key, data }])
   await hintAtSimilarKey(target, key, options)
   if (options.dryRun) await warnAboutTemporaryValue(target, key, options)

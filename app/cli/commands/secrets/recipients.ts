@@ -47,7 +47,7 @@ Examples:
     .action(create)
   addNodeCommand(command, 'add', 'Register an existing public key')
     .argument('<tenant>', tenantPurpose).addArgument(nameArgument())
-    .requiredOption('--public-key-file <file>', 'A key on the curve P-256, as PEM or as a JSON Web Key. Of a private key, only the public part is sent.')
+    .requiredOption('--public-key-file <file>', 'A key on the curve P-256, as PEM or as a JSON Web Key. The command sends only the public part of a private key.')
     .action(async (tenant: string, name: string, options: NodeOptions & { publicKeyFile: string }) => {
       await register(tenant, name, await readPublicKey(options.publicKeyFile), options)
     })
@@ -63,7 +63,7 @@ function nameArgument (): Argument {
   })
 }
 
-/** Saves the private key first, so that no value is ever sealed for a key that nobody has. */
+/** Saves the private key first, so that no value is ever sealed for a lost key. */
 async function create (tenant: string, name: string, options: NodeOptions & { privateKeyFile: string }): Promise<void> {
   const path = options.privateKeyFile
   // Fails early if the node or the tenant is missing.
@@ -90,7 +90,9 @@ async function saveKey (path: string, content: string): Promise<void> {
   }
 }
 
-async function register (tenant: string, name: string, publicKey: PublicKey, { url, json }: NodeOptions): Promise<void> {
+async function register (
+  tenant: string, name: string, publicKey: PublicKey, { url, json }: NodeOptions
+): Promise<void> {
   const added = await callOnce<RegisteredRecipient>(url, 'PUT', pathOf(tenant, name), { publicKey }).catch(explainOldNode('sealed values'))
   print(added, [added], json)
   if ((await readSealed(url, tenant)).length === 0) return

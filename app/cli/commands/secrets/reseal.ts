@@ -66,7 +66,7 @@ async function run (name: string, options: Options): Promise<void> {
   if (written === null) stdout.write(`Nothing was written. ${count(unchanged, 'sealed value')} had the current recipients.\n`)
   else if (options.dryRun) stdout.write('Nothing was written.\n')
   else stdout.write(`Sealed ${count(changes.length, 'value')} again. ${undoHint(written.revision)}\n`)
-  if (!options.dryRun) await waitForConsumers(options, { tenant: place.tenant, collection: place.collection, ...written })
+  if (!options.dryRun) await waitForConsumers(options, { ...place, ...written })
   if (temporary.length === 0) return
   throw new ExplainedError(`these keys keep other recipients, because they expire or have a lease: ${temporary.join(', ')}. ` +
     'Run the command again when their values have ended.')
