@@ -53,6 +53,8 @@ test('names only existing error codes', async (t) => {
     'RAFT_CONFORMANCE',
     // The token of GitHub's command line.
     'GH_TOKEN',
+    // Sealed values: the code of the clients, keys in examples, and the start of a constant of go-jose.
+    'UNSEAL_FAILED', 'DB_PASSWORD', 'SMTP_PASSWORD', 'API_TOKEN', 'ECDH_ES_A',
   ])
   // Matches words with underscores, and single upper-case words in backquotes such as `DRAINING`.
   const names = /(?<![A-Z_])(?!CHANGEWELL_)[A-Z]+(?:_[A-Z]+)+(?![A-Z_])|(?<=`)[A-Z]{7,}(?=`)/g
