@@ -34,6 +34,8 @@ await add('acme/production', billing)
 t.test('lists the recipients of a tenant and its ancestors', async (t) => {
   t.strictSame(await namesOf('acme/production/eu'), ['offline of acme', 'billing of acme/production'])
   t.strictSame(await namesOf('acme/staging'), ['offline of acme'])
+  await node.post('/tenants', { name: 'acme/production/canary', ring: true }, admin)
+  t.strictSame(await namesOf('acme/production/canary'), await namesOf('acme/production'))
 })
 
 t.test('shows recipients to those who read, write or propose, and lets only administrators change them', async (t) => {

@@ -38,7 +38,9 @@ export async function readRecipientsFile (path: string): Promise<Recipient[]> {
   return list.map((recipient: Partial<Recipient> | null, at) => {
     const { name, publicKey = {} } = recipient ?? {}
     const place = `recipient ${at + 1} in ${path}`
-    if (typeof name !== 'string' || !recipientNamePattern.test(name)) throw new ExplainedError(`${place} has no valid name.`, 2)
+    if (typeof name !== 'string' || !recipientNamePattern.test(name)) {
+      throw new ExplainedError(`${place} has no valid name. Write 1 to 64 of A to Z, digits, dots, hyphens and underscores.`, 2)
+    }
     return { name, publicKey: publicPartOf(parseKey(publicKey, place)) }
   })
 }

@@ -69,7 +69,9 @@ export async function apply (source: Source, options: ApplyOptions): Promise<Imp
     return null
   }
   const changes = await collectChanges(comparison, source, count).catch(allowParts)
-  await warnAboutValues(url, changes ?? putsOf(comparison, source))
+  // A large dump is read once more only if it has sealed values.
+  const mayWarn = changes !== null || isImport || comparison.wantsSealed
+  if (mayWarn) await warnAboutValues(url, changes ?? putsOf(comparison, source))
   const updates = comparison.missingUpdates()
   const summary = `${added} to add, ${changed} to change, ${deleted} to delete, ${unchanged} unchanged`
   if (dryRun === true) {

@@ -52,6 +52,7 @@ export class Comparison {
   /** Keys to delete: they exist in the cluster, but not in the wanted collection. */
   readonly removals: Difference[] = []
   wantedKeys = 0
+  wantsSealed = false
   /** The keys whose permanent value a wanted value with a TTL replaces. */
   readonly ending = { count: 0, example: '' }
   /** The names of the wanted keys that have another value in the cluster, which is sealed. */
@@ -95,6 +96,7 @@ export class Comparison {
     if (existing !== undefined) return existing === digest ? null : `the key ${JSON.stringify(key)} has more than one value`
     collection.keys.set(key, digest)
     this.wantedKeys++
+    this.wantsSealed ||= isSealed(value.data)
     return null
   }
 
