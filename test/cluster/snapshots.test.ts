@@ -1,6 +1,7 @@
 import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import t from 'tap'
+import { newRecipient } from '../sealed/keys.ts'
 import { Clients, createCollection } from '../support/cluster/clients.ts'
 import { Cluster } from '../support/cluster/cluster.ts'
 import { matches } from '../support/matches.ts'
@@ -13,8 +14,9 @@ t.test('sends a snapshot to a follower that missed compacted entries', async (t)
   const cluster = await Cluster.start(t, 3, smallLog)
   const leader = await cluster.leader()
   await createCollection(leader)
-  const [away] = await cluster.followers()
+  const [away, other] = await cluster.followers()
   await away!.kill()
+  const { body: recipient } = await other!.call('PUT', '/tenants/t/recipients/app', { publicKey: newRecipient('app').publicKey })
   const filler = 'x'.repeat(20_000)
   for (let n = 0; n < 60; n++) await leader.set(`filler-${n % 5}`, filler)
   const clients = Clients.start(cluster, 2)
@@ -29,6 +31,7 @@ t.test('sends a snapshot to a follower that missed compacted entries', async (t)
   // The follower can become the leader and serve the data from the snapshot.
   matches(t, await leader.call('PUT', '/cluster/leader', { id: away!.id }), { status: 200 })
   matches(t, await away!.get('/tenants/t/collections/c/keys/filler-1'), { status: 200, body: { data: filler } })
+  t.strictSame((await away!.get('/tenants/t/recipients')).body, { recipients: [recipient] })
 })
 
 t.test('adds a node even if it crashes while it fetches or installs its first snapshot', async (t) => {
