@@ -16,7 +16,9 @@ import { consistencyQuery, missing, problems, tenantParams } from '../../http/ro
 const exampleKey = { kty: 'EC', crv: 'P-256', x: 'txC5pXOLIL7D5-rxhOU6MPCTe6QzFgsyP4uOF2wyNLM', y: 'qPCBMon4B6ic0RojtNwf1N9Zv4UgEnVLOYL0236qC3E' }
 const example = { name: 'billing', tenant: 'acme', keyId: 'WI29mjzP2OcM-WA8hhY_Fk61G09o5kggbWUGG1Mjq28', publicKey: exampleKey }
 
-const coordinate = (name: string) => Type.String({ pattern: '^[A-Za-z0-9_-]{43}$', description: `The coordinate ${name}, as Base64url.` })
+const coordinate = (name: 'x' | 'y') => Type.String({
+  pattern: '^[A-Za-z0-9_-]{43}$', description: `The coordinate ${name}, as Base64url.`, examples: [exampleKey[name]],
+})
 
 const publicKey = Type.Object({
   kty: Type.Literal('EC', { description: 'Type of the key.' }),
