@@ -6,6 +6,7 @@ import type { ErrorTable } from '../plugins/http/problems/render.ts'
 import {
   howToFollowUp, inheritOrCreate, partNamed, quoted, receiptLocation, retryAfter, sentence, unnamedCertificate,
 } from './error-words.ts'
+import { proposalErrors } from './proposal-errors.ts'
 import { count } from '../model/api/amounts.ts'
 
 const exampleReceipt = 'Aqs0k3yhRkL0Yh1cBxwAAAGVxW3fbAAAAZXFpM9sAAAAAAAAAC9tGm0b'
@@ -481,6 +482,7 @@ export const errors: ErrorTable = {
     example: { key: 'checkout' },
   },
 
+  ...proposalErrors,
   CONSUL_UNSUPPORTED: {
     status: 501,
     title: 'Consul feature not supported',

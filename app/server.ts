@@ -25,6 +25,7 @@ import validation from '../plugins/http/validation/index.ts'
 import locks from '../plugins/locks/index.ts'
 import metrics from '../plugins/metrics/index.ts'
 import nodeMetrics from '../plugins/metrics/node-metrics.ts'
+import proposals from '../plugins/proposals/index.ts'
 import queue from '../plugins/queue/index.ts'
 import raft, { assertDataPresent, assertNotRecovering, assertNotRestoring } from '../plugins/raft/index.ts'
 import schemas from '../plugins/schemas/index.ts'
@@ -90,6 +91,7 @@ export async function buildServer (config: Config, logger: FastifyBaseLogger): P
     await app.register(webhooks)
     await app.register(locks)
     await app.register(writes)
+    await app.register(proposals)
 
     // API
     await app.register(api, { version, errors: explainedErrors() })

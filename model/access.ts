@@ -1,5 +1,6 @@
 /* The replicated tokens, rules and issuers, and the audit log. Times are in milliseconds since 1970. */
 import type { RecipientRecord } from './sealed/recipient.ts'
+import type { Review } from './proposal-record.ts'
 
 /** A set of rights. */
 export interface Grant {
@@ -65,6 +66,7 @@ export interface Attribution {
   root?: string
   /** The person who has started a CI job. */
   actor?: string
+  review?: Review
 }
 
 export interface RuleRecord {

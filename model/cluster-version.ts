@@ -20,13 +20,14 @@ function versionFor (proposal: Proposal): number {
   if (proposal.kind === 'access' && proposal.change.action === 'issuer-set' && 'userinfoKey' in proposal.change.issuer.settings) return 3
   if (describesCredential(proposal) || 'expectedTokens' in proposal) return 3
   if (proposal.kind === 'settings' && proposal.settings.webhooks?.some((hook) => 'inherit' in hook)) return 3
+  if (proposal.kind === 'settings' && (proposal.settings.healthChecks ?? proposal.settings.defaultStages)) return 3
   if (proposal.kind === 'access' && proposal.change.action === 'token-expire') return 3
   if (proposal.kind === 'access' && grantsLaterRole(proposal.change)) return 3
   if (proposal.kind === 'access' && 'recipient' in proposal.change) return 3
   if (proposal.kind === 'access' || proposal.kind === 'tokens-used') return 2
   if (proposal.kind === 'expiry' || proposal.kind === 'lease-grant' || proposal.kind === 'lease-revoke') return 2
   if (proposal.kind !== 'write') return 'author' in proposal ? 2 : firstClusterVersion
-  if (proposal.expectedCollections !== undefined) return 3
+  if (proposal.expectedCollections !== undefined || proposal.step !== undefined) return 3
   const { skipsSchemas, then, else: otherwise = [] } = proposal
   if (then.some(needsVersion3) || otherwise.some(needsVersion3)) return 3
   return skipsSchemas === true || then.some(needsVersion2) || otherwise.some(needsVersion2) ? 2 : firstClusterVersion

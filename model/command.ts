@@ -1,6 +1,7 @@
 import { accessActions, type AccessChange, type Attribution } from './access.ts'
 import { BinaryReader, BinaryWriter } from './binary.ts'
 import { supportedClusterVersion } from './cluster-version.ts'
+import type { ProposalStep, Review } from './proposal-record.ts'
 import { receiptIdBytes } from './receipt.ts'
 import {
   changeTypes, type Command, type Compare, type Idempotency, type Operation, type Receipt, type RejectCommand,
@@ -38,8 +39,12 @@ const allLaterFlags = Object.values(laterFlags).reduce((all, flag) => all | flag
 /** Each field has one bit in a byte of flags, and the fields follow in this order. */
 const attributionFields = ['tokenId', 'root', 'actor'] as const
 
+/** Two more bits in the same byte, for fields that follow as JSON. */
+const proposalFlags = { review: 8, step: 16 }
+
 const settingNames: Record<keyof Settings, 1> = {
   historyDays: 1, historyChanges: 1, historyBytes: 1, heartbeatMs: 1, electionMs: 1, webhooks: 1, tenants: 1,
+  healthChecks: 1, defaultStages: 1,
 }
 const webhookNames: Record<keyof Webhook, 1> = {
   name: 1, url: 1, tenant: 1, inherit: 1, tag: 1, headers: 1, timeoutMs: 1, onFailure: 1,
@@ -115,7 +120,7 @@ export function encodeCommand (command: Command): Buffer {
     case 'lease-grant': out.bytes(Buffer.from(JSON.stringify(command.lease))); break
     case 'lease-revoke':
       out.text(command.id)
-      if (command.attribution !== undefined) writeAttribution(out, command.attribution)
+      if (command.attribution !== undefined) writeAttribution(out, command)
       break
     case 'writes':
       out.u32(command.writes.length)
@@ -200,7 +205,7 @@ function readCommand (from: BinaryReader): Command {
     }
     case 'lease-revoke': {
       const revocation = { kind, timestamp, id: from.text() }
-      return from.done ? revocation : { ...revocation, attribution: readAttribution(from) }
+      return from.done ? revocation : { ...revocation, ...readAttribution(from) }
     }
     default: throw new UnknownCommandError(`of unknown kind ${kindNumber}`)
   }
@@ -287,11 +292,12 @@ function readAnyWrite (from: BinaryReader, timestamp: number): WriteCommand {
 }
 
 function writeWrite (out: BinaryWriter, command: WriteCommand): void {
-  const { idempotency, expectedTenantNames, expectedCollections, author, attribution, expiryClock } = command
+  const { idempotency, expectedTenantNames, expectedCollections, author, expiryClock } = command
+  const isAttributed = command.attribution !== undefined || command.step !== undefined
   out.u8((idempotency === undefined ? 0 : 1) | (command.else === undefined ? 0 : 2) |
     (expectedTenantNames === undefined ? 0 : 4) | (author === undefined ? 0 : 8) |
     (command.skipsSchemas === undefined ? 0 : 16) | (expiryClock === undefined ? 0 : 32) |
-    (expectedCollections === undefined ? 0 : 64) | (attribution === undefined ? 0 : 128))
+    (expectedCollections === undefined ? 0 : 64) | (isAttributed ? 128 : 0))
   if (expiryClock !== undefined) out.u64(expiryClock)
   if (idempotency !== undefined) writeIdempotency(out, idempotency)
   if (expectedTenantNames !== undefined) {
@@ -300,7 +306,7 @@ function writeWrite (out: BinaryWriter, command: WriteCommand): void {
   }
   if (expectedCollections !== undefined) writeExpectedCollections(out, expectedCollections)
   if (author !== undefined) out.text(author)
-  if (attribution !== undefined) writeAttribution(out, attribution)
+  if (isAttributed) writeAttribution(out, command)
   out.u16(command.compare.length)
   for (const { tenant, collection, key, revision } of command.compare) {
     out.text(tenant).text(collection).text(key).u64(revision === 'exists' ? existsRevision : revision)
@@ -309,19 +315,33 @@ function writeWrite (out: BinaryWriter, command: WriteCommand): void {
   if (command.else !== undefined) writeOperations(out, command.else)
 }
 
-function writeAttribution (out: BinaryWriter, attribution: Attribution): void {
-  let flags = 0
+type Attributed = Pick<WriteCommand, 'attribution' | 'step'>
+
+function writeAttribution (out: BinaryWriter, { attribution = {}, step }: Attributed): void {
+  const { review } = attribution
+  let flags = (review === undefined ? 0 : proposalFlags.review) | (step === undefined ? 0 : proposalFlags.step)
   for (const [bit, name] of attributionFields.entries()) if (attribution[name] !== undefined) flags |= 1 << bit
   out.u8(flags)
   for (const name of attributionFields) if (attribution[name] !== undefined) out.text(attribution[name])
+  if (review !== undefined) out.bytes(Buffer.from(JSON.stringify(review)))
+  if (step !== undefined) out.bytes(Buffer.from(JSON.stringify(step)))
 }
 
-function readAttribution (from: BinaryReader): Attribution {
-  const flags = readFlags(from, (1 << attributionFields.length) - 1)
+function readAttribution (from: BinaryReader): Attributed {
+  const flags = readFlags(from, (1 << attributionFields.length) - 1 | proposalFlags.review | proposalFlags.step)
   if (flags === 0) throw new UnknownCommandError('with an empty attribution')
   const attribution: Attribution = {}
   for (const [bit, name] of attributionFields.entries()) if ((flags & 1 << bit) !== 0) attribution[name] = from.text()
-  return attribution
+  if ((flags & proposalFlags.review) !== 0) {
+    attribution.review = JSON.parse(from.bytes().toString()) as Review
+    assertKnownFields(attribution.review, { proposal: 1, approver: 1, approverRoot: 1, rollout: 1, undoneProposal: 1 })
+  }
+  if ((flags & proposalFlags.step) === 0) return { attribution }
+  const step = JSON.parse(from.bytes().toString()) as ProposalStep
+  assertKnownFields(step, {
+    proposal: 1, content: 1, replaces: 1, id: 1, version: 1, state: 1, event: 1, rollout: 1, term: 1, access: 1,
+  })
+  return flags === proposalFlags.step ? { step } : { attribution, step }
 }
 
 function writeExpectedCollections (out: BinaryWriter, collections: ExpectedCollection[]): void {
@@ -393,7 +413,7 @@ function readWrite (from: BinaryReader, command: WriteCommand): WriteCommand {
   }
   if ((flags & 64) !== 0) command.expectedCollections = readExpectedCollections(from)
   if ((flags & 8) !== 0) command.author = from.text()
-  if ((flags & 128) !== 0) command.attribution = readAttribution(from)
+  if ((flags & 128) !== 0) Object.assign(command, readAttribution(from))
   for (let left = from.u16(); left > 0; left--) command.compare.push(readCompare(from))
   command.then = readOperations(from)
   if ((flags & 2) !== 0) command.else = readOperations(from)
@@ -509,6 +529,7 @@ export function addTimestamp (proposal: Proposal, timestamp: number, expiresAt: 
   if (receipt !== undefined) command.receipt = receipt
   if (author !== undefined) command.author = author
   if (proposal.attribution !== undefined) command.attribution = proposal.attribution
+  if (proposal.step !== undefined) command.step = proposal.step
   if (proposal.skipsSchemas !== undefined) command.skipsSchemas = true
   if (otherwise !== undefined) command.else = otherwise
   if (expectedTenantNames !== undefined) command.expectedTenantNames = expectedTenantNames
@@ -532,6 +553,7 @@ export function addReceipt (proposal: WriteProposal, receipt: Receipt): WritePro
   const write: WriteProposal = { kind: 'write', compare, then, receipt: { id, deadline, keptUntil, isDeduplicated } }
   if (author !== undefined) write.author = author
   if (proposal.attribution !== undefined) write.attribution = proposal.attribution
+  if (proposal.step !== undefined) write.step = proposal.step
   if (proposal.skipsSchemas !== undefined) write.skipsSchemas = true
   if (otherwise !== undefined) write.else = otherwise
   if (expectedTenantNames !== undefined) write.expectedTenantNames = expectedTenantNames

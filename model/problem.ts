@@ -108,6 +108,16 @@ export interface Problems {
   /** `existingSeconds` is the limit that the check of the stored values for a new schema has reached. */
   SCHEMA_TOO_SLOW: { from: string, collection: string, pattern: string, existingSeconds?: number }
   WRITE_REJECTED: { hook: string, reason: string }
+  // Proposals and rollouts
+  PROPOSAL_NOT_FOUND: { id: number }
+  /** The roles of the caller are sufficient, but another rule forbids the request. */
+  PROPOSAL_REFUSED: { reason: string }
+  PROPOSAL_STATE: { id: number, state: string, action: string }
+  PROPOSAL_OUTDATED: { id: number, reason: string }
+  PROPOSAL_CHANGED: { id: number }
+  PROPOSAL_TOO_LARGE: { limit: string }
+  PROPOSAL_LIMIT_REACHED: { limit: string }
+  ROLLOUT_CONFLICT: { id: number, tenant: string, collection: string, key: string }
   // The API of Consul
   CONSUL_UNSUPPORTED: { feature: string }
   CONSUL_DISABLED: { reason: string }

@@ -1,5 +1,7 @@
 import type { AccessChange, Attribution } from './access.ts'
 import type { OperationPlace, ProblemCode, Problems } from './problem.ts'
+import type { ProposalStep } from './proposal-record.ts'
+import type { DefaultStages, HealthCheck } from './rollout.ts'
 
 /** The types of commands and stored data. */
 
@@ -154,6 +156,8 @@ export interface WriteCommand extends Authored {
   expectedTenantNames?: ExpectedTenantName[]
   /** The write is rejected with PLAN_OUTDATED if one of these collections has changed. Needs cluster version 3. */
   expectedCollections?: ExpectedCollection[]
+  /** Needs cluster version 3. */
+  step?: ProposalStep
   /**
    * Splits `compare` and `then` into independent writes, which are applied in this order. Without parts, the whole
    * write is atomic.
@@ -365,6 +369,9 @@ export interface Settings {
   webhooks: Webhook[]
   /** Limits of individual tenants. */
   tenants: TenantLimits[]
+  /** These two need cluster version 3, and are absent until they are set. */
+  healthChecks?: HealthCheck[]
+  defaultStages?: DefaultStages[]
 }
 
 /** Limits of a tenant. Each limit applies to the tenant together with all its child tenants. */
@@ -403,7 +410,7 @@ export interface OperationResult {
   timestamp: number
   /** True if the operation created the key, tenant or collection. */
   created: boolean
-  /** The tenant id, set only for a rename. The id of a created tenant or collection is its revision. */
+  /** The id of a renamed tenant, or of a new proposal. The id of a created tenant or collection is its revision. */
   id?: number
 }
 

@@ -27,6 +27,10 @@ import type { list as keys } from '../../plugins/api/keys/index.ts'
 import type { leasePage, revokedLease } from '../../plugins/api/leases/index.ts'
 import type { locksReply } from '../../plugins/api/locks.ts'
 import type { promoted } from '../../plugins/api/promotions.ts'
+import type { proposalEffects } from '../../plugins/api/proposals/effects.ts'
+import type {
+  eventPage, proposalDetails, proposalPage, rolloutDetails, rolloutPage, submitted,
+} from '../../plugins/api/proposals/schemas.ts'
 import type { queueSchema } from '../../plugins/api/queue.ts'
 import type { reach } from '../../plugins/api/reach.ts'
 import type { checked, list as schemas } from '../../plugins/api/schemas/index.ts'
@@ -78,6 +82,15 @@ export type Import = Static<typeof imported>
 export type Promotion<Value = unknown> = WithValues<Static<typeof promoted>, Value>
 export type Revert<Value = unknown> = Newer<WithValues<Static<typeof reverted>, Value>, 'notes'>
 export type Undo<Value = unknown> = WithValues<Static<typeof undone>, Value>
+
+export type Submitted = Static<typeof submitted>
+export type ProposalPage = Static<typeof proposalPage>
+export type ProposalSummary = ProposalPage['proposals'][number]
+export type ProposalDetails<Value = unknown> = WithValues<Static<typeof proposalDetails>, Value>
+export type ProposalEffects = Static<typeof proposalEffects>
+export type ProposalEventPage = Static<typeof eventPage>
+export type RolloutPage = Static<typeof rolloutPage>
+export type RolloutDetails = Static<typeof rolloutDetails>
 
 type CurrentCluster = Static<typeof cluster>
 export type Member = Newer<CurrentCluster['members'][number], 'name'>

@@ -12,9 +12,12 @@ import type { Compare } from '../../model/types.ts'
 import { writeStartOf } from '../../storage/read/write-bounds.ts'
 import { checkFault } from '../http/checks.ts'
 import { newMessage, newTags, problems, writeHeaders } from '../http/route-schemas.ts'
+import { isSubmission, submit } from '../proposals/submit.ts'
 import type { SuccessfulOutcome, WriteRequest } from '../writes/index.ts'
 import { assertUndoable, change, expectationOf, operationOf } from './import-changes.ts'
 import { skippedChecks } from './planned-write.ts'
+import { acceptSubmission, renderStaging } from './proposals/render.ts'
+import { plannedStaging, submission, submitted } from './proposals/schemas.ts'
 
 /** Interval between reads of the history while a snapshot is being installed. */
 const retryMs = 50
@@ -27,6 +30,7 @@ const body = Type.Object({
   tags: Type.Optional(newTags),
   message: Type.Optional(newMessage),
   dryRun: Type.Optional(Type.Boolean({ description: 'Writes nothing, but fails if the import would fail. Validation hooks are called with `"dryRun":true`. The role `read` is enough: see `skippedChecks`.' })),
+  ...submission,
 }, {
   additionalProperties: false,
   examples: [{ changes: [{ type: 'put', tenant: 'acme', collection: 'settings', key: 'example', data: 3 }], message: 'Release 42', dryRun: true }],
@@ -36,6 +40,7 @@ export const imported = Type.Object({
   previous: Type.Integer({ minimum: 0, description: 'The revision before the import.' }),
   revision: Type.Integer({ minimum: 0, description: 'The revision after the import. Equals `previous` for a dry run.' }),
   skippedChecks,
+  staging: plannedStaging,
 }, { examples: [{ previous: 1042, revision: 1043 }] })
 
 async function imports (instance: FastifyInstance): Promise<void> {
@@ -57,7 +62,7 @@ async function imports (instance: FastifyInstance): Promise<void> {
       headers: writeHeaders,
       querystring: Type.Object({}, { additionalProperties: false }),
       body,
-      response: { 200: imported, ...problems },
+      response: { 200: imported, 202: submitted, ...problems },
     },
   }, async (request, reply) => {
     const { changes, tags, message, dryRun } = request.body
@@ -71,6 +76,7 @@ async function imports (instance: FastifyInstance): Promise<void> {
     })
     const at = (branch: string, place: number): string => `/changes/${branch === 'compare' ? conditional[place] : place}`
     const write: WriteRequest = { compare, then, at, fields: { tags: '/tags' }, allowsReaders: dryRun === true }
+    if (request.body.propose === true) write.role = 'propose'
     const hasLaterTypes = then.some(({ type }) => laterTypes.includes(type))
     async function completeWrite (): Promise<void> {
       await checkLaterTypes(request, write)
@@ -79,6 +85,14 @@ async function imports (instance: FastifyInstance): Promise<void> {
         app.access.of(request).assert('read', one.tenant, `/changes/${place}`)
         return expectationOf(one, app.database.catalog)
       })
+    }
+    if (isSubmission(request.body)) {
+      const stored = await app.responses.inTurn(request, async () => {
+        if (hasLaterTypes) await completeWrite()
+        return await submit(app, request, write, request.body).catch(withoutForceHint)
+      })
+      if (dryRun !== true) return acceptSubmission(reply, stored)
+      return { previous: app.database.revision, revision: app.database.revision, staging: renderStaging(stored) }
     }
     if (dryRun === true) {
       const skipped = await app.responses.inTurn(request, async () => {

@@ -16,6 +16,7 @@ import leases from './leases/index.ts'
 import locks from './locks.ts'
 import metrics from './metrics.ts'
 import promotions from './promotions.ts'
+import proposals from './proposals/index.ts'
 import queue from './queue.ts'
 import reach from './reach.ts'
 import receipts from './receipts/index.ts'
@@ -43,6 +44,7 @@ const groups = [
   leases,
   imports,
   promotions,
+  proposals,
   reach,
   receipts,
   downloads,

@@ -125,7 +125,7 @@ const attemptsMax = 5
 /** Errors of a write after such a change. */
 const conflicts = [
   'PRECONDITION_FAILED', 'TENANT_NOT_FOUND', 'TENANT_EXISTS', 'COLLECTION_NOT_FOUND', 'COLLECTION_EXISTS',
-  'TENANT_NOT_EMPTY', 'COLLECTION_NOT_EMPTY', 'TENANT_RENAMED', 'LEASE_NOT_FOUND', 'PLAN_OUTDATED',
+  'TENANT_NOT_EMPTY', 'COLLECTION_NOT_EMPTY', 'TENANT_RENAMED', 'LEASE_NOT_FOUND', 'PLAN_OUTDATED', 'PROPOSAL_CHANGED',
 ]
 
 /** Returns true if another client has changed the data since the write was planned, and a new plan can succeed. */

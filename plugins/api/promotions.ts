@@ -16,9 +16,12 @@ import { checkFault, checkKey } from '../http/checks.ts'
 import { keyLimits, referenceLimits } from '../http/limits.ts'
 import { messageHeader, newMessage, problems } from '../http/route-schemas.ts'
 import { sendJson } from '../http/send-json.ts'
+import { isSubmission, submit } from '../proposals/submit.ts'
 import {
   messageOf, operationsOf, plannedChange, renderPlan, renderWithChanges, shouldPlanAgain, skippedChecks, writePlan,
 } from './planned-write.ts'
+import { acceptSubmission, renderStaging } from './proposals/render.ts'
+import { plannedStaging, submission, submitted } from './proposals/schemas.ts'
 
 const examplePlan = 'k3VZ0d8rT1mQ5yXw.Zr1c0aQ9xT4m'
 
@@ -33,6 +36,7 @@ const body = Type.Object({
   dryRun: Type.Optional(Type.Boolean({ description: 'Returns the changes without making them. Fails if schemas, validation hooks or quotas would reject them. The role `read` is enough: see `skippedChecks`.' })),
   plan: Type.Optional(Type.String({ description: 'The `plan` of an earlier response. If the promotion would now make other changes, it fails with the code `PLAN_OUTDATED`.', examples: [examplePlan] })),
   message: Type.Optional(newMessage),
+  ...submission,
 }, {
   additionalProperties: false,
   examples: [{ from: 'acme/deployments', to: 'acme', dryRun: true }],
@@ -64,6 +68,7 @@ export const promoted = Type.Object({
   sealedCount: Type.Integer({ minimum: 0, description: 'Number of keys that stay as they are, because their value is sealed in either tenant.' }),
   sealed: listedKeys,
   skippedChecks,
+  staging: plannedStaging,
   changes: Type.Array(Type.Object({
     ...plannedChange,
     inheritedFrom: Type.Optional(Type.String({ description: 'Name of the tenant that shares the value in `inherited`.' })),
@@ -109,7 +114,7 @@ async function promotions (instance: FastifyInstance): Promise<void> {
       headers: Type.Object(messageHeader),
       querystring: Type.Object({}, { additionalProperties: false }),
       body,
-      response: { 200: promoted, ...problems },
+      response: { 200: promoted, 202: submitted, ...problems },
     },
   }, async (request, reply) => {
     const { dryRun = false, plan: previewed, message } = request.body
@@ -130,8 +135,15 @@ async function promotions (instance: FastifyInstance): Promise<void> {
       let revisions = { previous: revision, revision }
       let checks = {}
       try {
-        if (changes.length > 0 && dryRun) checks = await app.tryWrite(request, { ...write, allowsReaders: true })
-        if (changes.length > 0 && !dryRun) revisions = await writePlan(request, reply, write)
+        if (changes.length > 0 && isSubmission(request.body)) {
+          const stored = await submit(app, request, write, request.body)
+          if (!dryRun) return acceptSubmission(reply, stored)
+          checks = { staging: renderStaging(stored) }
+        } else if (changes.length > 0 && dryRun) {
+          checks = await app.tryWrite(request, { ...write, allowsReaders: true })
+        } else if (changes.length > 0) {
+          revisions = await writePlan(request, reply, write)
+        }
       } catch (error) {
         if (shouldPlanAgain(error, attempt)) continue
         throw error
@@ -145,7 +157,8 @@ async function promotions (instance: FastifyInstance): Promise<void> {
   function assertPermissions (request: FastifyRequest, { from, to }: Pick<Body, 'from' | 'to'>): void {
     const access = app.access.of(request)
     access.assert('read', from, '/from')
-    if ((request.body as Body).dryRun !== true) access.assert('write', to, '/to')
+    const { dryRun = false, propose = false } = request.body as Body
+    if (!dryRun) access.assert(propose ? 'propose' : 'write', to, '/to')
     access.assert('read', to, '/to')
   }
 

@@ -1,9 +1,9 @@
 import type { FastifyInstance } from 'fastify'
 import fp from 'fastify-plugin'
-import type { ConsumerList } from '../../model/consumer.ts'
+import type { Consumer, ConsumerList } from '../../model/consumer.ts'
 import { FairSemaphore } from '../shares/fair-semaphore.ts'
 import { consumerMetrics } from './metrics.ts'
-import { Reports, type AgedReport, type Gap } from './reports.ts'
+import { Reports, type AgedReport, type Gap, type Report } from './reports.ts'
 import { surveyConsumers } from './survey.ts'
 import type { SurveyRange } from './tenant-survey.ts'
 
@@ -14,11 +14,13 @@ declare module 'fastify' {
       reports: Reports
       /** Asks all nodes for their reports, in a turn of the owner. */
       list: (owner: string, query: ConsumerQuery) => Promise<ConsumerList>
+      /** Determines the states of the consumers that have just sent these reports, newest first. */
+      survey: (reports: Report[], range: SurveyRange) => Promise<Consumer[]>
     }
   }
 }
 
-interface ConsumerQuery extends SurveyRange {
+export interface ConsumerQuery extends SurveyRange {
   /** Id of a tenant, which includes its descendants. 0 selects all tenants. */
   tenant: number
   /** Selects some of these tenants by their id. */
@@ -82,7 +84,14 @@ async function consumers (app: FastifyInstance): Promise<void> {
   const turns = new FairSemaphore({
     turns: 4, resource: 'lists of consumers at a time', waitSeconds: config.requestTimeoutSeconds,
   })
-  app.decorate('consumers', { reports, list: (owner, query) => turns.run(owner, () => list(query)) })
+  app.decorate('consumers', {
+    reports,
+    list: (owner, query) => turns.run(owner, () => list(query)),
+    async survey (received, range) {
+      const aged = received.map((report, at) => ({ ...report, ageMs: at }))
+      return (await surveyConsumers(aged, { database, tail, limits: config }, range)).consumers
+    },
+  })
   // The other metrics must remain available if the storage fails.
   consumerMetrics(app.metrics.registry, async () => (
     raft.status.leader === raft.status.nodeId ? list({ tenant: 0 }).catch(() => null) : null))

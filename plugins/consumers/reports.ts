@@ -78,6 +78,8 @@ export function keyOf ({ tenants, identity, tokenId, name, instance }: Report): 
  * reports of the largest share, so no caller can keep another one out.
  */
 export class Reports {
+  /** Called with each new report that has `rejected`. */
+  onRejection: (report: Report) => void = () => {}
   readonly #shares = new Map<string | number, Share>()
   /** By the id of each tenant that lacks a report: its path, and the time until which this matters. */
   readonly #incomplete = new Map<number, { tenants: number[], until: number }>()
@@ -122,17 +124,21 @@ export class Reports {
     share.places += places
     this.#places += places
     this.#shares.set(owner, share)
+    if (report.rejected !== undefined) this.onRejection(entry.report)
   }
 
   /** @param tenant id of a tenant, which includes its descendants. 0 selects all tenants. */
   list (tenant: number): AgedReport[] {
     this.#prune(false)
     const now = this.#now()
-    return [...this.#shares.values()]
-      .flatMap(({ entries }) => [...entries.values()])
-      .filter(({ report }) => tenant === 0 || report.tenants.includes(tenant))
-      .map(({ report, receivedAt, isAuthorized }) => (
-        { ...report, ageMs: Math.round(now - receivedAt), ...(!isAuthorized() && { revoked: true as const }) }))
+    const found: AgedReport[] = []
+    for (const { entries } of this.#shares.values()) {
+      for (const { report, receivedAt, isAuthorized } of entries.values()) {
+        if (tenant !== 0 && !report.tenants.includes(tenant)) continue
+        found.push({ ...report, ageMs: Math.round(now - receivedAt), ...(!isAuthorized() && { revoked: true }) })
+      }
+    }
+    return found
   }
 
   /**

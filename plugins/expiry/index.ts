@@ -56,7 +56,7 @@ async function expiry (app: FastifyInstance): Promise<void> {
   const orphanTimer = setInterval(() => {
     if (isSearching || raft.leaderTime === null) return
     isSearching = true
-    findOrphans(database.leases.byId.values(), app.access.permissions, (id) => expirer.end(id))
+    findOrphans(database, app.access.permissions, (id) => expirer.end(id))
       .catch((error: Error) => app.log.warn({ err: error }, 'search for leases of ended tokens failed, retrying'))
       .finally(() => { isSearching = false })
   }, orphanSearchMs).unref()

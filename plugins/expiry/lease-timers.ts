@@ -22,6 +22,7 @@ export class LeaseTimers {
     this.#term = term
     this.#graceMs = graceMs
     for (const lease of leases.byId.values()) {
+      if (lease.rollout !== undefined) continue
       if (lease.term === term) this.extend(lease, clock)
       else this.unrenewed.add(lease.id)
     }
@@ -38,7 +39,8 @@ export class LeaseTimers {
   }
 
   /** Lets a lease last for at least its time from `clock`. */
-  extend ({ id, ttlSeconds }: Lease, clock: number): void {
+  extend ({ id, ttlSeconds, rollout }: Lease, clock: number): void {
+    if (rollout !== undefined) return
     const end = Math.max(this.#ends.get(id) ?? 0, clock + ttlSeconds * 1000)
     this.#ends.set(id, end)
     this.#nextEnd = Math.min(this.#nextEnd, end)

@@ -1,15 +1,18 @@
 import { Slices } from '../../model/slices.ts'
+import type { Database } from '../../storage/database/database.ts'
 import type { Lease } from '../../storage/rows/leases.ts'
 import type { Permissions } from '../auth/rights/permissions.ts'
 
-/** Calls `onOrphan` for each lease that must end because its token has ended (docs/decisions/0145). */
+/** Calls `onOrphan` for each lease that must end because its token (docs/decisions/0145) or its rollout is gone. */
 export async function findOrphans (
-  leases: Iterable<Lease>, permissions: Permissions, onOrphan: (id: string) => void
+  database: Pick<Database, 'leases' | 'proposals'>, permissions: Permissions, onOrphan: (id: string) => void
 ): Promise<void> {
   const slices = new Slices()
-  for (const lease of leases) {
+  for (const lease of database.leases.byId.values()) {
     if (slices.isOver) await slices.next()
-    if (isOrphan(lease, permissions)) onOrphan(lease.id)
+    // The backup of one tenant has the overrides, but not their rollout.
+    const lacksRollout = lease.rollout !== undefined && !database.proposals.active.has(lease.rollout)
+    if (lacksRollout || isOrphan(lease, permissions)) onOrphan(lease.id)
   }
 }
 

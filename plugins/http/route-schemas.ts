@@ -98,6 +98,11 @@ export const change = Type.Object({
   expired: Type.Optional(Type.Boolean({ description: 'True if the end of a TTL or a lease has caused this change: a deletion, or a put of the value that applies again. Otherwise absent.' })),
   author: Type.Optional(Type.String({ description: 'Identity of the caller. Absent for anonymous callers.' })),
   ...attribution,
+  proposal: Type.Optional(Type.Integer({ description: 'Id of the approved proposal that has caused the change.' })),
+  approver: Type.Optional(Type.String({ description: 'Identity that approved the proposal. Absent for changes without approval.' })),
+  approverRoot: Type.Optional(Type.String({ description: 'Like `root`, for the token of the approver.' })),
+  rollout: Type.Optional(Type.Integer({ description: 'Id of the rollout that has caused the change. Its overrides in rings also have `lease`.' })),
+  undoneProposal: Type.Optional(Type.Integer({ description: 'Id of the proposal or rollout that the change takes back.' })),
   message: Type.Optional(Type.String({ description: messagePurpose })),
   promotedFrom: Type.Optional(Type.Object({
     tenant: Type.String({ description: 'Name of the source tenant at the time of the promotion.' }),

@@ -1,6 +1,7 @@
 import { Buffer } from 'node:buffer'
 import type { FastifyInstance } from 'fastify'
 import { Problem } from '../../model/problem.ts'
+import { stepBytesOf } from '../../model/proposal-record.ts'
 import type { Operation, WriteProposal } from '../../model/types.ts'
 import { ownerOf } from './owner.ts'
 import { SharedLimit } from './shared-limit.ts'
@@ -29,12 +30,12 @@ export function shareUncommitted ({ config, database, raft }: FastifyInstance): 
 }
 
 /** Returns a little less than the size in the Raft log, so that a single caller gets the whole limit. */
-function sizeOf ({ author, idempotency, compare, then, else: otherwise }: WriteProposal): number {
+function sizeOf ({ author, idempotency, compare, then, else: otherwise, step }: WriteProposal): number {
   let bytes = leastBytes.write + textBytes(author) + textBytes(idempotency?.key)
   for (const { tenant, collection, key } of compare) {
     bytes += leastBytes.comparison + textBytes(tenant) + textBytes(collection) + textBytes(key)
   }
-  return bytes + operationBytes(then) + operationBytes(otherwise)
+  return bytes + operationBytes(then) + operationBytes(otherwise) + stepBytesOf(step)
 }
 
 function operationBytes (operations: readonly Operation[] = []): number {

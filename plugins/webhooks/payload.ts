@@ -14,6 +14,8 @@ export interface HookInput {
   else: Operation[]
   /** True if the write will not be made. */
   dryRun?: true
+  /** True in the dry run for a proposal or a rollout. The hook is called again for each of their writes. */
+  proposed?: true
 }
 
 interface Write extends Authored {
@@ -93,10 +95,10 @@ function nameOf (reference: string, catalog: Catalog): string {
 
 /** Renders the body of a hook call as JSON. Copies the data without parsing it. */
 export function renderPayload (hook: string, requestId: string, input: HookInput): Buffer {
-  const { author, compare, then, else: otherwise, dryRun } = input
-  const { root, actor } = input.attribution ?? {}
+  const { author, compare, then, else: otherwise, dryRun, proposed } = input
+  const { root, actor, review } = input.attribution ?? {}
   const conditions = compare.map(({ tenant, collection, key, revision }) => ({ tenant, collection, key, revision }))
-  const head = JSON.stringify({ hook, request: requestId, author, root, actor, dryRun, compare: conditions })
+  const head = JSON.stringify({ hook, request: requestId, author, root, actor, ...review, dryRun, proposed, compare: conditions })
   const parts = [Buffer.from(`${head.slice(0, -1)},"then":`)]
   addOperations(parts, then)
   parts.push(Buffer.from(',"else":'))

@@ -85,12 +85,12 @@ export class HookValidator {
    *
    * @throws Problem if a hook refuses the write
    */
-  async dryRun (proposal: PendingWrite['proposal'], requestId: string): Promise<void> {
+  async dryRun (proposal: PendingWrite['proposal'], requestId: string, marks: { proposed?: true } = {}): Promise<void> {
     const calls = new AbortController()
     await Promise.all(this.#options.hooks().map(async (hook) => {
       const input = inputFor(hook, proposal, this.#options.catalog())
       if (input === null) return
-      const payload = renderPayload(hook.name, requestId, { ...input, dryRun: true })
+      const payload = renderPayload(hook.name, requestId, { ...input, ...marks, dryRun: true })
       const problem = await this.#callHook(hook, payload, requestId, calls.signal)
       if (problem !== null) throw problem
     })).finally(() => calls.abort())

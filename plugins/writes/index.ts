@@ -6,14 +6,17 @@ import { expectedTenantNames } from '../../storage/rows/catalog.ts'
 import { Problem, type OperationPlace } from '../../model/problem.ts'
 import { versionRefusal } from '../../model/cluster-version.ts'
 import { encodeProposal } from '../../model/command.ts'
+import type { ProposalRecord } from '../../model/proposal-record.ts'
 import type {
   Compare, ExpectedCollection, ExpectedTenantName, Operation, Outcome, WriteProposal,
 } from '../../model/types.ts'
 import { validateCollectionName, validateMessage, validateReference, validateTenantName } from '../../model/names.ts'
 import { rejectConditions, checkFault, checkKey, checkTag, keyFault } from '../http/checks.ts'
 import type { Access } from '../auth/rights/caller.ts'
+import type { DataRole } from '../auth/rights/rights.ts'
 import { keyWithIdentity, redactParams } from '../auth/visibility/redaction.ts'
 import { referenceTo } from '../http/references.ts'
+import { partyOf } from '../proposals/step-writes.ts'
 import { DryRunRights } from './dry-run-rights.ts'
 import { serverTiming } from './server-timing.ts'
 
@@ -44,6 +47,12 @@ export interface WriteRequest {
   expectedCollections?: ExpectedCollection[]
   /** Only for a dry run: the role `read` is enough for operations that the caller may not make. */
   allowsReaders?: boolean
+  /** Replaces `write` as the role that the operations need. */
+  role?: DataRole
+  /** Tells the hooks that a dry run is for a proposal or a rollout. */
+  isProposed?: boolean
+  /** The applied proposal that the write takes back. */
+  undoes?: Pick<ProposalRecord, 'id' | 'version'>
   /** See `Origin.refusal`. */
   refusal?: () => Problem | null
 }
@@ -104,9 +113,10 @@ async function writes (app: FastifyInstance): Promise<void> {
   app.decorate('prepareWrite', (request, {
     compare = [], then, else: otherwise, at = () => '', fields = {}, supportsConditions = false, idempotencyKey,
     skipsSchemas = false, expectedTenantNames: plannedNames = [], expectedCollections = [], allowsReaders = false,
+    role = 'write', undoes,
   }) => {
     const access = app.access.of(request)
-    assertPermissions(access, compare, { then, else: otherwise ?? [] }, at, allowsReaders ? rightsOf(access) : null)
+    assertPermissions(access, { compare, then, else: otherwise ?? [], role }, at, allowsReaders ? rightsOf(access) : null)
     if (!supportsConditions) rejectConditions(request)
     const { isLow, freeBytes, neededBytes } = app.diskSpace
     if (isLow) throw new Problem('DISK_FULL', { freeBytes, neededBytes })
@@ -128,6 +138,10 @@ async function writes (app: FastifyInstance): Promise<void> {
     if (expectedCollections.length > 0) write.expectedCollections = expectedCollections
     if (authored.author !== undefined) write.author = authored.author
     if (authored.attribution !== undefined) write.attribution = authored.attribution
+    if (undoes !== undefined) {
+      write.attribution = { ...write.attribution, review: { undoneProposal: undoes.id } }
+      write.step = { id: undoes.id, version: undoes.version, state: 'undone', event: { type: 'undone', ...partyOf(authored) } }
+    }
     // Permissions apply to tenant names, and a tenant in the write may be renamed before the write is applied. The
     // state machine checks these names again when it applies the write.
     if (!access.writesAll || (compare.length > 0 && !access.seesAll)) {
@@ -182,7 +196,7 @@ async function writes (app: FastifyInstance): Promise<void> {
       isWanted: () => !request.socket.destroyed && performance.now() < deadline,
       reader: isReader ? { owner: request.owner, rights } : undefined,
     })
-    if (!isReader) await app.webhooks.dryRun(proposal, request.id)
+    if (!isReader) await app.webhooks.dryRun(proposal, request.id, write.isProposed === true ? { proposed: true } : {})
     const outcome = await app.database.tryWrite(proposal)
     // The quotas are the last check. A reader may not see them, or the usage of an ancestor.
     const isSkipped = !outcome.ok && outcome.code === 'QUOTA_EXCEEDED' && isReader
@@ -204,19 +218,20 @@ type Headed = Pick<FastifyRequest, 'headers'>
  * @throws Problem FORBIDDEN, UNAUTHENTICATED
  */
 function assertPermissions (
-  access: Access, compare: Compare[], operations: { then: Operation[], else: Operation[] }, at: NonNullable<WriteRequest['at']>,
+  access: Access, write: Required<Pick<WriteRequest, 'compare' | 'then' | 'else' | 'role'>>, at: NonNullable<WriteRequest['at']>,
   dryRun: DryRunRights | null
 ): void {
   if (access.seesAll && access.writesAll) return
+  const { compare, role } = write
   compare.forEach(({ tenant }, place) => access.assert('read', tenant, at('compare', place)))
   for (const branch of ['then', 'else'] as const) {
-    operations[branch].forEach((operation, place) => {
+    write[branch].forEach((operation, place) => {
       const { type, tenant, name } = operation
       const pointer = at(branch, place)
       if (dryRun?.canWrite(operation) === false) return dryRun.assertReads(operation, pointer)
-      if (tenant === undefined || !type.startsWith('tenant-')) access.assert('write', tenant, pointer)
-      else access.assertWritesParent(tenant, pointer)
-      if (name !== undefined) access.assertWritesParent(name, pointer)
+      if (tenant === undefined || !type.startsWith('tenant-')) access.assert(role, tenant, pointer)
+      else access.assertWritesParent(tenant, pointer, role)
+      if (name !== undefined) access.assertWritesParent(name, pointer, role)
     })
   }
 }

@@ -1,4 +1,5 @@
 import type { AuditRecord } from '../../model/access.ts'
+import type { HealthCheck } from '../../model/rollout.ts'
 import type { Settings, Webhook } from '../../model/types.ts'
 import type { NodeRecord } from './nodes.ts'
 
@@ -31,11 +32,17 @@ export function boundedDetails (details: AuditEvent['details']): AuditEvent['det
 export function settingsEvents (before: Settings, after: Settings): AuditEvent[] {
   const events: AuditEvent[] = []
   for (const target of (Object.keys(after) as Array<keyof Settings>).sort()) {
-    if (target === 'webhooks' || target === 'tenants' || before[target] === after[target]) continue
+    if (Array.isArray(after[target]) || before[target] === after[target]) continue
     events.push({ action: 'settings-update', target, details: { from: before[target], to: after[target] } })
   }
-  const limits = differences(before.tenants, after.tenants, ({ tenant }) => tenant)
-  if (limits.set.length + limits.deleted.length > 0) events.push({ action: 'settings-update', target: 'tenants', details: limits })
+  const lists = {
+    tenants: differences(before.tenants, after.tenants, ({ tenant }) => tenant),
+    defaultStages: differences(before.defaultStages ?? [], after.defaultStages ?? [], ({ tenant }) => tenant),
+    healthChecks: checkDetails(differences(before.healthChecks ?? [], after.healthChecks ?? [], ({ name }) => name)),
+  }
+  for (const [target, details] of Object.entries(lists)) {
+    if (details.set.length + details.deleted.length > 0) events.push({ action: 'settings-update', target, details })
+  }
   const hooks = differences(before.webhooks, after.webhooks, ({ name }) => name)
   for (const hook of hooks.set) events.push({ action: 'hook-set', target: hook.name, details: hookDetails(hook) })
   for (const target of hooks.deleted) events.push({ action: 'hook-delete', target, details: {} })
@@ -45,6 +52,11 @@ export function settingsEvents (before: Settings, after: Settings): AuditEvent[]
 /** The values of the headers and the path of the URL can be secrets. */
 function hookDetails ({ url, headers, tenant, inherit, tag, timeoutMs, onFailure }: Webhook): AuditEvent['details'] {
   return { origin: originOf(url), headers: Object.keys(headers), tenant, inherit, tag, timeoutMs, onFailure }
+}
+
+function checkDetails ({ set, deleted }: { set: HealthCheck[], deleted: string[] }): { set: object[], deleted: string[] } {
+  const shown = set.map(({ name, type, url, headers }) => ({ name, type, origin: originOf(url), headers: Object.keys(headers) }))
+  return { set: shown, deleted }
 }
 
 /** Does not use `URL`, whose results can differ between versions of Node.js. */

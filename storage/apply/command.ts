@@ -10,6 +10,7 @@ import { advanceClocks } from '../rows/meta.ts'
 import { decodeRequest, encodeRequest, isTemporaryRejection, type StoredRequest } from '../rows/outcomes.ts'
 import type { Cluster } from './cluster.ts'
 import { executeExpiry, neededKeys } from './expiry.ts'
+import { executeStep } from './proposal-step.ts'
 import { forget, trim, trimTenants } from './retention.ts'
 import { MissingRows, type Staging } from './staging.ts'
 import { executeWrite, neededValues } from './write.ts'
@@ -114,7 +115,7 @@ function expiredOutcome ({ position: { timestamp, revision } }: Staging, { deadl
 function executeWithIdempotencyKey (staging: Staging, command: WriteCommand): Outcome {
   const { idempotency, parts } = command
   if (parts !== undefined) return executeParts(staging, command, parts)
-  if (idempotency === undefined) return toOutcome(staging, () => executeWrite(staging, command))
+  if (idempotency === undefined) return outcomeOfWrite(staging, command)
   const row = staging.cached(requestOf(idempotency.key))
   const known = row === null ? null : decodeRequest(row)
   if (known !== null && known.expiresAt > staging.position.retentionTime) {
@@ -123,12 +124,17 @@ function executeWithIdempotencyKey (staging: Staging, command: WriteCommand): Ou
       ok: false, code: 'IDEMPOTENCY_KEY_REUSED', params: { key: idempotency.key }, revision: staging.position.revision,
     }
   }
-  const outcome = toOutcome(staging, () => executeWrite(staging, command))
+  const outcome = outcomeOfWrite(staging, command)
   if (staging.clusterVersion >= 3 && isTemporaryRejection(outcome)) return outcome
   if (known !== null) staging.delete('requests', expiryKey(known.expiresAt, idempotency.key))
   const { key, fingerprint, expiresAt } = idempotency
   storeRequest(staging, key, row, { fingerprint, expiresAt, outcome })
   return outcome
+}
+
+function outcomeOfWrite (staging: Staging, command: WriteCommand): Outcome {
+  const { step } = command
+  return toOutcome(staging, () => step === undefined ? executeWrite(staging, command) : executeStep(staging, command, step))
 }
 
 /** Executes the parts of a write in order. A rejected part has no effect on the others. */

@@ -21,7 +21,7 @@ export function expiryAfter (
   const { position, leases, clusterVersion } = staging
   const { ttlSeconds, lease, keepsExpiry, restoredExpiry } = put
   if (restoredExpiry !== undefined) return restoredExpiry
-  if (keepsExpiry === true) return staging.keyState(ids).expiry
+  if (keepsExpiry === true) return keptExpiry(staging, ids)
   if (ttlSeconds !== undefined) {
     const ttlMs = ttlSeconds * 1000
     const expiry = { ttlSeconds, expiresAt: position.timestamp + ttlMs, deadline: position.expiryClock + ttlMs }
@@ -33,7 +33,7 @@ export function expiryAfter (
   if (found === undefined || !isHeldBy(found, caller)) throw new Problem('LEASE_NOT_FOUND', { lease })
   const before = staging.keyState(ids)
   const previous = before.expiry !== undefined && 'lease' in before.expiry ? before.expiry.lease : null
-  if (previous !== lease && leases.keyCountOf(lease) >= leaseKeysMax) {
+  if (previous !== lease && found.rollout === undefined && leases.keyCountOf(lease) >= leaseKeysMax) {
     throw new Problem('LEASE_LIMIT_REACHED', { kind: 'keys in one lease', limit: leaseKeysMax })
   }
   const use = leases.keyCountByOwner.useOf(ownerOf(found))
@@ -42,6 +42,13 @@ export function expiryAfter (
     throw new Problem('LEASE_LIMIT_REACHED', { kind: 'keys in all leases', limit: leasedKeysMax })
   }
   return { lease }
+}
+
+/** A patched override no longer belongs to its rollout, whose abort must not delete the value of another caller. */
+function keptExpiry (staging: Staging, ids: KeyIds): Expiry | undefined {
+  const { expiry } = staging.keyState(ids)
+  const lease = expiry !== undefined && 'lease' in expiry ? staging.leases.byId.get(expiry.lease) : undefined
+  return lease?.rollout === undefined ? expiry : undefined
 }
 
 /** Returns the value of a permanent key, or the value that a temporary key has kept, as JSON text. */

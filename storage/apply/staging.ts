@@ -9,6 +9,7 @@ import { chainEffects } from '../rows/checksum.ts'
 import type { HistoryGap } from '../rows/history-gap.ts'
 import type { Leases } from '../rows/leases.ts'
 import type { StoredReceipt } from '../rows/outcomes.ts'
+import type { Proposals } from '../rows/proposals.ts'
 import type { Position } from '../rows/meta.ts'
 import type { TenantLists } from '../rows/tenant-lists.ts'
 import { tenantRowKey } from '../rows/keys.ts'
@@ -53,6 +54,7 @@ interface StagingOptions {
   usage: UsageCounters
   gaps: Map<number, HistoryGap>
   leases: Leases
+  proposals: Proposals
   access: AccessRecords
   limits: readonly TenantLimits[]
   clusterVersion: number
@@ -107,8 +109,9 @@ export class Staging {
   readonly gaps: Map<number, HistoryGap>
   /** A rollback does not restore these lists. The rule for `gaps` also applies to them. */
   readonly tenantLists: TenantLists
-  /** A command that changes the leases must call `onRollback`. */
+  /** A command that changes the leases or the proposals must call `onRollback`. */
   readonly leases: Leases
+  readonly proposals: Proposals
   readonly expiryNews: ExpiryNews = { deadline: Infinity, leases: [] }
   readonly limits: readonly TenantLimits[]
   readonly clusterVersion: number
@@ -143,7 +146,7 @@ export class Staging {
 
   constructor ({
     store, cache, pending, catalog, position, lastOutcomes, tenantLists, usage, gaps, limits, clusterVersion,
-    leases, access, neededRows,
+    leases, proposals, access, neededRows,
   }: StagingOptions) {
     this.#pending = pending
     this.#store = store
@@ -153,6 +156,7 @@ export class Staging {
     this.usage = usage
     this.gaps = gaps
     this.leases = leases
+    this.proposals = proposals
     this.access = access
     this.tenantLists = tenantLists
     this.limits = limits

@@ -1,6 +1,6 @@
 import { encodeChange, type Scope, type StoredChange } from '../rows/change.ts'
 import {
-  expectedCollection, rowOf, updatedCollection, type Catalog, type CollectionRow, type TenantNode,
+  isAsExpected, rowOf, updatedCollection, type Catalog, type CollectionRow, type TenantNode,
 } from '../rows/catalog.ts'
 import { previousBytesOf } from '../rows/expiry.ts'
 import { nearestValue, sourcesOf } from '../rows/sources.ts'
@@ -17,7 +17,7 @@ import { assertQuotas } from './quotas.ts'
 import type { Staging } from './staging.ts'
 import type { CachedKey } from '../engine/row-cache.ts'
 import { timestampText } from '../../model/json/raw-json.ts'
-import type { Authored, Compare, ExpectedCollection, Expiry, Operation, WriteCommand, OperationResult } from '../../model/types.ts'
+import type { Authored, Compare, Expiry, Operation, WriteCommand, OperationResult } from '../../model/types.ts'
 import { noUsage } from '../rows/usage.ts'
 
 /**
@@ -67,13 +67,6 @@ function assertTokenIsValid ({ access }: Staging, { author, attribution, timesta
   if (attribution?.tokenId === undefined) return
   const problem = access.endProblem(author!, attribution.tokenId, timestamp)
   if (problem !== null) throw problem
-}
-
-function isAsExpected (catalog: Catalog, { tenant, collection, shared, revisions }: ExpectedCollection): boolean {
-  const row = catalog.tenant(tenant)?.collections.get(collection)
-  if (row === undefined) return false
-  const actual = expectedCollection(tenant, row)
-  return actual.shared === shared && actual.revisions.join() === revisions.join()
 }
 
 /**

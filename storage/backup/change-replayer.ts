@@ -5,6 +5,7 @@ import { encodeGap, type HistoryGap } from '../rows/history-gap.ts'
 import { expiryKey, gapKey, requestKey } from '../rows/keys.ts'
 import { decodeRequest } from '../rows/outcomes.ts'
 import { decodeTenantList, tenantListRange } from '../rows/tenant-lists.ts'
+import { reviewOf } from '../../model/proposal-record.ts'
 import type { Command, Operation, Outcome } from '../../model/types.ts'
 import type { RestoredAccess } from './access-lines.ts'
 import { decodeLines, type BackupChange, type BackupRequest } from './lines.ts'
@@ -110,11 +111,13 @@ function commandOf ({ scope, text, head }: BackupChange): Command {
   const data = dataOf(text)
   const { type, tenants, key, tags, author, expiry } = scope
   const id = tenants.at(-1)
+  const review = reviewOf(head)
+  const hasReview = Object.keys(review).length > 0
   return {
     kind: 'write',
     timestamp: Date.parse(timestamp),
     ...(author === undefined ? {} : { author }),
-    attribution: { ...(root !== undefined && { root }), ...(actor !== undefined && { actor }) },
+    attribution: { ...(root !== undefined && { root }), ...(actor !== undefined && { actor }), ...(hasReview && { review }) },
     compare: [],
     then: [{
       type,

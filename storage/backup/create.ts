@@ -18,6 +18,7 @@ import { decodeTenantList, tenantListRange } from '../rows/tenant-lists.ts'
 import { accessLines } from './access-lines.ts'
 import { earlierStates } from './earlier-states.ts'
 import { leaseLines } from './lease-lines.ts'
+import { proposalLines } from './proposal-lines.ts'
 import { encodeChangeLine, encodeLine } from './lines.ts'
 import { backupVersion, type BackupEnd, type BackupHeader } from '../../model/backup/header.ts'
 import { writeMembers } from '../../model/backup/members.ts'
@@ -265,6 +266,7 @@ async function * newLines (view: View, { revision }: BackupHeader, gaps: History
 async function * clusterLines (view: View, since: number): Lines {
   yield * requestLines(view, since)
   yield * leaseLines(view, null)
+  yield * proposalLines(view, since)
   for await (const pieces of accessLines(view, since)) yield { pieces, changes: 0 }
 }
 

@@ -8,6 +8,8 @@ import type { StoredRequest } from '../rows/outcomes.ts'
 import type { PackedOutcome } from '../rows/packed-outcome.ts'
 import type { Expiry } from '../../model/types.ts'
 import type { Lease } from '../rows/leases.ts'
+import type { ProposalCounters } from '../rows/proposals.ts'
+import type { ProposalContent, ProposalRecord } from '../../model/proposal-record.ts'
 import type { BackupEnd, BackupHeader } from '../../model/backup/header.ts'
 
 /**
@@ -66,6 +68,9 @@ interface Lines {
   undo: BackupUndo
   request: BackupRequest
   lease: Omit<Lease, 'term'>
+  proposalCounters: ProposalCounters
+  proposal: ProposalRecord
+  proposalContent: { id: number, content: ProposalContent }
   end: BackupEnd
 }
 

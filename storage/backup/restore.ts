@@ -11,6 +11,7 @@ import { positionOf, type BackupLine } from './lines.ts'
 import type { BackupHeader } from '../../model/backup/header.ts'
 import { BackupError } from '../../model/backup/members.ts'
 import type { BackupItem } from '../../model/backup/read.ts'
+import { RestoredProposals } from './proposal-lines.ts'
 import { RowWriter } from './row-writer.ts'
 
 export interface RestoredCluster extends NewCluster {
@@ -41,7 +42,7 @@ export async function restoreBackup (
   let last: BackupHeader | null = null
   let replayer: ChangeReplayer | null = null
   let writer: RowWriter | ChangeReplayer | null = null
-  const records = [new RestoredAccess(), new RestoredLeases()]
+  const records = [new RestoredAccess(), new RestoredLeases(), new RestoredProposals()]
   const others = { add: (line: BackupLine) => records.forEach((each) => each.add(line)) }
   for await (const item of items) {
     if (item.kind === 'header') {

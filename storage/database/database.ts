@@ -16,6 +16,7 @@ import type { NodeRecord } from '../apply/nodes.ts'
 import type { HistoryGap } from '../rows/history-gap.ts'
 import type { Leases } from '../rows/leases.ts'
 import type { OutcomeChunks } from '../rows/outcomes.ts'
+import type { Proposals } from '../rows/proposals.ts'
 import type { TenantLists } from '../rows/tenant-lists.ts'
 import { Problem } from '../../model/problem.ts'
 import { CatalogWatch } from '../read/catalog-watch.ts'
@@ -75,6 +76,8 @@ export class Database {
   gaps!: Map<number, HistoryGap>
   /** A restore replaces this object. */
   leases!: Leases
+  /** Can be ahead of `catalog`: see `betweenBatches`. A restore replaces this object. */
+  proposals!: Proposals
   /** Reads reject with the problem NOT_READY while `isIncomplete` is true. */
   readonly store: Store
   /** Recently used rows of the families `entries` and `requests`. */
@@ -303,7 +306,7 @@ export class Database {
     })
   }
 
-  /** Runs a read of memory at a moment when `usage` and `leases` have the revision of `catalog`. Delays no entry. */
+  /** Runs a read of memory at a moment when `usage`, `leases` and `proposals` fit `catalog`. Delays no entry. */
   async betweenBatches<Result> (read: () => Result): Promise<Result> {
     while (this.#isStaging && this.#failure === null) {
       // Unlike `catch`, this statement continues before the caller of `apply` can start another batch.
@@ -441,6 +444,7 @@ export class Database {
       usage: this.usage,
       gaps: this.gaps,
       leases: this.leases,
+      proposals: this.proposals,
       limits: this.settings.tenants,
       clusterVersion: this.clusterVersion,
       neededRows: () => {
@@ -507,9 +511,9 @@ export class Database {
     }
   }
 
-  #setState (
-    { catalogs, position, outcomes, tenantLists, usage, undoIndex, gaps, leases, cluster, isIncomplete }: DatabaseState
-  ): void {
+  #setState ({
+    catalogs, position, outcomes, tenantLists, usage, undoIndex, gaps, leases, proposals, cluster, isIncomplete,
+  }: DatabaseState): void {
     this.catalog = catalogs[0]
     this.#working = catalogs[1]
     this.#position = position
@@ -519,6 +523,7 @@ export class Database {
     this.undoIndex = undoIndex
     this.gaps = gaps
     this.leases = leases
+    this.proposals = proposals
     this.#cluster.replace(cluster)
     this.#isIncomplete = isIncomplete
   }

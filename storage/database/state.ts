@@ -7,6 +7,7 @@ import { readAccessRecords, readAuditIndex } from '../read/access.ts'
 import { readCatalog, readGaps } from '../read/catalog.ts'
 import { readLeases } from '../read/expiry.ts'
 import { readChanges } from '../read/history.ts'
+import { readProposals } from '../read/proposals.ts'
 import { computeUsage, readUsage } from '../read/usage.ts'
 import { firstKnownWriteEnd } from '../read/write-bounds.ts'
 import { AccessRecords } from '../rows/access-records.ts'
@@ -19,6 +20,7 @@ import {
   decodeConfiguration, decodeLostRanges, decodePosition, initialPosition, readClusterVersion, type Position,
 } from '../rows/meta.ts'
 import { chunksUntil, OutcomeChunks } from '../rows/outcomes.ts'
+import { Proposals } from '../rows/proposals.ts'
 import { firstRow, type Store, type View } from '../rows/store.ts'
 import { firstListed, TenantLists } from '../rows/tenant-lists.ts'
 import { UndoIndex } from '../rows/undo-index.ts'
@@ -37,6 +39,7 @@ export interface DatabaseState {
   /** By tenant id. */
   gaps: Map<number, HistoryGap>
   leases: Leases
+  proposals: Proposals
   cluster: ClusterState
   /** True if a restore was interrupted. In this case, the rows are incomplete and are not loaded. */
   isIncomplete: boolean
@@ -67,6 +70,7 @@ export async function readState (
     undoIndex: cached?.undoIndex ?? UndoIndex.after(position.revision),
     gaps: await readGapsWithWriteEnds(store, position),
     leases: await readLeases(store),
+    proposals: await readProposals(store),
     outcomes: new OutcomeChunks(await firstRow(store, 'requests', chunksUntil(position.index), { reverse: true })),
     tenantLists: new TenantLists(await readChanges(store, firstListed(position.revision), position.revision)),
     cluster: {
@@ -98,6 +102,7 @@ export function incompleteState (access = new AccessRecords()): DatabaseState {
     undoIndex: UndoIndex.after(0),
     gaps: new Map(),
     leases: new Leases(),
+    proposals: new Proposals(),
     cluster: {
       clusterId: null,
       version: firstClusterVersion,

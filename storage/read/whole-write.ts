@@ -1,5 +1,5 @@
 import { Problem } from '../../model/problem.ts'
-import { decodeChange, lastOfWrite, type Change, type Scope } from '../rows/change.ts'
+import { decodeChange, headOf, lastOfWrite, type Change, type Scope } from '../rows/change.ts'
 import { changeRange, revisionOfKey } from '../rows/keys.ts'
 import { oldestStateOf } from './history-gaps.ts'
 import { allChanges, readChange } from './history.ts'
@@ -14,7 +14,7 @@ export interface WholeWrite {
   previous: number
   /** The last revision of the write. */
   revision: number
-  /** The scope of each change, in order. */
+  /** The scope of each change, in order. Omits the overrides that the end of a rollout has deleted. */
   scopes: Scope[]
 }
 
@@ -39,10 +39,16 @@ export async function readWholeWrite (
   for await (const { key, value } of store.scan('changes', changeRange(previous + 1, revision + 1))) {
     const next = decodeChange(revisionOfKey(key), value)
     assertVisible(next)
-    scopes.push(next.scope)
+    if (!endsOverride(next)) scopes.push(next.scope)
   }
   if (!await isWholeWrite(database, previous + 1, revision)) throw trimmed(database, previous)
   return { previous, revision, scopes }
+}
+
+function endsOverride ({ scope, text }: Change): boolean {
+  if (scope.type !== 'delete') return false
+  const { rollout, lease } = headOf(text)
+  return rollout !== undefined && lease !== undefined
 }
 
 function trimmed (database: ReadableDatabase, revision: number): Problem {

@@ -325,6 +325,13 @@ export function expectedCollection (tenant: string, row: CollectionRow): Expecte
   return { tenant, collection: row.name, shared: row.shared === true, revisions }
 }
 
+export function isAsExpected (catalog: Catalog, { tenant, collection, shared, revisions }: ExpectedCollection): boolean {
+  const row = catalog.tenant(tenant)?.collections.get(collection)
+  if (row === undefined) return false
+  const actual = expectedCollection(tenant, row)
+  return actual.shared === shared && actual.revisions.join() === revisions.join()
+}
+
 /** Tenant names never consist of digits only. */
 function isTenantId (reference: string): boolean {
   return /^[0-9]+$/.test(reference)

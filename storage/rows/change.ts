@@ -1,5 +1,6 @@
 import type { Attribution } from '../../model/access.ts'
 import { BinaryReader, BinaryWriter, writeU32 } from '../../model/binary.ts'
+import { reviewOf, type Review } from '../../model/proposal-record.ts'
 import { changeTypes, type ChangeType, type Expiry, type PromotionSource, type StoredValue } from '../../model/types.ts'
 import { flagOf, readExpiry, writeExpiry } from './expiry.ts'
 import { changeKey } from './keys.ts'
@@ -163,6 +164,7 @@ function notesOf ({ tags, author, expiry }: Scope, fields: ChangeFields): string
   if (author !== undefined) notes += `,"author":"${escaped(author)}"`
   if (attribution?.root !== undefined) notes += `,"root":"${escaped(attribution.root)}"`
   if (attribution?.actor !== undefined) notes += `,"actor":"${escaped(attribution.actor)}"`
+  if (attribution?.review !== undefined) notes += `,${JSON.stringify(reviewOf(attribution.review)).slice(1, -1)}`
   if (message !== undefined) notes += `,"message":"${escaped(message)}"`
   if (promotedFrom !== undefined) {
     notes += `,"promotedFrom":{"tenant":"${escaped(promotedFrom.tenant)}","revision":${promotedFrom.revision}}`
@@ -249,7 +251,7 @@ export function ringFlagOf ({ text }: Pick<Change, 'text'>): { ring?: true } {
 const dataMark = Buffer.from(',"data":')
 
 /** The members before `data` in the JSON text of a change. */
-export interface Head {
+export interface Head extends Review {
   revision: number
   timestamp: string
   type: Scope['type']

@@ -8,6 +8,8 @@ export interface Lease extends LeaseGrant {
   lock?: LockPlace
   /** The root of the holder at the time of the grant, if that is another identity. Needs cluster version 3. */
   root?: string
+  /** The id of the rollout whose overrides the keys are. Such a lease has no holder and no time. */
+  rollout?: number
 }
 
 /** The place of a lease in the queue of a lock. */
@@ -40,8 +42,8 @@ export function leaseRowKey (id: string): Buffer {
 }
 
 export function encodeLease (lease: Lease): Buffer {
-  const { id, ttlSeconds, holder, description, term, lock, root, tokenId, actor } = lease
-  return Buffer.from(JSON.stringify({ id, ttlSeconds, holder, description, term, lock, root, tokenId, actor }))
+  const { id, ttlSeconds, holder, description, term, lock, root, tokenId, actor, rollout } = lease
+  return Buffer.from(JSON.stringify({ id, ttlSeconds, holder, description, term, lock, root, tokenId, actor, rollout }))
 }
 
 /** All leases and their keys, in memory. During a batch, they can be a few commands ahead of the values. */
@@ -135,6 +137,7 @@ export class Leases {
 
 /** Returns true if a lease belongs to a caller, and not to an earlier token with the same name. */
 export function isHeldBy (lease: Lease, { author, attribution }: Authored): boolean {
+  if (lease.rollout !== undefined) return lease.rollout === attribution?.review?.rollout
   return lease.holder === author && (lease.tokenId ?? '') === (attribution?.tokenId ?? '')
 }
 

@@ -228,7 +228,9 @@ export async function upgradeChunks (store: Store, operations: RowOperations): P
 }
 
 /** The same write can succeed later, when there is room or its token has a new lifetime. */
-const temporaryCodes: readonly ProblemCode[] = ['SHARE_EXCEEDED', 'QUOTA_EXCEEDED', 'LEASE_LIMIT_REACHED', 'CREDENTIAL_EXPIRED']
+const temporaryCodes: readonly ProblemCode[] = [
+  'SHARE_EXCEEDED', 'QUOTA_EXCEEDED', 'LEASE_LIMIT_REACHED', 'CREDENTIAL_EXPIRED', 'PROPOSAL_LIMIT_REACHED',
+]
 
 /** An idempotency key does not store such an outcome. A change of this rule needs a new cluster version. */
 export function isTemporaryRejection (outcome: Outcome | StoredOutcome): boolean {

@@ -9,6 +9,11 @@ export class Tally {
     return this.#total
   }
 
+  /** The owner with the largest amount. The result does not depend on the order of the additions. */
+  get largest (): string | undefined {
+    return [...this.#amounts].sort(([a, ofA], [b, ofB]) => ofB - ofA || (a < b ? -1 : 1))[0]?.[0]
+  }
+
   useOf (owner: string): Use {
     return { total: this.#total, held: this.#amounts.get(owner) ?? 0 }
   }

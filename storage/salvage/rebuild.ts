@@ -11,6 +11,7 @@ import {
 } from '../rows/keys.ts'
 import { expiryIndexKey } from '../rows/expiry.ts'
 import { leaseRows } from '../rows/leases.ts'
+import { proposalRows } from '../rows/proposals.ts'
 import { decodePosition, encodePosition } from '../rows/meta.ts'
 import { valueExpiry, valueRevision } from '../rows/value.ts'
 import { readableRows } from './readable-rows.ts'
@@ -64,7 +65,8 @@ export async function rebuild (damaged: Store, to: Store, onRead: (rows: number)
   }
   for await (const rows of rowsOf('catalog')) {
     catalog.addRows(rows, revisionMax)
-    const kept = rows.filter(({ key }) => [accessRows, auditRows, leaseRows].some((range) => isInRange(key, range)))
+    const ranges = [accessRows, auditRows, leaseRows, proposalRows]
+    const kept = rows.filter(({ key }) => ranges.some((range) => isInRange(key, range)))
     await write(to, (batch) => { for (const { key, value } of kept) batch.put('catalog', key, value) })
   }
   catalog.removeDuplicates()

@@ -11,6 +11,7 @@ import { consistencyQuery, problems } from '../../http/route-schemas.ts'
 import { clusterHealthRoute } from './health.ts'
 import { memberRoutes } from './members.ts'
 import { nodeRoutes } from './nodes.ts'
+import { checkRolloutSettings } from './rollout-settings.ts'
 import { cluster as clusterSchema, settings, updatedSettings } from './schemas.ts'
 import { slowWritesRoute } from './slow-writes.ts'
 import { checkTenantLimits } from './tenant-limits.ts'
@@ -77,6 +78,7 @@ async function cluster (instance: FastifyInstance, { version }: { version: strin
     rejectConditions(request)
     checkWebhooks(request.body.webhooks ?? [])
     checkTenantLimits(request.body.tenants ?? [])
+    checkRolloutSettings(request.body)
     const outcome = await raft.propose({ kind: 'settings', settings: request.body, ...app.authorOf(request) })
     if (!outcome.ok) throw new Problem(outcome.code, outcome.params)
     const missingTenants = missingIn(database.catalog, request.body)
@@ -90,8 +92,8 @@ async function cluster (instance: FastifyInstance, { version }: { version: strin
 }
 
 /** Returns the tenants in the settings that do not exist. */
-function missingIn (catalog: Catalog, { tenants = [], webhooks = [] }: Partial<Settings>): string[] {
-  const names = new Set([...tenants, ...webhooks].map(({ tenant }) => tenant))
+function missingIn (catalog: Catalog, { tenants = [], webhooks = [], defaultStages = [] }: Partial<Settings>): string[] {
+  const names = new Set([...tenants, ...webhooks, ...defaultStages].map(({ tenant }) => tenant))
   return [...names].filter((name) => name !== undefined && catalog.tenant(name) === null) as string[]
 }
 

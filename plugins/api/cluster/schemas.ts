@@ -1,4 +1,5 @@
 import { Type } from '../../../model/schema-type.ts'
+import { defaultStages, healthChecks } from './rollout-settings.ts'
 import { tenants } from './tenant-limits.ts'
 import { webhooks } from './webhooks.ts'
 
@@ -108,6 +109,8 @@ export const settings = Type.Object({
   }),
   webhooks,
   tenants,
+  healthChecks,
+  defaultStages,
 }, {
   additionalProperties: false,
   examples: settingsExamples,

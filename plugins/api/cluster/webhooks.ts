@@ -2,6 +2,7 @@ import { Type } from '../../../model/schema-type.ts'
 import { validateTenantName } from '../../../model/names.ts'
 import { Problem } from '../../../model/problem.ts'
 import type { Webhook } from '../../../model/types.ts'
+import { checkFault } from '../../http/checks.ts'
 import { tenantNameLimits, type Limits } from '../../http/limits.ts'
 
 const hooksMax = 32
@@ -49,18 +50,23 @@ export function checkWebhooks (hooks: readonly Webhook[]): void {
     }
     if (names.has(hook.name)) fail('name', 'is already used by another hook')
     names.add(hook.name)
-    const urlFault = faultOfUrl(hook.url)
-    if (urlFault !== null) fail('url', urlFault)
+    checkEndpoint(hook, `/webhooks/${at}`)
     const tenantFault = hook.tenant === undefined ? null : validateTenantName(hook.tenant)
     if (tenantFault !== null) fail('tenant', tenantFault)
     if (hook.inherit !== undefined && hook.tenant === undefined) fail('inherit', 'requires tenant. A hook without a tenant gets all changes')
-    for (const [name, value] of Object.entries(hook.headers)) {
-      // Errors do not include the value, which may be a secret.
-      if (!headerName.test(name)) fail(`headers/${name}`, 'is not a valid header name')
-      if (ownHeaders.has(name.toLowerCase())) fail(`headers/${name}`, 'is set by Changewell and cannot be overridden')
-      if (!headerValue.test(value)) fail(`headers/${name}`, 'must have at most 4096 characters, only visible ASCII and spaces')
-    }
   })
+}
+
+/** @throws Problem INVALID_FIELD */
+export function checkEndpoint ({ url, headers }: Pick<Webhook, 'url' | 'headers'>, pointer: string): void {
+  checkFault(faultOfUrl(url), `${pointer}/url`)
+  for (const [name, value] of Object.entries(headers)) {
+    const field = `${pointer}/headers/${name}`
+    // Errors do not include the value, which may be a secret.
+    if (!headerName.test(name)) checkFault('is not a valid header name', field)
+    if (ownHeaders.has(name.toLowerCase())) checkFault('is set by Changewell and cannot be overridden', field)
+    if (!headerValue.test(value)) checkFault('must have at most 4096 characters, only visible ASCII and spaces', field)
+  }
 }
 
 function faultOfUrl (text: string): string | null {

@@ -22,6 +22,7 @@ const tags = [
   { name: 'schemas', description: 'Manage the JSON Schemas that values must satisfy' },
   { name: 'changes', description: 'Write changes, and read the feed as pages, long polls or streams' },
   { name: 'transactions', description: 'Commit several changes atomically if conditions are met' },
+  { name: 'proposals', description: 'Have a second person approve a write, and roll it out in stages' },
   { name: 'leases', description: 'Delete keys when their holder stops renewing' },
   { name: 'receipts', description: 'Get the outcome of writes that did not wait for their commit' },
   { name: 'cluster', description: 'Manage members, leadership and settings' },

@@ -16,10 +16,13 @@ import {
   change, exampleChange, keyParams, messageHeader, newMessage, problems, revision, tenantParams,
 } from '../../http/route-schemas.ts'
 import { sendJson } from '../../http/send-json.ts'
+import { isSubmission, submit } from '../../proposals/submit.ts'
 import { assertReadable, pastQuery, pastRevisionOf } from '../past-revision.ts'
 import {
   messageOf, operationsOf, plannedChange, planNotes, renderPlan, renderWithChanges, shouldPlanAgain, writePlan,
 } from '../planned-write.ts'
+import { acceptSubmission, renderStaging } from '../proposals/render.ts'
+import { plannedStaging, submission, submitted } from '../proposals/schemas.ts'
 import { historyQuery, nextBefore, tenantHistoryRoute } from './tenant-history.ts'
 import { undoRoute } from './undo.ts'
 
@@ -37,6 +40,7 @@ const revertBody = Type.Object({
   dryRun: Type.Optional(Type.Boolean({ description: 'Returns the changes without making them.' })),
   plan: Type.Optional(Type.String({ description: 'The `plan` of an earlier response. If the revert would now make other changes, it fails with the code `PLAN_OUTDATED`.', examples: ['k3VZ0d8rT1mQ5yXw'] })),
   message: Type.Optional(newMessage),
+  ...submission,
 }, {
   additionalProperties: false,
   examples: [{ revision: 1, dryRun: true }],
@@ -49,6 +53,7 @@ export const reverted = Type.Object({
   revision,
   plan: Type.String({ description: 'Identifies the changes. To make exactly these changes after a dry run, send it with the revert.' }),
   ...planNotes,
+  staging: plannedStaging,
   changes: Type.Array(Type.Object(plannedChange), { description: 'The changes of the revert, in order.' }),
 }, { examples: [{ from: 1042, previous: 1049, revision: 1050, plan: 'k3VZ0d8rT1mQ5yXw', notes: [], changes: [{ type: 'put', tenant: 'acme', collection: 'settings', key: 'checkout', before: 5, data: 3 }] }] })
 
@@ -113,19 +118,22 @@ async function historyRoutes (instance: FastifyInstance): Promise<void> {
   }
 
   app.post('/tenants/:tenant/revert', {
-    config: { role: 'write', tenant: 'path', takesTurn: true },
+    config: { role: 'any', takesTurn: true },
     schema: {
       operationId: 'revertTenant',
       summary: 'Revert data',
-      description: 'Sets a tenant, a collection or a key back to its state at an earlier revision or time, in one atomic write. Deleted tenants and collections are created again. Child tenants, collections and keys that were created since are deleted. Renamed tenants keep their names, and existing collections keep their schemas. The values are not checked against schemas. Keys with a lease and inherited values are not reverted; see `notes`. Send `dryRun` to see the changes first.',
+      description: 'Sets a tenant, a collection or a key back to its state at an earlier revision or time, in one atomic write. Deleted tenants and collections are created again. Child tenants, collections and keys that were created since are deleted. Renamed tenants keep their names, and existing collections keep their schemas. The values are not checked against schemas. Keys with a lease and inherited values are not reverted; see `notes`. Requires the roles `read` and `write` on the tenant. Send `dryRun` to see the changes first.',
       tags: ['tenants'],
       params: tenantParams(),
       headers: Type.Object(messageHeader),
       body: revertBody,
-      response: { 200: reverted, ...problems },
+      response: { 200: reverted, 202: submitted, ...problems },
     },
   }, async (request, reply) => {
     const { tenant } = request.params
+    const access = app.access.of(request)
+    const role = request.body.propose === true ? 'propose' : 'write'
+    access.assert(role, tenant)
     const { collection, key, descendants = collection === undefined, dryRun = false, message } = request.body
     if (request.body.revision === undefined && request.body.at === undefined) throw new Problem('INVALID_FIELD', { field: '/revision', reason: 'is required, unless the request has `at`' })
     if (key !== undefined && collection === undefined) throw new Problem('INVALID_FIELD', { field: '/collection', reason: 'is required for a key' })
@@ -133,7 +141,6 @@ async function historyRoutes (instance: FastifyInstance): Promise<void> {
     if (request.headers['idempotency-key'] !== undefined) {
       throw new Problem('INVALID_FIELD', { field: 'idempotency-key', reason: 'is not supported: a repeated revert changes nothing' })
     }
-    const access = app.access.of(request)
     access.assert('read', tenant)
     // The error must not reveal the name of the tenant.
     const assertVisible: RevertTarget['assertVisible'] = (found) => {
@@ -155,21 +162,27 @@ async function historyRoutes (instance: FastifyInstance): Promise<void> {
       const plan = await renderPlan(changes)
       const then = operationsOf(changes, messageOf(request, message, `Revert to revision ${from}`))
       // Checks the permissions also for a dry run, because the response contains the current values.
-      app.prepareWrite(request, { compare, then })
+      app.prepareWrite(request, { compare, then, role })
       // Without changes, the response to an earlier attempt may have been lost.
       if (request.body.plan !== undefined && request.body.plan !== plan.id && changes.length > 0) {
         throw new Problem('PLAN_OUTDATED', { revision: current })
       }
-      if (dryRun || changes.length === 0) {
-        const fields = { from, previous: current, revision: current, plan: plan.id, ...notes }
-        return sendJson(reply, renderWithChanges(fields, plan))
-      }
+      const write = { compare, then, skipsSchemas: true }
+      let result = {}
       try {
-        const revisions = await writePlan(request, reply, { compare, then, skipsSchemas: true })
-        return sendJson(reply, renderWithChanges({ from, ...revisions, plan: plan.id, ...notes }, plan))
+        if (changes.length > 0 && isSubmission(request.body)) {
+          const stored = await submit(app, request, write, request.body)
+          if (!dryRun) return acceptSubmission(reply, stored)
+          result = { staging: renderStaging(stored) }
+        } else if (changes.length > 0 && !dryRun) {
+          result = await writePlan(request, reply, write)
+        }
       } catch (error) {
-        if (!shouldPlanAgain(error, attempt)) throw error
+        if (shouldPlanAgain(error, attempt)) continue
+        throw error
       }
+      const fields = { from, previous: current, revision: current, ...result, plan: plan.id, ...notes }
+      return sendJson(reply, renderWithChanges(fields, plan))
     }
   })
 }

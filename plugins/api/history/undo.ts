@@ -1,18 +1,26 @@
 import type { FastifyInstance, FastifyRequest } from 'fastify'
 import type { TypeBoxTypeProvider } from '@fastify/type-provider-typebox'
+import type { Static } from 'typebox'
 import { validateMessage } from '../../../model/names.ts'
 import { Problem } from '../../../model/problem.ts'
+import { writeOf } from '../../../model/proposal-record.ts'
 import { Type } from '../../../model/schema-type.ts'
 import type { Violations } from '../../../model/schema-violation.ts'
 import { planUndo, type Undo } from '../../../storage/read/undo.ts'
 import { readWholeWrite, type WholeWrite } from '../../../storage/read/whole-write.ts'
+import type { DataRole } from '../../auth/rights/rights.ts'
 import { checkFault } from '../../http/checks.ts'
 import { messageHeader, newMessage, problems } from '../../http/route-schemas.ts'
 import { sendJson } from '../../http/send-json.ts'
+import { Permitted } from '../../proposals/permitted.ts'
+import { isSubmission, submit } from '../../proposals/submit.ts'
 import { boundValuesOf } from '../../schemas/bindings.ts'
+import type { WriteRequest } from '../../writes/index.ts'
 import {
   messageOf, operationsOf, plannedChange, planNotes, renderPlan, renderWithChanges, shouldPlanAgain, writePlan,
 } from '../planned-write.ts'
+import { acceptSubmission, renderStaging } from '../proposals/render.ts'
+import { plannedStaging, submission, submitted } from '../proposals/schemas.ts'
 import { truncated, violations } from '../schemas/shared.ts'
 
 const params = Type.Object({
@@ -23,6 +31,7 @@ const body = Type.Object({
   dryRun: Type.Optional(Type.Boolean({ description: 'Returns the changes without making them. Fails if validation hooks or quotas would reject them.' })),
   plan: Type.Optional(Type.String({ description: 'The `plan` of an earlier response. If the undo would now make other changes, it fails with the code `PLAN_OUTDATED`.', examples: ['k3VZ0d8rT1mQ5yXw'] })),
   message: Type.Optional(newMessage),
+  ...submission,
 }, { additionalProperties: false, examples: [{ dryRun: true }] })
 
 export const undone = Type.Object({
@@ -38,6 +47,7 @@ export const undone = Type.Object({
   ...planNotes,
   violations: { ...violations, description: 'The rules of schemas that the restored values break.' },
   truncated,
+  staging: plannedStaging,
   changes: Type.Array(Type.Object({
     ...plannedChange,
     name: Type.Optional(Type.String({ description: 'Only for `tenant-rename`: the name that the tenant gets.' })),
@@ -54,13 +64,15 @@ export const undone = Type.Object({
   }],
 })
 
+type Permission = Pick<WriteRequest, 'undoes'> & { role: DataRole, wasUndone?: true }
+
 /** The route that takes back one atomic write. */
 export function undoRoute (instance: FastifyInstance): void {
   const app = instance.withTypeProvider<TypeBoxTypeProvider>()
   const { database } = app
 
   app.post('/changes/:revision/undo', {
-    config: { role: 'write', tenant: 'body', takesTurn: true },
+    config: { role: 'any', takesTurn: true },
     schema: {
       operationId: 'undoWrite',
       summary: 'Undo a write',
@@ -68,7 +80,7 @@ export function undoRoute (instance: FastifyInstance): void {
         'Returns 409 if a later write has changed the same data. ' +
         'A tenant or collection that the write has created stays if it has gained anything since. ' +
         'Schemas do not refuse an undo. The response lists their violations instead. ' +
-        'Requires the roles `read` and `write` on all tenants of the write. ' +
+        'Requires the roles `read` and `write` on all tenants of the write. For an approved proposal, `propose` or `approve` can replace `write`. ' +
         'A retry is safe: if all data of the write is already as it was before, the response has no changes. ' +
         'Returns 404 if the revision does not exist yet, and 410 if the history no longer has the whole write.',
       tags: ['changes'],
@@ -76,14 +88,14 @@ export function undoRoute (instance: FastifyInstance): void {
       headers: Type.Object(messageHeader),
       querystring: Type.Object({}, { additionalProperties: false }),
       body,
-      response: { 200: undone, ...problems },
+      response: { 200: undone, 202: submitted, ...problems },
     },
   }, async (request, reply) => {
     const { dryRun = false, plan: previewed, message } = request.body
     checkRequest(request, message)
     for (let attempt = 1; ; attempt++) {
       await app.raft.readBarrier()
-      const { whole, events, undo } = await readUndo(request, request.params.revision)
+      const { whole, events, undo, permission } = await readUndo(request, request.params.revision)
       const { changes, compare, expectedTenantNames, expectedCollections, current, notes } = undo
       const plan = await renderPlan(changes)
       // Without changes, the response to an earlier attempt may have been lost.
@@ -91,17 +103,25 @@ export function undoRoute (instance: FastifyInstance): void {
       if (isOutdated) throw new Problem('PLAN_OUTDATED', { revision: current })
       const broken = await findViolations(request, undo)
       const then = operationsOf(changes, messageOf(request, message, `Undo revision ${whole.revision}`))
-      const write = { compare, then, expectedTenantNames, expectedCollections, skipsSchemas: true }
-      let revisions = { previous: current, revision: current }
+      const write = { compare, then, expectedTenantNames, expectedCollections, skipsSchemas: true, ...permission }
+      let result = {}
       try {
-        if (changes.length > 0 && dryRun) await app.tryWrite(request, write)
-        if (changes.length > 0 && !dryRun) revisions = await writePlan(request, reply, write)
+        if (changes.length > 0 && isSubmission(request.body)) {
+          const stored = await submit(app, request, write, request.body)
+          if (!dryRun) return acceptSubmission(reply, stored)
+          result = { staging: renderStaging(stored) }
+        } else if (changes.length > 0 && dryRun) {
+          await app.tryWrite(request, write)
+        } else if (changes.length > 0) {
+          result = await writePlan(request, reply, write)
+        }
       } catch (error) {
         if (shouldPlanAgain(error, attempt)) continue
         throw error
       }
       const undone = { previous: whole.previous, revision: whole.revision, events, tenants: undo.tenants }
-      return sendJson(reply, renderWithChanges({ undone, ...revisions, plan: plan.id, ...notes, ...broken }, plan))
+      const fields = { undone, previous: current, revision: current, ...result, plan: plan.id, ...notes, ...broken }
+      return sendJson(reply, renderWithChanges(fields, plan))
     }
   })
 
@@ -115,7 +135,7 @@ export function undoRoute (instance: FastifyInstance): void {
 
   async function readUndo (
     request: FastifyRequest, revision: number
-  ): Promise<{ whole: WholeWrite, events: number, undo: Undo }> {
+  ): Promise<{ whole: WholeWrite, events: number, undo: Undo, permission: Permission }> {
     const { clusterVersion } = database
     // Changes of version 1 do not name the end of their write.
     if (clusterVersion < 2) throw new Problem('CLUSTER_VERSION_TOO_LOW', { required: 2, clusterVersion })
@@ -124,14 +144,28 @@ export function undoRoute (instance: FastifyInstance): void {
     const whole = await readWholeWrite(database, revision, (change) => {
       if (!access.seesChange(change)) access.assert('read', undefined)
     })
+    const permission = permissionFor(request, whole)
     const assertAllowed = (tenant: string): void => {
       if (!access.can('read', tenant)) access.assert('read', undefined)
-      access.assert('write', tenant)
+      access.assert(permission.role, tenant)
     }
     const events = whole.scopes.filter(({ type, key }) => type === 'put' && key === null).length
+    if (whole.scopes.length === 0) checkFault('is the abort of a rollout. To start it again, run: changewell proposals renew', 'revision')
     if (events === whole.scopes.length) throw new Problem('INVALID_FIELD', { field: 'revision', reason: 'is an event, and events cannot be undone' })
     const undo = await planUndo(database, whole, { authored: access.authored, assertAllowed })
-    return { whole, events, undo }
+    // A proposal is undone only once. The role of a repeated request permits no further change.
+    if (permission.wasUndone && undo.changes.length > 0) app.prepareWrite(request, { then: undo.changes })
+    return { whole, events, undo, permission }
+  }
+
+  /** The undo of an approved proposal needs no second person. */
+  function permissionFor (request: FastifyRequest, { revision }: WholeWrite): Permission {
+    const content = request.body as Static<typeof body>
+    if (isSubmission(content)) return { role: content.propose === true ? 'propose' : 'write' }
+    const record = [...database.proposals.byId.values()].find((each) => writeOf(each)?.revision === revision)
+    if (record === undefined) return { role: 'write' }
+    const role = new Permitted(app.access.of(request), database.access, record).roleFor('undo') ?? 'write'
+    return record.state === 'applied' ? { role, undoes: record } : { role, wasUndone: true }
   }
 
   /** A check that is too slow, or finds no worker, must not stop the undo. */

@@ -141,7 +141,7 @@ async function leases (instance: FastifyInstance): Promise<void> {
     await raft.readBarrier()
     const { authored, isAdmin } = checkedAccess(request)
     const first = firstLeases(database.leases.byId.values(), limit + 1, (one) => (
-      one.id > after && isVisible(one, { authored, isAdmin })))
+      one.id > after && one.rollout === undefined && isVisible(one, { authored, isAdmin })))
     const page = first.slice(0, limit)
     const leases = await render(request, page, listedKeysMax)
     return { leases, ...(first.length > limit && { next: page.at(-1)!.id }) }

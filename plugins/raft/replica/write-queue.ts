@@ -1,5 +1,6 @@
 import { addTimestamp, encodeOwnCommand } from '../../../model/command.ts'
 import { needsExpiryClock } from '../../../model/expiry.ts'
+import { stepBytesOf } from '../../../model/proposal-record.ts'
 import type { Command, Operation, Outcome, WriteCommand, WriteProposal } from '../../../model/types.ts'
 import type { ProposalResult, WaitFor } from '../proposals/proposal-result.ts'
 import type { WriteTimer } from '../proposals/write-timer.ts'
@@ -110,6 +111,7 @@ export class WriteQueue {
       group.push(write)
       commands.push(command)
       bytes += sizeOf(proposal.compare) + sizeOf(proposal.then) + sizeOf(proposal.else ?? [])
+      bytes += stepBytesOf(proposal.step)
       if (bytes < entryBytesMax) continue
       this.#propose(group, commands, timestamp)
       ;[group, commands, bytes] = [[], [], 0]

@@ -1,0 +1,63 @@
+import type { ErrorTable } from '../plugins/http/problems/render.ts'
+import { quoted, sentence } from './error-words.ts'
+
+/** The part of `errors` that concerns proposals and rollouts. */
+export const proposalErrors = {
+  PROPOSAL_NOT_FOUND: {
+    status: 404,
+    title: 'Proposal not found',
+    detail: ({ id }) => `There is no proposal or rollout ${id}, or the caller cannot read all its tenants. To list them, run ` +
+      '`changewell proposals --all` or `changewell rollouts --all`.',
+    example: { id: 17 },
+  },
+  PROPOSAL_REFUSED: {
+    status: 403,
+    title: 'Second person required',
+    detail: ({ reason }) => `Nothing was changed: ${sentence(reason)}`,
+    example: { reason: 'nobody can approve their own proposal, also not with a token. Ask another person who has the role approve' },
+  },
+  PROPOSAL_STATE: {
+    status: 409,
+    title: 'Proposal in another state',
+    detail: ({ id, state, action }) => {
+      const pausesByItself = action === 'resume' && state === 'paused'
+      const reason = pausesByItself ? 'it continues by itself when the cause of its pause has ended' : `it is ${state}`
+      return `Cannot ${action} proposal ${id}, because ${reason}. This request has changed nothing. To see its events, run ` +
+        `\`changewell proposals show ${id}\`.`
+    },
+    example: { id: 17, state: 'rejected', action: 'approve' },
+  },
+  PROPOSAL_OUTDATED: {
+    status: 409,
+    title: 'Proposal outdated',
+    detail: ({ id, reason }) => `Proposal ${id} is outdated: ${sentence(reason)} Nothing was written. To propose the same values ` +
+      `again, run \`changewell proposals renew ${id}\`.`,
+    example: { id: 17, reason: 'the key "checkout" in acme/production/settings has changed at revision 1050' },
+  },
+  PROPOSAL_CHANGED: {
+    status: 409,
+    title: 'Proposal changed',
+    detail: ({ id }) => `Proposal ${id} has changed since it was read. This request has changed nothing. Read it again, then retry.`,
+    example: { id: 17 },
+  },
+  PROPOSAL_TOO_LARGE: {
+    status: 413,
+    title: 'Proposal too large',
+    detail: ({ limit }) => `A proposal or a rollout can have at most ${limit}. Nothing was stored. Divide the change.`,
+    example: { limit: '10000 changes' },
+  },
+  PROPOSAL_LIMIT_REACHED: {
+    status: 409,
+    title: 'Proposal limit reached',
+    detail: ({ limit }) => `The limit of ${limit} is reached. Nothing was stored. Withdraw proposals that you no longer need, or ` +
+      'wait until your rollouts have ended.',
+    example: { limit: '200 open proposals and rollouts for one person' },
+  },
+  ROLLOUT_CONFLICT: {
+    status: 409,
+    title: 'Key in another rollout',
+    detail: ({ id, tenant, collection, key }) => `Rollout ${id} is changing the key ${quoted(key)} in collection ${quoted(collection)} ` +
+      `of tenant ${quoted(tenant)}. Nothing was written. Wait for it, or run \`changewell rollouts abort ${id}\`.`,
+    example: { id: 17, tenant: 'acme/production', collection: 'env', key: 'WORKERS' },
+  },
+} satisfies Partial<ErrorTable>

@@ -1,0 +1,179 @@
+/*
+ * A proposal is a stored, conditional write that waits for a second person, for the stages of a rollout, or for both.
+ * See docs/internals/proposals.md. The type `Proposal` is something else: a command on its way to the Raft log.
+ * Times are in milliseconds since 1970.
+ */
+import type { Attribution, Sponsor } from './access.ts'
+import type { Rollout } from './rollout.ts'
+import type { AccessCheck, Compare, ExpectedCollection, ExpectedTenantName, Operation } from './types.ts'
+
+export const activeStates = ['open', 'outdated', 'running', 'paused'] as const
+export const proposalStates = [...activeStates, 'applied', 'undone', 'rejected', 'withdrawn', 'expired', 'aborted'] as const
+
+export type ProposalState = typeof proposalStates[number]
+
+export const proposalEventTypes = [
+  'proposed', 'outdated', 'approved', 'rejected', 'withdrawn', 'expired', 'undone',
+  'started', 'stage-started', 'stage-confirmed', 'stage-passed', 'paused', 'resumed', 'aborted', 'finished',
+] as const
+
+/** The person or program that has caused an event. Both fields are absent if the cluster has caused it. */
+export interface Party {
+  identity?: string
+  /** See `Attribution`. */
+  root?: string
+}
+
+export interface NewEvent extends Party {
+  type: typeof proposalEventTypes[number]
+  /** The name of the ring, in the events of a stage. */
+  ring?: string
+  /** One line. */
+  reason?: string
+}
+
+export interface ProposalEvent extends NewEvent {
+  /** Orders the events of all proposals. It is at least the timestamp, so a restored cluster repeats no number. */
+  sequence: number
+  timestamp: number
+  /** The revision of the data after the event. */
+  revision: number
+  /** The revision before the event, if the event has changed data. */
+  previous?: number
+}
+
+export interface ProposalAuthor extends Pick<Attribution, 'tokenId' | 'root' | 'actor'> {
+  /** Absent if an anonymous caller has started a rollout. */
+  identity?: string
+  /** None of these may approve. See `AccessRecords.rootsOf`. */
+  roots: string[]
+  /** Finds the current rights of an author without a token. */
+  sponsor?: Sponsor
+}
+
+export interface NewProposal {
+  author: ProposalAuthor
+  /** False for a rollout whose author has the role `write`. */
+  needsApproval: boolean
+  message?: string
+  /** The names of the changed tenants. A caller must be able to read all of them to see the proposal. */
+  tenants: string[]
+  /** The tenants on which the changes need a role. `*` stands for all tenants. */
+  scope: string[]
+  changeCount: number
+  contentBytes: number
+  /** Identifies the content. */
+  plan: string
+  rollout?: Rollout
+}
+
+/** The part of a proposal that each node keeps in memory. A step replaces the object. */
+export interface ProposalRecord extends NewProposal {
+  id: number
+  /** Counts the steps. */
+  version: number
+  state: ProposalState
+  updatedAt: number
+  /** Never empty. */
+  events: ProposalEvent[]
+  /** The id of the proposal that repeats this one. */
+  replacedBy?: number
+}
+
+/** Values are JSON texts, so that their numbers keep all digits. */
+export interface ProposedChange extends Omit<Operation, 'tenant' | 'data' | 'message'> {
+  /** A name. */
+  tenant: string
+  data?: string
+  /** The own value of the key, or the sharing and the schemas that a change of a collection replaces. */
+  before?: string
+  /** The inherited value that a new key overrides, or that applies again after a deletion. */
+  inherited?: string
+  inheritedFrom?: string
+}
+
+/** The write of a proposal. It never changes. */
+export interface ProposalContent {
+  changes: ProposedChange[]
+  compare: Compare[]
+  expectedTenantNames: ExpectedTenantName[]
+  expectedCollections: ExpectedCollection[]
+  skipsSchemas?: true
+}
+
+export interface Creation {
+  proposal: NewProposal
+  content: ProposalContent
+  /** An active proposal that ends with this step. */
+  replaces?: Pick<ProposalRecord, 'id' | 'version'>
+}
+
+/** The step is rejected with PROPOSAL_CHANGED unless the record still has this version. */
+export interface Update extends Pick<ProposalRecord, 'id' | 'version' | 'state'> {
+  event?: NewEvent
+  rollout?: Rollout
+  /** The term of the leader that has decided on the step. The step has no effect in a log entry of another term. */
+  term?: number
+  access?: AccessCheck
+}
+
+/** A change of a proposal. It is part of a write, and happens only together with its operations. */
+export type ProposalStep = Creation | Update
+
+/** What the changes of a write say about their proposal. */
+export interface Review {
+  /** The id of an approved proposal. */
+  proposal?: number
+  approver?: string
+  /** The root of the approver, if that is another identity. */
+  approverRoot?: string
+  rollout?: number
+  /** The id of the proposal or the rollout that the write takes back. */
+  undoneProposal?: number
+}
+
+export const reviewFields = ['proposal', 'approver', 'approverRoot', 'rollout', 'undoneProposal'] as const
+
+export const proposalLimits = {
+  changes: 10_000,
+  tenants: 1000,
+  contentBytes: 4 * 1024 * 1024,
+  openDays: 30,
+  /** A rollout that pauses more often is aborted. */
+  events: 200,
+  reasonCharacters: 250,
+  // The state machine checks the following limits, so a change needs a new cluster version.
+  activePerRoot: 200,
+  active: 2000,
+  activeBytes: 64 * 1024 * 1024,
+  closedBytes: 192 * 1024 * 1024,
+  closedDays: 400,
+}
+
+export function isActive ({ state }: { state: ProposalState }): boolean {
+  return (activeStates as readonly string[]).includes(state)
+}
+
+/** Returns true if the overrides of a rollout can exist. */
+export function isRolling ({ state }: { state: ProposalState }): boolean {
+  return state === 'running' || state === 'paused'
+}
+
+export function approvalOf ({ events }: ProposalRecord): ProposalEvent | undefined {
+  return events.find(({ type }) => type === 'approved')
+}
+
+/** Returns the event of the write that has applied a proposal. */
+export function writeOf ({ events, rollout }: ProposalRecord): ProposalEvent | undefined {
+  return events.find(({ type }) => type === (rollout === undefined ? 'approved' : 'finished'))
+}
+
+/** Returns only the fields of a `Review`, always in the same order. */
+export function reviewOf (change: Review): Review {
+  return Object.fromEntries(reviewFields.flatMap((name) => change[name] === undefined ? [] : [[name, change[name]]]))
+}
+
+/** Returns most of the size that a step adds to its command. */
+export function stepBytesOf (step: ProposalStep | undefined): number {
+  return step !== undefined && 'content' in step ? step.proposal.contentBytes : 0
+}

@@ -1,0 +1,51 @@
+import { validateReference } from '../../../model/names.ts'
+import { Problem } from '../../../model/problem.ts'
+import { Type } from '../../../model/schema-type.ts'
+import type { Settings } from '../../../model/types.ts'
+import { checkFault } from '../../http/checks.ts'
+import { referenceLimits } from '../../http/limits.ts'
+import { checkName, stageRequests } from '../proposals/schemas.ts'
+import { checkEndpoint, webhook } from './webhooks.ts'
+
+const { url, headers, timeoutMs } = webhook.properties
+
+export const healthChecks = Type.Optional(Type.Array(Type.Object({
+  name: { ...checkName, description: 'Unique name, by which a stage refers to the check.' },
+  url: { ...url, description: 'URL that the leader gets while a stage bakes. `{ring}` and `{tenant}` stand for the last segment and the full name of the ring. It must use https, or http with a loopback address.' },
+  type: Type.Enum(['http', 'prometheus'], {
+    default: 'http',
+    description: '`http`: 2xx is good, and 500 and 503 are failures. `prometheus`: the URL is an instant query; 1 in all samples is good, and a 0 is a failure. Everything else pauses the rollout.',
+  }),
+  headers,
+  timeoutMs,
+}, { additionalProperties: false }), {
+  maxItems: 100, description: 'Health checks for the stages of rollouts. An update replaces the whole list. Requires cluster version 3.',
+}))
+
+export const defaultStages = Type.Optional(Type.Array(Type.Object({
+  tenant: Type.String({ description: 'Name or id of the tenant. An id remains valid after a rename.', limits: referenceLimits }),
+  stages: { ...stageRequests, minItems: 1 },
+}, { additionalProperties: false }), {
+  maxItems: 1000,
+  description: 'The stages of proposals that put keys into a tenant and name no stages. An update replaces the whole list. Requires cluster version 3.',
+}))
+
+/** @throws Problem INVALID_FIELD */
+export function checkRolloutSettings ({ healthChecks: checks = [], defaultStages: defaults = [] }: Partial<Settings>): void {
+  assertUnique(checks.map(({ name }) => name), (at) => `/healthChecks/${at}/name`)
+  assertUnique(defaults.map(({ tenant }) => tenant), (at) => `/defaultStages/${at}/tenant`)
+  for (const [at, check] of checks.entries()) {
+    checkEndpoint(check, `/healthChecks/${at}`)
+    // The name of a tenant must not decide which host gets the headers.
+    if (/[{%]/.test(new URL(check.url).host)) checkFault('can have {ring} and {tenant} only in its path and query', `/healthChecks/${at}/url`)
+  }
+  for (const [at, { tenant, stages }] of defaults.entries()) {
+    checkFault(validateReference(tenant), `/defaultStages/${at}/tenant`)
+    assertUnique(stages.map(({ ring }) => ring), (stage) => `/defaultStages/${at}/stages/${stage}/ring`)
+  }
+}
+
+function assertUnique (names: string[], fieldOf: (at: number) => string): void {
+  const at = names.findIndex((name, place) => names.indexOf(name) < place)
+  if (at !== -1) throw new Problem('INVALID_FIELD', { field: fieldOf(at), reason: 'is already in the list' })
+}

@@ -1,0 +1,111 @@
+import type { FastifyInstance, FastifyRequest } from 'fastify'
+import type { TypeBoxTypeProvider } from '@fastify/type-provider-typebox'
+import type { Static } from 'typebox'
+import { gapsOf, type Consumer } from '../../../model/consumer.ts'
+import { Problem } from '../../../model/problem.ts'
+import type { ProposalContent, ProposalRecord } from '../../../model/proposal-record.ts'
+import { Type } from '../../../model/schema-type.ts'
+import { readProposalContent } from '../../../storage/read/proposals.ts'
+import { readProposalReach, type ProposalReach } from '../../../storage/read/proposal-reach.ts'
+import { problems } from '../../http/route-schemas.ts'
+import { findProposal } from '../../proposals/act.ts'
+import { checksOf, detailOf } from '../../proposals/checks.ts'
+import { Permitted } from '../../proposals/permitted.ts'
+import { finalWrite } from '../../proposals/step-writes.ts'
+import { list } from '../consumers.ts'
+import { gaps, idParams } from './schemas.ts'
+
+const listedMax = 100
+
+export const proposalEffects = Type.Object({
+  checks: Type.Array(Type.Object({
+    type: Type.Enum(['schemas', 'hooks', 'data'], { description: '`data`: the keys are unchanged, and the quotas have room.' }),
+    names: Type.Array(Type.String(), { description: 'The collections that have schemas, or the validation hooks. Empty if there are none, or if the check is skipped.' }),
+    result: Type.Enum(['passed', 'failed', 'skipped'], { description: '`skipped` unless the proposal is open, and the caller can propose or approve it.' }),
+    detail: Type.Optional(Type.String({ description: 'Why the check has failed.' })),
+  }), { description: 'The checks that the write would have to pass now.' }),
+  reaches: Type.Array(Type.String(), { description: `The first ${listedMax} other tenants that inherit at least one change.` }),
+  reachesCount: Type.Integer({ minimum: 0, description: 'Number of all these tenants.' }),
+  overriddenBy: Type.Array(Type.String(), { description: `The first ${listedMax} tenants that keep a value of their own for at least one changed key.` }),
+  overriddenByCount: Type.Integer({ minimum: 0, description: 'Number of all these tenants.' }),
+  truncated: Type.Optional(Type.Boolean({ description: 'True if the proposal has too many keys and descendants to check them all. The lists and counts are then lower bounds.' })),
+  consumers: Type.Array(list.properties.consumers.items, { description: `The first ${listedMax} consumers that would get a change, with problems first.` }),
+  consumersCount: Type.Integer({ minimum: 0, description: 'Number of all these consumers.' }),
+  gaps,
+}, {
+  examples: [{
+    checks: [{ type: 'schemas', names: ['settings'], result: 'passed' }],
+    reaches: ['acme/production/canary'],
+    reachesCount: 1,
+    overriddenBy: [],
+    overriddenByCount: 0,
+    consumers: [],
+    consumersCount: 0,
+    gaps: [],
+  }],
+})
+
+type CheckResults = Static<typeof proposalEffects>['checks']
+
+/** The route that shows what an approval would cause. */
+export function effectsRoute (instance: FastifyInstance): void {
+  const app = instance.withTypeProvider<TypeBoxTypeProvider>()
+  const { database } = app
+
+  app.get('/proposals/:id/effects', {
+    config: { role: 'read', tenant: 'visible', takesTurn: true },
+    schema: {
+      operationId: 'getProposalEffects',
+      summary: 'Show the effects of a proposal',
+      description: 'Checks a proposal against the current data, and returns the tenants and consumers that its changes reach. ' +
+        'Validation hooks are called with `"dryRun":true`. Returns 404 unless the caller can read all tenants of the proposal.',
+      tags: ['proposals'],
+      params: idParams,
+      response: { 200: proposalEffects, ...problems },
+    },
+  }, async (request) => {
+    const record = await findProposal(app, request, request.params.id)
+    const content = await readProposalContent(database.store, record.id)
+    const reach = await readProposalReach(database, content)
+    const checks = await runChecks(request, record, content)
+    const found = await app.consumers.list(request.owner, { tenant: 0, includes: (id) => reach.collections.has(id) })
+    const access = app.access.of(request)
+    // A tenant may have been renamed in the meantime.
+    const consumers = found.consumers.filter((consumer) => access.can('read', consumer.tenant) && isReached(consumer, reach))
+    return {
+      checks,
+      reaches: [...reach.reaches].sort().slice(0, listedMax),
+      reachesCount: reach.reaches.size,
+      overriddenBy: [...reach.overriddenBy].sort().slice(0, listedMax),
+      overriddenByCount: reach.overriddenBy.size,
+      ...reach.isTruncated && { truncated: true },
+      consumers: consumers.slice(0, listedMax),
+      consumersCount: consumers.length,
+      gaps: gapsOf(found),
+    }
+  })
+
+  /** Like a dry run, this shows neither hooks nor hidden schemas to a caller who can only read. */
+  async function runChecks (request: FastifyRequest, record: ProposalRecord, content: ProposalContent): Promise<CheckResults> {
+    const permitted = new Permitted(app.access.of(request), database.access, record)
+    const isChecked = record.state === 'open' && (permitted.roleFor('approve') ?? permitted.roleFor('renew')) !== undefined
+    const results: CheckResults = []
+    for (const { type, names, run } of checksOf(app, request, finalWrite(record, content, { state: 'applied' }))) {
+      if (!isChecked || (type === 'schemas' && content.skipsSchemas === true)) {
+        results.push({ type, names: [], result: 'skipped' })
+        continue
+      }
+      results.push(await run().then(() => ({ type, names, result: 'passed' }), (error: unknown) => {
+        if (!(error instanceof Problem)) throw error
+        return { type, names, result: 'failed', detail: detailOf(app, error) }
+      }))
+    }
+    return results
+  }
+}
+
+function isReached ({ tenantId, inherit, collections }: Consumer, reach: ProposalReach): boolean {
+  const { own, inherited } = reach.collections.get(Number(tenantId))!
+  const isChanged = (name: string): boolean => own.has(name) || (inherit && inherited.has(name))
+  return (collections ?? [...own, ...inherited]).some(isChanged)
+}

@@ -1,0 +1,99 @@
+import type { FastifyReply, FastifyRequest } from 'fastify'
+import type { Static } from 'typebox'
+import {
+  approvalOf, writeOf, type NewProposal, type ProposalContent, type ProposalEvent, type ProposalRecord,
+} from '../../../model/proposal-record.ts'
+import type { Stage } from '../../../model/rollout.ts'
+import { Slices } from '../../../model/slices.ts'
+import { referenceTo } from '../../http/references.ts'
+import { expiryOf } from '../../proposals/keeper.ts'
+import { Permitted } from '../../proposals/permitted.ts'
+import type { Submitted } from '../../proposals/submit.ts'
+import { progressStoreMs } from '../../rollouts/bake.ts'
+import { stagedChanges } from '../../rollouts/stages.ts'
+import type { proposal, submitted } from './schemas.ts'
+
+type Shown = Static<typeof proposal>
+
+export function renderProposal (request: FastifyRequest, record: ProposalRecord): Shown {
+  const { access, database, raft } = request.server
+  const { id, needsApproval, state, author, message, tenants, changeCount, plan, events, replacedBy } = record
+  const [approval, write, last] = [approvalOf(record), writeOf(record), events.at(-1)!]
+  // The leader stores the time of a stage only at intervals.
+  const unstoredMs = state === 'running' ? Math.min(Math.max(0, raft.clock.now - record.updatedAt), 2 * progressStoreMs) : 0
+  return withoutUndefined({
+    id,
+    needsApproval,
+    state,
+    reason: last.reason,
+    author: author.identity,
+    root: author.root,
+    actor: author.actor,
+    approver: approval?.identity,
+    approverRoot: approval?.root,
+    message,
+    tenants,
+    changeCount,
+    plan,
+    createdAt: timeText(events[0]!.timestamp),
+    updatedAt: timeText(last.timestamp),
+    expiresAt: state === 'open' || state === 'outdated' ? timeText(expiryOf(record)) : undefined,
+    previous: write?.previous,
+    revision: write?.revision,
+    replacedBy,
+    ...renderStaging(record, unstoredMs),
+    actions: new Permitted(access.of(request), database.access, record).actions,
+  })
+}
+
+export function renderStaging ({ rollout }: NewProposal, unstoredMs = 0): Pick<Shown, 'stages' | 'unstaged'> {
+  if (rollout === undefined) return {}
+  const stages = rollout.stages.map((stage) => {
+    const { ring, seconds, check, state, rings } = stage
+    const tenants = rings.map(({ name }) => name)
+    return { ring, seconds, ...check !== undefined && { check }, tenants, state, secondsLeft: secondsLeftOf(stage, unstoredMs) }
+  })
+  return { stages, unstaged: rollout.unstaged }
+}
+
+function secondsLeftOf ({ state, seconds, bakedMs }: Stage, unstoredMs: number): number {
+  if (state === 'passed' || state === 'skipped') return 0
+  return Math.max(0, Math.ceil(seconds - (bakedMs + (state === 'baking' ? unstoredMs : 0)) / 1000))
+}
+
+/** Sets the status 202 and the location, and returns the body. */
+export function acceptSubmission (reply: FastifyReply, stored: Submitted): Static<typeof submitted> {
+  const { id, needsApproval } = stored
+  reply.code(202).header('location', referenceTo(`/${needsApproval ? 'proposals' : 'rollouts'}/${id}`, reply.request.url))
+  return { id: id!, needsApproval, ...renderStaging(stored) }
+}
+
+export function renderEvent (event: ProposalEvent): Omit<ProposalEvent, 'timestamp'> & { timestamp: string } {
+  return { ...event, timestamp: timeText(event.timestamp) }
+}
+
+/** Returns the changes as a JSON array. The values keep their text. */
+export async function renderChanges ({ rollout }: ProposalRecord, content: ProposalContent): Promise<string> {
+  const staged = rollout === undefined ? null : stagedChanges(content, rollout.stages)
+  const slices = new Slices()
+  const texts: string[] = []
+  for (const change of content.changes) {
+    if (slices.isOver) await slices.next()
+    const { inherited, before, data, continues, keepsExpiry, ...names } = change
+    const values = Object.entries({ inherited, before, data }).map(([name, text]) => text === undefined ? '' : `,"${name}":${text}`)
+    texts.push(`${JSON.stringify({ ...names, staged: staged?.has(change) }).slice(0, -1)}${values.join('')}}`)
+  }
+  return `[${texts.join()}]`
+}
+
+export function hasRolloutStarted (record: ProposalRecord): boolean {
+  return record.rollout !== undefined && (!record.needsApproval || approvalOf(record) !== undefined)
+}
+
+function timeText (time: number): string {
+  return new Date(time).toISOString()
+}
+
+function withoutUndefined (fields: { [Field in keyof Shown]: Shown[Field] | undefined }): Shown {
+  return Object.fromEntries(Object.entries(fields).filter(([, value]) => value !== undefined)) as Shown
+}

@@ -1,0 +1,175 @@
+import { proposalEventTypes, proposalLimits, proposalStates } from '../../../model/proposal-record.ts'
+import { rolloutLimits, stageStates } from '../../../model/rollout.ts'
+import { Type } from '../../../model/schema-type.ts'
+import { messageLimits, type Limits } from '../../http/limits.ts'
+import { attribution, changeType, data } from '../../http/route-schemas.ts'
+import { proposalActions } from '../../proposals/permitted.ts'
+
+const time = (description: string) => Type.String({ format: 'date-time', description })
+const integer = (description: string) => Type.Integer({ minimum: 0, description })
+
+export const checkName = Type.String({ pattern: '^[a-z0-9][a-z0-9-]{0,62}$', description: 'Name of a health check in the cluster settings.' })
+
+const stageRequest = Type.Object({
+  ring: Type.String({ minLength: 1, maxLength: 255, description: 'Last segment of the name of a ring, such as `canary`. The stage uses this ring of each changed tenant that has one.' }),
+  seconds: Type.Integer({ minimum: 0, maximum: rolloutLimits.stageSeconds, description: 'Time for which the ring must stay healthy after its consumers have confirmed.' }),
+  check: Type.Optional(checkName),
+}, { additionalProperties: false })
+
+export const stageRequests = Type.Array(stageRequest, { maxItems: rolloutLimits.stages, description: 'The stages, in order.' })
+
+/** The fields of a request that turn its write into a proposal or a rollout. */
+export const submission = {
+  propose: Type.Optional(Type.Boolean({
+    description: 'Stores the write as a proposal for a second person, and returns 202. Requires the roles `propose` and `read` instead of `write`, and cluster version 3.',
+  })),
+  stages: Type.Optional({
+    ...stageRequests,
+    description: 'Writes the values into these rings first, and returns 202. With `propose`, the rollout starts at the approval, and the default is the default stages of the tenant. Also requires `read`, and cluster version 3.',
+  }),
+}
+
+export const reason = Type.String({
+  maxLength: proposalLimits.reasonCharacters,
+  description: 'Explains the decision to people.',
+  limits: ((config) => ({ ...messageLimits(config), maxLength: proposalLimits.reasonCharacters })) satisfies Limits,
+})
+
+export const idParams = Type.Object({
+  id: Type.Integer({ minimum: 1, maximum: Number.MAX_SAFE_INTEGER, description: 'Id of the proposal or rollout.', examples: [17] }),
+})
+
+const state = Type.Enum([...proposalStates], {
+  description: '`open`: waits for an approval. `outdated`: its data has changed. `running` and `paused`: its rollout has not ended. All other states are results.',
+})
+
+const stage = Type.Object({
+  ...stageRequest.properties,
+  tenants: Type.Array(Type.String(), { description: 'Full names of the rings.' }),
+  state: Type.Enum([...stageStates], { description: '`skipped` if the ring had no consumer, or a person has finished the rollout early. An aborted rollout keeps the states that its stages had.' }),
+  secondsLeft: integer('Estimate of the time that the stage still has to bake.'),
+})
+
+const staging = {
+  stages: Type.Optional(Type.Array(stage, { description: 'Absent without a rollout.' })),
+  unstaged: Type.Optional(integer('With `stages`: number of changes that no ring tests, such as deletions. They happen in the last write.')),
+}
+
+/** The member of the response to a dry run with `propose` or `stages`. */
+export const plannedStaging = Type.Optional(Type.Object(staging, { description: 'Only in a dry run with `propose` or `stages`.' }))
+
+export const submitted = Type.Object({
+  id: integer('Id of the proposal or rollout.'),
+  needsApproval: Type.Boolean({ description: 'False for a rollout that has started without a proposal.' }),
+  ...staging,
+}, { description: 'Stored as a proposal, or started as a rollout. The changes are not applied yet.', examples: [{ id: 17, needsApproval: true }] })
+
+const example = {
+  id: 17,
+  needsApproval: true,
+  state: 'open',
+  author: 'corp:ann',
+  message: 'Release 42',
+  tenants: ['acme/production'],
+  changeCount: 1,
+  plan: 'k3VZ0d8rT1mQ5yXw',
+  createdAt: '2026-11-23T21:45:10.057Z',
+  updatedAt: '2026-11-23T21:45:10.057Z',
+  expiresAt: '2026-12-23T21:45:10.057Z',
+  actions: ['approve', 'reject'],
+}
+
+export const proposal = Type.Object({
+  ...submitted.properties,
+  state,
+  reason: Type.Optional(Type.String({ description: 'Why the proposal has this state.' })),
+  author: Type.Optional(Type.String({ description: 'Identity that made the proposal. Absent for a rollout of an anonymous caller.' })),
+  ...attribution,
+  approver: Type.Optional(Type.String({ description: 'Identity that approved the proposal.' })),
+  approverRoot: Type.Optional(Type.String({ description: 'Like `root`, for the token of the approver.' })),
+  message: Type.Optional(Type.String({ description: 'The message of the changes.' })),
+  tenants: Type.Array(Type.String(), { description: 'Names of the changed tenants, at the time of the proposal.' }),
+  changeCount: integer('Number of changes.'),
+  plan: Type.String({ description: 'Identifies the changes. To approve exactly what you have seen, send it with the approval.' }),
+  createdAt: time('Time of the proposal.'),
+  updatedAt: time('Time of the last event.'),
+  expiresAt: Type.Optional(time('Until an approval: the time at which the proposal expires.')),
+  previous: Type.Optional(integer('Once applied: the revision before the write.')),
+  revision: Type.Optional(integer('Once applied: the last revision of the write. Pass it to the undo.')),
+  replacedBy: Type.Optional(integer('Id of the proposal that has replaced this one.')),
+  actions: Type.Array(Type.Enum([...proposalActions]), { description: 'The actions that the caller may take now.' }),
+}, { examples: [example] })
+
+export const proposalPage = Type.Object({
+  proposals: Type.Array(proposal),
+  next: Type.Union([Type.Integer(), Type.Null()], { description: 'Pass it as `before` to get the next page. Null on the last page.' }),
+}, { examples: [{ proposals: [example], next: null }] })
+
+export const rolloutPage = Type.Object({ rollouts: Type.Array(proposal), next: proposalPage.properties.next }, {
+  examples: [{ rollouts: [], next: null }],
+})
+
+const exampleEvent = { type: 'proposed', sequence: 1795470310057, timestamp: example.createdAt, revision: 1042, identity: 'corp:ann' }
+
+const event = Type.Object({
+  type: Type.String({ description: `Kind of event: ${proposalEventTypes.map((type) => `\`${type}\``).join(', ')}. Later releases can add kinds.` }),
+  sequence: integer('Orders the events of all proposals. The numbers rise, but have gaps.'),
+  timestamp: time('Time of the event.'),
+  revision: integer('Revision of the data after the event.'),
+  previous: Type.Optional(integer('Revision before the event. Set only if the event has changed data.')),
+  identity: Type.Optional(Type.String({ description: 'The caller. Absent for an anonymous caller, and for the cluster itself.' })),
+  root: attribution.root,
+  ring: Type.Optional(Type.String({ description: 'In the events of a stage: the last segment of the name of its ring.' })),
+  reason: Type.Optional(Type.String({ description: 'Explains the event to people. It can contain the text of a consumer or a hook.' })),
+})
+
+const events = Type.Array(event, { description: 'All events, oldest first.' })
+
+export const eventPage = Type.Object({
+  events: Type.Array(Type.Object({ ...event.properties, proposal }), { description: 'Oldest first. `proposal` has its current state.' }),
+  last: integer('Last sequence number that this page covers. Pass it as `since` to get the next page.'),
+  atEnd: Type.Boolean({ description: 'True if the page includes the newest event.' }),
+  missed: Type.Optional(Type.Boolean({ description: 'True if the cluster no longer has all events after `since`.' })),
+}, { examples: [{ events: [{ ...exampleEvent, proposal: example }], last: exampleEvent.sequence, atEnd: true }] })
+
+export const proposalDetails = Type.Object({
+  ...proposal.properties,
+  blocked: Type.Optional(Type.String({ description: 'Why an open proposal cannot be applied, if its author has lost the role.' })),
+  skipsSchemas: Type.Optional(Type.Boolean({ description: 'True for a revert or an undo, which schemas do not check.' })),
+  events,
+  changes: Type.Array(Type.Object({
+    type: changeType,
+    tenant: Type.String({ description: 'Name of the tenant.' }),
+    collection: Type.Optional(Type.String({ description: 'Name of the collection.' })),
+    key: Type.Optional(Type.String({ description: 'Name of the key.' })),
+    ring: Type.Optional(Type.Boolean({ description: 'True if the new tenant is a ring.' })),
+    tags: Type.Optional(Type.Array(Type.String(), { description: 'The tags of the change.' })),
+    ttlSeconds: Type.Optional(Type.Integer({ description: 'The value ends this long after it is applied.' })),
+    keepPrevious: Type.Optional(Type.Boolean({ description: 'The permanent value returns after the TTL.' })),
+    promotedFrom: Type.Optional(Type.Object({ tenant: Type.String(), revision: Type.Integer() }, { description: 'Set in a promotion.' })),
+    staged: Type.Optional(Type.Boolean({ description: 'With `stages`: false if no ring tests the change.' })),
+    inheritedFrom: Type.Optional(Type.String({ description: 'Name of the tenant that shares the value in `inherited`.' })),
+    inherited: Type.Optional(Type.Any({ description: 'The inherited value that a new key overrides, or that applies again after a deletion.' })),
+    before: Type.Optional(Type.Any({ description: 'The value that the change replaces. For a collection, its previous sharing or schemas.' })),
+    data: Type.Optional(data),
+  }), { description: 'The changes, in order.' }),
+}, {
+  examples: [{
+    ...example,
+    events: [exampleEvent],
+    changes: [{ type: 'put', tenant: 'acme/production', collection: 'settings', key: 'checkout', before: 3, data: 5 }],
+  }],
+})
+
+const consumerCounts = Type.Object({
+  current: Type.Integer(), late: Type.Integer(), rejected: Type.Integer(), failed: Type.Integer(), silent: Type.Integer(),
+}, { description: 'Number of consumers in each state.' })
+
+export const gaps = Type.Array(Type.String(), { description: 'One sentence for each reason why consumers can be missing.' })
+
+export const rolloutDetails = Type.Object({
+  ...proposal.properties,
+  stages: Type.Array(Type.Object({ ...stage.properties, consumers: consumerCounts }), { description: 'The stages with the current consumers of their rings.' }),
+  gaps,
+  events,
+}, { examples: [{ ...example, stages: [], gaps: [], events: [exampleEvent] }] })

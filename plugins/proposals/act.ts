@@ -1,0 +1,142 @@
+/* What people do with a stored proposal. */
+import type { FastifyInstance, FastifyRequest } from 'fastify'
+import { Problem } from '../../model/problem.ts'
+import {
+  approvalOf, proposalLimits, type NewEvent, type ProposalContent, type ProposalRecord, type ProposalState,
+} from '../../model/proposal-record.ts'
+import type { AccessCheck, WriteProposal } from '../../model/types.ts'
+import { findProposalConflict } from '../../storage/read/proposal-conflict.ts'
+import { readProposalContent } from '../../storage/read/proposals.ts'
+import { assertNoOtherRollout, finishedRollout } from '../rollouts/stages.ts'
+import { authorRefusal } from './author.ts'
+import { checksOf, detailOf } from './checks.ts'
+import { conflictWrite } from './keeper.ts'
+import { isVisible, Permitted, type ProposalAction } from './permitted.ts'
+import { conditionalWrite, conflictCodes, finalWrite, partyOf, stepWrite, type Transition } from './step-writes.ts'
+
+export type Decision = Exclude<ProposalAction, 'renew' | 'undo'>
+
+const results: Record<Decision, { state: ProposalState, type: NewEvent['type'] }> = {
+  approve: { state: 'applied', type: 'approved' },
+  reject: { state: 'rejected', type: 'rejected' },
+  withdraw: { state: 'withdrawn', type: 'withdrawn' },
+  pause: { state: 'paused', type: 'paused' },
+  resume: { state: 'running', type: 'resumed' },
+  abort: { state: 'aborted', type: 'aborted' },
+  finish: { state: 'applied', type: 'finished' },
+}
+
+/** Attempts of a decision while the leader or other people change the proposal. */
+const attemptsMax = 10
+
+/** @throws Problem PROPOSAL_NOT_FOUND, which does not reveal whether the proposal exists */
+export async function findProposal (app: FastifyInstance, request: FastifyRequest, id: number): Promise<ProposalRecord> {
+  const { database, access } = app
+  await catchUp(app)
+  const record = await database.betweenBatches(() => database.proposals.byId.get(id))
+  access.recheck(request)
+  if (record === undefined || !isVisible(access.of(request), record)) throw new Problem('PROPOSAL_NOT_FOUND', { id })
+  return record
+}
+
+/** @throws Problem CLUSTER_VERSION_TOO_LOW, and those of a read barrier */
+export async function catchUp ({ raft, database }: FastifyInstance): Promise<void> {
+  await raft.readBarrier()
+  const { clusterVersion } = database
+  if (clusterVersion < 3) throw new Problem('CLUSTER_VERSION_TOO_LOW', { required: 3, clusterVersion })
+}
+
+/** Applies a decision, and returns the proposal afterwards. A repeated decision succeeds without a change. */
+export async function decide (
+  app: FastifyInstance, request: FastifyRequest, decision: Decision,
+  { id, reason, plan }: { id: number, reason?: string, plan?: string }
+): Promise<ProposalRecord> {
+  const { database, raft } = app
+  for (let attempt = 1; ; attempt++) {
+    const record = await findProposal(app, request, id)
+    const access = app.access.of(request)
+    if (plan !== undefined && plan !== record.plan) throw new Problem('PROPOSAL_CHANGED', { id })
+    if (isRepeated(record, decision, access.identity)) return record
+    if (decision === 'approve' && record.state === 'outdated') throw outdated(id, record.events.at(-1)!.reason!)
+    new Permitted(access, database.access, record).assert(decision)
+    const { state, type } = results[decision]
+    const transition = { state, event: { type, ...partyOf(access.authored), ...reason !== undefined && { reason } } }
+    try {
+      const write = state === 'applied'
+        ? await applyingWrite(app, request, record, transition)
+        : stepWrite(record, { ...transition, ...heldOrReleased(app, record, decision) }, access.authored)
+      const outcome = await raft.propose(write, { requestId: request.id })
+      if (!outcome.ok) throw app.rejectionOf(request, { then: [] }, outcome)
+      return database.proposals.byId.get(id)!
+    } catch (error) {
+      if (!(error instanceof Problem)) throw error
+      if (['PROPOSAL_CHANGED', 'ACCESS_CHANGED'].includes(error.code) && attempt < attemptsMax) continue
+      if (conflictCodes.includes(error.code)) await endOutdated(app, record, error)
+      throw error
+    }
+  }
+}
+
+function isRepeated (record: ProposalRecord, decision: Decision, identity: string | null): boolean {
+  if (decision === 'approve') return identity !== null && approvalOf(record)?.identity === identity
+  if (record.state !== results[decision].state) return false
+  return decision !== 'pause' || record.rollout!.isHeld === true
+}
+
+function heldOrReleased (app: FastifyInstance, record: ProposalRecord, decision: Decision): Pick<Transition, 'rollout'> {
+  if (decision !== 'pause' && decision !== 'resume') return {}
+  const { isHeld, ...rollout } = record.rollout!
+  if (decision === 'resume') return { rollout: { ...rollout, clusterId: app.database.clusterId! } }
+  if (record.events.length < proposalLimits.events) return { rollout: { ...rollout, isHeld: true } }
+  throw new Problem('PROPOSAL_LIMIT_REACHED', { limit: `${proposalLimits.events} events in one rollout` })
+}
+
+/** Returns the write that applies a proposal, finishes a rollout, or starts the rollout of an approved proposal. */
+async function applyingWrite (
+  app: FastifyInstance, request: FastifyRequest, record: ProposalRecord, decided: Transition
+): Promise<WriteProposal> {
+  const { database, diskSpace: { isLow, freeBytes, neededBytes } } = app
+  const { id, rollout } = record
+  const refusal = authorRefusal(app.access, record)
+  if (refusal !== null) {
+    throw new Problem('PROPOSAL_REFUSED', { reason: `proposal ${id} cannot be applied, because ${refusal}. Reject it, and propose it again` })
+  }
+  if (isLow) throw new Problem('DISK_FULL', { freeBytes, neededBytes })
+  const transition = { ...decided, access: checkedRecords(app, request, record) }
+  const content = await readProposalContent(database.store, id)
+  if (rollout === undefined) return finalWrite(record, content, transition)
+  if (record.state !== 'open') return finalWrite(record, content, { ...transition, rollout: finishedRollout(rollout) })
+  await assertCanStart(app, request, record, content, transition)
+  const started = { ...rollout, clusterId: database.clusterId! }
+  return conditionalWrite(record, content, { ...transition, state: 'running', rollout: started }, [])
+}
+
+/** The write that starts a rollout has no operations, so the leader would check nothing. */
+async function assertCanStart (
+  app: FastifyInstance, request: FastifyRequest, record: ProposalRecord, content: ProposalContent, transition: Transition
+): Promise<void> {
+  for (const { run } of checksOf(app, request, finalWrite(record, content, transition))) await run()
+  await assertNoOtherRollout(app.database, content, record.rollout!)
+}
+
+/** The write is rejected if a rule or a token of one of the two people changes before it is applied. */
+function checkedRecords ({ database: { access } }: FastifyInstance, request: FastifyRequest, record: ProposalRecord): AccessCheck {
+  const own = access.tokens.get(request.caller?.standing?.token ?? '')
+  const authors = access.tokenOf(record.author.identity ?? '', record.author.tokenId ?? '')
+  const tokens = [own, authors].flatMap((token) => token === undefined ? [] : access.lineOf(token))
+  return { epoch: access.epoch, expectedTokens: tokens.map(({ name, id = '', hash }) => ({ name, id, hash })) }
+}
+
+/** @throws Problem PROPOSAL_OUTDATED, or PROPOSAL_CHANGED if another step was first, such as a second approval */
+async function endOutdated (app: FastifyInstance, record: ProposalRecord, problem: Problem): Promise<never> {
+  const { database, raft } = app
+  const conflict = await findProposalConflict(database, await readProposalContent(database.store, record.id))
+  const reason = conflict ?? detailOf(app, problem).split('. ', 1)[0]!
+  await raft.propose(conflictWrite(record, reason))
+  const { state } = database.proposals.byId.get(record.id)!
+  throw state === 'outdated' || state === 'aborted' ? outdated(record.id, reason) : new Problem('PROPOSAL_CHANGED', { id: record.id })
+}
+
+function outdated (id: number, reason: string): Problem {
+  return new Problem('PROPOSAL_OUTDATED', { id, reason })
+}

@@ -1,0 +1,43 @@
+import type { FastifyInstance, FastifyRequest } from 'fastify'
+import type { Problem } from '../../model/problem.ts'
+import type { WriteProposal } from '../../model/types.ts'
+import { boundValuesOf } from '../schemas/bindings.ts'
+import { inputFor } from '../webhooks/payload.ts'
+
+export interface Check {
+  type: 'schemas' | 'hooks' | 'data'
+  /** The collections whose schemas apply, or the names of the hooks. */
+  names: string[]
+  /** @throws Problem if the check fails */
+  run: () => Promise<void>
+}
+
+/** Returns the checks that the write of a proposal would have to pass now. Call this after a read barrier. */
+export function checksOf (app: FastifyInstance, request: FastifyRequest, write: WriteProposal): Check[] {
+  const { config, database, schemas, webhooks } = app
+  const deadline = performance.now() + (config.requestTimeoutSeconds + config.writeTimeoutSeconds) * 1000
+  const isWanted = (): boolean => !request.socket.destroyed && performance.now() < deadline
+  const bound = write.skipsSchemas === true ? [] : boundValuesOf(database.catalog, write)
+  const hooks = database.settings.webhooks.filter((hook) => inputFor(hook, write, database.catalog) !== null)
+  return [{
+    type: 'schemas',
+    names: [...new Set(bound.map(({ collection }) => collection))],
+    run: () => schemas.dryRun(write, { isWanted }),
+  }, {
+    type: 'hooks',
+    names: hooks.map(({ name }) => name),
+    run: () => webhooks.dryRun(write, request.id, { proposed: true }),
+  }, {
+    type: 'data',
+    names: [],
+    async run () {
+      const outcome = await database.tryWrite(write)
+      if (!outcome.ok) throw app.rejectionOf(request, { then: [] }, outcome)
+    },
+  }]
+}
+
+/** Returns the text that the API shows for a problem. */
+export function detailOf (app: FastifyInstance, problem: Problem): string {
+  return (JSON.parse(app.renderProblem(problem).body) as { detail: string }).detail
+}

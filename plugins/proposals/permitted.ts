@@ -1,0 +1,90 @@
+/* Who may see a proposal, and who may do what with it. */
+import { Problem } from '../../model/problem.ts'
+import type { ProposalRecord, ProposalState } from '../../model/proposal-record.ts'
+import type { AccessRecords } from '../../storage/rows/access-records.ts'
+import type { Access } from '../auth/rights/caller.ts'
+import type { DataRole } from '../auth/rights/rights.ts'
+
+export const proposalActions = ['approve', 'reject', 'withdraw', 'renew', 'undo', 'pause', 'resume', 'abort', 'finish'] as const
+
+export type ProposalAction = typeof proposalActions[number]
+
+/** `roles` are alternatives. `write` includes `propose`. */
+const rules: Record<ProposalAction, { states: ProposalState[], roles: DataRole[] }> = {
+  approve: { states: ['open'], roles: ['approve'] },
+  reject: { states: ['open', 'outdated'], roles: ['approve', 'write'] },
+  withdraw: { states: ['open', 'outdated'], roles: [] },
+  renew: { states: ['open', 'outdated', 'undone', 'rejected', 'withdrawn', 'expired', 'aborted'], roles: ['propose'] },
+  undo: { states: ['applied'], roles: ['write', 'propose', 'approve'] },
+  pause: { states: ['running', 'paused'], roles: ['propose', 'approve'] },
+  resume: { states: ['paused'], roles: ['propose', 'approve'] },
+  abort: { states: ['running', 'paused'], roles: ['propose', 'approve'] },
+  finish: { states: ['running', 'paused'], roles: ['write', 'approve'] },
+}
+
+export function isVisible (access: Access, { tenants }: ProposalRecord): boolean {
+  return access.seesAll || tenants.every((tenant) => access.can('read', tenant))
+}
+
+/** The relation of one caller to one proposal. */
+export class Permitted {
+  readonly #access: Access
+  readonly #record: ProposalRecord
+  readonly #isAuthor: boolean
+
+  constructor (access: Access, records: AccessRecords, record: ProposalRecord) {
+    this.#access = access
+    this.#record = record
+    const roots = access.identity === null ? [] : records.rootsOf(access.identity)
+    this.#isAuthor = roots.some((root) => record.author.roots.includes(root))
+  }
+
+  get actions (): ProposalAction[] {
+    return proposalActions.filter((action) => (
+      this.#fitsState(action) && this.#hasRole(action) && this.#personalRefusal(action) === null))
+  }
+
+  /** Returns the first role that permits an action on all tenants of the proposal. */
+  roleFor (action: ProposalAction): DataRole | undefined {
+    const { scope, needsApproval } = this.#record
+    // Only an approved change can be undone without a second person.
+    const roles: DataRole[] = action === 'undo' && !needsApproval ? ['write'] : rules[action].roles
+    return roles.find((role) => scope.every((tenant) => this.#access.can(role, tenant)))
+  }
+
+  /** @throws Problem FORBIDDEN, UNAUTHENTICATED, PROPOSAL_REFUSED, PROPOSAL_STATE */
+  assert (action: ProposalAction): void {
+    const { id, state, scope } = this.#record
+    if (!this.#hasRole(action)) assertScope(this.#access, rules[action].roles[0]!, scope)
+    if (!this.#fitsState(action)) throw new Problem('PROPOSAL_STATE', { id, state, action })
+    const reason = this.#personalRefusal(action)
+    if (reason !== null) throw new Problem('PROPOSAL_REFUSED', { reason })
+  }
+
+  #hasRole (action: ProposalAction): boolean {
+    return action === 'withdraw' || this.roleFor(action) !== undefined
+  }
+
+  #fitsState (action: ProposalAction): boolean {
+    const { state, rollout, replacedBy } = this.#record
+    if (!rules[action].states.includes(state)) return false
+    if (action === 'pause' || action === 'resume') return (rollout!.isHeld === true) === (action === 'resume')
+    return action !== 'renew' || replacedBy === undefined
+  }
+
+  #personalRefusal (action: ProposalAction): string | null {
+    const { state, author } = this.#record
+    const isForAuthor = action === 'withdraw' || (action === 'renew' && state === 'open')
+    if (isForAuthor) return this.#isAuthor ? null : `only the author, ${author.identity}, can withdraw or replace an open proposal`
+    const isForOthers = action === 'approve' || (action === 'finish' && this.roleFor(action) !== 'write')
+    if (!isForOthers) return null
+    if (this.#access.identity === null) return `anonymous callers cannot ${action}. Sign in first`
+    if (!this.#isAuthor) return null
+    return `nobody can ${action} their own proposal, also not with a token. Ask another person who has the role approve`
+  }
+}
+
+/** @throws Problem FORBIDDEN, UNAUTHENTICATED */
+export function assertScope (access: Access, role: DataRole, scope: readonly string[]): void {
+  for (const tenant of scope) access.assert(role, tenant === '*' ? undefined : tenant)
+}

@@ -1,0 +1,94 @@
+/* Builds the writes that change a proposal. */
+import { escapeLine } from '../../model/escape-controls.ts'
+import { Problem, type ProblemCode } from '../../model/problem.ts'
+import {
+  approvalOf, proposalLimits, type NewEvent, type Party, type ProposalContent, type ProposalRecord, type ProposedChange,
+  type Review, type Update,
+} from '../../model/proposal-record.ts'
+import type { Authored, Operation, Outcome, WriteProposal } from '../../model/types.ts'
+
+/** A step without the version that it expects. */
+export type Transition = Omit<Update, 'id' | 'version'>
+
+/** A write of a proposal has these outcomes if its data has changed since. */
+export const conflictCodes: readonly ProblemCode[] = [
+  'PRECONDITION_FAILED', 'PLAN_OUTDATED', 'TENANT_RENAMED', 'TENANT_NOT_FOUND', 'TENANT_EXISTS', 'TENANT_NOT_EMPTY',
+  'COLLECTION_NOT_FOUND', 'COLLECTION_EXISTS', 'COLLECTION_NOT_EMPTY', 'KEY_NOT_FOUND', 'SCHEMA_NOT_FOUND',
+]
+
+/**
+ * Returns a write without operations. If it ends a rollout, the state machine deletes the overrides.
+ *
+ * @param caller undefined if the cluster has decided on the step
+ */
+export function stepWrite (record: ProposalRecord, transition: Transition, caller?: Authored): WriteProposal {
+  const { author, attribution } = caller ?? authorOf(record)
+  const event = transition.event?.reason === undefined ? {} : { event: withShortReason(transition.event) }
+  const review = reviewOf(record, transition.event)
+  return {
+    kind: 'write',
+    compare: [],
+    then: [],
+    step: { id: record.id, version: record.version, ...transition, ...event },
+    ...author !== undefined && { author },
+    attribution: { ...attribution, review },
+  }
+}
+
+/** Returns a write that is conditional on the data of the proposal, in the name of its author. */
+export function conditionalWrite (
+  record: ProposalRecord, content: ProposalContent, transition: Transition, then: Operation[]
+): WriteProposal {
+  const { compare, expectedTenantNames, expectedCollections } = content
+  return { ...stepWrite(record, transition), compare, then, expectedTenantNames, expectedCollections }
+}
+
+/** Returns the write that makes all changes of a proposal. */
+export function finalWrite (record: ProposalRecord, content: ProposalContent, transition: Transition): WriteProposal {
+  const then = content.changes.map((change) => operationOf(change, record.message))
+  return { ...conditionalWrite(record, content, transition, then), ...content.skipsSchemas && { skipsSchemas: true } }
+}
+
+/** Returns the write that ends a rollout without its changes. Any node may send it at any time. */
+export function abortWrite (record: ProposalRecord, reason: string): WriteProposal {
+  return stepWrite(record, { state: 'aborted', event: { type: 'aborted', reason } })
+}
+
+export function operationOf (change: ProposedChange, message: string | undefined): Operation {
+  const { data, before, inherited, inheritedFrom, ...operation } = change
+  return { ...operation, ...data !== undefined && { data: Buffer.from(data) }, ...message !== undefined && { message } }
+}
+
+export function partyOf ({ author, attribution }: Authored): Party {
+  return { ...author !== undefined && { identity: author }, ...attribution?.root !== undefined && { root: attribution.root } }
+}
+
+/** @throws Problem if the state machine has rejected the write */
+export function assertApplied (outcome: Outcome): asserts outcome is Outcome & { ok: true } {
+  if (!outcome.ok) throw new Problem(outcome.code, outcome.params)
+}
+
+/** Omits the id of the token, because a rollout can last longer than the token of the job that has started it. */
+function authorOf ({ author: { identity, root, actor } }: ProposalRecord): Authored {
+  return {
+    ...identity !== undefined && { author: identity },
+    attribution: { ...root !== undefined && { root }, ...actor !== undefined && { actor } },
+  }
+}
+
+function reviewOf (record: ProposalRecord, event: NewEvent | undefined): Review {
+  const approval = event?.type === 'approved' ? event : approvalOf(record)
+  return {
+    ...record.needsApproval && { proposal: record.id },
+    ...approval !== undefined && { approver: approval.identity! },
+    ...approval?.root !== undefined && { approverRoot: approval.root },
+    ...record.rollout !== undefined && { rollout: record.id },
+  }
+}
+
+/** A reason can contain the text of a consumer or a hook. It becomes the message of changes. */
+function withShortReason (event: NewEvent): NewEvent {
+  const characters = [...escapeLine(Buffer.from(event.reason!.slice(0, 4096)).toString())]
+  const max = proposalLimits.reasonCharacters
+  return { ...event, reason: characters.length <= max ? characters.join('') : `${characters.slice(0, max - 3).join('')}...` }
+}

@@ -1,0 +1,112 @@
+import { hash } from 'node:crypto'
+import type { FastifyInstance, FastifyRequest } from 'fastify'
+import { isDecimal } from '../../model/names.ts'
+import { Problem } from '../../model/problem.ts'
+import { proposalLimits, type Creation, type NewProposal, type ProposalContent } from '../../model/proposal-record.ts'
+import type { StageRequest } from '../../model/rollout.ts'
+import type { Operation, WriteProposal } from '../../model/types.ts'
+import { contentTooLarge, planProposalContent } from '../../storage/read/proposal-content.ts'
+import type { Catalog } from '../../storage/rows/catalog.ts'
+import { assertNoOtherRollout, defaultStagesFor, planRollout } from '../rollouts/stages.ts'
+import type { WriteRequest } from '../writes/index.ts'
+import { describeAuthor } from './author.ts'
+import { assertScope } from './permitted.ts'
+
+/** The fields of a request that turn its write into a proposal or a rollout. */
+export interface Submission {
+  propose?: boolean
+  stages?: StageRequest[]
+  dryRun?: boolean
+}
+
+/** `id` is absent in a dry run. */
+export type Submitted = NewProposal & { id?: number }
+
+export function isSubmission ({ propose, stages = [] }: Submission): boolean {
+  return propose === true || stages.length > 0
+}
+
+/**
+ * Checks a write, and stores it as a proposal or starts it as a rollout.
+ *
+ * @throws Problem if the write would be rejected, or cannot be proposed
+ */
+export async function submit (
+  app: FastifyInstance, request: FastifyRequest, requested: WriteRequest,
+  { propose: needsApproval = false, stages, dryRun = false, replaces }: Submission & Pick<Creation, 'replaces'>
+): Promise<Submitted> {
+  const { database, raft } = app
+  const role = needsApproval ? 'propose' : 'write'
+  const write: WriteRequest = { ...requested, role, isProposed: true, allowsReaders: false }
+  await raft.readBarrier()
+  const prepared = app.prepareWrite(request, write)
+  const author = describeAuthor(app, request)
+  assertCanSubmit(app, needsApproval && author.identity === undefined)
+  const then = prepared.then.map((operation) => withTenantName(database.catalog, operation))
+  const access = app.access.of(request)
+  // The proposal shows the current values to its author.
+  for (const tenant of new Set(then.map((operation) => operation.tenant))) access.assert('read', tenant)
+  const content = await planProposalContent(database, { ...prepared, then })
+  const { tenants, scope } = tenantsOf(content)
+  assertScope(access, role, scope)
+  await app.tryWrite(request, write)
+  const rollout = planRollout(database, content, stages ?? defaultStagesFor(database, content))
+  if (rollout !== undefined && !needsApproval) await assertNoOtherRollout(database, content, rollout)
+  const text = Buffer.from(JSON.stringify(content))
+  if (text.length > proposalLimits.contentBytes) throw contentTooLarge()
+  const { message } = then[0]!
+  const proposal: NewProposal = {
+    author,
+    needsApproval,
+    ...message !== undefined && { message },
+    tenants,
+    scope,
+    changeCount: content.changes.length,
+    contentBytes: text.length,
+    plan: hash('sha256', text, 'base64url').slice(0, 16),
+    ...rollout !== undefined && { rollout },
+  }
+  if (dryRun) return proposal
+  const creation = creationWrite(prepared, { proposal, content, ...replaces && { replaces } })
+  const outcome = await raft.propose(creation, { requestId: request.id })
+  if (!outcome.ok) throw app.rejectionOf(request, { then: [] }, outcome)
+  const { id } = outcome.written[0]!
+  // A retry gets the proposal of its first attempt.
+  return database.proposals.byId.get(id!) ?? { ...proposal, id: id! }
+}
+
+function assertCanSubmit ({ access, database: { clusterVersion } }: FastifyInstance, lacksIdentity: boolean): void {
+  if (clusterVersion < 3) throw new Problem('CLUSTER_VERSION_TOO_LOW', { required: 3, clusterVersion })
+  if (!lacksIdentity) return
+  if (!access.isOn) throw new Problem('AUTH_NOT_ENABLED', { command: 'changewell auth enable' })
+  throw new Problem('PROPOSAL_REFUSED', { reason: 'anonymous callers cannot propose. Sign in first' })
+}
+
+function withTenantName (catalog: Catalog, operation: Operation): Operation {
+  const tenant = catalog.tenant(operation.tenant!)?.name ?? operation.tenant!
+  if (isDecimal(tenant)) throw new Problem('TENANT_NOT_FOUND', { tenant })
+  return { ...operation, tenant }
+}
+
+function tenantsOf ({ changes }: ProposalContent): Pick<NewProposal, 'tenants' | 'scope'> {
+  const tenants = [...new Set(changes.map(({ tenant }) => tenant))].sort()
+  if (tenants.length > proposalLimits.tenants) throw new Problem('PROPOSAL_TOO_LARGE', { limit: `${proposalLimits.tenants} tenants` })
+  const needed = new Set(changes.map(({ type, tenant }) => type.startsWith('tenant-') ? parentOf(tenant) : tenant))
+  const isIncluded = (name: string): boolean => name !== '*' && (needed.has(parentOf(name)) || isIncluded(parentOf(name)))
+  return { tenants, scope: [...needed].filter((name) => !isIncluded(name)).sort() }
+}
+
+function parentOf (tenant: string): string {
+  return tenant.includes('/') ? tenant.slice(0, tenant.lastIndexOf('/')) : '*'
+}
+
+/** The conditions of the request must hold now. Only those of the content must still hold at the approval. */
+function creationWrite (prepared: WriteProposal, step: Creation): WriteProposal {
+  const { content: { compare, expectedTenantNames, expectedCollections }, proposal: { needsApproval, rollout } } = step
+  const write = { ...prepared, compare: [...prepared.compare, ...compare], then: [], expectedTenantNames, expectedCollections, step }
+  if (prepared.idempotency === undefined) return write
+  // The same idempotency key must not return the outcome of a direct write.
+  const stages = rollout?.stages.map(({ ring, seconds, check }) => [ring, seconds, check])
+  const digest = hash('sha256', JSON.stringify([prepared.idempotency.fingerprint, needsApproval, stages]), 'buffer')
+  return { ...write, idempotency: { ...prepared.idempotency, fingerprint: digest.subarray(0, 16) } }
+}

@@ -1,0 +1,66 @@
+import type { Consumer } from '../../model/consumer.ts'
+import { isRolling, type ProposalRecord } from '../../model/proposal-record.ts'
+import { hasStarted, type Stage } from '../../model/rollout.ts'
+import type { Report } from '../consumers/reports.ts'
+import type { LeaderContext } from '../proposals/keeper.ts'
+import { Rounds } from '../proposals/rounds.ts'
+import { abortWrite, assertApplied } from '../proposals/step-writes.ts'
+import { judge, stageWriteOf, type StageWrite } from './verdict.ts'
+
+export interface AlarmContext extends LeaderContext {
+  survey: (reports: Report[], write: StageWrite) => Promise<Consumer[]>
+}
+
+/** The leader finds further reports when it lists the consumers. */
+const reportsMax = 16
+
+/**
+ * On every node, aborts a rollout as soon as a consumer reports a rejection to this node. The time to the abort then
+ * depends neither on the number of consumers nor on a node that does not respond.
+ */
+export class RolloutAlarms {
+  readonly #context: AlarmContext
+  readonly #rounds: Rounds
+  /** By the id of the rollout. */
+  readonly #reports = new Map<number, Report[]>()
+
+  constructor (context: AlarmContext) {
+    this.#context = context
+    this.#rounds = new Rounds(context.now)
+  }
+
+  add (report: Report): void {
+    for (const record of this.#context.database.proposals.active.values()) {
+      if (!isRolling(record) || !record.rollout!.stages.some((stage) => concerns(stage, report))) continue
+      this.#reports.set(record.id, [report, ...this.#reports.get(record.id) ?? []].slice(0, reportsMax))
+    }
+  }
+
+  /** Call this at short intervals. Calls can overlap. */
+  async tick (): Promise<void> {
+    if (this.#reports.size === 0) return
+    const { active } = this.#context.database.proposals
+    for (const id of this.#reports.keys()) if (!active.has(id)) this.#reports.delete(id)
+    await this.#rounds.run([...this.#reports.keys()].map((id) => active.get(id)!), (record) => this.#check(record))
+  }
+
+  async #check (record: ProposalRecord): Promise<void> {
+    const { survey, propose, time } = this.#context
+    const reports = this.#reports.get(record.id) ?? []
+    this.#reports.delete(record.id)
+    for (const stage of record.rollout!.stages.filter(hasStarted)) {
+      const write = stageWriteOf(record, stage)
+      const consumers = await survey(reports.filter((report) => concerns(stage, report)), write)
+      const { rejection } = judge(consumers, stage, write, time())
+      if (rejection === null) continue
+      const outcome = await propose(abortWrite(record, rejection))
+      // The leader has made a step in the meantime.
+      if (!outcome.ok) for (const report of reports) this.add(report)
+      return assertApplied(outcome)
+    }
+  }
+}
+
+function concerns (stage: Stage, { tenants }: Report): boolean {
+  return hasStarted(stage) && stage.rings.some(({ id }) => tenants.includes(id))
+}

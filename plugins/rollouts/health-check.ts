@@ -1,0 +1,92 @@
+import { get as httpGet, type IncomingMessage } from 'node:http'
+import { get as httpsGet } from 'node:https'
+import { withDeadline } from '../../discovery/deadline.ts'
+import { serialLookupWithoutTimeout } from '../../discovery/names.ts'
+import type { HealthCheck } from '../../model/rollout.ts'
+
+/** `failed` aborts a rollout, and `unknown` pauses it. Readers of the tenant see the reason, but not the response. */
+export type Health = { result: 'good' } | { result: 'failed' | 'unknown', reason: string }
+
+const responseBytesMax = 1024 * 1024
+
+/** Other errors can come from a proxy, a wrong path or wrong credentials, and say nothing about the ring. */
+const failureStatuses = [500, 503]
+
+/**
+ * Asks whether a ring is healthy. Never throws.
+ *
+ * @param ring the full name of the ring
+ */
+export async function callHealthCheck (check: HealthCheck, ring: string, signal: AbortSignal): Promise<Health> {
+  try {
+    return await withDeadline(check.timeoutMs, signal, async (combined) => {
+      const response = await get(urlFor(check, ring), check.headers, combined)
+      try {
+        return check.type === 'prometheus' ? await judgeQuery(response) : judgeStatus(response.statusCode!)
+      } finally {
+        response.destroy()
+      }
+    })
+  } catch (error) {
+    const { name, code } = error as NodeJS.ErrnoException
+    return unknown(name === 'TimeoutError' ? `no response within ${check.timeoutMs} ms` : `the request failed (${code ?? name})`)
+  }
+}
+
+/** Tools that encode a query also encode the braces. */
+function urlFor ({ url }: HealthCheck, ring: string): string {
+  const values = { ring: ring.slice(ring.lastIndexOf('/') + 1), tenant: ring }
+  return url.replace(/(?:\{|%7[Bb])(ring|tenant)(?:\}|%7[Dd])/g, (_, name: 'ring' | 'tenant') => encodeURIComponent(values[name]))
+}
+
+function get (url: string, headers: HealthCheck['headers'], signal: AbortSignal): Promise<IncomingMessage> {
+  const send = new URL(url).protocol === 'https:' ? httpsGet : httpGet
+  return new Promise((resolve, reject) => {
+    send(url, { headers, signal, agent: false, lookup: serialLookupWithoutTimeout }, resolve)
+      .on('error', reject)
+      .once('close', () => reject(new Error('connection closed without a response')))
+  })
+}
+
+function judgeStatus (status: number): Health {
+  if (status >= 200 && status < 300) return { result: 'good' }
+  return { result: failureStatuses.includes(status) ? 'failed' : 'unknown', reason: `status ${status}` }
+}
+
+type Sample = [time: number, value: string]
+
+/** The response of an instant query: https://prometheus.io/docs/prometheus/latest/querying/api/ */
+interface QueryResponse {
+  data?: { resultType: 'vector', result: Array<{ value: Sample }> } | { resultType: 'scalar', result: Sample }
+}
+
+/** All samples must be 1, as from a comparison with `bool`. An empty result can mean that the metrics are missing. */
+async function judgeQuery (response: IncomingMessage): Promise<Health> {
+  if (response.statusCode !== 200) return unknown(`status ${response.statusCode}`)
+  const chunks: Buffer[] = []
+  let bytes = 0
+  for await (const chunk of response as AsyncIterable<Buffer>) {
+    bytes += chunk.length
+    if (bytes > responseBytesMax) return unknown('the response is larger than 1 MiB')
+    chunks.push(chunk)
+  }
+  const values = valuesOf(Buffer.concat(chunks).toString())
+  if (values === null) return unknown('the response is not the result of an instant query')
+  if (values.length === 0) return unknown('the query has no result')
+  if (values.some((value) => value !== '0' && value !== '1')) return unknown('the query returns other values than 0 and 1; use a comparison with bool')
+  return values.includes('0') ? { result: 'failed', reason: 'the query returns 0' } : { result: 'good' }
+}
+
+function valuesOf (text: string): string[] | null {
+  try {
+    const { data } = JSON.parse(text) as QueryResponse
+    if (data?.resultType === 'scalar') return [data.result[1]]
+    return data?.resultType === 'vector' ? data.result.map(({ value }) => value[1]) : null
+  } catch {
+    return null
+  }
+}
+
+function unknown (reason: string): Health {
+  return { result: 'unknown', reason }
+}

@@ -1,0 +1,252 @@
+import { gapsOf, type Consumer, type ConsumerList } from '../../model/consumer.ts'
+import { Problem, type ProblemCode } from '../../model/problem.ts'
+import { proposalLimits, type NewEvent, type ProposalContent, type ProposalRecord } from '../../model/proposal-record.ts'
+import { hasStarted, type Rollout, type Stage } from '../../model/rollout.ts'
+import type { WriteProposal } from '../../model/types.ts'
+import { findProposalConflict } from '../../storage/read/proposal-conflict.ts'
+import { readProposalContent } from '../../storage/read/proposals.ts'
+import { ownerOfProposal } from '../../storage/rows/proposals.ts'
+import type { ConsumerQuery } from '../consumers/index.ts'
+import type { LeaderContext } from '../proposals/keeper.ts'
+import {
+  abortWrite, assertApplied, conditionalWrite, conflictCodes, finalWrite, stepWrite, type Transition,
+} from '../proposals/step-writes.ts'
+import { Bake, progressStoreMs, type BakeContext } from './bake.ts'
+import { finishedRollout, planOverrides, type Overrides } from './stages.ts'
+import { consumersOfRings, isRunning, judge, silentBeforeOf, stageWriteOf, type Verdict } from './verdict.ts'
+
+export interface RolloutContext extends LeaderContext, BakeContext {
+  listConsumers: (owner: string, query: ConsumerQuery) => Promise<ConsumerList>
+  authorRefusal: (record: ProposalRecord) => string | null
+  /** Returns the text of a problem for the readers of a rollout. */
+  describe: (problem: Problem, record: ProposalRecord) => string
+}
+
+/** The interval between two looks at a paused rollout. */
+const pausedLookMs = 2000
+
+/** A rollout pauses if a consumer lacks the values for this long. */
+const delayMsMax = 60_000
+
+/** A write of the rollout that has one of these errors will never succeed. */
+const finalCodes: readonly ProblemCode[] = [
+  ...conflictCodes, 'SCHEMA_VIOLATED', 'WRITE_REJECTED', 'QUOTA_EXCEEDED', 'LEASE_LIMIT_REACHED', 'INVALID_FIELD', 'ROLLOUT_CONFLICT',
+]
+
+/** After these errors, the next look shows what has happened. */
+const uncertainCodes: readonly ProblemCode[] = [
+  'PROPOSAL_CHANGED', 'NO_LEADER', 'DRAINING', 'WRITE_TIMEOUT', 'WRITE_EXPIRED', 'OUTCOME_UNKNOWN',
+]
+
+type Judged = Verdict & { stage: Stage, gaps: string[] }
+
+/** One rollout under the leader of one term. Each look at its consumers leads to at most one step. */
+export class RolloutRun {
+  readonly #context: RolloutContext
+  readonly #term: number
+  #record: ProposalRecord
+  #bake: Bake | null = null
+  #lookAt = 0
+  /** Since when the rollout waits for reports. */
+  #waitsSince: number | null = null
+
+  constructor (context: RolloutContext, term: number, record: ProposalRecord) {
+    this.#context = context
+    this.#term = term
+    this.#record = record
+  }
+
+  isDue (record: ProposalRecord): boolean {
+    return record.version !== this.#record.version || this.#context.now() >= this.#lookAt
+  }
+
+  /** @throws the error of a read or a write. A later call tries again. */
+  async look (record: ProposalRecord): Promise<void> {
+    // A person may have paused and resumed the rollout since the last look.
+    if (record.version !== this.#record.version) this.#bake?.interrupt()
+    this.#record = record
+    this.#lookAgainIn(pausedLookMs)
+    const stage = this.#rollout.stages.find(({ state }) => state === 'confirming' || state === 'baking')
+    const bake = stage?.state === 'baking' ? this.#bakeOf(stage) : null
+    bake?.checkHealth()
+    const verdicts = await this.#judgeStages()
+    const failure = this.#failureOf(verdicts, bake)
+    if (failure !== null) return await this.#send(abortWrite(record, failure))
+    const current = verdicts.find((verdict) => verdict.stage === stage)
+    const obstacle = this.#obstacleOf(verdicts, current, bake)
+    const isHealthy = obstacle === null && verdicts.every(({ delay }) => delay === null) && this.#rollout.isHeld !== true
+    if (!isHealthy) bake?.interrupt()
+    if (this.#rollout.isHeld === true) return await this.#storeProgress(bake, 0)
+    if (this.#rollout.clusterId !== this.#context.database.clusterId) return await this.#holdAfterRestore()
+    if (obstacle !== null) return await this.#pause(obstacle)
+    if (!isHealthy) return this.#awaitReports()
+    if (current === undefined) return await this.#advance()
+    if (record.state === 'paused') return await this.#step({ type: 'resumed' })
+    if (bake !== null) return await this.#continueBaking(bake, current.running)
+    await this.#step({ type: 'stage-confirmed', ring: stage!.ring }, this.#withStage(stage!, { state: 'baking' }))
+  }
+
+  get #rollout (): Rollout {
+    return this.#record.rollout!
+  }
+
+  #bakeOf (stage: Stage): Bake {
+    if (this.#bake?.ring !== stage.ring) this.#bake = new Bake(this.#context, stage, () => this.#lookAgainIn(0))
+    return this.#bake
+  }
+
+  /** The earlier rings still have the values, so their consumers still count. */
+  async #judgeStages (): Promise<Judged[]> {
+    const verdicts: Judged[] = []
+    for (const stage of this.#rollout.stages.filter(hasStarted)) {
+      const write = stageWriteOf(this.#record, stage)
+      const list = await this.#list(stage, write)
+      verdicts.push({ ...judge(list.consumers, stage, write, this.#context.time()), stage, gaps: gapsOf(list) })
+    }
+    return verdicts
+  }
+
+  #list ({ rings }: Stage, range = {}): Promise<ConsumerList> {
+    const { database, listConsumers } = this.#context
+    return listConsumers(ownerOfProposal(this.#record), { ...consumersOfRings(database.catalog, rings), ...range })
+  }
+
+  #failureOf (verdicts: Judged[], bake: Bake | null): string | null {
+    for (const { rejection, silence, gaps } of verdicts) {
+      if (rejection !== null) return rejection
+      // An incomplete list can show an old report of a consumer that has moved to the missing node.
+      if (silence !== null && gaps.length === 0) return silence
+    }
+    if (bake?.health?.result === 'failed') return bake.health.reason
+    if (this.#record.events.length > proposalLimits.events) return 'the rollout has paused too often'
+    return this.#context.authorRefusal(this.#record)
+  }
+
+  /** Returns the reason for a pause that ends with its cause, or null. */
+  #obstacleOf (verdicts: Judged[], current: Judged | undefined, bake: Bake | null): string | null {
+    const gaps = verdicts.find((verdict) => verdict.gaps.length > 0)?.gaps
+    if (gaps !== undefined) return incomplete(gaps)
+    if (current?.running.length === 0) return `the ring ${current.stage.ring} no longer has a consumer`
+    if (bake?.health?.result === 'unknown') return bake.health.reason
+    const delay = verdicts.find((verdict) => verdict.delay !== null)?.delay
+    if (delay === undefined) {
+      this.#waitsSince = null
+      return null
+    }
+    this.#waitsSince ??= this.#context.now()
+    return this.#context.now() - this.#waitsSince < delayMsMax ? null : `no confirmation from ${delay}`
+  }
+
+  /** Most consumers confirm at once, so the first intervals are short. */
+  #awaitReports (): void {
+    this.#lookAgainIn(Math.min(pausedLookMs, 100 + (this.#context.now() - this.#waitsSince!) / 4))
+  }
+
+  async #continueBaking (bake: Bake, running: Consumer[]): Promise<void> {
+    bake.countHealthyTime()
+    this.#lookAgainIn(bake.nextLookMs)
+    if (!bake.hasPassed(running)) return await this.#storeProgress(bake, progressStoreMs)
+    await this.#step({ type: 'stage-passed', ring: bake.ring }, this.#withStage(bake, { state: 'passed' }))
+  }
+
+  /** A new leader continues with the stored time. */
+  async #storeProgress (bake: Bake | null, unstoredMsMax: number): Promise<void> {
+    const stored = this.#rollout.stages.find(({ ring }) => ring === bake?.ring)
+    if (bake === null || bake.bakedMs - stored!.bakedMs <= unstoredMsMax) return
+    await this.#send(stepWrite(this.#record, { state: this.#record.state, rollout: this.#withStage(bake), term: this.#term }))
+  }
+
+  /** Starts the next stage that has a consumer, or makes the last write. */
+  async #advance (): Promise<void> {
+    const { database } = this.#context
+    const content = await readProposalContent(database.store, this.#record.id)
+    try {
+      const write = await this.#nextWrite(content)
+      if (typeof write === 'string') return await this.#pause(write)
+      await this.#send(write)
+    } catch (error) {
+      if (!(error instanceof Problem) || uncertainCodes.includes(error.code)) throw error
+      const reason = await findProposalConflict(database, content) ?? this.#context.describe(error, this.#record)
+      await (finalCodes.includes(error.code) ? this.#send(abortWrite(this.#record, reason)) : this.#pause(reason))
+    }
+  }
+
+  /** Returns the reason for a pause if there is no such write. */
+  async #nextWrite (content: ProposalContent): Promise<WriteProposal | string> {
+    const { database, time } = this.#context
+    const { stages, lease } = this.#rollout
+    for (const [at, stage] of stages.entries()) {
+      if (stage.state !== 'pending') continue
+      const overrides = await planOverrides(database, content, stage, lease)
+      const list = await this.#list(stage)
+      if (gapsOf(list).length > 0) return incomplete(gapsOf(list))
+      if (!hasReader(list.consumers, overrides)) continue
+      const started: Stage = { ...stage, state: 'confirming', silentBefore: silentBeforeOf(list.consumers, time()) }
+      const earlier = stages.slice(0, at).map((each): Stage => each.state === 'pending' ? { ...each, state: 'skipped' } : each)
+      return this.#stageWrite(content, overrides, stage.ring, [...earlier, started, ...stages.slice(at + 1)])
+    }
+    if (!stages.some(hasStarted)) return 'no ring has a consumer that would get the values, so nothing can be tested'
+    const rollout = finishedRollout(this.#rollout)
+    return finalWrite(this.#record, content, { state: 'applied', event: { type: 'finished' }, rollout, term: this.#term })
+  }
+
+  #stageWrite (content: ProposalContent, { compare, then }: Overrides, ring: string, stages: Stage[]): WriteProposal {
+    const { id, message = `Stage ${ring} of rollout ${id}` } = this.#record
+    const transition = this.#transition({ type: 'stage-started', ring }, { ...this.#rollout, stages })
+    const write = conditionalWrite(this.#record, content, transition, then.map((operation) => ({ ...operation, message })))
+    // The values fit the schemas as they are after the last write.
+    const skipsSchemas = content.skipsSchemas ?? content.changes.some(({ type }) => type === 'collection-update')
+    return { ...write, compare: [...write.compare, ...compare], ...skipsSchemas && { skipsSchemas } }
+  }
+
+  async #pause (reason: string): Promise<void> {
+    if (this.#record.state === 'paused') return
+    await this.#step({ type: 'paused', reason }, this.#bake === null ? this.#rollout : this.#withStage(this.#bake))
+  }
+
+  /** The previous cluster may have aborted the rollout after the backup. */
+  async #holdAfterRestore (): Promise<void> {
+    const reason = 'the cluster was restored or recovered. Check the change, then resume or abort the rollout'
+    await this.#step({ type: 'paused', reason }, { ...this.#rollout, isHeld: true })
+  }
+
+  #withStage ({ ring, bakedMs }: Pick<Stage, 'ring' | 'bakedMs'>, fields: Partial<Stage> = {}): Rollout {
+    const stages = this.#rollout.stages.map((stage) => stage.ring === ring ? { ...stage, bakedMs, ...fields } : stage)
+    return { ...this.#rollout, stages }
+  }
+
+  #transition (event: NewEvent, rollout: Rollout): Transition {
+    return { state: event.type === 'paused' ? 'paused' : 'running', event, rollout, term: this.#term }
+  }
+
+  async #step (event: NewEvent, rollout = this.#rollout): Promise<void> {
+    await this.#send(stepWrite(this.#record, this.#transition(event, rollout)))
+  }
+
+  async #send (write: WriteProposal): Promise<void> {
+    const { database, propose } = this.#context
+    assertApplied(await propose(write))
+    const record = database.proposals.byId.get(this.#record.id)
+    if (record?.version === this.#record.version + 1) this.#record = record
+    const { event } = write.step as Transition
+    if (event !== undefined && event.type !== 'paused') this.#lookAgainIn(0)
+  }
+
+  #lookAgainIn (ms: number): void {
+    this.#lookAt = this.#context.now() + ms
+  }
+}
+
+function hasReader (consumers: Consumer[], { compare }: Overrides): boolean {
+  const written = new Map<string, Set<string>>()
+  for (const { tenant, collection } of compare) written.set(tenant, (written.get(tenant) ?? new Set<string>()).add(collection))
+  return consumers.some((consumer) => {
+    const collections = written.get(consumer.tenant)
+    if (collections === undefined || !consumer.inherit || !isRunning(consumer)) return false
+    return consumer.collections?.some((name) => collections.has(name)) ?? true
+  })
+}
+
+function incomplete (gaps: string[]): string {
+  return `the list of consumers is incomplete. ${gaps.join(' ')}`
+}

@@ -1,0 +1,79 @@
+/* Decides from the reports of its consumers whether a stage is healthy. */
+import { count } from '../../model/api/amounts.ts'
+import { consumerName, consumerProblem, type Consumer } from '../../model/consumer.ts'
+import type { ProposalRecord } from '../../model/proposal-record.ts'
+import type { Stage } from '../../model/rollout.ts'
+import type { Catalog } from '../../storage/rows/catalog.ts'
+
+/** The write of a stage: the changes after `since`, up to `until`. */
+export interface StageWrite {
+  since: number
+  until: number
+}
+
+export interface Verdict {
+  /** Describes a consumer that has rejected the values or has failed with them. */
+  rejection: string | null
+  /** Describes a consumer that has stopped reporting. Only a complete list can prove this. */
+  silence: string | null
+  /** Describes a running consumer that does not have the values. */
+  delay: string | null
+  running: Consumer[]
+}
+
+export function stageWriteOf ({ events }: ProposalRecord, { ring }: Stage): StageWrite {
+  const { previous, revision } = events.find((event) => event.type === 'stage-started' && event.ring === ring)!
+  return { since: previous!, until: revision }
+}
+
+/** Returns the query for the consumers of some rings and their descendants. */
+export function consumersOfRings (catalog: Catalog, rings: Stage['rings']): { tenant: number, includes: (id: number) => boolean } {
+  const ids = new Set(rings.map(({ id }) => id))
+  const [first = [], ...others] = rings.map(({ id }) => catalog.tenantById(id)?.path ?? [id])
+  return {
+    tenant: first.findLast((id) => others.every((path) => path.includes(id))) ?? 0,
+    includes: (id) => catalog.tenantById(id)?.path.some((each) => ids.has(each)) === true,
+  }
+}
+
+/**
+ * @param consumers those that the write of the stage concerns
+ * @param time the time of the list, in milliseconds since 1970
+ */
+export function judge (consumers: Consumer[], { silentBefore = 0 }: Stage, { since, until }: StageWrite, time: number): Verdict {
+  const running = consumers.filter(isRunning)
+  const rejecting = consumers.filter(({ causedByWrite, state, rejected }) => (
+    causedByWrite === true || (state === 'failed' && rejected!.revision > since)))
+  // A program that has got a new token has a second report.
+  const programs = new Set(running.map(programOf))
+  const silent = consumers.filter((consumer) => {
+    if (consumer.state !== 'silent' || programs.has(programOf(consumer))) return false
+    return consumer.revision >= until || (consumer.revoked !== true && reportTimeOf(consumer, time) > silentBefore)
+  })
+  const late = running.filter(({ lag, replaced }) => lag > 0 || replaced === true)
+  return { rejection: describe(rejecting), silence: describe(silent), delay: describe(late), running }
+}
+
+/** Returns `Stage.silentBefore` for a stage that starts now. The margin covers the clock of another leader. */
+export function silentBeforeOf (consumers: Consumer[], time: number): number {
+  const silent = consumers.filter(({ state, revoked }) => state === 'silent' && revoked !== true)
+  return silent.reduce((newest, consumer) => Math.max(newest, Math.ceil(reportTimeOf(consumer, time)) + 1000), 0)
+}
+
+export function isRunning ({ state }: Consumer): boolean {
+  return state !== 'silent' && state !== 'failed'
+}
+
+function reportTimeOf ({ ageSeconds = 0 }: Consumer, time: number): number {
+  return time - ageSeconds * 1000
+}
+
+function programOf ({ tenantId, name, instance }: Consumer): string {
+  return JSON.stringify([tenantId, name, instance])
+}
+
+function describe ([first, ...others]: Consumer[]): string | null {
+  if (first === undefined) return null
+  const more = others.length === 0 ? '' : ` and ${count(others.length, 'other consumer')}`
+  return `${consumerName(first)}${more}: ${consumerProblem(first)}`
+}

@@ -1,0 +1,66 @@
+import { Problem } from '../../model/problem.ts'
+import { isActive, proposalLimits as limits, type ProposalRecord } from '../../model/proposal-record.ts'
+import { hasRoom } from '../../model/shares.ts'
+import {
+  bytesOfProposal, ownerOfProposal, proposalContentKey, proposalCountersKey, proposalRecordKey, type ProposalCounters,
+  type Proposals,
+} from '../rows/proposals.ts'
+import type { Staging } from './staging.ts'
+
+/* Stores proposals in their rows and in memory, within the limits of the table. */
+
+/** @param record undefined deletes the proposal */
+export function setProposal (staging: Staging, id: number, record: ProposalRecord | undefined): void {
+  const { proposals } = staging
+  const before = proposals.byId.get(id)
+  proposals.set(id, record)
+  staging.onRollback(() => proposals.set(id, before))
+  if (record !== undefined) return staging.put('catalog', proposalRecordKey(id), Buffer.from(JSON.stringify(record)))
+  staging.delete('catalog', proposalRecordKey(id))
+  staging.delete('catalog', proposalContentKey(id))
+}
+
+export function setCounters (staging: Staging, changed: Partial<ProposalCounters>): void {
+  const { proposals } = staging
+  const before = proposals.counters
+  proposals.counters = { ...before, ...changed }
+  staging.onRollback(() => { proposals.counters = before })
+  staging.put('catalog', proposalCountersKey, Buffer.from(JSON.stringify(proposals.counters)))
+}
+
+/** @throws Problem PROPOSAL_LIMIT_REACHED */
+export function assertRoomFor ({ activeCount, activeBytes }: Proposals, record: ProposalRecord): void {
+  const owner = ownerOfProposal(record)
+  const reached = (limit: string): Problem => new Problem('PROPOSAL_LIMIT_REACHED', { limit })
+  const count = activeCount.useOf(owner)
+  if (count.held >= limits.activePerRoot) throw reached(`${limits.activePerRoot} open proposals and rollouts for one person`)
+  if (!hasRoom(limits.active, count)) throw reached(`${limits.active} open proposals and rollouts`)
+  if (hasRoom(limits.activeBytes, activeBytes.useOf(owner), bytesOfProposal(record))) return
+  throw reached(`${limits.activeBytes} bytes in open proposals and rollouts`)
+}
+
+/** Limits the work of one command. A full table can need this many small records to make room for a large one. */
+const droppedMax = 512
+
+/** Deletes closed proposals that are too old. In a full table, the owner with the most bytes loses its oldest ones. */
+export function dropClosedProposals (staging: Staging): void {
+  const { proposals, position } = staging
+  const closed = [...proposals.byId.values()].filter((record) => !isActive(record))
+  const keptSince = position.timestamp - limits.closedDays * 86_400_000
+  const old = closed.filter(({ updatedAt }) => updatedAt < keptSince).sort(byId)
+  for (const record of old.slice(0, droppedMax)) drop(staging, record)
+  const isFull = (): boolean => proposals.closedBytes.total > limits.closedBytes
+  if (!isFull()) return
+  const owner = proposals.closedBytes.largest
+  const owned = closed.filter((record) => ownerOfProposal(record) === owner && proposals.byId.has(record.id))
+  for (const record of owned.sort(byId).slice(0, droppedMax)) if (isFull()) drop(staging, record)
+}
+
+function drop (staging: Staging, { id, events }: ProposalRecord): void {
+  setProposal(staging, id, undefined)
+  setCounters(staging, { droppedSequence: Math.max(staging.proposals.counters.droppedSequence, events.at(-1)!.sequence) })
+}
+
+function byId (a: ProposalRecord, b: ProposalRecord): number {
+  return a.id - b.id
+}

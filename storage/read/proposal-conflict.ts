@@ -1,0 +1,58 @@
+import type { ProposalContent, ProposedChange } from '../../model/proposal-record.ts'
+import { Slices } from '../../model/slices.ts'
+import type { Compare } from '../../model/types.ts'
+import { isAsExpected, type Catalog } from '../rows/catalog.ts'
+import { readNewestEffectiveValue, sourcesOf, type CachedDatabase } from './inheritance.ts'
+
+/** Number of keys to load together. */
+const chunkSize = 64
+
+/**
+ * Says why a proposal is outdated, or returns null. The text has only names that the proposal contains. Only the write
+ * itself finds a collection or a tenant that is no longer empty.
+ */
+export async function findProposalConflict (database: CachedDatabase, content: ProposalContent): Promise<string | null> {
+  const { catalog } = database
+  const renamed = content.expectedTenantNames.find(({ id, name }) => (catalog.tenant(id)?.name ?? null) !== name)
+  if (renamed !== undefined) return `the tenant ${renamed.name} was ${catalog.tenant(renamed.id) === null ? 'deleted' : 'renamed'}`
+  const changed = content.expectedCollections.find((expected) => !isAsExpected(catalog, expected))
+  if (changed !== undefined) return `the sharing or the schemas of ${changed.tenant}/${changed.collection} have changed`
+  const slices = new Slices()
+  for (let at = 0; at < content.compare.length; at += chunkSize) {
+    if (slices.isOver) await slices.next()
+    const found = await Promise.all(content.compare.slice(at, at + chunkSize).map((each) => keyConflict(database, each)))
+    const conflict = found.find((each) => each !== null)
+    if (conflict !== undefined) return conflict
+  }
+  const created = firstCreations(content.changes).find((change) => exists(database.catalog, change))
+  return created === undefined ? null : `another write has created ${pathOf(created)}`
+}
+
+/** Like the state machine, a comparison with 0 ignores inherited values. */
+async function keyConflict (database: CachedDatabase, compare: Compare): Promise<string | null> {
+  const { catalog } = database
+  const tenant = catalog.tenantByName(compare.tenant)
+  const sources = tenant === null ? [] : sourcesOf(catalog, tenant, compare.collection)
+  const read = compare.revision === 0 ? sources.filter((source) => source.tenant === tenant) : sources
+  const revision = (await readNewestEffectiveValue(database, read, compare.key))?.revision ?? 0
+  if (revision === compare.revision) return null
+  // After the deletion of an override, an older value applies.
+  const change = revision > (compare.revision as number) ? `has changed at revision ${revision}` : 'was deleted'
+  return `the key ${JSON.stringify(compare.key)} in ${pathOf(compare)} ${change}`
+}
+
+/** Omits the tenants and collections that an earlier change deletes. */
+function firstCreations (changes: ProposedChange[]): ProposedChange[] {
+  const deleted = new Set(changes.filter(({ type }) => type.endsWith('-delete')).map(pathOf))
+  return changes.filter((change) => change.type.endsWith('-create') && !deleted.has(pathOf(change)))
+}
+
+/** Returns true if the tenant or the collection of a change exists. */
+export function exists (catalog: Catalog, { tenant, collection }: ProposedChange): boolean {
+  const node = catalog.tenantByName(tenant)
+  return node !== null && (collection === undefined || node.collections.has(collection))
+}
+
+function pathOf ({ tenant, collection }: { tenant: string, collection?: string }): string {
+  return collection === undefined ? tenant : `${tenant}/${collection}`
+}
