@@ -65,7 +65,7 @@ export async function decide (
       const write = state === 'applied'
         ? await applyingWrite(app, request, record, transition)
         : stepWrite(record, { ...transition, ...heldOrReleased(app, record, decision) }, access.authored)
-      const outcome = await raft.propose(write, { requestId: request.id })
+      const outcome = await raft.propose(write, { requestId: request.id, traceparent: request.traceparent ?? undefined })
       if (!outcome.ok) throw app.rejectionOf(request, { then: [] }, outcome)
       return database.proposals.byId.get(id)!
     } catch (error) {

@@ -68,7 +68,7 @@ export async function submit (
   }
   if (dryRun) return proposal
   const creation = creationWrite(prepared, { proposal, content, ...replaces && { replaces } })
-  const outcome = await raft.propose(creation, { requestId: request.id })
+  const outcome = await raft.propose(creation, { requestId: request.id, traceparent: request.traceparent ?? undefined })
   if (!outcome.ok) throw app.rejectionOf(request, { then: [] }, outcome)
   const { id } = outcome.written[0]!
   // A retry gets the proposal of its first attempt.

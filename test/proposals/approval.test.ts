@@ -3,7 +3,7 @@ import { matches } from '../support/matches.ts'
 import { production, put, startTeam } from './team.ts'
 
 const { node, admin, ann, bob, create, write, propose, valueOf, until } = await startTeam(t)
-const approve = (id, caller = bob) => node.post(`/proposals/${id}/approve`, {}, caller)
+const approve = (id: number, caller = bob) => node.post(`/proposals/${id}/approve`, {}, caller)
 const newest = async () => (await node.get(`/changes?since=${await node.revision() - 1}`, admin)).body.changes[0]
 
 t.test('tells a caller who may only propose how to do it', async (t) => {

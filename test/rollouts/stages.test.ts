@@ -7,15 +7,15 @@ const [canary, early] = [`${production}/canary`, `${production}/early`]
 await write(...[canary, early].map((tenant) => ({ type: 'tenant-create', tenant, ring: true })))
 
 const stages = (seconds = 0) => [{ ring: 'canary', seconds }, { ring: 'early', seconds }]
-const valuesOf = (key) => Promise.all([canary, early, production].map((tenant) => valueOf(tenant, key)))
-const inStage = (at, state) => (proposal) => proposal.stages[at].state === state
+const valuesOf = (key: string) => Promise.all([canary, early, production].map((tenant) => valueOf(tenant, key)))
+const inStage = (at: number, state: string) => (proposal: any) => proposal.stages[at].state === state
 
-async function report (ring, fields = {}) {
+async function report (ring: string, fields = {}) {
   const body = { name: 'web', inherit: true, intervalSeconds: 3600, revision: await node.revision(), ...fields }
   t.equal((await node.post(`/tenants/${encodeURIComponent(ring)}/consumers`, body, admin)).status, 200)
 }
 
-async function start (key, seconds = 0) {
+async function start (key: string, seconds = 0) {
   const before = await write(put(key, 'old'))
   await Promise.all([report(canary), report(early)])
   const { id } = (await node.post('/imports', { changes: [put(key, 'new')], stages: stages(seconds) }, admin)).body
@@ -66,7 +66,7 @@ t.test('pauses, resumes and finishes on request', async (t) => {
   const { id } = await start('E', 3600)
   await report(canary)
   await until(id, inStage(0, 'baking'))
-  const act = async (action) => (await node.post(`/rollouts/${id}/${action}`, {}, bob)).body
+  const act = async (action: string) => (await node.post(`/rollouts/${id}/${action}`, {}, bob)).body
   matches(t, await act('pause'), { state: 'paused', actions: ['resume', 'abort', 'finish'] })
   matches(t, (await node.get(`/rollouts/${id}`, bob)).body.stages[0], { ring: 'canary', consumers: { current: 1 } })
   t.equal((await act('resume')).state, 'running')
