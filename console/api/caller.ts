@@ -18,3 +18,8 @@ export function canRead ({ read }: Caller, tenant: string): boolean {
 export function canWrite ({ write }: Caller, tenant: string): boolean {
   return write.some((pattern) => patternCovers(pattern, tenant))
 }
+
+/** The role `write` includes `propose`. */
+export function canPropose ({ write, propose = [] }: Caller, tenant: string): boolean {
+  return [...write, ...propose].some((pattern) => patternCovers(pattern, tenant))
+}

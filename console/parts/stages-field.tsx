@@ -1,0 +1,31 @@
+import type { TenantPage } from '../../model/api/responses.ts'
+import { get, url } from '../api/call.ts'
+import { useLoaded } from '../api/load.ts'
+import { withLargePage } from '../api/tenants.ts'
+
+interface Props {
+  tenant: string
+  /** Gets the text for `parseStages`. A form can also read the field `stages`. */
+  onChange?: (text: string) => void
+}
+
+/** A field for the stages of a rollout. Shows nothing unless the tenant has rings. */
+export function StagesField ({ tenant, onChange }: Props) {
+  const { value: rings = [] } = useLoaded((signal) => readRings(tenant, signal), [tenant])
+  if (rings.length === 0) return null
+  return (
+    <label class='stages-field'>
+      Stages (optional)
+      <input
+        name='stages' placeholder={rings.slice(0, 3).map((ring) => `${ring}:10m`).join()} spellcheck={false} autocapitalize='off' autocomplete='off'
+        onInput={({ currentTarget }) => onChange?.(currentTarget.value)}
+      />
+    </label>
+  )
+}
+
+/** Returns the last segments of the names of the rings of a tenant. */
+async function readRings (tenant: string, signal: AbortSignal): Promise<string[]> {
+  const { tenants } = await withLargePage((limit) => get<TenantPage>(url`tenants?parent=${tenant}&limit=${limit}`, signal))
+  return tenants.filter(({ ring }) => ring === true).map(({ name }) => name.slice(tenant.length + 1)).filter((name) => !name.includes('/'))
+}
