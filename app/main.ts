@@ -37,7 +37,9 @@ Exit codes:
   0  The command is complete.
   1  The command failed, diff or apply --check found differences, or status found problems.
   2  The arguments or settings are invalid.
-  3  The command is complete, but a part of the data was unreadable.`)
+  3  The command is complete, but a part of the data was unreadable.
+  4  The rollout was not applied.
+  5  The result of the rollout is unknown.`)
 
 add('Run a node', 'serve', 'Run a node', () => import('./cli/commands/node/serve.ts'))
 add('Cluster', 'status', 'Show all nodes and problems', () => import('./cli/commands/cluster/status.ts'))
@@ -80,6 +82,7 @@ add('Secrets', 'reseal', 'Seal values again for the current recipients', () => i
 add('Delivery', 'sync', 'Keep files equal to a collection', () => import('./cli/commands/delivery/sync.ts'))
 add('Delivery', 'run', 'Run a program with a collection as its environment', () => import('./cli/commands/delivery/run.ts'))
 add('Delivery', 'consumers', 'Show which programs have applied which revision', () => import('./cli/commands/delivery/consumers.ts'))
+add('Delivery', 'rollouts', 'Show, wait for, pause and abort rollouts', () => import('./cli/commands/delivery/rollouts.ts'))
 add('Coordination', 'lock', 'Run a program while holding a lock', () => import('./cli/commands/locks/lock.ts'))
 add('Coordination', 'elect', 'Run a program as the leader, or print the leader', () => import('./cli/commands/locks/elect.ts'))
 add('Copy data', 'dump', 'Save all values as JSON lines', () => import('./cli/commands/copy/dump.ts'))

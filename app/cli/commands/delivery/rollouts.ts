@@ -1,0 +1,133 @@
+import { stderr, stdout } from 'node:process'
+import { Argument, InvalidArgumentError, type Command } from 'commander'
+import { count } from '../../../../model/api/amounts.ts'
+import type { ProposalSummary, RolloutDetails, RolloutPage } from '../../../../model/api/responses.ts'
+import { authorText } from '../../../../model/author-text.ts'
+import { escapeLine } from '../../../../model/escape-controls.ts'
+import { isRolling } from '../../../../model/proposal-record.ts'
+import { openCall } from '../../api/call.ts'
+import { explainOldNode } from '../../api/old-node.ts'
+import { durationOption } from '../../options/duration.ts'
+import { addNodeCommand, type NodeOptions } from '../../options/node-options.ts'
+import { printJson } from '../../terminal/print-json.ts'
+import { printRows } from '../../terminal/print-rows.ts'
+import { printWarning } from '../../terminal/print-warning.ts'
+import { consumersText, currentStage, eventText } from '../../terminal/rollout-text.ts'
+import { table } from '../../terminal/table.ts'
+import { durationText, timeText } from '../../terminal/time.ts'
+import { rolloutExitCodes, waitForRollout } from '../../writes/wait-for-rollout.ts'
+
+const decisions = {
+  pause: 'Stop the time of a rollout until you resume it. A failure still aborts it.',
+  resume: 'Continue a rollout that a person or a restore has paused',
+  abort: 'End a rollout, and remove its values from all rings',
+  finish: 'Apply a rollout to all consumers now, without its remaining stages',
+}
+
+export default function rollouts (command: Command): void {
+  command
+    .description('Shows and controls rollouts. To start one, add --stages to a command that writes.')
+    .addHelpText('afterAll', `
+Examples:
+  id=$(changewell put acme/production/env WORKERS 8 --stages canary:10m,early:30m)
+  changewell rollouts acme
+  changewell rollouts wait "$id" --timeout 1h
+  changewell rollouts abort "$id" -m 'Latency has doubled'`)
+
+  addNodeCommand(command, 'list', 'List the rollouts that have not ended, with their stage, its consumers and the time left', true)
+    .argument('[tenant]', 'Name of a tenant. Includes its child tenants.')
+    .option('--all', 'Also list the rollouts that have ended')
+    .action(list)
+  addNodeCommand(command, 'show', 'Show the stages and the events of a rollout').addArgument(idArgument()).action(show)
+  addNodeCommand(command, 'wait', 'Wait until a rollout has ended, and print its revision. Also waits for the approval of a proposal with stages.')
+    .addArgument(idArgument())
+    .addOption(durationOption('--timeout <duration>', 'Stop waiting after this time. The rollout continues.', [0, 100]))
+    .addHelpText('after', `
+Exit codes:
+  0  The rollout was applied.
+  ${rolloutExitCodes.notApplied}  The rollout was aborted or undone, or its proposal can no longer be approved.
+  ${rolloutExitCodes.unknown}  The result is unknown, for example after --timeout.`)
+    .action(async (id: number, { url, json, timeout }: NodeOptions & { timeout?: number }) => {
+      const rollout = await waitForRollout({ url, id, seconds: timeout })
+      if (json) printJson(rollout)
+      else stdout.write(`revision ${rollout.revision}\n`)
+    })
+  for (const [decision, description] of Object.entries(decisions)) {
+    addNodeCommand(command, decision, description)
+      .addArgument(idArgument())
+      .option('-m, --message <text>', 'Give the reason')
+      .action(async (id: number, { url, json, message }: NodeOptions & { message?: string }) => {
+        const rollout = await request<ProposalSummary>(url, 'POST', `/rollouts/${id}/${decision}`, { reason: message })
+        if (json) printJson(rollout)
+        else stdout.write(`rollout ${id}: ${stateText(rollout)}\n`)
+      })
+  }
+}
+
+function idArgument (): Argument {
+  return new Argument('<id>', 'Id of the rollout').argParser((text) => {
+    if (/^[1-9]\d{0,14}$/.test(text)) return Number(text)
+    throw new InvalidArgumentError('The id of a rollout is a number. To list the ids, run: changewell rollouts --all')
+  })
+}
+
+async function list (tenant: string | undefined, { url, json, all }: NodeOptions & { all?: true }): Promise<void> {
+  const query = new URLSearchParams({ ...all && { all: 'true' }, ...tenant !== undefined && { tenant } })
+  const found: Array<ProposalSummary | RolloutDetails> = []
+  for (;;) {
+    const page = await request<RolloutPage>(url, 'GET', `/rollouts?${query}`)
+    // Only the details have the consumers.
+    for (const each of page.rollouts) found.push(isRolling(each) ? await request<RolloutDetails>(url, 'GET', `/rollouts/${each.id}`) : each)
+    if (page.next === null) break
+    query.set('before', String(page.next))
+  }
+  if (json) return printJson({ rollouts: found })
+  if (found.length === 0) stderr.write(all ? 'No rollout has started.\n' : 'No rollout is running. To list those that have ended, add --all.\n')
+  else printRows(['ID', 'STATE', 'TENANTS', 'STAGE', 'CONSUMERS', 'LEFT', 'NOTE'], found.map(rowOf))
+}
+
+function rowOf (rollout: ProposalSummary | RolloutDetails): string[] {
+  const { id, state, tenants, stages = [], reason, message } = rollout
+  const stage = currentStage(stages)
+  const position = stage === undefined ? '' : `${stage.ring} (${stages.findIndex((each) => each === stage) + 1}/${stages.length})`
+  const counted = 'events' in rollout ? currentStage(rollout.stages) : undefined
+  const secondsLeft = stages.reduce((sum, each) => sum + each.secondsLeft, 0)
+  const left = isRolling(rollout) ? durationText(secondsLeft) : ''
+  const consumers = counted === undefined ? '' : consumersText(counted)
+  return [String(id), state, tenants.join(','), position, consumers, left, escapeLine(reason ?? message ?? '')]
+}
+
+async function show (id: number, { url, json }: NodeOptions): Promise<void> {
+  const rollout = await request<RolloutDetails>(url, 'GET', `/rollouts/${id}`)
+  if (json) return printJson(rollout)
+  const { changeCount, unstaged = 0, tenants, author, approver, message, stages, events, gaps } = rollout
+  const facts = {
+    state: stateText(rollout),
+    changes: `${changeCount} in ${tenants.join(', ')}`,
+    'not staged': unstaged === 0 ? undefined : `${count(unstaged, 'change')}, only in the last write`,
+    author: authorText(author, rollout),
+    approver,
+    message,
+  }
+  const factRows = Object.entries(facts).flatMap(([name, text]) => text === undefined ? [] : [[name, escapeLine(text)]])
+  const stageRows = stages.map((stage) => {
+    const left = isRolling(rollout) ? durationText(stage.secondsLeft) : ''
+    return [stage.ring, stage.state, durationText(stage.seconds), left, stage.check ?? '', consumersText(stage)]
+  })
+  stdout.write([
+    table(factRows),
+    table([['RING', 'STATE', 'TIME', 'LEFT', 'CHECK', 'CONSUMERS'], ...stageRows]),
+    table(events.map((event) => [timeText(event.timestamp), eventText(event)])),
+  ].join('\n'))
+  if (gaps.length > 0) printWarning(`consumers can be missing. ${gaps.join(' ')}`)
+}
+
+function stateText ({ state, reason, revision }: ProposalSummary): string {
+  if (state === 'applied') return `applied at revision ${revision}`
+  return reason === undefined ? state : `${state} (${escapeLine(reason)})`
+}
+
+async function request<Body> (url: string, method: 'GET' | 'POST', path: string, body?: object): Promise<Body> {
+  const call = await openCall(url)
+  return (await call<Body>(method, path, body).catch(explainOldNode('rollouts'))).body
+}

@@ -1,0 +1,109 @@
+import { stderr } from 'node:process'
+import { setTimeout as sleep } from 'node:timers/promises'
+import type { RolloutDetails } from '../../../model/api/responses.ts'
+import { escapeLine } from '../../../model/escape-controls.ts'
+import { ExplainedError } from '../../../model/explained-error.ts'
+import { openCall, RejectedError } from '../api/call.ts'
+import { explainOldNode } from '../api/old-node.ts'
+import { SignedOutError } from '../api/session.ts'
+import { printWarning } from '../terminal/print-warning.ts'
+import { consumersText, currentStage, eventText } from '../terminal/rollout-text.ts'
+import { durationText } from '../terminal/time.ts'
+
+export const rolloutExitCodes = { notApplied: 4, unknown: 5 }
+
+export interface RolloutWait {
+  url: string
+  /** The id of a rollout, or of a proposal with stages. */
+  id: number
+  /** By default, the wait has no limit. */
+  seconds?: number | undefined
+}
+
+const pollMs = 1000
+
+/** After this time, a request goes to the next node. */
+const requestMs = 10_000
+
+/** If no node has ever responded within this time, the URL is probably wrong. */
+const firstResponseMs = 15_000
+
+const waitingStates = ['open', 'running', 'paused']
+
+/**
+ * Waits until a rollout has ended, and shows its progress on standard error. Retries while no node responds.
+ *
+ * @returns the applied rollout
+ * @throws ExplainedError with one of `rolloutExitCodes`, or with 1 if the node refuses the first request
+ */
+export async function waitForRollout ({ url, id, seconds = Infinity }: RolloutWait): Promise<RolloutDetails> {
+  const call = await openCall(url, { timeoutMs: requestMs })
+  const progress = new Progress()
+  const startedAt = performance.now()
+  let hasResponse = false
+  for (;;) {
+    const result = await call<RolloutDetails>('GET', `/rollouts/${id}`).then(({ body }) => body, (error: Error) => error)
+    const elapsedMs = performance.now() - startedAt
+    const isLate = elapsedMs >= seconds * 1000
+    if (result instanceof Error) {
+      if (isPermanent(result) && !hasResponse) explainOldNode('rollouts')(result)
+      const isHopeless = isPermanent(result) || (!hasResponse && elapsedMs >= firstResponseMs)
+      if (isHopeless || isLate) throw unknownResult(id, result.message)
+      progress.showFailure(result)
+    } else {
+      hasResponse = true
+      progress.show(result)
+      if (result.state === 'applied') return result
+      if (!waitingStates.includes(result.state)) throw notApplied(result)
+      if (isLate) throw unknownResult(id, `it is still ${result.state} after ${durationText(seconds)}.`)
+    }
+    await sleep(Math.min(pollMs, seconds * 1000 - elapsedMs))
+  }
+}
+
+/** Other errors can end when a node restarts, or when the cluster has a new leader. */
+function isPermanent (error: Error): boolean {
+  if (!(error instanceof RejectedError)) return error instanceof SignedOutError
+  const status = error.problem.status!
+  return status < 500 && status !== 408 && status !== 429
+}
+
+function notApplied ({ id, state, reason }: RolloutDetails): ExplainedError {
+  const result = state === 'outdated' || state === 'expired' ? `is ${state}` : `was ${state}`
+  const cause = reason === undefined ? '.' : `: ${escapeLine(reason)}`
+  return new ExplainedError(`rollout ${id} ${result}${cause}`, rolloutExitCodes.notApplied)
+}
+
+function unknownResult (id: number, cause: string): ExplainedError {
+  const advice = `It can still be applied or aborted. To keep waiting, run: changewell rollouts wait ${id}`
+  return new ExplainedError(`the result of rollout ${id} is unknown: ${cause}\n${advice}`, rolloutExitCodes.unknown)
+}
+
+/** Prints only what is new, so that the log of a pipeline stays short. */
+class Progress {
+  #eventCount = 0
+  #status = ''
+  #isFailing = false
+
+  show ({ state, events, stages }: RolloutDetails): void {
+    this.#isFailing = false
+    for (const event of events.slice(this.#eventCount)) stderr.write(`${eventText(event)}\n`)
+    this.#eventCount = events.length
+    if (state === 'open') return this.#showStatus(state, 'waiting for an approval')
+    const stage = currentStage(stages)
+    if (state !== 'running' || stage === undefined) return
+    const status = `${escapeLine(stage.ring)}: ${stage.state}, consumers: ${consumersText(stage)}`
+    this.#showStatus(`${status} ${Math.ceil(stage.secondsLeft / 60)}`, `${status}, ${durationText(stage.secondsLeft)} left`)
+  }
+
+  showFailure ({ message }: Error): void {
+    if (!this.#isFailing) printWarning(`${message} Retrying.`)
+    this.#isFailing = true
+  }
+
+  /** @param status the line is omitted while this text stays the same */
+  #showStatus (status: string, line: string): void {
+    if (status !== this.#status) stderr.write(`  ${line}\n`)
+    this.#status = status
+  }
+}
