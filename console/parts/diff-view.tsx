@@ -1,6 +1,7 @@
 import { structuredPatch } from 'diff'
 import { useMemo } from 'preact/hooks'
 import { indentJson } from '../../model/json/json-text.ts'
+import { readEnvelope, shownValue } from '../../model/sealed/format.ts'
 import { layoutOf, textOf, withoutLayout } from './text/text-value.ts'
 
 const kinds: Record<string, string> = { '+': 'added', '-': 'removed', ' ': 'same', '\\': 'muted' }
@@ -11,7 +12,7 @@ interface Props {
   after: string | undefined
 }
 
-/** Shows the lines that differ between two values. */
+/** Shows the lines that differ between two values. A sealed value is one line with its recipients. */
 export function DiffView ({ before, after }: Props) {
   const hunks = useMemo(() => hunksOf(before, after), [before, after])
   if (hunks.length === 0) return <p class='empty'>The values are equal.</p>
@@ -29,7 +30,14 @@ export function DiffView ({ before, after }: Props) {
 /** Returns groups of lines as in a unified diff. */
 function hunksOf (before: string | undefined, after: string | undefined): string[][] {
   const render = rendererOf([before, after].filter((json) => json !== undefined))
-  const [old, next] = [before, after].map((json) => json === undefined ? '' : render(json)) as [string, string]
+  const [old, next] = [before, after].map((json) => {
+    if (json === undefined) return ''
+    return readEnvelope(json) === null ? render(json) : `${shownValue(json)}\n`
+  }) as [string, string]
+  // Two ciphertexts for the same recipients can hide different values.
+  if (old === next && before !== after && readEnvelope(after ?? '') !== null) {
+    return [[`-${old.trimEnd()}`, `+${next.trimEnd()} (sealed again, possibly with another value)`]]
+  }
   const patch = structuredPatch('', '', old, next, '', '', { context: 3, timeout: 1000 })
   if (patch !== undefined) return patch.hunks.map(({ lines }) => lines)
   // The comparison took too long, so all lines count as changed.

@@ -94,7 +94,7 @@ export function KeyValue ({ tenant, collection, name, title, onWritten, actions,
     setWriteError(undefined)
   }
   const remove = async (): Promise<void> => {
-    const reach = reachText(await readReach(place, [name]))
+    const reach = reachText((await readReach(place, [name])).keys)
     if (confirm(toMarkers([`Delete ${name}?`, ...reach].join(' ')))) await write('Deleted', current)
   }
   const isEditing = edited !== undefined

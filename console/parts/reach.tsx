@@ -11,31 +11,34 @@ type KeyReach = ReachResponse['keys'][number]
 /** More keys would hide the rest of the page. */
 const keysMax = 10
 
-/** Says which tenants inherit the keys and which override them. Shows nothing if the collection is not shared. */
+const noReach: ReachResponse = { shared: false, keys: [] }
+
+/** Says which tenants inherit the keys and which override them. Shows nothing if none can inherit them. */
 export function Reach ({ tenant, collection, keys }: Place & { keys: string[] }) {
-  const { value: found = [], error } = useLoaded((signal) => (
+  const { value: { shared, keys: found } = noReach, error } = useLoaded((signal) => (
     readReach({ tenant, collection }, keys.slice(0, keysMax), signal)), [JSON.stringify(keys.slice(0, keysMax))])
   if (found.length === 0) return <Failure error={error} />
   return (
     <Notice kind='warning'>
-      <p><b>{tenant} shares {collection}.</b></p>
+      <p><b>{shared ? `${tenant} shares ${collection}.` : `The rings of ${tenant} inherit ${collection}.`}</b></p>
       {found.map((reach) => <p key={reach.key}>{keys.length > 1 && `${reach.key}: `}{reachText([reach])}</p>)}
       {keys.length > found.length && <p>and {countText(keys.length - found.length, 'more key')}</p>}
     </Notice>
   )
 }
 
-/** Returns an empty list if the collection is not shared. */
+/** Returns no keys if the collection is not shared and no ring inherits it. */
 export async function readReach (
   { tenant, collection }: Place, keys: string[], signal?: AbortSignal
-): Promise<KeyReach[]> {
+): Promise<ReachResponse> {
   try {
     const response = await call(url`tenants/${tenant}/collections/${collection}/reach`, { method: 'POST', body: JSON.stringify({ keys }), signal })
     const reach = await response.json() as ReachResponse
-    return reach.shared ? reach.keys : []
+    const hasHeirs = reach.keys.some(({ reachesCount, overriddenByCount }) => reachesCount + overriddenByCount > 0)
+    return reach.shared || hasHeirs ? reach : noReach
   } catch (error) {
     // The write creates the collection or the tenant, or reports the rejected credentials itself.
-    if ([401, 404].includes((error as ApiError).status)) return []
+    if ([401, 404].includes((error as ApiError).status)) return noReach
     throw error
   }
 }

@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks'
-import { checkedKeysMax, describeLostKeys } from '../../model/api/lost-keys.ts'
+import { checkedKeysMax, describeLostKeys, withoutRingsOf } from '../../model/api/lost-keys.ts'
 import { call, url } from '../api/call.ts'
 import { takeFocus } from './focus.ts'
 import { callInCollection, readKeys, type Place } from '../api/keys.ts'
@@ -27,7 +27,7 @@ export function Sharing ({ tenant, collection, isShared, onDone, onCancel }: Pro
     <form class='panel plan' aria-label='Sharing' onSubmit={onSubmit}>
       <p>
         <b>{isShared ? `The tenants below ${tenant} lose the values that they inherit from here.` : `Each reader of a tenant below ${tenant} can then read this collection.`}</b>{' '}
-        {isShared ? 'Their own values stay.' : 'These tenants inherit its keys, and can override them.'}
+        {isShared ? 'Their own values stay, and rings keep all values.' : 'These tenants inherit its keys, and can override them.'}
       </p>
       {isShared && <LostKeys tenant={tenant} collection={collection} />}
       <Failure error={error} />
@@ -42,10 +42,10 @@ export function Sharing ({ tenant, collection, isShared, onDone, onCancel }: Pro
 function LostKeys (place: Place) {
   const { value: sentences, error } = useLoaded(async (signal) => {
     const { keys, next } = await readKeys(place, { values: 'false', limit: String(checkedKeysMax) }, { signal })
-    const reach = keys.length === 0 ? [] : await readReach(place, keys.map(({ key }) => key), signal)
-    return describeLostKeys(reach, next !== null || reach.length < keys.length)
+    const reach = keys.length === 0 ? [] : (await readReach(place, keys.map(({ key }) => key), signal)).keys
+    return describeLostKeys(reach.map(withoutRingsOf), next !== null || reach.length < keys.length)
   }, [])
   if (sentences === undefined) return <Failure error={error} />
-  if (sentences.length === 0) return <p>No tenant inherits a key from here.</p>
+  if (sentences.length === 0) return <p>No tenant loses a key.</p>
   return <ul>{sentences.map((sentence) => <li key={sentence}>{sentence}</li>)}</ul>
 }

@@ -7,6 +7,11 @@ export const checkedKeysMax = 100
 /** More sentences would hide the rest of the output. */
 const sentencesMax = 10
 
+/** Returns the part of the reach of a key that ends with the sharing. Rings keep the key. */
+export function withoutRingsOf<Key extends Reach['keys'][number]> ({ rings = [], ringsCount = 0, ...key }: Key) {
+  return { ...key, reaches: key.reaches.filter((name) => !rings.includes(name)), reachesCount: key.reachesCount - ringsCount }
+}
+
 /**
  * Says which descendants lose which keys when the sharing of a collection ends.
  *

@@ -1,5 +1,6 @@
 import { count, shortList } from '../../../model/api/amounts.ts'
 import { keysByCollection } from '../../../model/api/differences.ts'
+import { withoutRingsOf } from '../../../model/api/lost-keys.ts'
 import type { Reach as ReachResponse } from '../../../model/api/responses.ts'
 import { nullIfRefused, openCall } from './call.ts'
 import { collectionPath } from './paths.ts'
@@ -50,10 +51,7 @@ export async function readReach (
 
 /** Returns the part of a reach that ends with the sharing. Rings keep the keys. */
 export function withoutRings ({ keys, omitted }: Reach): Reach {
-  const lost = keys.filter(({ ringsOnly }) => !ringsOnly).map(({ rings = [], ringsCount = 0, ...key }) => ({
-    ...key, reaches: key.reaches.filter((name) => !rings.includes(name)), reachesCount: key.reachesCount - ringsCount,
-  }))
-  return { keys: lost, omitted }
+  return { keys: keys.filter(({ ringsOnly }) => !ringsOnly).map(withoutRingsOf), omitted }
 }
 
 /** Returns an empty text if no key is inherited. */
