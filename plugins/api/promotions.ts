@@ -214,4 +214,4 @@ function findTenant (catalog: Catalog, reference: string, pointer: string): Tena
   return tenant
 }
 
-export default fp(promotions, { name: 'api/promotions', fastify: '5.x', encapsulate: true, dependencies: ['storage', 'raft', 'auth', 'writes'] })
+export default fp(promotions, { name: 'api/promotions', fastify: '5.x', encapsulate: true, dependencies: ['storage', 'raft', 'auth', 'writes', 'trace'] })

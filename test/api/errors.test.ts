@@ -22,6 +22,7 @@ import { sendRaw } from '../support/raw-http.ts'
 import { tempDir } from '../support/temp-dir.ts'
 import { waitFor } from '../support/wait-for.ts'
 import { ask, keyPair } from '../tls/https.ts'
+import { production, put, startTeam } from '../proposals/team.ts'
 import { newRecipient } from '../sealed/keys.ts'
 
 type Refusal = Pick<ApiResponse, 'status' | 'headers' | 'body'>
@@ -30,6 +31,7 @@ type Refusal = Pick<ApiResponse, 'status' | 'headers' | 'body'>
 const shared = await startNodeWithCollection(tap)
 const joinable = await shared.app.raft.listen('127.0.0.1', 0)
 const secured = await secure(tap)
+const team = await startTeam(tap)
 const trimmed = await nodeWithTrimmedHistory(tap)
 const diskFull = await startNode(tap, { diskFreeBytesMin: Number.MAX_SAFE_INTEGER })
 const limited = await startNode(tap, {
@@ -93,6 +95,36 @@ const requests: Record<ProblemCode, (t: Test) => Promise<Refusal>> = {
   TOKEN_EXISTS: () => secured.node.post('/tokens', { name: 'admin', admin: true }, secured.admin),
   TOKEN_NOT_FOUND: () => secured.node.delete('/tokens/web', secured.admin),
   RULE_NOT_FOUND: () => secured.node.delete('/rules/user:ann', secured.admin),
+  PROPOSAL_NOT_FOUND: () => shared.get('/proposals/17'),
+  PROPOSAL_REFUSED: async () => approve(await team.propose([put('own', 1)]), {}, team.ann),
+  PROPOSAL_CHANGED: async () => approve(await team.propose([put('other', 1)]), { plan: 'other' }),
+  async PROPOSAL_STATE () {
+    const id = await team.propose([put('withdrawn', 1)])
+    await team.node.post(`/proposals/${id}/withdraw`, {}, team.ann)
+    return await approve(id)
+  },
+  async PROPOSAL_OUTDATED () {
+    const id = await team.propose([put('outdated', 1)])
+    await team.write(put('outdated', 2))
+    return await approve(id)
+  },
+  async PROPOSAL_TOO_LARGE () {
+    const changes = ['a', 'b', 'c'].map((key) => put(key, 'x'.repeat(800_000)))
+    await team.write(...changes)
+    return await team.node.post('/imports', { changes, propose: true }, team.ann)
+  },
+  async PROPOSAL_LIMIT_REACHED () {
+    await Promise.all(Array.from({ length: 200 }, () => team.propose([put('many', 1)], {}, team.bob)))
+    return await team.node.post('/imports', { changes: [put('many', 1)], propose: true }, team.bob)
+  },
+  async ROLLOUT_CONFLICT () {
+    const { node, admin } = team
+    const revision = await team.write({ type: 'tenant-create', tenant: `${production}/canary`, ring: true })
+    await node.post(`/tenants/${revision}/consumers`, { name: 'web', revision, inherit: true }, admin)
+    const start = () => node.post('/imports', { changes: [put('staged', 1)], stages: [{ ring: 'canary', seconds: 60 }] }, admin)
+    await team.until((await start()).body.id, ({ stages }) => stages[0].state === 'confirming')
+    return await start()
+  },
   RECIPIENT_NOT_FOUND: () => shared.delete('/tenants/acme/recipients/missing'),
   async RECIPIENT_EXISTS () {
     await addRecipient('twice')
@@ -520,6 +552,10 @@ for (const [code, { status, example }] of Object.entries(errors)) {
     t.notMatch(answer.body.detail, /undefined|NaN|\[object/)
     for (const [member, value] of Object.entries(example)) t.type(answer.body[member], typeof value, member)
   })
+}
+
+function approve (id: number, body = {}, caller = team.bob): Promise<Refusal> {
+  return team.node.post(`/proposals/${id}/approve`, body, caller)
 }
 
 /** Sends a join request to the peer port of a node, and returns the response. */

@@ -25,6 +25,9 @@ interface Tenant {
   collections: Map<string, Map<string, unknown>>
   /** Names of the collections that the descendants inherit. */
   shared: Set<string>
+  isRing: boolean
+  /** The secrets that the tenant has ever inherited. They are part of its history, which a rename reveals. */
+  inherited: Set<string>
 }
 
 /** Returns the secrets in a text. A secret is a unique word such as `value~17`. */
@@ -51,7 +54,7 @@ export class Knowledge {
     if (type === 'tenant-create') {
       const parent = this.tenant(name.split('/').slice(0, -1).join('/'))
       const path = [...parent?.path ?? [], data.id]
-      this.tenants.set(data.id, { name, path, collections: new Map(), shared: new Set() })
+      this.tenants.set(data.id, { name, path, collections: new Map(), shared: new Set(), isRing: data.ring === true, inherited: new Set() })
     }
     if (type === 'tenant-rename') {
       for (const tenant of this.tenants.values()) {
@@ -68,9 +71,12 @@ export class Knowledge {
     if (type === 'collection-update' && data.shared === true) tenant!.shared.add(collection)
     if (type === 'put' && key !== undefined) tenant!.collections.get(collection)!.set(key, data)
     if (type === 'delete') tenant!.collections.get(collection)!.delete(key!)
-    for (const { name, path, collections } of this.tenants.values()) {
-      const inherited = path.map((id) => this.tenants.get(id)!)
-        .flatMap((ancestor) => [...ancestor.collections].filter(([collection]) => ancestor.shared.has(collection)))
+    for (const { name, path, collections, inherited: ever } of this.tenants.values()) {
+      const inherited = path.map((id) => this.tenants.get(id)!).flatMap((ancestor, at, line) => {
+        const seesAll = line.slice(at + 1).every(({ isRing }) => isRing)
+        return [...ancestor.collections].filter(([collection]) => seesAll || ancestor.shared.has(collection))
+      })
+      for (const secret of secretsIn(JSON.stringify(inherited.map(([collection, keys]) => [collection, [...keys]])))) ever.add(secret)
       const readable = [...collections, ...inherited]
       const content = JSON.stringify([name, readable.map(([collection, keys]) => [collection, [...keys]])])
       this.#contents.set(name, new Set([...this.#contents.get(name) ?? [], ...secretsIn(content)]))
@@ -91,6 +97,7 @@ export class Knowledge {
     const secrets = this.#cache.get(grant) ?? new Set([
       ...this.changes.flatMap((change) => this.maySee(read, change) ? secretsIn(JSON.stringify(change)) : []),
       ...[...this.#contents].flatMap(([name, secrets]) => covers(read, name) ? [...secrets] : []),
+      ...[...this.tenants.values()].flatMap(({ name, inherited }) => covers(read, name) ? [...inherited] : []),
       ...[...this.tenants.values()].flatMap(({ name }) => covers(write, name) ? secretsIn(name) : []),
     ])
     this.#cache.set(grant, secrets)

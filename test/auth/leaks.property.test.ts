@@ -17,9 +17,9 @@ import { randomRequest, type Request, type Values } from './random-requests.ts'
 const seeds = Number(process.env.SEEDS ?? 4)
 
 const users = {
-  owner: { read: ['a'], write: ['a'] },
+  owner: { read: ['a'], write: ['a'], approve: ['a'] },
   child: { read: ['a/a', 'b/a'], write: ['a/a', 'b'] },
-  writer: { read: ['a'], write: ['*'] },
+  writer: { read: ['a'], write: ['*'], approve: ['*'] },
 }
 type User = keyof typeof users
 const identities = { ...users, admin: { read: ['*'], write: ['*'], admin: true } }
@@ -40,6 +40,8 @@ class Run {
   #secrets = 0
   /** The last receipt of each user, and the text of its outcome. Anyone with a receipt may read this outcome. */
   readonly #receipts = new Map<User, { id: string, text: string }>()
+  /** The names of the tenants of each proposal, and all its words. */
+  readonly #proposals: Array<{ tenants: string[], secrets: string[] }> = []
 
   constructor (t: Test, url: string, seed: number) {
     this.#url = url
@@ -94,7 +96,7 @@ class Run {
   /** Returns true if the route requires a role that no user has. */
   async isClosed ({ method, path }: DescribedRoute): Promise<boolean> {
     const { status, body } = await this.#send('writer', { method, url: path.replaceAll(/[{}]/g, '') })
-    return status === 403 && ['admin', 'metrics'].includes(body.role)
+    return status === 403 && ['admin', 'metrics', 'audit'].includes(body.role)
   }
 
   /** Sends a random request, and checks the response. */
@@ -102,10 +104,13 @@ class Run {
     const values = this.#values(user)
     if (route.path.startsWith('/tokens')) {
       await this.#send(user, { method: 'POST', url: '/tokens', body: { name: user, ...users[user] } })
+      Object.assign(values, { propose: undefined, approve: undefined, audit: false })
       Object.assign(values, users[user], { name: route.path === '/tokens' ? `t${this.#secrets}` : user, admin: false, metrics: false })
     }
     if (route.path === '/leases') Object.assign(values, { ttlSeconds: 3600, after: undefined })
     if (route.path.startsWith('/leases/')) values.id = await this.#leaseWithKey(user, values)
+    const isAboutProposal = /^\/(proposals|rollouts)\/\{id\}/.test(route.path)
+    if (isAboutProposal) values.id = await this.#proposalFor(user, route.path)
     if (route.path === '/imports') {
       const { tenant, collection, key, data } = values
       const kinds = [{ key, data }, { type: 'collection-update', pattern: '*', schema: false }, { type: 'collection-delete' }]
@@ -118,7 +123,9 @@ class Run {
     const allowed = [this.#knowledge.secretsOf(users[user]), new Set(secretsIn(known))]
     const response = await this.#send(user, request)
     let { text } = response
-    if (response.status === 202) {
+    if (response.status === 202 && 'id' in response.body) {
+      await this.#remember(response.body.id)
+    } else if (response.status === 202) {
       const id = response.body.receipt
       await waitFor(async () => {
         const outcome = await this.#send(user, { method: 'GET', url: `/receipts/${id}` })
@@ -131,11 +138,41 @@ class Run {
       await this.#catchUp()
       allowed.push(this.#knowledge.secretsOf(users[user]))
     }
+    // A rollout would write in the background.
+    if (isAboutProposal) await this.#send('admin', { method: 'POST', url: `/rollouts/${values.id}/abort`, body: {} })
+    const visible = this.#proposals.filter(({ tenants }) => tenants.every((name) => covers(users[user].read, name)))
+    allowed.push(new Set(visible.flatMap(({ secrets }) => secrets)))
     const context = `${user}: ${JSON.stringify(request)}\n${text}`
     assert.ok(response.status < 500, context)
     assert.deepEqual(secretsIn(text).filter((secret) => !allowed.some((set) => set.has(secret))), [], `leak to ${context}`)
     if (route.method === 'GET') await this.#assertComplete(user, route, request, response, context)
     return response
+  }
+
+  /** Returns the id of a proposal or rollout that fits a route. The user may be unable to read its tenants. */
+  async #proposalFor (user: User, path: string): Promise<number> {
+    const random = this.#random
+    const post = (identity: string, url: string, body: object): Promise<Response> => this.#send(identity, { method: 'POST', url, body })
+    const names = [...this.#knowledge.tenants.values()].map(({ name }) => name).filter((name) => !name.endsWith('/ring'))
+    const readable = names.filter((name) => covers(users[user].read, name))
+    const tenants = Array.from({ length: random.pick([1, 1, 2]) }, () => random.pick(random.chance(0.7) ? readable : names) ?? 'a')
+    const isRollout = path.startsWith('/rollouts')
+    if (isRollout) await post('admin', '/tenants', { name: `${tenants[0]}/ring`, ring: true })
+    const { status, body } = await post(/withdraw|renew/.test(path) ? user : 'admin', '/imports', {
+      changes: tenants.map((tenant) => ({ tenant, collection: 'c', key: 'k', data: this.#secret('value') })),
+      message: this.#secret('message'),
+      ...isRollout ? { stages: [{ ring: 'ring', seconds: 60 }] } : { propose: true },
+    })
+    await this.#catchUp()
+    if (status !== 202) return 1 + random.below(this.#proposals.length + 1)
+    await this.#remember(body.id)
+    if (path.endsWith('/resume')) await post('admin', `/rollouts/${body.id}/pause`, {})
+    return body.id
+  }
+
+  async #remember (id: number): Promise<void> {
+    const { body, text } = await this.#send('admin', { method: 'GET', url: `/proposals/${id}` })
+    this.#proposals.push({ tenants: body.tenants, secrets: secretsIn(text) })
   }
 
   /** Returns a lease of the user. It has a key if the user may write the key. */
@@ -155,6 +192,8 @@ class Run {
     const { tenant, parent, deleted, limit } = request.parameters
     const reference = String(tenant ?? parent)
     const name = this.#knowledge.tenant(reference)?.name
+    // A proposal of a readable tenant can also change a hidden one.
+    if (operation.tags?.includes('proposals') === true) return
     if (operation.operationId === 'getKeyHistory') {
       if (!covers(read, name ?? reference) || limit !== undefined) return
       const all: FeedChange[] = (await this.#send('admin', request)).body.changes ?? []
@@ -218,6 +257,8 @@ class Run {
       lease: undefined,
       description: undefined,
       plan: undefined,
+      stages: undefined,
+      reason: 'Why not',
       pattern: '*',
       // The violations of the last schema contain stored values.
       schema: random.pick([true, true, { type: 'null' }]),

@@ -12,6 +12,7 @@ const policy = {
     all: { read: ['*'], write: ['*'] },
     ops: { admin: true },
     prometheus: { metrics: true },
+    auditor: { audit: true },
     none: {},
   },
 }
@@ -22,8 +23,9 @@ const identities = ['anonymous', ...Object.keys(policy.identities)] as Identity[
 const data: Identity[] = ['reader', 'writer', 'other', 'all']
 
 const open = identities
-const any = [...data, 'ops', 'prometheus'] as Identity[]
+const any = [...data, 'ops', 'prometheus', 'auditor'] as Identity[]
 const admin: Identity[] = ['ops']
+const audit: Identity[] = ['ops', 'auditor']
 const readsAcme: Identity[] = ['reader', 'all']
 const writesAcme: Identity[] = ['writer', 'all']
 /** All callers that can read at least one tenant. Other tests check that a response contains only the visible data. */
@@ -94,6 +96,7 @@ const table: Record<string, Case[]> = {
   'POST /imports': [
     { allowed: writesAcme, body: { changes: [putKey] } },
     { allowed: ['reader', ...writesAcme], body: { changes: [putKey], dryRun: true } },
+    { allowed: ['all'], body: { changes: [putKey], propose: true } },
     { allowed: readsAcme, body: { changes: [{ ...putKey, ifRevision: 0 }], dryRun: true } },
     { allowed: writesAcme, body: { changes: [{ type: 'collection-update', tenant: 'acme', collection: 'none', shared: true }] } },
     { allowed: ['all'], body: { changes: [{ type: 'collection-update', tenant: 'acme', collection: 'none', pattern: '*', schema: true }] } },
@@ -158,6 +161,18 @@ const table: Record<string, Case[]> = {
   'POST /tenants/:tenant/revert': [{ allowed: ['all'], url: `${acme}/revert`, body: { revision: 2, dryRun: true } }],
   'POST /changes/:revision/undo': [{ allowed: ['all'], url: '/changes/2/undo', body: { dryRun: true } }],
 
+  // test/proposals checks the roles for each proposal.
+  'GET /proposals': [{ allowed: readsSomething }, { allowed: readsAcme, url: '/proposals?tenant=acme' }],
+  'GET /proposals/events': [{ allowed: readsSomething }, { allowed: readsAcme, url: '/proposals/events?tenant=1' }],
+  'GET /rollouts': [{ allowed: readsSomething }, { allowed: readsAcme, url: '/rollouts?tenant=acme' }],
+  ...Object.fromEntries([
+    'GET /proposals/:id', 'GET /proposals/:id/effects', 'GET /rollouts/:id',
+    ...['approve', 'reject', 'withdraw', 'renew'].map((action) => `POST /proposals/:id/${action}`),
+    ...['pause', 'resume', 'abort', 'finish'].map((action) => `POST /rollouts/:id/${action}`),
+  ].map((route) => [route, [{
+    allowed: readsSomething, url: route.split(' ')[1]!.replace(':id', '99'), ...route.startsWith('POST') && { body: {} },
+  }]])),
+
   'GET /receipts/:id': [{ allowed: any, url: '/receipts/none' }],
   'GET /queue': [{ allowed: admin }],
   'GET /locks': [{ allowed: admin }],
@@ -169,7 +184,7 @@ const table: Record<string, Case[]> = {
 
   'GET /cluster': [{ allowed: any }],
   'GET /whoami': [{ allowed: any }],
-  'GET /access': [{ allowed: admin }],
+  'GET /access': [{ allowed: audit }],
   'POST /auth/enable': [{ allowed: admin, body: { nothing: 1 } }],
   'GET /tokens': [{ allowed: any }],
   'POST /tokens': [{ allowed: any, body: {} }],
@@ -178,7 +193,7 @@ const table: Record<string, Case[]> = {
   'GET /tenants/:tenant/recipients': [{ allowed: ['reader', 'writer', 'all', 'ops'], url: `${acme}/recipients` }],
   'PUT /tenants/:tenant/recipients/:name': [{ allowed: admin, url: `${acme}/recipients/none`, body: {} }],
   'DELETE /tenants/:tenant/recipients/:name': [{ allowed: admin, url: `${acme}/recipients/none` }],
-  'GET /rules': [{ allowed: admin }],
+  'GET /rules': [{ allowed: audit }],
   'PUT /rules/:subject': [{ allowed: admin, url: '/rules/user:none', body: {} }],
   'DELETE /rules/:subject': [{ allowed: admin, url: '/rules/user:none' }],
   'GET /issuers': [{ allowed: admin }],
@@ -191,7 +206,7 @@ const table: Record<string, Case[]> = {
   'POST /auth/sso/:name/token': [{ allowed: open, url: '/auth/sso/none/token', body: {} }],
   'POST /auth/sso/:name/revoke': [{ allowed: open, url: '/auth/sso/none/revoke', body: {} }],
   'POST /auth/login': [{ allowed: any, body: { nothing: 1 } }],
-  'GET /audit': [{ allowed: admin }],
+  'GET /audit': [{ allowed: audit }],
   'GET /cluster/health': [{ allowed: admin }],
   'GET /cluster/settings': [{ allowed: admin }],
   'PUT /cluster/settings': [{ allowed: admin, body: { nothing: 1 } }],

@@ -201,6 +201,17 @@ const harmless: Record<string, number> = {
   getLease: 404,
   renewLease: 404,
   revokeLease: 404,
+  getProposal: 404,
+  getProposalEffects: 404,
+  getRollout: 404,
+  approveProposal: 404,
+  rejectProposal: 404,
+  withdrawProposal: 404,
+  renewProposal: 404,
+  pauseRollout: 404,
+  resumeRollout: 404,
+  abortRollout: 404,
+  finishRollout: 404,
 }
 
 test('keeps existing data and members when the prefilled examples are sent', async (t) => {

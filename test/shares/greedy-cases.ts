@@ -25,7 +25,7 @@ const each = (request: GreedyCase['request'], status = 200): GreedyCase => ({ st
 const collection = '/tenants/:tenant/collections/:collection'
 const key = `${collection}/keys/:key`
 
-/** The cases run in this order. Routes for administrators and metrics need none, because they refuse the caller. */
+/** The cases run in this order. Routes for administrators, auditors and metrics need none, because they refuse the caller. */
 export const greedyCases: Record<string, GreedyCase> = {
   'GET /changes': get('/changes?tenant=greedy&inherit=true&since=4'),
   'GET /changes/:revision': get('/changes/7'),
@@ -62,7 +62,22 @@ export const greedyCases: Record<string, GreedyCase> = {
   'DELETE /v1/kv/*': get('/v1/kv/data/consul?recurse'),
   'POST /changes': each(() => ({ path: '/changes', body: changes.map((one) => JSON.stringify(one)).join('\n'), type: 'application/x-ndjson' })),
   'POST /transactions': send('/transactions', { then: changes }),
-  'POST /imports': send('/imports', { changes, dryRun: true }),
+  'POST /imports': each((at) => ({
+    path: '/imports',
+    body: at % 2 === 0 ? { changes, dryRun: true } : { changes: [...changes, { ...place, key: 'large0', data: 0 }], propose: true },
+  }), 202),
+  'GET /proposals': get('/proposals?all=true'),
+  'GET /proposals/events': get('/proposals/events?since=0'),
+  'GET /proposals/:id': get('/proposals/1'),
+  'GET /proposals/:id/effects': get('/proposals/1/effects'),
+  'POST /proposals/:id/approve': send('/proposals/1/approve', {}, 403),
+  'POST /proposals/:id/reject': send('/proposals/1/reject', {}),
+  'POST /proposals/:id/renew': send('/proposals/1/renew', {}, 202),
+  'POST /proposals/:id/withdraw': each((at) => ({ path: `/proposals/${at + 2}/withdraw`, body: {} })),
+  'GET /rollouts': get('/rollouts?all=true'),
+  'GET /rollouts/:id': get('/rollouts/1', 404),
+  ...Object.fromEntries(['pause', 'resume', 'abort', 'finish'].map((action) => (
+    [`POST /rollouts/:id/${action}`, send(`/rollouts/1/${action}`, {}, 404)]))),
   [`PUT ${collection}/schemas/:pattern`]: each((at) => ({ path: `${schemas}/k${at}`, body: { schema: { description: large.slice(0, 5000) } } })),
   [`GET ${collection}/schemas`]: get(schemas),
   [`GET ${collection}/schemas/:pattern`]: get(`${schemas}/k0`),

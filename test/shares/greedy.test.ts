@@ -11,7 +11,7 @@ const readersMax = 8
 test('has a case for each route that a tenant can use', async (t) => {
   const app = await buildNode(t)
   await app.ready()
-  const routes = app.access.routes.filter(({ method, role }) => method !== 'HEAD' && role !== 'admin' && role !== 'metrics')
+  const routes = app.access.routes.filter(({ method, role }) => method !== 'HEAD' && !['admin', 'metrics', 'audit'].includes(role))
   t.strictSame(Object.keys(greedyCases).sort(), routes.map(({ method, url }) => `${method} ${url}`).sort())
 })
 

@@ -1,7 +1,7 @@
 import type { Test } from 'tap'
 import type { Environment } from '../../app/read-settings.ts'
 import { bearer, files } from '../auth/files.ts'
-import { withSecret } from '../auth/secured.ts'
+import { withSecret, type Credentials } from '../auth/secured.ts'
 import type { ApiResponse, Cluster, ClusterNode } from '../support/cluster/cluster.ts'
 import { matches } from '../support/matches.ts'
 import { waitFor } from '../support/wait-for.ts'
@@ -48,8 +48,26 @@ export async function useFeatures (t: Test, cluster: Cluster): Promise<(step: st
         { key: 'password', from: 'shop', data: step },
       ])
     }
+    for (const node of cluster.up) await tryProposal(t, node, token)
     const { id } = (await send(cluster.up[0]!, 'POST', '/leases', { ttlSeconds: 3600 }, token)).body
     await send(cluster.up[1]!, 'PUT', `${keysOf('shop/eu')}/host`, { data: 'override', lease: id }, token)
     t.equal((await send(cluster.up[0]!, 'DELETE', `/leases/${id}`, undefined, token)).body.deleted, 1)
   }
+}
+
+/** Until all nodes are new, each node refuses a proposal, and none makes its write. */
+async function tryProposal (t: Test, node: ClusterNode, token: Credentials): Promise<void> {
+  const { clusterVersion, clusterVersionSupported } = (await send(node, 'GET', '/cluster')).body
+  const request = { changes: [{ tenant: 'shop', collection: 'db', key: 'proposed', data: 1 }], propose: true }
+  let response!: ApiResponse
+  await waitFor(async () => (response = await node.call('POST', '/imports', request, token)).status !== 503, 'a response', 120)
+  const isNew = clusterVersionSupported !== 2
+  // The version can rise during the request.
+  const isUpgraded = clusterVersion === 3 || (isNew && response.status === 202 && await versionOf(node) === 3)
+  if (isUpgraded) t.equal(response.status, 202)
+  else matches(t, response.body, isNew ? { code: 'CLUSTER_VERSION_TOO_LOW', required: 3 } : { field: '/propose' })
+}
+
+async function versionOf (node: ClusterNode): Promise<unknown> {
+  return (await send(node, 'GET', '/cluster')).body.clusterVersion
 }

@@ -197,4 +197,4 @@ function joined (items: Buffer[]): Buffer[] {
   return items.flatMap((item, at) => at === 0 ? [item] : [comma, item])
 }
 
-export default fp(historyRoutes, { name: 'api/history', fastify: '5.x', encapsulate: true, dependencies: ['storage', 'raft', 'auth', 'writes', 'schemas'] })
+export default fp(historyRoutes, { name: 'api/history', fastify: '5.x', encapsulate: true, dependencies: ['storage', 'raft', 'auth', 'writes', 'trace', 'schemas'] })

@@ -154,5 +154,5 @@ export default fp(proposalRoutes, {
   name: 'api/proposals',
   fastify: '5.x',
   encapsulate: true,
-  dependencies: ['storage', 'raft', 'auth', 'consumers', 'shares', 'schemas', 'webhooks', 'writes'],
+  dependencies: ['storage', 'raft', 'auth', 'consumers', 'shares', 'schemas', 'webhooks', 'writes', 'trace', 'problems'],
 })

@@ -67,8 +67,8 @@ export function listRoutes (instance: FastifyInstance): void {
     config,
     schema: {
       operationId: 'listProposalEvents',
-      summary: 'List the events of proposals and rollouts',
-      description: 'Returns the events after a position. Without `since`, returns only the current position. Requires cluster version 3.',
+      summary: 'List the events of proposals',
+      description: 'Returns the events of proposals and rollouts after a position. Without `since`, returns only the current position. Requires cluster version 3.',
       tags: ['proposals'],
       querystring: Type.Object({ since: number('The `last` of the previous page.'), ...filter }, { additionalProperties: false }),
       response: { 200: eventPage, ...problems },

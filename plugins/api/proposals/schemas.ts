@@ -35,8 +35,9 @@ export const reason = Type.String({
   limits: ((config) => ({ ...messageLimits(config), maxLength: proposalLimits.reasonCharacters })) satisfies Limits,
 })
 
+/** The example must not match a proposal on a live system. */
 export const idParams = Type.Object({
-  id: Type.Integer({ minimum: 1, maximum: Number.MAX_SAFE_INTEGER, description: 'Id of the proposal or rollout.', examples: [17] }),
+  id: Type.Integer({ minimum: 1, maximum: Number.MAX_SAFE_INTEGER, description: 'Id of the proposal or rollout.', examples: [999_999_999] }),
 })
 
 const state = Type.Enum([...proposalStates], {
