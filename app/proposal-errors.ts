@@ -14,7 +14,7 @@ export const proposalErrors = {
     status: 403,
     title: 'Second person required',
     detail: ({ reason }) => `Nothing was changed: ${sentence(reason)}`,
-    example: { reason: 'nobody can approve their own proposal, also not with a token. Ask another person who has the role approve' },
+    example: { reason: 'you cannot approve your own proposal, also not with a token. Ask another person who has the role approve' },
   },
   PROPOSAL_STATE: {
     status: 409,

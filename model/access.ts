@@ -1,6 +1,5 @@
 /* The replicated tokens, rules and issuers, and the audit log. Times are in milliseconds since 1970. */
 import type { RecipientRecord } from './sealed/recipient.ts'
-import type { Review } from './proposal-record.ts'
 
 /** A set of rights. */
 export interface Grant {
@@ -67,6 +66,36 @@ export interface Attribution {
   /** The person who has started a CI job. */
   actor?: string
   review?: Review
+}
+
+/** The fields by which the changes of a write refer to their proposal. */
+export interface Review {
+  /** The id of an approved proposal. */
+  proposal?: number
+  approver?: string
+  /** The root of the approver, if that is another identity. */
+  approverRoot?: string
+  rollout?: number
+  /** The id of the proposal or the rollout that the write takes back. */
+  undoneProposal?: number
+}
+
+/** The records on which a check of rights depends. */
+export interface AccessCheck {
+  /** The epoch at which the rights of the author were checked. The command is rejected in a later epoch. */
+  epoch: number
+  /**
+   * With this list, a later epoch rejects the command only if a rule, an issuer or one of these tokens has changed.
+   * Needs cluster version 3.
+   */
+  expectedTokens?: ExpectedToken[]
+}
+
+/** A token that the checks of a change have read. Without `hash`, the token may have been rotated since. */
+export interface ExpectedToken {
+  name: string
+  id: string
+  hash?: string
 }
 
 export interface RuleRecord {

@@ -3,9 +3,11 @@
  * See docs/internals/proposals.md. The type `Proposal` is something else: a command on its way to the Raft log.
  * Times are in milliseconds since 1970.
  */
-import type { Attribution, Sponsor } from './access.ts'
+import type { AccessCheck, Attribution, Review, Sponsor } from './access.ts'
+import type { Compare, ExpectedCollection, ExpectedTenantName, Operation } from './operation.ts'
 import type { Rollout } from './rollout.ts'
-import type { AccessCheck, Compare, ExpectedCollection, ExpectedTenantName, Operation } from './types.ts'
+
+export type { Review } from './access.ts'
 
 export const activeStates = ['open', 'outdated', 'running', 'paused'] as const
 export const proposalStates = [...activeStates, 'applied', 'undone', 'rejected', 'withdrawn', 'expired', 'aborted'] as const
@@ -119,18 +121,6 @@ export interface Update extends Pick<ProposalRecord, 'id' | 'version' | 'state'>
 
 /** A change of a proposal. It is part of a write, and happens only together with its operations. */
 export type ProposalStep = Creation | Update
-
-/** What the changes of a write say about their proposal. */
-export interface Review {
-  /** The id of an approved proposal. */
-  proposal?: number
-  approver?: string
-  /** The root of the approver, if that is another identity. */
-  approverRoot?: string
-  rollout?: number
-  /** The id of the proposal or the rollout that the write takes back. */
-  undoneProposal?: number
-}
 
 export const reviewFields = ['proposal', 'approver', 'approverRoot', 'rollout', 'undoneProposal'] as const
 

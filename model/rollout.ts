@@ -35,7 +35,7 @@ export interface Rollout {
   isHeld?: true
 }
 
-/** A URL that tells whether a ring is healthy. */
+/** A URL that reports whether a ring is healthy. */
 export interface HealthCheck {
   name: string
   /** `{ring}` and `{tenant}` stand for the last segment and the full name of the ring. */

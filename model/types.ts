@@ -1,14 +1,18 @@
-import type { AccessChange, Attribution } from './access.ts'
+import type { AccessChange, AccessCheck, Attribution } from './access.ts'
+import type {
+  CatalogChangeType, ChangeType, Compare, ExpectedCollection, ExpectedTenantName, KeyIds, Operation,
+} from './operation.ts'
 import type { OperationPlace, ProblemCode, Problems } from './problem.ts'
 import type { ProposalStep } from './proposal-record.ts'
 import type { DefaultStages, HealthCheck } from './rollout.ts'
 
 /** The types of commands and stored data. */
 
-export type CatalogChangeType =
-  'tenant-create' | 'tenant-rename' | 'tenant-delete' | 'collection-create' | 'collection-delete' | 'collection-update'
-
-export type ChangeType = 'put' | 'delete' | CatalogChangeType
+export type { AccessCheck, ExpectedToken } from './access.ts'
+export type {
+  CatalogChangeType, ChangeType, CollectionIds, Compare, ExpectedCollection, ExpectedTenantName, Expiry, KeyIds,
+  Operation, PromotionSource,
+} from './operation.ts'
 
 export const changeTypes: readonly ChangeType[] = [
   'put', 'delete', 'tenant-create', 'tenant-rename', 'tenant-delete', 'collection-create', 'collection-delete',
@@ -17,75 +21,6 @@ export const changeTypes: readonly ChangeType[] = [
 
 export function isCatalogChange (type: ChangeType): type is CatalogChangeType {
   return type !== 'put' && type !== 'delete'
-}
-
-/** One operation of a write. `tenant` is a name or an id. `data` is compact JSON text. */
-export interface Operation {
-  type: ChangeType
-  tenant?: string
-  collection?: string
-  key?: string
-  tags?: string[]
-  data?: Buffer
-  /** Explains the change to people. */
-  message?: string
-  /** The new name, for tenant-rename. */
-  name?: string
-  /** For tenant-delete and collection-delete: also delete the content. */
-  recursive?: boolean
-  /** For tenant-create: the tenant is a ring. Needs cluster version 3. */
-  ring?: true
-  /** For collection-create: the deleted collections whose history the new collection continues, newest first. */
-  continues?: CollectionIds[]
-  promotedFrom?: PromotionSource
-  /** For a put: the key is deleted after this time. */
-  ttlSeconds?: number
-  /** For a put with `ttlSeconds`: the permanent value of the key returns at the end. Needs cluster version 3. */
-  keepPrevious?: boolean
-  /** For a put: the key is deleted when this lease ends. For a delete: the lease that has ended. */
-  lease?: string
-  /** For a put: the key keeps its deadline or its lease. `ttlSeconds` and `lease` then only inform the hooks. */
-  keepsExpiry?: true
-  /** The TTL of the key or of its lease has ended. Not in the Raft log. */
-  expired?: true
-  /** Only for a restore, which repeats each change as a write of its own. Not in the Raft log. */
-  writeEnd?: number
-  /** Only for a restore. Not in the Raft log. */
-  restoredExpiry?: Expiry
-}
-
-/** Ends a value: a time or a lease. */
-export type Expiry = { lease: string } | {
-  ttlSeconds: number
-  /** Milliseconds since 1970. Only informs readers. */
-  expiresAt: number
-  /** Milliseconds on the expiry clock. */
-  deadline: number
-  /** The permanent value that returns at the deadline, as JSON text. Without it, the key is deleted. */
-  previousJson?: string
-}
-
-/** The tenant from which a promotion has copied a change, and the revision at which it read this tenant. */
-export interface PromotionSource {
-  tenant: string
-  revision: number
-}
-
-export interface CollectionIds {
-  tenant: number
-  collection: number
-}
-
-export interface KeyIds extends CollectionIds {
-  key: string
-}
-
-/** A condition on the revision of a key: 0 means absent, `exists` means any revision. */
-export interface Compare {
-  tenant: string
-  collection: string
-  key: string
-  revision: number | 'exists'
 }
 
 export interface Idempotency {
@@ -112,21 +47,6 @@ export interface Receipt {
    * id, and applies the write only once.
    */
   isDeduplicated: boolean
-}
-
-/** The name that a tenant had when the write was validated. Null if there was no such tenant. */
-export interface ExpectedTenantName {
-  id: string
-  name: string | null
-}
-
-/** The state that a collection had when the write was planned, apart from its keys. */
-export interface ExpectedCollection {
-  tenant: string
-  collection: string
-  shared: boolean
-  /** The id of the collection, then the revision of each schema. */
-  revisions: number[]
 }
 
 /** A command whose changes name their caller. */
@@ -274,24 +194,6 @@ export interface AccessCommand extends Audited, AccessCheck {
   kind: 'access'
   timestamp: number
   change: AccessChange
-}
-
-/** The records on which a check of rights depends. */
-export interface AccessCheck {
-  /** The epoch at which the rights of the author were checked. The command is rejected in a later epoch. */
-  epoch: number
-  /**
-   * With this list, a later epoch rejects the command only if a rule, an issuer or one of these tokens has changed.
-   * Needs cluster version 3.
-   */
-  expectedTokens?: ExpectedToken[]
-}
-
-/** A token that the checks of a change have read. Without `hash`, the token may have been rotated since. */
-export interface ExpectedToken {
-  name: string
-  id: string
-  hash?: string
 }
 
 /** Reports when a node has last accepted some tokens. */

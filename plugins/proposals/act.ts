@@ -1,4 +1,4 @@
-/* What people do with a stored proposal. */
+/* Applies the decisions of people about a stored proposal. */
 import type { FastifyInstance, FastifyRequest } from 'fastify'
 import { Problem } from '../../model/problem.ts'
 import {
@@ -30,7 +30,9 @@ const results: Record<Decision, { state: ProposalState, type: NewEvent['type'] }
 const attemptsMax = 10
 
 /** @throws Problem PROPOSAL_NOT_FOUND, which does not reveal whether the proposal exists */
-export async function findProposal (app: FastifyInstance, request: FastifyRequest, id: number): Promise<ProposalRecord> {
+export async function findProposal (
+  app: FastifyInstance, request: FastifyRequest, id: number
+): Promise<ProposalRecord> {
   const { database, access } = app
   await catchUp(app)
   const record = await database.betweenBatches(() => database.proposals.byId.get(id))
@@ -65,7 +67,9 @@ export async function decide (
       const write = state === 'applied'
         ? await applyingWrite(app, request, record, transition)
         : stepWrite(record, { ...transition, ...heldOrReleased(app, record, decision) }, access.authored)
-      const outcome = await raft.propose(write, { requestId: request.id, traceparent: request.traceparent ?? undefined })
+      const outcome = await raft.propose(write, {
+        requestId: request.id, traceparent: request.traceparent ?? undefined,
+      })
       if (!outcome.ok) throw app.rejectionOf(request, { then: [] }, outcome)
       return database.proposals.byId.get(id)!
     } catch (error) {
@@ -113,14 +117,17 @@ async function applyingWrite (
 
 /** The write that starts a rollout has no operations, so the leader would check nothing. */
 async function assertCanStart (
-  app: FastifyInstance, request: FastifyRequest, record: ProposalRecord, content: ProposalContent, transition: Transition
+  app: FastifyInstance, request: FastifyRequest, record: ProposalRecord, content: ProposalContent,
+  transition: Transition
 ): Promise<void> {
   for (const { run } of checksOf(app, request, finalWrite(record, content, transition))) await run()
   await assertNoOtherRollout(app.database, content, record.rollout!)
 }
 
 /** The write is rejected if a rule or a token of one of the two people changes before it is applied. */
-function checkedRecords ({ database: { access } }: FastifyInstance, request: FastifyRequest, record: ProposalRecord): AccessCheck {
+function checkedRecords (
+  { database: { access } }: FastifyInstance, request: FastifyRequest, record: ProposalRecord
+): AccessCheck {
   const own = access.tokens.get(request.caller?.standing?.token ?? '')
   const authors = access.tokenOf(record.author.identity ?? '', record.author.tokenId ?? '')
   const tokens = [own, authors].flatMap((token) => token === undefined ? [] : access.lineOf(token))

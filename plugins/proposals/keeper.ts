@@ -82,7 +82,7 @@ export class ProposalKeeper {
     })
     if (record === undefined) return
     if (this.#hasExpired(record)) {
-      const reason = `nobody approved it within ${proposalLimits.openDays} days`
+      const reason = `it got no approval within ${proposalLimits.openDays} days`
       return assertApplied(await propose(stepWrite(record, { state: 'expired', event: { type: 'expired', reason } })))
     }
     if (record.state === 'outdated') return
@@ -104,7 +104,9 @@ export class ProposalKeeper {
     const tenants = new Set([0, ...expectedTenantNames.flatMap((expected) => catalog.tenant(expected.id)?.path ?? [])])
     const watch = { tenants, keys: new Set(compare.map(({ key }) => key)), isDirty: true }
     this.#watches.set(id, watch)
-    for (const tenant of tenants) this.#byTenant.set(tenant, (this.#byTenant.get(tenant) ?? new Set<Watch>()).add(watch))
+    for (const tenant of tenants) {
+      this.#byTenant.set(tenant, (this.#byTenant.get(tenant) ?? new Set<Watch>()).add(watch))
+    }
     return watch
   }
 

@@ -1,4 +1,4 @@
-/* Who may see a proposal, and who may do what with it. */
+/* The rules for seeing a proposal, and for each action on it. */
 import { Problem } from '../../model/problem.ts'
 import type { ProposalRecord, ProposalState } from '../../model/proposal-record.ts'
 import type { AccessRecords } from '../../storage/rows/access-records.ts'
@@ -80,7 +80,7 @@ export class Permitted {
     if (!isForOthers) return null
     if (this.#access.identity === null) return `anonymous callers cannot ${action}. Sign in first`
     if (!this.#isAuthor) return null
-    return `nobody can ${action} their own proposal, also not with a token. Ask another person who has the role approve`
+    return `you cannot ${action} your own proposal, also not with a token. Ask another person who has the role approve`
   }
 }
 

@@ -12,14 +12,16 @@ import { submit, type Submitted } from './submit.ts'
 
 /** Proposes the values of a proposal again, against the current data and in the name of the caller. */
 export async function renew (
-  app: FastifyInstance, request: FastifyRequest, { id, message, stages }: { id: number, message?: string, stages?: StageRequest[] }
+  app: FastifyInstance, request: FastifyRequest,
+  { id, message, stages }: { id: number, message?: string, stages?: StageRequest[] }
 ): Promise<Submitted> {
   const { database } = app
   const record = await findProposal(app, request, id)
   const permitted = new Permitted(app.access.of(request), database.access, record)
   permitted.assert('renew')
   const earlier = await readProposalContent(database.store, id)
-  const toOperations = (changes: ProposedChange[]) => changes.map((change) => operationOf(change, message ?? record.message))
+  const toOperations = (changes: ProposedChange[]) => (
+    changes.map((change) => operationOf(change, message ?? record.message)))
   const { changes } = await planProposalContent(database, { then: toOperations(earlier.changes) })
   const written = new Set<string>()
   const missing = changes.filter((change) => {
@@ -30,7 +32,9 @@ export async function renew (
     return isNeeded
   })
   if (missing.length === 0) throw new Problem('PROPOSAL_STATE', { id, state: 'without effect on the current data', action: 'renew' })
-  const earlierStages = record.rollout?.stages.map(({ ring, seconds, check }) => ({ ring, seconds, ...check && { check } }))
+  const earlierStages = record.rollout?.stages.map(({ ring, seconds, check }) => ({
+    ring, seconds, ...check && { check },
+  }))
   const mayWrite = record.scope.every((tenant) => app.access.of(request).can('write', tenant))
   const wanted = stages ?? earlierStages ?? []
   return await submit(app, request, { then: toOperations(missing), skipsSchemas: earlier.skipsSchemas === true }, {

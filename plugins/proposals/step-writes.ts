@@ -60,7 +60,9 @@ export function operationOf (change: ProposedChange, message: string | undefined
 }
 
 export function partyOf ({ author, attribution }: Authored): Party {
-  return { ...author !== undefined && { identity: author }, ...attribution?.root !== undefined && { root: attribution.root } }
+  return {
+    ...author !== undefined && { identity: author }, ...attribution?.root !== undefined && { root: attribution.root },
+  }
 }
 
 /** @throws Problem if the state machine has rejected the write */

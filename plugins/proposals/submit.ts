@@ -103,7 +103,9 @@ function parentOf (tenant: string): string {
 /** The conditions of the request must hold now. Only those of the content must still hold at the approval. */
 function creationWrite (prepared: WriteProposal, step: Creation): WriteProposal {
   const { content: { compare, expectedTenantNames, expectedCollections }, proposal: { needsApproval, rollout } } = step
-  const write = { ...prepared, compare: [...prepared.compare, ...compare], then: [], expectedTenantNames, expectedCollections, step }
+  const write = {
+    ...prepared, compare: [...prepared.compare, ...compare], then: [], expectedTenantNames, expectedCollections, step,
+  }
   if (prepared.idempotency === undefined) return write
   // The same idempotency key must not return the outcome of a direct write.
   const stages = rollout?.stages.map(({ ring, seconds, check }) => [ring, seconds, check])

@@ -81,7 +81,8 @@ export class Bake {
     if (this.#endedAt === null) return false
     const sinceEndMs = this.#context.now() - this.#endedAt
     const isChecked = this.#stage.check === undefined || this.#goodAt >= this.#endedAt
-    const hasReports = this.#stage.seconds === 0 || running.every(({ ageSeconds = Infinity }) => ageSeconds * 1000 <= sinceEndMs)
+    const hasReports = this.#stage.seconds === 0 || running.every(({ ageSeconds = Infinity }) => (
+      ageSeconds * 1000 <= sinceEndMs))
     return isChecked && hasReports
   }
 

@@ -38,7 +38,8 @@ export class RolloutDriver {
     if (this.#term?.term !== term) this.#term = { term, rounds: new Rounds(now), runs: new Map() }
     const { rounds, runs } = this.#term
     for (const id of runs.keys()) if (!active.has(id)) runs.delete(id)
-    const due = [...active.values()].filter((record) => isRolling(record) && runs.get(record.id)?.isDue(record) !== false)
+    const due = [...active.values()].filter((record) => (
+      isRolling(record) && runs.get(record.id)?.isDue(record) !== false))
     await rounds.run(due, async ({ id }) => {
       const record = await database.betweenBatches(() => database.proposals.active.get(id))
       if (record === undefined || !isRolling(record) || leaderTerm() !== term) return

@@ -74,7 +74,8 @@ export class RolloutRun {
     if (failure !== null) return await this.#send(abortWrite(record, failure))
     const current = verdicts.find((verdict) => verdict.stage === stage)
     const obstacle = this.#obstacleOf(verdicts, current, bake)
-    const isHealthy = obstacle === null && verdicts.every(({ delay }) => delay === null) && this.#rollout.isHeld !== true
+    const isConfirmed = verdicts.every(({ delay }) => delay === null)
+    const isHealthy = obstacle === null && isConfirmed && this.#rollout.isHeld !== true
     if (!isHealthy) bake?.interrupt()
     if (this.#rollout.isHeld === true) return await this.#storeProgress(bake, 0)
     if (this.#rollout.clusterId !== this.#context.database.clusterId) return await this.#holdAfterRestore()
@@ -153,7 +154,9 @@ export class RolloutRun {
   async #storeProgress (bake: Bake | null, unstoredMsMax: number): Promise<void> {
     const stored = this.#rollout.stages.find(({ ring }) => ring === bake?.ring)
     if (bake === null || bake.bakedMs - stored!.bakedMs <= unstoredMsMax) return
-    await this.#send(stepWrite(this.#record, { state: this.#record.state, rollout: this.#withStage(bake), term: this.#term }))
+    await this.#send(stepWrite(this.#record, {
+      state: this.#record.state, rollout: this.#withStage(bake), term: this.#term,
+    }))
   }
 
   /** Starts the next stage that has a consumer, or makes the last write. */
@@ -193,7 +196,8 @@ export class RolloutRun {
   #stageWrite (content: ProposalContent, { compare, then }: Overrides, ring: string, stages: Stage[]): WriteProposal {
     const { id, message = `Stage ${ring} of rollout ${id}` } = this.#record
     const transition = this.#transition({ type: 'stage-started', ring }, { ...this.#rollout, stages })
-    const write = conditionalWrite(this.#record, content, transition, then.map((operation) => ({ ...operation, message })))
+    const operations = then.map((operation) => ({ ...operation, message }))
+    const write = conditionalWrite(this.#record, content, transition, operations)
     // The values fit the schemas as they are after the last write.
     const skipsSchemas = content.skipsSchemas ?? content.changes.some(({ type }) => type === 'collection-update')
     return { ...write, compare: [...write.compare, ...compare], ...skipsSchemas && { skipsSchemas } }
@@ -239,7 +243,9 @@ export class RolloutRun {
 
 function hasReader (consumers: Consumer[], { compare }: Overrides): boolean {
   const written = new Map<string, Set<string>>()
-  for (const { tenant, collection } of compare) written.set(tenant, (written.get(tenant) ?? new Set<string>()).add(collection))
+  for (const { tenant, collection } of compare) {
+    written.set(tenant, (written.get(tenant) ?? new Set<string>()).add(collection))
+  }
   return consumers.some((consumer) => {
     const collections = written.get(consumer.tenant)
     if (collections === undefined || !consumer.inherit || !isRunning(consumer)) return false

@@ -14,7 +14,9 @@ import { sourcesOf } from '../../storage/rows/sources.ts'
  *
  * @throws Problem INVALID_FIELD, PROPOSAL_TOO_LARGE
  */
-export function planRollout (database: Database, content: ProposalContent, requests: StageRequest[]): Rollout | undefined {
+export function planRollout (
+  database: Database, content: ProposalContent, requests: StageRequest[]
+): Rollout | undefined {
   if (requests.length === 0) return undefined
   const puts = lastPuts(content)
   if (puts.size === 0) throw invalid('', 'must be empty for a write that puts no key: a ring cannot test a deletion')
@@ -51,7 +53,8 @@ function ringsFor ({ catalog, settings }: Database, tenants: string[], requests:
 export function defaultStagesFor ({ catalog, settings }: Database, content: ProposalContent): StageRequest[] {
   const puts = lastPuts(content)
   const found = (settings.defaultStages ?? []).filter(({ tenant }) => puts.has(catalog.tenant(tenant)?.name ?? ''))
-  const kinds = new Set(found.map(({ stages }) => JSON.stringify(stages.map(({ ring, seconds, check }) => [ring, seconds, check]))))
+  const kinds = new Set(found.map(({ stages }) => (
+    JSON.stringify(stages.map(({ ring, seconds, check }) => [ring, seconds, check])))))
   if (kinds.size > 1) throw invalid('', 'is required, because the changed tenants have different default stages')
   return found[0]?.stages ?? []
 }
@@ -73,7 +76,9 @@ export interface Overrides {
  *
  * @throws Problem ROLLOUT_CONFLICT
  */
-export async function planOverrides (database: Database, content: ProposalContent, { rings }: Stage, lease: string): Promise<Overrides> {
+export async function planOverrides (
+  database: Database, content: ProposalContent, { rings }: Stage, lease: string
+): Promise<Overrides> {
   const puts = lastPuts(content)
   const plan: Overrides = { compare: [], then: [] }
   const slices = new Slices()
@@ -99,7 +104,9 @@ export async function planOverrides (database: Database, content: ProposalConten
 }
 
 /** @throws Problem ROLLOUT_CONFLICT */
-export async function assertNoOtherRollout (database: Database, content: ProposalContent, { stages, lease }: Rollout): Promise<void> {
+export async function assertNoOtherRollout (
+  database: Database, content: ProposalContent, { stages, lease }: Rollout
+): Promise<void> {
   for (const stage of stages) await planOverrides(database, content, stage, lease)
 }
 
@@ -110,7 +117,8 @@ export function finishedRollout ({ isHeld, ...rollout }: Rollout): Rollout {
 
 /** Returns the puts that determine the values after the write, by the name of their tenant. */
 function lastPuts ({ changes }: ProposalContent): Map<string, ProposedChange[]> {
-  const last = new Map(changes.map((change) => [JSON.stringify([change.tenant, change.collection, change.key]), change]))
+  const last = new Map(changes.map((change) => (
+    [JSON.stringify([change.tenant, change.collection, change.key]), change])))
   const byTenant = new Map<string, ProposedChange[]>()
   for (const change of last.values()) {
     if (change.type !== 'put') continue

@@ -40,7 +40,9 @@ export function consumersOfRings (catalog: Catalog, rings: Stage['rings']): { te
  * @param consumers those that the write of the stage concerns
  * @param time the time of the list, in milliseconds since 1970
  */
-export function judge (consumers: Consumer[], { silentBefore = 0 }: Stage, { since, until }: StageWrite, time: number): Verdict {
+export function judge (
+  consumers: Consumer[], { silentBefore = 0 }: Stage, { since, until }: StageWrite, time: number
+): Verdict {
   const running = consumers.filter(isRunning)
   const rejecting = consumers.filter(({ causedByWrite, state, rejected }) => (
     causedByWrite === true || (state === 'failed' && rejected!.revision > since)))

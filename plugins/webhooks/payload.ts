@@ -98,7 +98,9 @@ export function renderPayload (hook: string, requestId: string, input: HookInput
   const { author, compare, then, else: otherwise, dryRun, proposed } = input
   const { root, actor, review } = input.attribution ?? {}
   const conditions = compare.map(({ tenant, collection, key, revision }) => ({ tenant, collection, key, revision }))
-  const head = JSON.stringify({ hook, request: requestId, author, root, actor, ...review, dryRun, proposed, compare: conditions })
+  const head = JSON.stringify({
+    hook, request: requestId, author, root, actor, ...review, dryRun, proposed, compare: conditions,
+  })
   const parts = [Buffer.from(`${head.slice(0, -1)},"then":`)]
   addOperations(parts, then)
   parts.push(Buffer.from(',"else":'))

@@ -49,7 +49,7 @@ export interface WriteRequest {
   allowsReaders?: boolean
   /** Replaces `write` as the role that the operations need. */
   role?: DataRole
-  /** Tells the hooks that a dry run is for a proposal or a rollout. */
+  /** Marks a dry run for a proposal or a rollout in the calls of hooks. */
   isProposed?: boolean
   /** The applied proposal that the write takes back. */
   undoes?: Pick<ProposalRecord, 'id' | 'version'>
@@ -116,7 +116,8 @@ async function writes (app: FastifyInstance): Promise<void> {
     role = 'write', undoes,
   }) => {
     const access = app.access.of(request)
-    assertPermissions(access, { compare, then, else: otherwise ?? [], role }, at, allowsReaders ? rightsOf(access) : null)
+    const dryRunRights = allowsReaders ? rightsOf(access) : null
+    assertPermissions(access, { compare, then, else: otherwise ?? [], role }, at, dryRunRights)
     if (!supportsConditions) rejectConditions(request)
     const { isLow, freeBytes, neededBytes } = app.diskSpace
     if (isLow) throw new Problem('DISK_FULL', { freeBytes, neededBytes })

@@ -54,8 +54,11 @@ function hookDetails ({ url, headers, tenant, inherit, tag, timeoutMs, onFailure
   return { origin: originOf(url), headers: Object.keys(headers), tenant, inherit, tag, timeoutMs, onFailure }
 }
 
-function checkDetails ({ set, deleted }: { set: HealthCheck[], deleted: string[] }): { set: object[], deleted: string[] } {
-  const shown = set.map(({ name, type, url, headers }) => ({ name, type, origin: originOf(url), headers: Object.keys(headers) }))
+function checkDetails (
+  { set, deleted }: { set: HealthCheck[], deleted: string[] }
+): { set: object[], deleted: string[] } {
+  const shown = set.map(({ name, type, url, headers }) => (
+    { name, type, origin: originOf(url), headers: Object.keys(headers) }))
   return { set: shown, deleted }
 }
 

@@ -134,7 +134,8 @@ function executeWithIdempotencyKey (staging: Staging, command: WriteCommand): Ou
 
 function outcomeOfWrite (staging: Staging, command: WriteCommand): Outcome {
   const { step } = command
-  return toOutcome(staging, () => step === undefined ? executeWrite(staging, command) : executeStep(staging, command, step))
+  return toOutcome(staging, () => (
+    step === undefined ? executeWrite(staging, command) : executeStep(staging, command, step)))
 }
 
 /** Executes the parts of a write in order. A rejected part has no effect on the others. */

@@ -62,7 +62,9 @@ function update (staging: Staging, command: WriteCommand, step: Update): Result 
   if (step.term !== undefined && step.term !== position.term) throw new Problem('NO_LEADER', { reason: 'the leader has changed' })
   if (step.access !== undefined && !isCurrent(access, step.access)) throw new Problem('ACCESS_CHANGED', { epoch: access.epoch })
   const previous = position.revision
-  const result = isRolling(record) ? executeRolloutWrite(staging, command, record, step) : executeWrite(staging, command)
+  const result = isRolling(record)
+    ? executeRolloutWrite(staging, command, record, step)
+    : executeWrite(staging, command)
   const event = step.event && stamp(staging, step.event, previous)
   const next = { ...advanced(staging, record, event), state: step.state }
   if (record.rollout !== undefined) {
@@ -116,7 +118,8 @@ function collectionDeletions ({ catalog, leases, usage }: Staging, { rollout, ev
   return [...counts].flatMap(([id, { tenant, keys }]): Operation[] => {
     const names = namesOf({ tenant, collection: id })!
     const [own, inherited] = sourcesOf(catalog, catalog.tenantById(tenant)!, names.collection)
-    const isFromStage = events.some(({ previous, revision }) => previous !== undefined && previous < id && id <= revision)
+    const isFromStage = events.some(({ previous, revision }) => (
+      previous !== undefined && previous < id && id <= revision))
     const hasGained = usage.collection(tenant, id).keys > keys || own!.collection.shared || own!.collection.schemas
     return isFromStage && inherited === undefined && !hasGained ? [{ type: 'collection-delete', ...names }] : []
   })

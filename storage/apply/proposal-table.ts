@@ -58,7 +58,8 @@ export function dropClosedProposals (staging: Staging): void {
 
 function drop (staging: Staging, { id, events }: ProposalRecord): void {
   setProposal(staging, id, undefined)
-  setCounters(staging, { droppedSequence: Math.max(staging.proposals.counters.droppedSequence, events.at(-1)!.sequence) })
+  const droppedSequence = Math.max(staging.proposals.counters.droppedSequence, events.at(-1)!.sequence)
+  setCounters(staging, { droppedSequence })
 }
 
 function byId (a: ProposalRecord, b: ProposalRecord): number {

@@ -117,7 +117,9 @@ function commandOf ({ scope, text, head }: BackupChange): Command {
     kind: 'write',
     timestamp: Date.parse(timestamp),
     ...(author === undefined ? {} : { author }),
-    attribution: { ...(root !== undefined && { root }), ...(actor !== undefined && { actor }), ...(hasReview && { review }) },
+    attribution: {
+      ...(root !== undefined && { root }), ...(actor !== undefined && { actor }), ...(hasReview && { review }),
+    },
     compare: [],
     then: [{
       type,

@@ -6,7 +6,9 @@ import type { Batch, View } from '../rows/store.ts'
 import { encodeLine, type BackupLine } from './lines.ts'
 
 /** @param since omits the contents that were certainly stored before this revision */
-export async function * proposalLines (view: View, since: number): AsyncGenerator<{ pieces: Buffer[], changes: number }> {
+export async function * proposalLines (
+  view: View, since: number
+): AsyncGenerator<{ pieces: Buffer[], changes: number }> {
   const { byId, counters } = await readProposals(view)
   if (counters.lastId === 0) return
   yield { pieces: [encodeLine('proposalCounters', counters)], changes: 0 }

@@ -11,7 +11,9 @@ const chunkSize = 64
  * Says why a proposal is outdated, or returns null. The text has only names that the proposal contains. Only the write
  * itself finds a collection or a tenant that is no longer empty.
  */
-export async function findProposalConflict (database: CachedDatabase, content: ProposalContent): Promise<string | null> {
+export async function findProposalConflict (
+  database: CachedDatabase, content: ProposalContent
+): Promise<string | null> {
   const { catalog } = database
   const renamed = content.expectedTenantNames.find(({ id, name }) => (catalog.tenant(id)?.name ?? null) !== name)
   if (renamed !== undefined) return `the tenant ${renamed.name} was ${catalog.tenant(renamed.id) === null ? 'deleted' : 'renamed'}`
@@ -20,7 +22,8 @@ export async function findProposalConflict (database: CachedDatabase, content: P
   const slices = new Slices()
   for (let at = 0; at < content.compare.length; at += chunkSize) {
     if (slices.isOver) await slices.next()
-    const found = await Promise.all(content.compare.slice(at, at + chunkSize).map((each) => keyConflict(database, each)))
+    const found = await Promise.all(content.compare.slice(at, at + chunkSize).map((each) => (
+      keyConflict(database, each))))
     const conflict = found.find((each) => each !== null)
     if (conflict !== undefined) return conflict
   }

@@ -14,8 +14,8 @@ const chunkSize = 64
 
 /**
  * Returns the content of a proposal for a write: each change with the value that it replaces, and the conditions under
- * which these values are still the current ones. Recursive deletions become one change for each deleted item, so that an
- * approval deletes nothing that it has not shown.
+ * which these values are still the current ones. Recursive deletions become one change for each deleted item, so that
+ * an approval deletes nothing that it has not shown.
  *
  * @param write refers to tenants by name
  * @throws Problem INVALID_FIELD, PROPOSAL_TOO_LARGE
@@ -38,12 +38,16 @@ class Planner {
   readonly #slices = new Slices()
   #bytes = 0
 
-  constructor (database: CachedDatabase, { then, expectedTenantNames = [], expectedCollections = [], skipsSchemas }: Write) {
+  constructor (
+    database: CachedDatabase, { then, expectedTenantNames = [], expectedCollections = [], skipsSchemas }: Write
+  ) {
     this.#database = database
     this.#skipsSchemas = skipsSchemas === true
     this.#collections = [...expectedCollections]
     // The caller has the rights for these names. They can pass to other tenants during the first read.
-    for (const tenant of new Set(then.map(({ tenant }) => tenant!))) this.#expectName(nearestTenant(database.catalog, tenant))
+    for (const tenant of new Set(then.map(({ tenant }) => tenant!))) {
+      this.#expectName(nearestTenant(database.catalog, tenant))
+    }
     for (const { id, name } of expectedTenantNames) this.#tenantNames.set(id, name)
   }
 
@@ -107,13 +111,17 @@ class Planner {
     let inherited = isOwn ? null : current
     if (isOwn && change.type === 'delete') inherited = await readNewestEffectiveValue(this.#database, sources.slice(1), place.key)
     if (isOwn) change.before = current.data.toString()
-    if (inherited !== null) Object.assign(change, { inherited: inherited.data.toString(), inheritedFrom: inherited.from })
+    if (inherited !== null) {
+      Object.assign(change, { inherited: inherited.data.toString(), inheritedFrom: inherited.from })
+    }
     this.#count(change.before, change.inherited)
     return { ...place, revision: current?.revision ?? 0 }
   }
 
   #expectName (tenant: TenantNode | null): void {
-    if (tenant !== null && !this.#tenantNames.has(String(tenant.id))) this.#tenantNames.set(String(tenant.id), tenant.name)
+    if (tenant !== null && !this.#tenantNames.has(String(tenant.id))) {
+      this.#tenantNames.set(String(tenant.id), tenant.name)
+    }
   }
 
   /** Stops early. The caller checks the exact size. */

@@ -20,8 +20,12 @@ export interface ProposalReach {
 const visitsMax = 500_000
 
 /** Returns the tenants whose values the changes of a proposal would affect now. */
-export async function readProposalReach (database: CachedDatabase, { changes }: ProposalContent): Promise<ProposalReach> {
-  const reach: ProposalReach = { reaches: new Set(), overriddenBy: new Set(), collections: new Map(), isTruncated: false }
+export async function readProposalReach (
+  database: CachedDatabase, { changes }: ProposalContent
+): Promise<ProposalReach> {
+  const reach: ProposalReach = {
+    reaches: new Set(), overriddenBy: new Set(), collections: new Map(), isTruncated: false,
+  }
   const collectionsOf = (id: number) => {
     if (!reach.collections.has(id)) reach.collections.set(id, { own: new Set(), inherited: new Set() })
     return reach.collections.get(id)!
@@ -32,17 +36,20 @@ export async function readProposalReach (database: CachedDatabase, { changes }: 
     collectionsOf(top.id).own.add(collection)
     if (visits > visitsMax) continue
     // The names can change after the first pause.
-    for (const [reader, name] of database.catalog.unsortedTenants(top).slice(1).map((node) => [node, node.name] as const)) {
+    const readers = database.catalog.unsortedTenants(top).slice(1).map((node) => [node, node.name] as const)
+    for (const [reader, name] of readers) {
       if (slices.isOver) await slices.next()
       visits++
       if (!isSourceOf(database.catalog, reader, { tenant: top.id, ...isShared && { shared: true } })) continue
-      const nearer = sourcesOf(database.catalog, reader, collection).filter(({ tenant }) => tenant.path.length > top.path.length)
+      const nearer = sourcesOf(database.catalog, reader, collection).filter(({ tenant }) => (
+        tenant.path.length > top.path.length))
       reads += nearer.length * (keys?.length ?? 0)
       if (reads > reachReadsMax) continue
       let isReached = keys === null || nearer.length === 0
       for (const key of nearer.length === 0 ? [] : keys ?? []) {
         if (slices.isOver) await slices.next()
-        const values = await Promise.all(nearer.map((source) => readValue(database.cache, source.tenant.id, source.collection.id, key)))
+        const values = await Promise.all(nearer.map((source) => (
+          readValue(database.cache, source.tenant.id, source.collection.id, key))))
         if (values.every((value) => value === null)) isReached = true
         else reach.overriddenBy.add(name)
       }
@@ -71,7 +78,8 @@ function groupsOf ({ catalog }: CachedDatabase, changes: ProposedChange[]): Grou
     const switchesSharing = type === 'collection-update' && data!.startsWith('{"shared":') && data !== before
     if (top === null || (key === undefined && !switchesSharing)) continue
     const place = `${top.id} ${collection}`
-    const group = groups.get(place) ?? { top, collection, keys: [], isShared: top.collections.get(collection)?.shared === true }
+    const isShared = top.collections.get(collection)?.shared === true
+    const group = groups.get(place) ?? { top, collection, keys: [], isShared }
     groups.set(place, switchesSharing ? { ...group, keys: null, isShared: true } : group)
     if (key !== undefined) group.keys?.push(key)
   }

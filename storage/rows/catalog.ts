@@ -325,7 +325,9 @@ export function expectedCollection (tenant: string, row: CollectionRow): Expecte
   return { tenant, collection: row.name, shared: row.shared === true, revisions }
 }
 
-export function isAsExpected (catalog: Catalog, { tenant, collection, shared, revisions }: ExpectedCollection): boolean {
+export function isAsExpected (
+  catalog: Catalog, { tenant, collection, shared, revisions }: ExpectedCollection
+): boolean {
   const row = catalog.tenant(tenant)?.collections.get(collection)
   if (row === undefined) return false
   const actual = expectedCollection(tenant, row)

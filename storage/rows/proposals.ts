@@ -74,7 +74,9 @@ export function ownerOfProposal ({ author }: Pick<ProposalRecord, 'author'>): st
   return author.roots[0] ?? ''
 }
 
-/** A record counts several times and has a minimum size, because it stays in memory. The state machine uses this size. */
+/**
+ * A record counts several times and has a minimum size, because it stays in memory. The state machine uses this size.
+ */
 export function bytesOfProposal (record: ProposalRecord): number {
   return record.contentBytes + 8192 + 4 * JSON.stringify(record).length
 }

@@ -54,7 +54,9 @@ export class Knowledge {
     if (type === 'tenant-create') {
       const parent = this.tenant(name.split('/').slice(0, -1).join('/'))
       const path = [...parent?.path ?? [], data.id]
-      this.tenants.set(data.id, { name, path, collections: new Map(), shared: new Set(), isRing: data.ring === true, inherited: new Set() })
+      this.tenants.set(data.id, {
+        name, path, collections: new Map(), shared: new Set(), isRing: data.ring === true, inherited: new Set(),
+      })
     }
     if (type === 'tenant-rename') {
       for (const tenant of this.tenants.values()) {
@@ -76,7 +78,9 @@ export class Knowledge {
         const seesAll = line.slice(at + 1).every(({ isRing }) => isRing)
         return [...ancestor.collections].filter(([collection]) => seesAll || ancestor.shared.has(collection))
       })
-      for (const secret of secretsIn(JSON.stringify(inherited.map(([collection, keys]) => [collection, [...keys]])))) ever.add(secret)
+      for (const secret of secretsIn(JSON.stringify(inherited.map(([collection, keys]) => [collection, [...keys]])))) {
+        ever.add(secret)
+      }
       const readable = [...collections, ...inherited]
       const content = JSON.stringify([name, readable.map(([collection, keys]) => [collection, [...keys]])])
       this.#contents.set(name, new Set([...this.#contents.get(name) ?? [], ...secretsIn(content)]))

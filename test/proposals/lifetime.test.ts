@@ -97,7 +97,7 @@ t.test('drops the closed proposals of the largest owner, and tells readers of ev
   t.equal((await node.get('/proposals/events?since=0', bob)).body.missed, true)
 })
 
-t.test('ends a proposal that nobody approves in time', async (t) => {
+t.test('ends a proposal that gets no approval in time', async (t) => {
   const id = await propose([put('LATE', 1)])
   const { openDays } = proposalLimits
   proposalLimits.openDays = 0

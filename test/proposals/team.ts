@@ -43,7 +43,9 @@ export async function startTeam (t: Test): Promise<Team> {
     ann,
     bob,
     write,
-    propose: async (changes, fields = {}, caller = ann) => (await send({ changes, propose: true, ...fields }, caller, 202)).id,
+    propose: async (changes, fields = {}, caller = ann) => (await send({
+      changes, propose: true, ...fields,
+    }, caller, 202)).id,
     valueOf: async (tenant, key) => (
       await node.get(`/tenants/${encodeURIComponent(tenant)}/collections/env/keys/${key}?inherit=true`, admin)).body.data,
     async until (id, wanted) {

@@ -25,7 +25,10 @@ const each = (request: GreedyCase['request'], status = 200): GreedyCase => ({ st
 const collection = '/tenants/:tenant/collections/:collection'
 const key = `${collection}/keys/:key`
 
-/** The cases run in this order. Routes for administrators, auditors and metrics need none, because they refuse the caller. */
+/**
+ * The cases run in this order. Routes for administrators, auditors and metrics need none, because they refuse the
+ * caller.
+ */
 export const greedyCases: Record<string, GreedyCase> = {
   'GET /changes': get('/changes?tenant=greedy&inherit=true&since=4'),
   'GET /changes/:revision': get('/changes/7'),

@@ -92,7 +92,9 @@ async function cluster (instance: FastifyInstance, { version }: { version: strin
 }
 
 /** Returns the tenants in the settings that do not exist. */
-function missingIn (catalog: Catalog, { tenants = [], webhooks = [], defaultStages = [] }: Partial<Settings>): string[] {
+function missingIn (
+  catalog: Catalog, { tenants = [], webhooks = [], defaultStages = [] }: Partial<Settings>
+): string[] {
   const names = new Set([...tenants, ...webhooks, ...defaultStages].map(({ tenant }) => tenant))
   return [...names].filter((name) => name !== undefined && catalog.tenant(name) === null) as string[]
 }

@@ -31,7 +31,9 @@ export const defaultStages = Type.Optional(Type.Array(Type.Object({
 }))
 
 /** @throws Problem INVALID_FIELD */
-export function checkRolloutSettings ({ healthChecks: checks = [], defaultStages: defaults = [] }: Partial<Settings>): void {
+export function checkRolloutSettings (
+  { healthChecks: checks = [], defaultStages: defaults = [] }: Partial<Settings>
+): void {
   assertUnique(checks.map(({ name }) => name), (at) => `/healthChecks/${at}/name`)
   assertUnique(defaults.map(({ tenant }) => tenant), (at) => `/defaultStages/${at}/tenant`)
   for (const [at, check] of checks.entries()) {

@@ -86,7 +86,9 @@ export function effectsRoute (instance: FastifyInstance): void {
   })
 
   /** Like a dry run, this shows neither hooks nor hidden schemas to a caller who can only read. */
-  async function runChecks (request: FastifyRequest, record: ProposalRecord, content: ProposalContent): Promise<CheckResults> {
+  async function runChecks (
+    request: FastifyRequest, record: ProposalRecord, content: ProposalContent
+  ): Promise<CheckResults> {
     const permitted = new Permitted(app.access.of(request), database.access, record)
     const isChecked = record.state === 'open' && (permitted.roleFor('approve') ?? permitted.roleFor('renew')) !== undefined
     const results: CheckResults = []

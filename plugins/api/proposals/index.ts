@@ -135,7 +135,9 @@ async function proposalRoutes (instance: FastifyInstance): Promise<void> {
         `An open or outdated proposal is withdrawn in the same step. Requires the role \`propose\`. ${notFound} Returns 409 in another state.`,
       tags,
       params: idParams,
-      body: Type.Object({ message: Type.Optional(newMessage), stages: Type.Optional(stageRequests) }, { additionalProperties: false, examples: [{}] }),
+      body: Type.Object({ message: Type.Optional(newMessage), stages: Type.Optional(stageRequests) }, {
+        additionalProperties: false, examples: [{}],
+      }),
       response: { 202: submitted, ...problems },
     },
   }, async (request, reply) => {

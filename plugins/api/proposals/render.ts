@@ -51,7 +51,9 @@ export function renderStaging ({ rollout }: NewProposal, unstoredMs = 0): Pick<S
   const stages = rollout.stages.map((stage) => {
     const { ring, seconds, check, state, rings } = stage
     const tenants = rings.map(({ name }) => name)
-    return { ring, seconds, ...check !== undefined && { check }, tenants, state, secondsLeft: secondsLeftOf(stage, unstoredMs) }
+    return {
+      ring, seconds, ...check !== undefined && { check }, tenants, state, secondsLeft: secondsLeftOf(stage, unstoredMs),
+    }
   })
   return { stages, unstaged: rollout.unstaged }
 }

@@ -163,7 +163,11 @@ export const proposalDetails = Type.Object({
 })
 
 const consumerCounts = Type.Object({
-  current: Type.Integer(), late: Type.Integer(), rejected: Type.Integer(), failed: Type.Integer(), silent: Type.Integer(),
+  current: Type.Integer(),
+  late: Type.Integer(),
+  rejected: Type.Integer(),
+  failed: Type.Integer(),
+  silent: Type.Integer(),
 }, { description: 'Number of consumers in each state.' })
 
 export const gaps = Type.Array(Type.String(), { description: 'One sentence for each reason why consumers can be missing.' })

@@ -12,8 +12,8 @@ export type Role = DataRole | typeof clusterRoles[number]
 /**
  * The rights of one identity. A right refers to a tenant by name, and the tenant does not have to exist.
  *
- * `write` includes `propose`. `admin` includes `audit`, and `approve` where the identity can write, so the administrators
- * of earlier releases can grant these roles.
+ * `write` includes `propose`. `admin` includes `audit`, and `approve` where the identity can write, so the
+ * administrators of earlier releases can grant these roles.
  */
 export class Rights {
   readonly admin: boolean
