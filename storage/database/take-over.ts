@@ -22,7 +22,7 @@ export interface TakenOver {
   tokens: string[]
   rules: string[]
   issuers: string[]
-  /** Names with the origins of their URLs. */
+  /** Names of the validation hooks and the health checks, with the origins of their URLs. */
   hooks: string[]
   withoutTokens: boolean
   withoutHooks: boolean
@@ -44,14 +44,17 @@ export async function takeOver (
     tokens: [...tokens.values()].filter(({ expiresAt }) => (expiresAt ?? Infinity) > now).map(({ name }) => name),
     rules: [...rules.keys()],
     issuers: [...issuers.keys()],
-    hooks: (settings.webhooks ?? []).map(({ name, url }) => `${name} (${originOf(url)})`),
+    hooks: [...settings.webhooks ?? [], ...settings.healthChecks ?? []].map(({ name, url }) => `${name} (${originOf(url)})`),
     withoutTokens: isEnabled && newTokenHash !== undefined,
     withoutHooks,
   }
   const clusterVersion = await readClusterVersion(store)
   const batch = store.batch()
   const put = (item: AccessItem): void => batch.put('catalog', accessKey(item), encodeAccessItem(item))
-  if (withoutHooks && taken.hooks.length > 0) batch.put('meta', metaKeys.settings, Buffer.from(JSON.stringify({ ...settings, webhooks: [] })))
+  if (withoutHooks && taken.hooks.length > 0) {
+    const { healthChecks, ...others } = settings
+    batch.put('meta', metaKeys.settings, Buffer.from(JSON.stringify({ ...others, webhooks: [] })))
+  }
   // Ends all logins with a password.
   if (newTokenHash !== undefined) batch.delete('catalog', accessKey({ loginKey: '' }))
   if (taken.withoutTokens) {

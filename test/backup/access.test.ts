@@ -18,7 +18,9 @@ await backUp(file)
 // The second part has no changes of the data.
 await node.delete('/tokens/revoked', admin)
 await node.put('/rules/user:ann', { read: ['acme'] }, admin)
-await node.put('/cluster/settings', { webhooks: [{ name: 'check', url: `${hook.url}/secret` }] }, admin)
+await node.put('/cluster/settings', {
+  webhooks: [{ name: 'check', url: `${hook.url}/secret` }], healthChecks: [{ name: 'errors', url: `${hook.url}/secret` }],
+}, admin)
 await node.app.raft.propose({ kind: 'access', epoch: node.app.database.access.epoch, change: { action: 'login-key-create', key: 'key' } })
 await backUp('--since', file)
 
@@ -35,7 +37,7 @@ const statusesAt = (copy: TestNode): Promise<number[]> => Promise.all([kept, rev
 t.test('restores the tokens, rules and audit log of the last part, and names what it took over', async (t) => {
   const { copy, stdout, stderr } = await restore(t, file)
   t.match(stdout, /Took over 2 tokens: admin, kept\.\nTook over 1 rule: user:ann\.\n.* after this state work again/)
-  t.match(stdout, /Took over 1 hook: check \(http:\/\/127\.0\.0\.1:\d+\)\./)
+  t.match(stdout, /Took over 2 hooks: check \(http:\/\/127\.0\.0\.1:\d+\), errors \(http:\/\/127\.0\.0\.1:\d+\)\./)
   t.equal(stderr, '')
   t.equal(copy.app.database.access.loginKey, 'key')
   t.equal(copy.app.database.clusterVersion, 3)
@@ -48,7 +50,8 @@ t.test('restores the tokens, rules and audit log of the last part, and names wha
 })
 
 async function checkCleanCopy (t: Test, copy: TestNode, stdout: string): Promise<void> {
-  t.match(stdout, /Removed 2 tokens: admin, kept\.[^]*Removed 1 hook: check/)
+  t.match(stdout, /Removed 2 tokens: admin, kept\.[^]*Removed 2 hooks: check/)
+  t.equal(copy.app.database.settings.healthChecks, undefined)
   t.strictSame(await statusesAt(copy), [401, 401, 401])
   t.equal((await copy.get('/tenants', admin)).status, 401)
   t.equal((await copy.post('/tenants', { name: 'copy' }, withSecret(/cw_\S+/.exec(stdout)![0]))).status, 201)

@@ -1,9 +1,11 @@
 import type { FastifyInstance, FastifyRequest } from 'fastify'
 import type { TypeBoxTypeProvider } from '@fastify/type-provider-typebox'
 import type { Static } from 'typebox'
+import { validateReference } from '../../../model/names.ts'
 import type { ProposalRecord } from '../../../model/proposal-record.ts'
 import { Type } from '../../../model/schema-type.ts'
 import { Slices } from '../../../model/slices.ts'
+import { checkFault } from '../../http/checks.ts'
 import { referenceLimits } from '../../http/limits.ts'
 import { problems } from '../../http/route-schemas.ts'
 import { catchUp } from '../../proposals/act.ts'
@@ -111,7 +113,10 @@ export function listRoutes (instance: FastifyInstance): void {
     request: FastifyRequest, records: ProposalRecord[], reference: string | undefined, limit: number
   ): Promise<ProposalRecord[]> {
     const access = app.access.of(request)
-    if (reference !== undefined) access.assert('read', reference)
+    if (reference !== undefined) {
+      access.assert('read', reference)
+      checkFault(validateReference(reference), 'tenant')
+    }
     const prefix = reference === undefined ? '' : `${database.catalog.tenant(reference)?.name ?? reference}/`
     const slices = new Slices()
     const found: ProposalRecord[] = []

@@ -12,8 +12,9 @@ def before_load_schema(context, raw_schema):
         for operation in operations.values():
             # All operations share these headers. Testing them everywhere would triple the number of requests.
             operation["parameters"] = [item for item in operation["parameters"] if "$ref" not in item]
-    # The node calls webhooks and connects to new members.
-    del body_of(raw_schema, "/cluster/settings", "put")["webhooks"]
+    # The node calls webhooks and health checks, and connects to new members.
+    for setting in ["webhooks", "healthChecks"]:
+        del body_of(raw_schema, "/cluster/settings", "put")[setting]
     for path, method in [("/cluster/members", "post"), ("/cluster/members/{id}", "put")]:
         for field in ["peerAddress", "apiAddress"]:
             body_of(raw_schema, path, method)[field]["pattern"] = rf"^127\.0\.0\.1:{os.environ['MEMBER_PORT']}$"
@@ -53,6 +54,10 @@ inexpressible = re.compile("|".join([
     # JSON Schema cannot check keys and certificates, and these fields depend on each other.
     "must be a public key", "must be a certificate", "must be a URL such as", "cannot be combined with keysUrl", "^requires clientId",
     "must have callbackUrl", "^is required with `failed`", "is already used by the issuer",
+    "is not a point on the curve",
+    # Stages depend on the stored rings and checks, and on the changes. The description of `ring` states its rule.
+    "names no (ring|health check)", "must be empty for a write that puts no key", "ring of an earlier stage", "^requires a parent",
+    "cannot be proposed or staged",
     # The minimum depends on another setting.
     "must be at least twice heartbeatMs",
     # Schemathesis removes the quotes from the header If-Match.

@@ -14,7 +14,7 @@ const namesMax = 50
 export function addTakeOverOptions (command: Command): Command {
   return command
     .option('--without-tokens', 'Remove all tokens from the new cluster, and print a new token for an administrator')
-    .option('--without-hooks', 'Remove all validation hooks from the new cluster')
+    .option('--without-hooks', 'Remove all validation hooks and health checks from the new cluster')
 }
 
 /** Returns the options for the flags, and a function that describes the result. */
