@@ -78,7 +78,7 @@ t.test('salvages and recovers the data of a node, with or without its tokens and
   const dump = join(tempDir(t), 'salvaged')
   t.match((await run(t, ['recover', '--data-dir', dataDir, '--salvage', dump])).stdout, /contains no tokens.*changewell auth enable/)
   t.notMatch(readFileSync(dump, 'utf8'), /kept/)
-  t.match((await run(t, ['recover', '--data-dir', dataDir, '--yes'])).stdout, /Took over 2 tokens[^]*Took over 1 hook/)
+  t.match((await run(t, ['recover', '--data-dir', dataDir, '--yes'])).stdout, /Took over 2 tokens[^]*Took over 2 hooks/)
   const recovered = await startNode(t, { dataDir })
   t.strictSame(await statusesAt(recovered), [200, 401, 401])
   await recovered.app.close()
