@@ -43,8 +43,15 @@ const attributionFields = ['tokenId', 'root', 'actor'] as const
 const proposalFlags = { review: 8, step: 16 }
 
 const settingNames: Record<keyof Settings, 1> = {
-  historyDays: 1, historyChanges: 1, historyBytes: 1, heartbeatMs: 1, electionMs: 1, webhooks: 1, tenants: 1,
-  healthChecks: 1, defaultStages: 1,
+  historyDays: 1,
+  historyChanges: 1,
+  historyBytes: 1,
+  heartbeatMs: 1,
+  electionMs: 1,
+  webhooks: 1,
+  tenants: 1,
+  healthChecks: 1,
+  defaultStages: 1,
 }
 const webhookNames: Record<keyof Webhook, 1> = {
   name: 1, url: 1, tenant: 1, inherit: 1, tag: 1, headers: 1, timeoutMs: 1, onFailure: 1,

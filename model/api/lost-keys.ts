@@ -9,7 +9,8 @@ const sentencesMax = 10
 
 /** Returns the part of the reach of a key that ends with the sharing. Rings keep the key. */
 export function withoutRingsOf<Key extends Reach['keys'][number]> ({ rings = [], ringsCount = 0, ...key }: Key) {
-  return { ...key, reaches: key.reaches.filter((name) => !rings.includes(name)), reachesCount: key.reachesCount - ringsCount }
+  const reaches = key.reaches.filter((name) => !rings.includes(name))
+  return { ...key, reaches, reachesCount: key.reachesCount - ringsCount }
 }
 
 /**

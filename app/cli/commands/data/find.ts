@@ -44,7 +44,7 @@ async function run (
     top ??= tenant
     if (value === undefined || (value.from !== undefined && tenant !== top)) continue
     const { key, data } = value
-    // A ciphertext contains short texts by chance.
+    // A short text can occur in any ciphertext.
     if (![`${collection!}/${key}`, shownValue(data.toString())].some((part) => part.toLowerCase().includes(wanted))) continue
     found.push({ tenant: value.from ?? tenant, collection: collection!, key, data: new RawJson(data) })
   }
