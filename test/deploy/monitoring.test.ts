@@ -85,6 +85,19 @@ const cases: Record<string, { firing: Series, quiet: Series, minutes?: number }>
     firing: { 'changewell_consumers{state="silent"}': '1x40' },
     quiet: { 'changewell_consumers{state="current"}': '9x40', 'changewell_consumers{state="rejected"}': '0x8 1x2 0x30' },
   },
+  RolloutStuck: {
+    firing: { changewell_rollout_stalled_seconds: '0+60x40', changewell_raft_has_leader: '1x40' },
+    quiet: {
+      changewell_rollout_stalled_seconds: '30x40',
+      changewell_raft_has_leader: '1x40',
+      'changewell_rollout_stalled_seconds{pod="isolated"}': '0+60x40',
+      'changewell_raft_has_leader{pod="isolated"}': '0x40',
+    },
+  },
+  RolloutAborted: {
+    firing: { 'changewell_rollouts_recently_aborted{pod="a"}': '0x39 1', 'changewell_rollouts_recently_aborted{pod="b"}': '0x39 1' },
+    quiet: { changewell_rollouts_recently_aborted: '1x14 0x25' },
+  },
   AuthFileRefused: {
     firing: { 'changewell_auth_reloads_total{result="refused"}': '0x30 1x9' },
     quiet: { 'changewell_auth_reloads_total{result="refused"}': '0x40', 'changewell_auth_reloads_total{result="loaded"}': '0+1x40' },

@@ -197,6 +197,28 @@ groups:
           summary: '{{ $value }} consumers are in the state {{ $labels.state }}'
           description: These programs may be down, or run with old values. Run "changewell consumers" to see their names and reasons.
 
+  - name: changewell-rollouts
+    rules:
+      # All nodes report these metrics, but a node without a leader can have old values.
+      - alert: ChangewellRolloutStuck
+        expr: |
+          max by (namespace, job) (
+            changewell_rollout_stalled_seconds{job=~".*changewell.*"} and changewell_raft_has_leader{job=~".*changewell.*"} == 1
+          ) > 900
+        labels:
+          severity: warning
+        annotations:
+          summary: A rollout has made no progress for more than 15 minutes
+          description: Some rings may have other values than the rest. Run "changewell rollouts" to see the reason.
+
+      - alert: ChangewellRolloutAborted
+        expr: max by (namespace, job) (changewell_rollouts_recently_aborted{job=~".*changewell.*"}) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: The cluster has aborted a rollout
+          description: The change was removed from its rings. Run "changewell rollouts --all" to see the reason.
+
   - name: changewell-security
     rules:
       - alert: ChangewellAuthFileRefused
