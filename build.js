@@ -15,7 +15,8 @@ const record = 'dist/.sources'
 const hash = createHash('sha256')
 const { include } = JSON.parse(readFileSync('tsconfig.build.json', 'utf8'))
 const sources = include.flatMap((folder) => readdirSync(folder, { recursive: true }).map((name) => join(folder, name)))
-for (const path of ['tsconfig.json', 'tsconfig.build.json', 'package-lock.json', ...sources.sort()]) {
+const settings = ['tsconfig.json', 'tsconfig.build.json', 'package-lock.json', 'build-command.js']
+for (const path of [...settings, ...sources.sort()]) {
   if (statSync(path).isFile()) hash.update(`${path}\0`).update(readFileSync(path)).update('\0')
 }
 const digest = hash.digest('hex')
@@ -27,6 +28,7 @@ if (!existsSync(record) || readFileSync(record, 'utf8') !== digest) {
   try {
     execFileSync(process.execPath, ['node_modules/@typescript/native/bin/tsc', '-p', 'tsconfig.build.json'], { stdio: 'inherit' })
     bundleTypeBox()
+    execFileSync(process.execPath, ['build-command.js', 'dist/changewell.mjs'], { stdio: 'inherit' })
     writeFileSync(record, digest)
   } catch {
     // The compiler has already printed its errors.

@@ -1,8 +1,6 @@
 import { isAbsolute, join } from 'node:path'
 import type {} from 'fastify'
-import type { Static, TObject } from 'typebox'
 import { firstClusterVersion, supportedClusterVersion } from '../model/cluster-version.ts'
-import { Type } from '../model/schema-type.ts'
 import { checkVariables, textsOf, type Environment, type Setting } from './read-settings.ts'
 
 declare module 'fastify' {
@@ -23,98 +21,98 @@ const GiB = 1024 * MiB
  * a request head of 16 KiB.
  */
 const schemas = {
-  host: Type.String({
+  host: text({
     default: '127.0.0.1', description: 'Listen address for clients. 0.0.0.0 or :: listens on all interfaces.',
   }),
-  port: Type.Integer({
+  port: integer({
     default: 9000, minimum: 0, maximum: 65535, description: 'Listen port for clients. 0 selects a free port.',
   }),
   tlsCert: file('Server certificate for clients, followed by intermediates (PEM). Enables HTTPS on CHANGEWELL_PORT. Reloaded on change.'),
   tlsKey: file('Private key for CHANGEWELL_TLS_CERT (PEM)'),
   clientCa: file('CA bundle for verifying client certificates (PEM)'),
-  clientAuth: Type.Enum(['none', 'optional', 'required'], {
+  clientAuth: oneOf(['none', 'optional', 'required'], {
     default: 'none', description: 'Client certificates: not requested (none), optional or required',
   }),
-  http2: Type.Boolean({ default: false, description: 'Enables HTTP/2 in addition to HTTP/1.1. Requires TLS.' }),
-  httpHost: Type.String({ default: '127.0.0.1', description: 'Listen address for CHANGEWELL_HTTP_PORT' }),
+  http2: flag({ default: false, description: 'Enables HTTP/2 in addition to HTTP/1.1. Requires TLS.' }),
+  httpHost: text({ default: '127.0.0.1', description: 'Listen address for CHANGEWELL_HTTP_PORT' }),
   httpPort: port('Additional port for plain HTTP when CHANGEWELL_PORT uses HTTPS. It never asks for a client certificate. 0 selects a free port.'),
   healthPort: port('Additional port on CHANGEWELL_HOST for /livez, /readyz and /health over plain HTTP. 0 selects a free port.'),
-  console: Type.Boolean({ default: true, description: 'Serves the console at / to browsers' }),
-  consulTenant: Type.String({
+  console: flag({ default: true, description: 'Serves the console at / to browsers' }),
+  consulTenant: text({
     default: '', description: 'Tenant that the key-value API of Consul serves at /v1/kv. If empty, only tokens for one tenant can use this API.',
   }),
-  fastPath: Type.Boolean({
+  fastPath: flag({
     default: true, description: 'Answers repeated reads and writes of keys without Fastify, which needs less CPU time. false sends all requests through Fastify.',
   }),
 
-  peerHost: Type.String({
+  peerHost: text({
     default: '127.0.0.1', description: 'Listen address for peers. Non-loopback addresses require TLS or CHANGEWELL_INSECURE_PEERS.',
   }),
-  peerPort: Type.Integer({
+  peerPort: integer({
     default: 9001, minimum: 0, maximum: 65535, description: 'Listen port for peers. 0 selects a free port.',
   }),
   peerTlsCert: file('Certificate for incoming and outgoing peer connections, followed by intermediates (PEM). Reloaded on change.'),
   peerTlsKey: file('Private key for CHANGEWELL_PEER_TLS_CERT (PEM)'),
   peerTlsCa: file('CA bundle for verifying peers (PEM). No other CA is trusted.'),
-  peerTlsIdentity: Type.Enum(['any', 'host', 'node-id'], {
+  peerTlsIdentity: oneOf(['any', 'host', 'node-id'], {
     default: 'any', description: 'Identity that a peer certificate must contain: any (not checked), the host of the peer, or its node id',
   }),
-  insecurePeers: Type.Boolean({ default: false, description: 'Allows peer connections without TLS on non-loopback addresses' }),
+  insecurePeers: flag({ default: false, description: 'Allows peer connections without TLS on non-loopback addresses' }),
 
-  nodeName: Type.String({
+  nodeName: text({
     default: '', description: 'Name of this node. Commands and the API show it, and accept it in place of the node id. Defaults to the host name.',
   }),
-  join: Type.String({
+  join: text({
     default: '',
     allowsWhiteSpace: true,
     description: 'Peer addresses of members of the cluster to join (host:port, comma-separated). If empty, the node creates a new cluster.',
   }),
-  advertise: Type.String({
+  advertise: text({
     default: '',
     allowsWhiteSpace: true,
     description: 'Peer address to advertise, optionally followed by a comma and the client address (host:port). ' +
       'Detected if empty. Ports default to the listen ports.',
   }),
-  role: Type.Enum(['voter', 'replica'], { default: 'voter', description: 'Role of the node when it joins a cluster. A replica does not vote.' }),
-  clusterVersionMax: Type.Integer({
+  role: oneOf(['voter', 'replica'], { default: 'voter', description: 'Role of the node when it joins a cluster. A replica does not vote.' }),
+  clusterVersionMax: integer({
     default: supportedClusterVersion,
     minimum: firstClusterVersion,
     maximum: supportedClusterVersion,
     description: 'Highest cluster version that this node agrees to. A lower value keeps the way back to the previous release open after an upgrade.',
   }),
-  discovery: Type.String({
+  discovery: text({
     default: 'raw', description: 'Discovery provider: raw (uses CHANGEWELL_JOIN), kubernetes, an installed package, or the path of a module',
   }),
-  discoveryOptions: Type.String({ default: '', isJson: true, description: 'Options for a discovery package or module (JSON object)' }),
-  kubernetesNamespace: Type.String({ default: '', description: 'Namespace of the pods. Defaults to the namespace of this pod.' }),
-  kubernetesSelector: Type.String({
+  discoveryOptions: text({ default: '', isJson: true, description: 'Options for a discovery package or module (JSON object)' }),
+  kubernetesNamespace: text({ default: '', description: 'Namespace of the pods. Defaults to the namespace of this pod.' }),
+  kubernetesSelector: text({
     default: 'app.kubernetes.io/name=changewell',
     allowsWhiteSpace: true,
     description: 'Label selector for all pods of the cluster, including this pod',
   }),
-  kubernetesPortName: Type.String({ default: 'peers', description: 'Name of the container port for peers' }),
-  kubernetesLease: Type.String({
+  kubernetesPortName: text({ default: 'peers', description: 'Name of the container port for peers' }),
+  kubernetesLease: text({
     default: 'changewell', description: 'Name of the Lease that stores the cluster id. Clusters in the same namespace need different values.',
   }),
-  kubernetesPod: Type.String({ default: '', description: 'Name of this pod. Defaults to the host name.' }),
-  kubernetesServiceAccountDir: Type.String({
+  kubernetesPod: text({ default: '', description: 'Name of this pod. Defaults to the host name.' }),
+  kubernetesServiceAccountDir: text({
     default: '/var/run/secrets/kubernetes.io/serviceaccount', description: 'Directory with the token, ca.crt and namespace of the service account',
   }),
   removeGoneSeconds: seconds(0, 0, 31_536_000,
     'Time after which the leader removes a member whose pod no longer exists. Kubernetes only. 0 disables removal.'),
 
-  dataDir: Type.String({ default: './data', description: 'Data directory. Created if missing.' }),
+  dataDir: text({ default: './data', description: 'Data directory. Created if missing.' }),
   diskFreeBytesMin: bytes(256 * MiB, 0, 1024 * GiB, 'Minimum free disk space. Below this limit the node rejects writes.'),
-  logLevel: Type.Enum(['fatal', 'error', 'warn', 'info', 'debug', 'trace', 'silent'],
+  logLevel: oneOf(['fatal', 'error', 'warn', 'info', 'debug', 'trace', 'silent'],
     { default: 'info', description: 'Minimum log level' }),
-  logFormat: Type.Enum(['auto', 'json', 'pretty'],
+  logFormat: oneOf(['auto', 'json', 'pretty'],
     { default: 'auto', description: 'Log format. auto is pretty on a terminal and json otherwise.' }),
 
-  authHtpasswd: Type.String({ default: '', description: 'File of users and bcrypt hashes, written by htpasswd -B. Reloaded on change.' }),
-  authTokens: Type.String({
+  authHtpasswd: text({ default: '', description: 'File of users and bcrypt hashes, written by htpasswd -B. Reloaded on change.' }),
+  authTokens: text({
     default: '', description: 'File of bearer tokens with names, in plain text or as sha256: hashes. Reloaded on change.',
   }),
-  authPolicy: Type.String({
+  authPolicy: text({
     default: '', description: 'Access policy (JSON). Without a policy, authenticated callers have full access. Reloaded on change.',
   }),
   authStaleSeconds: seconds(300, 2, 604_800,
@@ -122,12 +120,12 @@ const schemas = {
   authFailuresMax: count('failures', 20, 1, 1_000_000,
     'Maximum failed logins per minute from one address. The limit for one user name is ten times higher.'),
 
-  allowedHosts: Type.String({
+  allowedHosts: text({
     default: '',
     description: 'Host names that plain HTTP requests without credentials may use (comma-separated, * for all), in addition to localhost and IP ' +
       'addresses. Defaults to * unless the node listens only on loopback addresses.',
   }),
-  allowedOrigins: Type.String({
+  allowedOrigins: text({
     default: '',
     description: 'Origins of web pages that may use the API, such as https://console.example.com (comma-separated)',
   }),
@@ -141,7 +139,7 @@ const schemas = {
   connectionsMax: count('connections', 20_000, 1, 1_000_000, 'Maximum number of open connections'),
   requestTimeoutSeconds: seconds(60, 1, 3600, 'Timeout for receiving a complete request'),
   shutdownSeconds: seconds(30, 1, 3600, 'Timeout for open requests during shutdown'),
-  eventLoopDelayMsMax: Type.Integer({
+  eventLoopDelayMsMax: integer({
     default: 0,
     minimum: 0,
     maximum: 60_000,
@@ -166,7 +164,7 @@ const schemas = {
 
   writesPendingMax: count('writes', 10_000, 1, 1_000_000, withReserve('Maximum number of writes in progress')),
   writeTimeoutSeconds: seconds(10, 1, 3600, 'Write timeout. The write may still commit; its receipt reports the outcome.'),
-  slowWriteMs: Type.Integer({
+  slowWriteMs: integer({
     default: 500,
     minimum: 0,
     maximum: 3_600_000,
@@ -208,7 +206,7 @@ export const defaultUrl = 'http://127.0.0.1:9000'
 
 /** Settings of commands that call a node, such as `changewell member`. Nodes ignore them. */
 export const clientSettings = {
-  url: Type.String({
+  url: text({
     default: '',
     description: 'URL of any node in the cluster, or several URLs with commas: the command uses the first node that responds. ' +
       `Defaults to the URL of the profile, or to ${defaultUrl}.`,
@@ -216,15 +214,15 @@ export const clientSettings = {
   callCa: file('CA bundle for verifying the node (PEM). Defaults to the CAs that Node.js trusts.'),
   callCert: file('Client certificate (PEM)'),
   callKey: file('Private key of the client certificate (PEM)'),
-  token: Type.String({ default: '', description: 'Bearer token' }),
+  token: text({ default: '', description: 'Bearer token' }),
   tokenFile: file('File with a bearer token. Commands read it again when it changes.'),
-  user: Type.String({ default: '', allowsWhiteSpace: true, description: 'User name and password, separated by a colon. Alternative to a token.' }),
-  lock: Type.String({ default: '', description: 'Path of the key of a lock in the API, for `--if-lock`. `changewell lock` sets it for its program.' }),
-  fencingToken: Type.String({ default: '', description: 'Revision of the key of a lock, for `--if-lock`. `changewell lock` sets it for its program.' }),
+  user: text({ default: '', allowsWhiteSpace: true, description: 'User name and password, separated by a colon. Alternative to a token.' }),
+  lock: text({ default: '', description: 'Path of the key of a lock in the API, for `--if-lock`. `changewell lock` sets it for its program.' }),
+  fencingToken: text({ default: '', description: 'Revision of the key of a lock, for `--if-lock`. `changewell lock` sets it for its program.' }),
 } as Record<'url' | 'callCa' | 'callCert' | 'callKey' | 'token' | 'tokenFile' | 'user' | 'lock' | 'fencingToken', Setting>
 
 /** The settings of a node, with defaults applied. */
-export type Config = Static<TObject<typeof schemas>>
+export type Config = { [Name in keyof typeof schemas]: typeof schemas[Name]['default'] }
 
 /** Settings for calling a node. A setting is empty if it is not set. */
 export interface CallSettings {
@@ -290,9 +288,28 @@ export function withoutSettings (environment: Environment = process.env): Enviro
   return Object.fromEntries(Object.entries(environment).filter(([name]) => !name.startsWith('CHANGEWELL_')))
 }
 
+/** Each command loads the settings, so they are plain JSON Schemas: loading TypeBox would slow down its start. */
+type SettingOf<Value> = Setting & { default: Value }
+
+function text (setting: SettingOf<string>): SettingOf<string> {
+  return { type: 'string', ...setting }
+}
+
+function integer (setting: SettingOf<number>): SettingOf<number> {
+  return { type: 'integer', ...setting }
+}
+
+function flag (setting: SettingOf<boolean>): SettingOf<boolean> {
+  return { type: 'boolean', ...setting }
+}
+
+function oneOf<Value extends string> (values: Value[], setting: SettingOf<NoInfer<Value>>): SettingOf<Value> {
+  return { enum: values, ...setting }
+}
+
 /** A file path, empty by default. */
 function file (description: string) {
-  return Type.String({ default: '', description })
+  return text({ default: '', description })
 }
 
 /** A port without a default. The listener is disabled if the port is not set. */
@@ -301,15 +318,15 @@ function port (description: string) {
 }
 
 function optionalInteger (setting: Setting) {
-  return Type.Unsafe<number | null>({ type: 'integer', nullable: true, default: null, ...setting })
+  return { type: 'integer', nullable: true, ...setting, default: null as number | null }
 }
 
 function bytes (value: number, minimum: number, maximum: number, description: string) {
-  return Type.Integer({ default: value, minimum, maximum, unit: 'bytes', description })
+  return integer({ default: value, minimum, maximum, unit: 'bytes', description })
 }
 
 function seconds (value: number, minimum: number, maximum: number, description: string) {
-  return Type.Integer({ default: value, minimum, maximum, unit: 'seconds', description })
+  return integer({ default: value, minimum, maximum, unit: 'seconds', description })
 }
 
 /** Describes a limit of which each caller has a share (docs/operating/limits.md). */
@@ -318,5 +335,5 @@ function withReserve (description: string): string {
 }
 
 function count (unit: string, value: number, minimum: number, maximum: number, description: string) {
-  return Type.Integer({ default: value, minimum, maximum, unit, description })
+  return integer({ default: value, minimum, maximum, unit, description })
 }

@@ -129,13 +129,20 @@ stdout.on('error', (error: NodeJS.ErrnoException) => {
   exit(1)
 })
 
-// `help member add` is an alias for `member add --help`.
-const words = argv[2] === 'help' ? [...argv.slice(3), '--help'] : argv.slice(2)
-const name = words.find((word) => !word.startsWith('-'))
-try {
+// Node.js exits if nothing is left to wait for. That is no success for a command that has not ended.
+const failUnfinished = (): void => { process.exitCode ??= 1 }
+process.on('beforeExit', failUnfinished)
+run().catch(explain).finally(() => process.off('beforeExit', failUnfinished))
+
+async function run (): Promise<void> {
+  // `help member add` is an alias for `member add --help`.
+  const words = argv[2] === 'help' ? [...argv.slice(3), '--help'] : argv.slice(2)
+  const name = words.find((word) => !word.startsWith('-'))
   if (words.length === 0) program.help({ error: true })
   await program.parseAsync(name === undefined ? words : await load(name, words), { from: 'user' })
-} catch (error) {
+}
+
+function explain (error: unknown): void {
   if (error instanceof CommanderError) {
     // The parser has printed the error, the help or the version.
     process.exitCode = error.exitCode === 0 ? 0 : 2

@@ -7,7 +7,7 @@ import { ExplainedError } from '../model/explained-error.ts'
 
 export type Environment = Record<string, string | undefined>
 
-/** The parts of a TypeBox schema that are used to parse and document a setting. */
+/** The parts of a JSON Schema that are used to parse and document a setting. */
 export interface Setting {
   type?: string
   enum?: readonly string[]

@@ -1,3 +1,5 @@
 import { createRequire } from 'node:module'
 
-export const { version } = createRequire(import.meta.url)('changewell/package.json') as { version: string }
+const require = createRequire(import.meta.url)
+
+export const { version } = require('changewell/package.json') as { version: string }

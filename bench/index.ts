@@ -17,6 +17,7 @@ const suites: Record<string, () => Promise<(options: SuiteOptions) => Promise<vo
   readers: async () => (await import('./suites/readers.ts')).readers,
   consumers: async () => (await import('./suites/consumers.ts')).consumers,
   environments: async () => (await import('./suites/environments.ts')).environments,
+  command: async () => (await import('./suites/command.ts')).command,
   apply: async () => (await import('./suites/apply.ts')).apply,
   stalls: async () => (await import('./suites/stalls.ts')).stalls,
   proportion: async () => (await import('./suites/proportion.ts')).proportion,

@@ -21,7 +21,9 @@ const exceptions = {
 const dependent = {
   'clients/node/test': ['expiry', 'package', 'reference'],
   'test/api': ['errors'],
-  'test/app': ['blocked-output', 'certs', 'closed-terminal', 'confirm', 'main', 'package', 'progress', 'serve', 'terminal-output'],
+  'test/app': [
+    'blocked-output', 'certs', 'closed-terminal', 'confirm', 'main', 'one-file', 'package', 'progress', 'serve', 'terminal-output',
+  ],
   'test/app/commands': [
     'completion', 'control-characters', 'edit', 'expiry', 'inheritance', 'login', 'past', 'patch', 'promote',
     'revert-question', 'slow', 'standard-output', 'tenants', 'text-differences', 'undo',

@@ -22,7 +22,7 @@ export function apply (options: SuiteOptions): Promise<void> {
     const node = await startBuiltNode({ dist, dataDir: join(folder, 'node') })
     const config = join(folder, 'config')
     const changewell = (...args: string[]): Promise<string> => (
-      runProgram([process.execPath, resolve(dist, 'app/main.js'), ...args, '--url', `http://127.0.0.1:${node.port}`]))
+      runProgram([process.execPath, resolve(dist, 'app/bin.js'), ...args, '--url', `http://127.0.0.1:${node.port}`]))
     const rows: string[][] = []
     const measure = async (name: string, ...args: string[]): Promise<void> => {
       const { seconds, cpuSeconds } = await costOf(node.pid, () => changewell(...args))

@@ -48,7 +48,7 @@ export function proportion (options: SuiteOptions): Promise<void> {
       ['du', 't0'],
     ]) {
       const words = args.map((word) => word.endsWith('.backup') ? join(folder, word) : word)
-      const cost = await costOf(node.pid, () => runProgram([process.execPath, resolve(dist, 'app/main.js'), ...words, '--url', url]))
+      const cost = await costOf(node.pid, () => runProgram([process.execPath, resolve(dist, 'app/bin.js'), ...words, '--url', url]))
       rows.push([`\`${args.join(' ')}\``, shown(cost.seconds), shown(cost.cpuSeconds)])
     }
     for (const path of ['/tenants?limit=100', '/usage?limit=100', '/metrics']) {

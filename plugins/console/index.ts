@@ -3,6 +3,7 @@ import { extname } from 'node:path'
 import type { FastifyInstance } from 'fastify'
 import fp from 'fastify-plugin'
 import { Problem } from '../../model/problem.ts'
+import { commandFileRoutes } from './command-file.ts'
 
 /**
  * The output of console/build.js: the console, and the documentation in the subfolder `docs`. It does not exist if the
@@ -30,7 +31,7 @@ const pageHeaders = {
 
 /**
  * Serves `/`: the console to browsers, and links to the main routes to other clients. If the console is disabled,
- * browsers get the API reference. Also serves the documentation at `/docs/`.
+ * browsers get the API reference. Also serves the documentation at `/docs/`, and the command as one file.
  */
 async function consoleRoutes (app: FastifyInstance, { version }: { version: string }): Promise<void> {
   const files = app.config.console ? readFiles() : new Map<string, Buffer>()
@@ -50,6 +51,8 @@ async function consoleRoutes (app: FastifyInstance, { version }: { version: stri
     if (page === undefined) return reply.redirect(body.links.documentation)
     return reply.headers(pageHeaders).type(types['.html']!).send(page)
   })
+
+  commandFileRoutes(app, options)
 
   // Without the slash, the relative links of the page would be wrong.
   app.get('/docs', options, async (_request, reply) => reply.redirect('docs/'))

@@ -7,7 +7,7 @@ import { tempDir } from '../support/temp-dir.ts'
 
 test('compiles only after a change, and removes the output of deleted source files', async (t) => {
   const directory = tempDir(t)
-  for (const file of ['build.js', 'package.json', 'package-lock.json', 'tsconfig.json', 'tsconfig.build.json']) {
+  for (const file of ['build.js', 'build-command.js', 'package.json', 'package-lock.json', 'tsconfig.json', 'tsconfig.build.json']) {
     cpSync(join(project, file), join(directory, file))
   }
   cpSync(join(project, 'console'), join(directory, 'console'), { recursive: true })
@@ -25,6 +25,7 @@ test('compiles only after a change, and removes the output of deleted source fil
 
   writeFileSync(source('a'), "export { b } from './b.ts'\n")
   writeFileSync(source('b'), 'export const b = 1\n')
+  writeFileSync(join(directory, 'app/main.ts'), 'export {}\n')
   writeFileSync(source('schema-type'), 'export {}\n')
   t.strictSame(build(), { status: 0, isCompiled: true })
   t.ok(existsSync(output('b')))

@@ -1,3 +1,4 @@
+import { execFileSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
 import {
   copyFileSync, existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, statSync, utimesSync,
@@ -5,6 +6,7 @@ import {
 } from 'node:fs'
 import { join } from 'node:path'
 import { buildSync, type BuildOptions } from 'esbuild'
+import { usesPackage } from '../../app/uses-package.ts'
 import { project } from './project.ts'
 
 /** This directory is in the project, because Node.js looks for packages in the parent directories of the program. */
@@ -18,8 +20,8 @@ export const isMeasured = process.env.NODE_V8_COVERAGE !== undefined
 let built: string | null = null
 
 /**
- * Returns the path of a bundled build of the program, which starts twice as fast as the published program. The tests in
- * `test/app/package.test.ts` run the published program.
+ * Returns the path of a bundled build of the program, whose nodes start twice as fast as the published ones. Like the
+ * installed command, it runs most commands from changewell.mjs. `test/app/package.test.ts` runs the published program.
  */
 export function program (): string {
   built ??= join(buildOnce(programFiles(), compile), 'app/main.cjs')
@@ -105,24 +107,24 @@ function compile (directory: string): void {
   }
   bundle('esm', { entryPoints: ['discovery/contract.ts', 'plugins/schemas/worker.ts'], outbase: project, outdir: directory })
   cachedBundle('program.cjs', {
-    stdin: { contents: mainAsFunction(), loader: 'ts', resolveDir: join(project, 'app'), sourcefile: 'main.ts' },
+    stdin: {
+      contents: "export const main = () => import('./main.ts'), loadServer = () => import('./server.ts')",
+      resolveDir: join(project, 'app'),
+    },
     external: [...separatePackages, kubernetes],
   })
   if (!isMeasured) cachedBundle('kubernetes.cjs', { entryPoints: [kubernetes], minifyWhitespace: true })
   copyFileSync(join(project, loader), join(directory, 'app/load-bundle.cjs'))
-  writeFileSync(join(directory, 'app/main.cjs'), "require('./load-bundle.cjs').loadBundle('program.cjs').main()\n")
-}
-
-/** Returns `app/main.ts` with its statements in a function, because CommonJS has no `await` outside of functions. */
-function mainAsFunction (): string {
-  const source = readFileSync(join(project, 'app/main.ts'), 'utf8').replace(/^#!.*/, '')
-  return `${source.replace(/^(import .*\n)+/m, '$&export async function main () {')}}
-    export const loadServer = () => import('./server.ts')`
+  execFileSync(process.execPath, ['build-command.js', join(directory, 'changewell.mjs')], { cwd: project })
+  // changewell.mjs has no source maps for the coverage report.
+  writeFileSync(join(directory, 'app/main.cjs'), `
+    if (${isMeasured} || (${usesPackage})(process.argv.slice(2))) require('./load-bundle.cjs').loadBundle('program.cjs').main()
+    else import('../changewell.mjs')`)
 }
 
 function programFiles (): string[] {
   const { include } = JSON.parse(readFileSync(join(project, 'tsconfig.build.json'), 'utf8')) as { include: string[] }
-  const settings = ['tsconfig.json', 'tsconfig.build.json', 'package-lock.json']
+  const settings = ['tsconfig.json', 'tsconfig.build.json', 'package-lock.json', 'build-command.js']
   return ['test/support/build.ts', loader, ...settings, ...include.flatMap(filesIn)]
 }
 

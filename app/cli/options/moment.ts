@@ -23,8 +23,8 @@ export function momentOption (flags: string, description: string): Option {
 /** @throws InvalidArgumentError */
 export function parseMoment (text: string, now: Date): Moment {
   if (/^\d+$/.test(text) && Number.isSafeInteger(Number(text))) return { revision: text }
-  // This package has hundreds of modules, and most commands parse no time.
-  const { parse } = require('chrono-node') as typeof import('chrono-node')
+  // This package has dozens of modules, and most commands parse no time.
+  const { parse } = require('chrono-node/en') as typeof import('chrono-node/en')
   // After a space, the package would read a negative offset as the end of a period.
   const words = text.trim().replace(/^(\d{4}-\d\d-\d\d) (?=\d\d:[\d:.]+-\d\d:\d\d$)/, '$1T')
   const [found] = parse(words, now)

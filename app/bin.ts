@@ -1,0 +1,5 @@
+#!/usr/bin/env node
+/* The installed command. changewell.mjs has the same code as main.js, and starts much faster. */
+import { usesPackage } from './uses-package.ts'
+
+await import(usesPackage(process.argv.slice(2)) ? './main.js' : '../changewell.mjs')
