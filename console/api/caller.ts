@@ -19,6 +19,14 @@ export function canWrite ({ write }: Caller, tenant: string): boolean {
   return write.some((pattern) => patternCovers(pattern, tenant))
 }
 
+export type Role = 'write' | 'propose' | 'read'
+
+/** Returns how the caller can change a tenant that it reads. */
+export function roleOf (caller: Caller, tenant: string): Role {
+  if (canWrite(caller, tenant)) return 'write'
+  return canPropose(caller, tenant) ? 'propose' : 'read'
+}
+
 /** The role `write` includes `propose`. */
 export function canPropose ({ write, propose = [] }: Caller, tenant: string): boolean {
   return [...write, ...propose].some((pattern) => patternCovers(pattern, tenant))

@@ -50,13 +50,13 @@ export async function readKeys (
 }
 
 /** Reads all keys of a collection at one revision. */
-export async function readAllKeys (place: Place): Promise<StoredKey[]> {
-  let page = await readKeys(place, {})
+export async function readAllKeys (place: Place, query: { inherit?: 'true' } = {}): Promise<StoredKey[]> {
+  let page = await readKeys(place, query)
   const { keys, revision } = page
   // Behind a load balancer, another node can respond.
   const headers = { 'changewell-min-revision': revision }
   while (page.next !== null) {
-    page = await readKeys(place, { after: page.next, revision }, { headers })
+    page = await readKeys(place, { ...query, after: page.next, revision }, { headers })
     keys.push(...page.keys)
   }
   return keys

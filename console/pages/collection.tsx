@@ -1,6 +1,6 @@
 import { useState } from 'preact/hooks'
 import { get, url } from '../api/call.ts'
-import { canWrite, useCaller } from '../api/caller.ts'
+import { canPropose, canWrite, useCaller } from '../api/caller.ts'
 import { timeText } from '../parts/text/format.ts'
 import { toMarkers } from '../parts/text/invisible.ts'
 import { readKeys, type StoredKey } from '../api/keys.ts'
@@ -54,7 +54,7 @@ export function CollectionPage ({ tenant, collection }: { tenant: string, collec
         {isShared && <span class='badge'>shared</span>}
         {facts !== undefined && <Source tenant={tenant} value={facts} />}
         <a class='button' href={link(['compare', tenant, collection])}>Compare</a>
-        {canWrite(caller, tenant) && (
+        {canPropose(caller, tenant) && (
           <NameForm label='New key' onCreate={(name) => { location.hash = link(['data', tenant, collection, name]) }} />
         )}
       </div>
@@ -63,8 +63,8 @@ export function CollectionPage ({ tenant, collection }: { tenant: string, collec
         <button onClick={() => setDialog('schemas')}>Schemas</button>
         {canWrite(caller, tenant) && facts !== undefined && <button onClick={() => setDialog('sharing')}>{isShared ? 'Unshare' : 'Share'}</button>}
         {isOwn && <button onClick={() => setDialog('export')}>Export</button>}
-        {isOwn && <button onClick={() => { setDialog('import'); setImports(imports + 1) }}>{canWrite(caller, tenant) ? 'Import' : 'Preview a file'}</button>}
-        {canWrite(caller, tenant) && isOwn && <button onClick={() => setDialog('revert')}>Revert</button>}
+        {isOwn && <button onClick={() => { setDialog('import'); setImports(imports + 1) }}>{canPropose(caller, tenant) ? 'Import' : 'Preview a file'}</button>}
+        {canPropose(caller, tenant) && isOwn && <button onClick={() => setDialog('revert')}>Revert</button>}
       </div>
       {dialog === 'export' && <Export tenant={tenant} collection={collection} onClose={close} />}
       {dialog === 'import' && <Import key={imports} tenant={tenant} collection={collection} onDone={finish} onClose={close} />}

@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks'
-import { canWrite, useCaller } from '../api/caller.ts'
+import { canPropose, useCaller } from '../api/caller.ts'
 import type { Place } from '../api/keys.ts'
 import { KeyHistory } from '../parts/key-history.tsx'
 import { KeyValue } from '../parts/key-value.tsx'
@@ -8,7 +8,7 @@ import type { Written } from '../api/written.ts'
 
 /** The value of a key and its history. */
 export function KeyPage ({ tenant, collection, name }: Place & { name: string }) {
-  const mayWrite = canWrite(useCaller(), tenant)
+  const mayRevert = canPropose(useCaller(), tenant)
   const [written, setWritten] = useState<Written>()
   return (
     <KeyValue tenant={tenant} collection={collection} name={name} title={<h1>{name}</h1>} onWritten={setWritten}>
@@ -18,7 +18,7 @@ export function KeyPage ({ tenant, collection, name }: Place & { name: string })
             <Spread key={written.revision} {...written} onUndone={() => { setWritten(undefined); reload() }} />
           )}
           <KeyHistory
-            tenant={tenant} collection={collection} name={name} mayWrite={mayWrite} revision={value?.revision}
+            tenant={tenant} collection={collection} name={name} mayWrite={mayRevert} revision={value?.revision}
             onReverted={(reverted) => { setWritten(reverted); reload() }}
           />
         </>

@@ -1,4 +1,5 @@
 import { useEffect, useState } from 'preact/hooks'
+import { shownValue } from '../../model/sealed/format.ts'
 import { call } from '../api/call.ts'
 import { placeOf } from '../api/change.ts'
 import { parseExact } from '../api/exact.ts'
@@ -84,7 +85,7 @@ async function search (
       .map((line) => parseExact<{ entry: Entry }>(line).entry)
     searched += entries.length
     const matches = entries.filter(({ collection, key, data }) => (
-      `${collection}/${key}\n${textOf(data) ?? data}`.toLowerCase().includes(wanted)))
+      `${collection}/${key}\n${textOf(data) ?? shownValue(data)}`.toLowerCase().includes(wanted)))
     if (matches.length > 0) found = [...found, ...matches].slice(0, foundMax)
     onProgress({ found, searched, isDone: false })
     if (found.length === foundMax) break

@@ -1,31 +1,42 @@
-import { useState } from 'preact/hooks'
 import { deletionsText, isDeletion, keysByCollection } from '../../model/api/differences.ts'
-import type { Promotion, Undo } from '../../model/api/responses.ts'
+import type { Promotion, Submitted, Undo } from '../../model/api/responses.ts'
 import { describeNotes } from '../../model/plan-note.ts'
 import { describeViolation } from '../../model/schema-violation.ts'
 import { describeSkippedChecks } from '../../model/skipped-checks.ts'
 import { ApiError, call } from '../api/call.ts'
+import type { Role } from '../api/caller.ts'
 import { placeOf, updateText } from '../api/change.ts'
 import { countText, numberText } from '../../model/api/amounts.ts'
 import { parseExact } from '../api/exact.ts'
+import type { Submission } from '../api/submission.ts'
 import { Details } from './details.tsx'
 import { DiffView } from './diff-view.tsx'
 import { Failure, Notice } from './notice.tsx'
 import { Reach } from './reach.tsx'
+import { Submit, useSubmit } from './submit.tsx'
 
 /** A change that has not been made yet, with its values as JSON text. */
 export type PlannedChange = Undo<string>['changes'][number] & Promotion<string>['changes'][number]
 
-/** Sends a revert, an undo or a promotion. */
-export async function postPlan<Body extends Pick<Undo, 'changes'>> (address: string, request: object): Promise<Body> {
+/** Sends the dry run of a revert, an undo or a promotion. */
+export async function readPlan<Body extends Pick<Undo, 'changes'>> (address: string, request: object): Promise<Body> {
   const json = await (await call(address, { method: 'POST', body: JSON.stringify(request) })).text()
   // The values in violations are not exact.
   return { ...JSON.parse(json) as Body, changes: parseExact<Body>(json).changes }
 }
 
-/** Returns an error handler for the write after a preview. If the plan is outdated, it makes a new preview. */
-export function refreshWith (preview: () => Promise<void>): (reason: unknown) => Promise<never> {
-  return async (reason) => {
+/**
+ * Sends the request after a preview.
+ *
+ * @param preview makes a new preview if the plan is outdated
+ * @throws OutdatedPlanError, ApiError
+ */
+export async function confirmPlan<Body> (
+  address: string, request: object, preview: () => Promise<void>
+): Promise<Body | Submitted> {
+  try {
+    return await (await call(address, { method: 'POST', body: JSON.stringify(request) })).json() as Body | Submitted
+  } catch (reason) {
     if (!(reason instanceof ApiError) || reason.code !== 'PLAN_OUTDATED') throw reason
     await preview()
     throw new OutdatedPlanError()
@@ -53,11 +64,13 @@ interface Props {
   warnings?: readonly string[]
   /** Text of the button that makes the changes */
   label: string
+  /** The highest role of the caller for these changes */
+  role: Role
   /** The reason why the changes cannot be made */
   refusal?: Error | undefined
   /** The checks that the preview lacks, because the caller may not make the changes */
   skippedChecks?: readonly string[] | undefined
-  onConfirm: (message: string) => Promise<void>
+  onConfirm: (submission: Submission) => Promise<void>
   onCancel: () => void
 }
 
@@ -70,20 +83,12 @@ const openedMax = 10
 /** Number of collections for which the preview says which tenants inherit the changes */
 const reachesMax = 20
 
-/** Shows changes before they are made, and asks for a message. */
-export function ChangePlan ({ changes, warnings = [], label, refusal, skippedChecks, onConfirm, onCancel }: Props) {
-  const [error, setError] = useState<Error>()
-  const [isBusy, setBusy] = useState(false)
-  const onSubmit = (event: SubmitEvent): void => {
-    event.preventDefault()
-    setBusy(true)
-    setError(undefined)
-    onConfirm(String(new FormData(event.currentTarget as HTMLFormElement).get('message'))).catch((reason: Error) => {
-      setBusy(false)
-      setError(reason)
-    })
-  }
-  const isPossible = changes.length > 0 && refusal === undefined && skippedChecks === undefined
+/** Shows changes before they are made or proposed. */
+export function ChangePlan (props: Props) {
+  const { changes, warnings = [], label, role, refusal, skippedChecks, onConfirm, onCancel } = props
+  const { onSubmit, isBusy, error } = useSubmit(onConfirm)
+  const isPossible = changes.length > 0 && role !== 'read' && refusal === undefined
+  const stagedTenant = changes.find(({ type }) => type === 'put')?.tenant
   const deletions = changes.filter(isDeletion)
   // The list is limited, and must not hide the deletions.
   const shown = [...deletions, ...changes.filter((change) => !isDeletion(change))].slice(0, shownMax)
@@ -105,11 +110,9 @@ export function ChangePlan ({ changes, warnings = [], label, refusal, skippedChe
       {changes.length > shownMax && <p class='muted'>and {numberText(changes.length - shownMax)} more</p>}
       {keysByCollection(changes).slice(0, reachesMax).map((place) => <Reach key={placeOf(place)} {...place} />)}
       <Failure error={refusal ?? error} />
-      {isPossible && <input name='message' aria-label='Message' placeholder='Message (optional)' />}
-      <div class='actions'>
-        {isPossible && <button class='primary' disabled={isBusy}>{label}</button>}
-        <button type='button' onClick={onCancel}>Cancel</button>
-      </div>
+      {isPossible
+        ? <Submit label={label} mayWrite={role === 'write'} stagedTenant={stagedTenant} isDisabled={isBusy} onCancel={onCancel} />
+        : <div class='actions'><button type='button' onClick={onCancel}>Cancel</button></div>}
     </form>
   )
 }

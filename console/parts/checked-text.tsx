@@ -2,7 +2,11 @@ import { useLayoutEffect, useRef, useState } from 'preact/hooks'
 import { spansOf, type Span } from './text/violations.ts'
 import type { Violation } from '../../model/schema-violation.ts'
 
-export type Check = (json: string, signal: AbortSignal) => Promise<Violation[]>
+export interface Check {
+  /** False for a value that must stay in the browser */
+  allows: (json: string) => boolean
+  run: (json: string, signal: AbortSignal) => Promise<Violation[]>
+}
 
 const pauseMs = 250
 
@@ -10,17 +14,18 @@ const pauseMs = 250
  * Checks a value after each pause in typing. Returns the violations of the last checked value, and whether that is the
  * current one. A failed check reports nothing, because the node checks again when the value is saved.
  *
- * @param json null if the text is not JSON
+ * @param draft null if the text is not JSON
  */
 export function useViolations (
-  json: string | null, check: Check | undefined
+  draft: string | null, check: Check | undefined
 ): { violations: Violation[], isCurrent: boolean } {
+  const json = draft !== null && check?.allows(draft) ? draft : null
   const [checked, setChecked] = useState({ json: '', violations: [] as Violation[] })
   useLayoutEffect(() => {
     if (json === null || check === undefined) return
     const aborter = new AbortController()
     const timer = setTimeout(async () => {
-      const violations = await check(json, aborter.signal).catch(() => [])
+      const violations = await check.run(json, aborter.signal).catch(() => [])
       if (!aborter.signal.aborted) setChecked({ json, violations })
     }, pauseMs)
     return () => {
@@ -62,7 +67,7 @@ export function CheckedText ({ label, content, isJson, fault, violations, onInpu
         {spans.length > 0 && <div ref={copy} class='marks' aria-hidden='true'>{marked(content, spans, shown)}</div>}
         <textarea
           ref={field} aria-label={label} aria-invalid={fault !== null || shown.length > 0} aria-describedby='faults'
-          spellcheck={false} autocapitalize='off' value={content}
+          spellcheck={false} autocapitalize='off' autocomplete='off' value={content}
           rows={Math.min(Math.max(content.split('\n').length + 1, 8), 30)}
           onInput={({ currentTarget }) => onInput(currentTarget.value)} onScroll={scrollCopy}
         />

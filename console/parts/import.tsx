@@ -1,12 +1,14 @@
 import { useLayoutEffect, useState } from 'preact/hooks'
 import type { Selection } from '../../model/files/parse/documents.ts'
 import { extensions } from '../../model/files/parse/format.ts'
-import { countText } from '../../model/api/amounts.ts'
-import { planImport, sendImport, type ImportedChange } from './import-plan.ts'
+import { roleOf, useCaller } from '../api/caller.ts'
 import type { Place } from '../api/keys.ts'
 import type { Written } from '../api/written.ts'
-import { ChangePlan, OutdatedPlanError } from './change-plan.tsx'
+import type { ImportPlan, ImportRequest } from './import-plan.ts'
+import { lazy } from './lazy.tsx'
 import { Failure, Warnings } from './notice.tsx'
+
+const ImportPreview = lazy(async () => (await import('./import-preview.tsx')).ImportPreview)
 
 interface Props extends Place {
   onDone: (written: Written) => void
@@ -14,48 +16,41 @@ interface Props extends Place {
 }
 
 interface Preview {
-  values: Map<string, string>
+  request: ImportRequest
+  plan: ImportPlan
   warnings: string[]
-  changes: ImportedChange[]
-  /** The reason why the import would fail */
-  refusal: Error | undefined
-  skippedChecks: string[] | undefined
 }
 
 /** Imports a file into a collection in one atomic write, after a preview and a dry run. */
 export function Import ({ tenant, collection, onDone, onClose }: Props) {
-  const place = { tenant, collection }
+  const role = roleOf(useCaller(), tenant)
   const [file, setFile] = useState<{ name: string, bytes: Uint8Array }>()
   const [documents, setDocuments] = useState('')
   const [isFlat, setFlat] = useState(false)
+  const [sealed, setSealed] = useState('')
   const [preview, setPreview] = useState<Preview>()
   const [error, setError] = useState<Error>()
 
+  const patterns = sealed.split(',').map((pattern) => pattern.trim()).filter((pattern) => pattern !== '')
+  const previewOf = async (name: string, bytes: Uint8Array): Promise<Preview> => {
+    const [{ readValues }, { planImport }] = await Promise.all([import('./collection-file.ts'), import('./import-plan.ts')])
+    const { values, warnings } = await readValues(name, bytes, { documents: selectionOf(documents), isFlat })
+    const request = { place: { tenant, collection }, role, values, patterns }
+    return { request, plan: await planImport(request), warnings }
+  }
   useLayoutEffect(() => {
     setPreview(undefined)
     setError(undefined)
     if (file === undefined) return
     let isCurrent = true
-    import('./collection-file.ts')
-      .then(({ readValues }) => readValues(file.name, file.bytes, { documents: selectionOf(documents), isFlat }))
-      .then((content) => previewOf(place, content))
+    previewOf(file.name, file.bytes)
       .then((found) => { if (isCurrent) setPreview(found) }, (reason: Error) => { if (isCurrent) setError(reason) })
     return () => { isCurrent = false }
-  }, [file, documents, isFlat])
+  }, [file, documents, isFlat, sealed])
 
   const choose = async (chosen: File | undefined): Promise<void> => {
     setFile(undefined)
     if (chosen !== undefined) setFile({ name: chosen.name, bytes: new Uint8Array(await chosen.arrayBuffer()) })
-  }
-  const confirm = async (message: string): Promise<void> => {
-    const { changes } = preview!
-    try {
-      const { previous } = await sendImport(changes, message === '' ? {} : { message })
-      onDone({ text: `Imported ${countText(changes.length, 'key')}`, tenant: place.tenant, previous, revision: previous + changes.length })
-    } catch (reason) {
-      if (reason instanceof OutdatedPlanError) setPreview(await previewOf(place, preview!))
-      throw reason
-    }
   }
   return (
     <>
@@ -72,6 +67,10 @@ export function Import ({ tenant, collection, onDone, onClose }: Props) {
           Documents to merge, if the file has several (--documents)
           <input placeholder='2 or 1,3 or all' onChange={({ currentTarget }) => setDocuments(currentTarget.value.replaceAll(' ', ''))} />
         </label>
+        <label>
+          Keys to seal in your browser (--seal)
+          <input placeholder='*_PASSWORD, API_KEY' value={sealed} spellcheck={false} onInput={({ currentTarget }) => setSealed(currentTarget.value)} />
+        </label>
         <label class='choice'>
           <input type='checkbox' onChange={({ currentTarget }) => setFlat(currentTarget.checked)} />
           Make a dotted key from each nested field (--flatten)
@@ -82,26 +81,13 @@ export function Import ({ tenant, collection, onDone, onClose }: Props) {
         {preview === undefined && <div class='actions'><button onClick={onClose}>Cancel</button></div>}
       </div>
       {preview !== undefined && (
-        <ChangePlan
-          label='Import' changes={preview.changes} refusal={preview.refusal} skippedChecks={preview.skippedChecks}
-          onConfirm={confirm} onCancel={onClose}
+        <ImportPreview
+          request={preview.request} firstPlan={preview.plan} onDone={onDone} onCancel={onClose}
+          onSeal={(keys) => setSealed([...patterns, ...keys].join(', '))}
         />
       )}
     </>
   )
-}
-
-async function previewOf (place: Place, { values, warnings }: Pick<Preview, 'values' | 'warnings'>): Promise<Preview> {
-  const changes = await planImport(place, values)
-  let refusal: Error | undefined
-  let skippedChecks: string[] | undefined
-  try {
-    if (changes.length > 0) ({ skippedChecks } = await sendImport(changes, { dryRun: true }))
-  } catch (error) {
-    // Confirming an outdated plan writes nothing, and makes a new preview.
-    if (!(error instanceof OutdatedPlanError)) refusal = error as Error
-  }
-  return { values, warnings, changes, refusal, skippedChecks }
 }
 
 function selectionOf (text: string): Selection | undefined {

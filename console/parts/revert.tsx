@@ -2,9 +2,12 @@ import { useEffect, useState } from 'preact/hooks'
 import type { Revert as Plan } from '../../model/api/responses.ts'
 import { instantsOf } from '../../model/local-time.ts'
 import { url } from '../api/call.ts'
+import { roleOf, useCaller } from '../api/caller.ts'
+import { dryRunOf, isSubmitted, type Submission } from '../api/submission.ts'
 import type { Written } from '../api/written.ts'
-import { ChangePlan, postPlan, refreshWith, warningsOf } from './change-plan.tsx'
+import { ChangePlan, confirmPlan, readPlan, warningsOf } from './change-plan.tsx'
 import { Failure } from './notice.tsx'
+import { openSubmitted } from './submit.tsx'
 
 interface Props {
   tenant: string
@@ -21,19 +24,27 @@ interface Props {
 export function Revert ({ tenant, collection, name, revision, onDone, onCancel }: Props) {
   const [plan, setPlan] = useState<Plan<string>>()
   const [error, setError] = useState<Error>()
-  const send = (body: object): Promise<Plan<string>> => postPlan(url`tenants/${tenant}/revert`, { collection, key: name, ...body })
+  const role = roleOf(useCaller(), tenant)
+  const address = url`tenants/${tenant}/revert`
+  const scope = { collection, key: name }
   const preview = (target: { revision: number } | { at: string }): Promise<void> => (
-    send({ ...target, dryRun: true }).then(setPlan))
+    readPlan<Plan<string>>(address, { ...scope, ...target, ...dryRunOf(role) }).then(setPlan))
   useEffect(() => { if (revision !== undefined) preview({ revision }).catch(setError) }, [])
 
   if (plan !== undefined) {
     const target = { revision: plan.from }
-    const confirm = async (message: string): Promise<void> => {
-      const { previous, revision: last } = await send({ ...target, plan: plan.plan, ...message !== '' && { message } })
-        .catch(refreshWith(() => preview(target)))
-      onDone({ text: `Reverted ${name ?? collection ?? tenant}`, tenant, previous, revision: last })
+    const confirm = async (submission: Submission): Promise<void> => {
+      const request = { ...scope, ...target, plan: plan.plan, ...submission }
+      const result = await confirmPlan<Plan>(address, request, () => preview(target))
+      if (isSubmitted(result)) return openSubmitted(result)
+      onDone({ text: `Reverted ${name ?? collection ?? tenant}`, tenant, previous: result.previous, revision: result.revision })
     }
-    return <ChangePlan label={`Revert to revision ${plan.from}`} changes={plan.changes} warnings={warningsOf(plan)} onConfirm={confirm} onCancel={onCancel} />
+    return (
+      <ChangePlan
+        label={`Revert to revision ${plan.from}`} role={role} changes={plan.changes} warnings={warningsOf(plan)}
+        onConfirm={confirm} onCancel={onCancel}
+      />
+    )
   }
   const onSubmit = (event: SubmitEvent): void => {
     event.preventDefault()

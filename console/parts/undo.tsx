@@ -1,8 +1,11 @@
 import { useEffect, useState } from 'preact/hooks'
 import type { Undo as Plan } from '../../model/api/responses.ts'
-import { url } from '../api/call.ts'
-import { ChangePlan, postPlan, refreshWith, warningsOf } from './change-plan.tsx'
+import { url, type ApiError } from '../api/call.ts'
+import type { Role } from '../api/caller.ts'
+import { dryRunOf, isSubmitted, type Submission } from '../api/submission.ts'
+import { ChangePlan, confirmPlan, readPlan, warningsOf } from './change-plan.tsx'
 import { Failure } from './notice.tsx'
+import { openSubmitted } from './submit.tsx'
 
 interface Props {
   /** Any revision of the write */
@@ -14,10 +17,17 @@ interface Props {
 
 /** Takes back one write, after a preview. */
 export function Undo ({ revision, onDone, onCancel }: Props) {
-  const [plan, setPlan] = useState<Plan<string>>()
+  const [plan, setPlan] = useState<Plan<string> & { role: Role }>()
   const [error, setError] = useState<Error>()
-  const send = (body: object): Promise<Plan<string>> => postPlan(url`changes/${revision}/undo`, body)
-  const preview = (): Promise<void> => send({ dryRun: true }).then(setPlan)
+  const address = url`changes/${revision}/undo`
+  const previewAs = async (role: Role): Promise<void> => {
+    setPlan({ ...await readPlan<Plan<string>>(address, dryRunOf(role)), role })
+  }
+  // The undo of an approved proposal needs no `write`, so only the node knows whether a second person is necessary.
+  const preview = (): Promise<void> => previewAs('write').catch((reason: ApiError) => {
+    if (reason.code !== 'FORBIDDEN') throw reason
+    return previewAs('propose')
+  })
   useEffect(() => { preview().catch(setError) }, [])
   if (plan === undefined) {
     return (
@@ -27,9 +37,12 @@ export function Undo ({ revision, onDone, onCancel }: Props) {
       </div>
     )
   }
-  const confirm = async (message: string): Promise<void> => {
-    const undo = await send({ plan: plan.plan, ...message !== '' && { message } }).catch(refreshWith(preview))
-    onDone(undo.revision)
+  const confirm = async (submission: Submission): Promise<void> => {
+    const result = await confirmPlan<Plan>(address, { plan: plan.plan, ...submission }, preview)
+    if (isSubmitted(result)) openSubmitted(result)
+    else onDone(result.revision)
   }
-  return <ChangePlan label='Undo the write' changes={plan.changes} warnings={warningsOf(plan)} onConfirm={confirm} onCancel={onCancel} />
+  return (
+    <ChangePlan label='Undo the write' role={plan.role} changes={plan.changes} warnings={warningsOf(plan)} onConfirm={confirm} onCancel={onCancel} />
+  )
 }

@@ -1,22 +1,25 @@
 import type { ComponentChildren } from 'preact'
-import { useLayoutEffect, useState } from 'preact/hooks'
+import { useState } from 'preact/hooks'
 import { compactJson, indentJson } from '../../model/json/json-text.ts'
+import { canWrite, useCaller } from '../api/caller.ts'
+import type { Submission } from '../api/submission.ts'
 import { fromMarkers, toMarkers } from './text/invisible.ts'
-import { holdPage } from './route.ts'
 import { layoutOf, layoutText, textOf, withLayout, withoutLayout, type Layout } from './text/text-value.ts'
 import { CheckedText, useViolations, type Check } from './checked-text.tsx'
 import { DiffView } from './diff-view.tsx'
+import { useLeaveWarning } from './leave-warning.ts'
+import { Failure } from './notice.tsx'
+import { SealChoice, type Sealing } from './sealing.tsx'
+import { Submit, useSubmit } from './submit.tsx'
 
 interface Props {
   label: string
   /** The value that saving replaces, as compact JSON text. Undefined if there is none. The editor starts with it. */
   json: string | undefined
-  /** Offers the choice between JSON and text. */
-  allowsText?: boolean
-  /** Finds violations of schemas while the user types. */
-  check?: Check
-  /** Receives compact JSON text. */
-  onSave: (json: string) => void
+  /** The value of a key can also be a text, and can be checked, sealed and proposed. */
+  ofKey?: { tenant: string, sealing: Sealing, check: Check }
+  /** Receives compact JSON text. The editor shows a rejection. */
+  onSave: (json: string, submission: Submission) => Promise<void> | void
   onCancel: () => void
   /** More fields, between the differences and the buttons */
   children?: ComponentChildren
@@ -29,25 +32,34 @@ interface Draft {
   layout: Layout | null
 }
 
+const emptyText = textDraft('')
+
 /**
  * Edits a value without changing its digits, order or line ends, and shows the differences before it saves.
  * Ctrl+Enter does the next step.
  */
-export function ValueEditor ({ label, json, allowsText = false, check, onSave, onCancel, children }: Props) {
-  const [original] = useState(() => draftOf(json ?? '{}'))
-  const [draft, setDraft] = useState(original)
+export function ValueEditor ({ label, json, ofKey, onSave, onCancel, children }: Props) {
+  const caller = useCaller()
+  const isSealing = ofKey?.sealing.isOn === true
+  const [stored] = useState(() => ofKey?.sealing.wasSealed ? emptyText : draftOf(json ?? '{}'))
+  // Most secrets are texts.
+  const original = json === undefined && isSealing ? emptyText : stored
+  const [draft = original, setDraft] = useState<Draft>()
   const [previewed, setPreviewed] = useState<Draft>()
   const { content, layout } = draft
   const isChanged = content !== original.content
-  useLayoutEffect(() => isChanged ? warnBeforeLeaving() : undefined, [isChanged])
+  useLeaveWarning(isChanged)
   const fault = faultOf(draft)
-  const { violations, isCurrent } = useViolations(fault === null ? jsonOf(draft) : null, check)
-  const isInvalid = fault !== null || (isCurrent && violations.length > 0)
-  const submit = (event: Event): void => {
+  const typed = fault === null ? jsonOf(draft) : null
+  const { violations, isCurrent } = useViolations(typed, ofKey?.check)
+  // No page could show that an empty text has replaced a secret.
+  const isEmptySecret = isSealing && content === ''
+  const isInvalid = fault !== null || isEmptySecret || (isCurrent && violations.length > 0)
+  const { onSubmit, isBusy, error } = useSubmit((submission) => onSave(jsonOf(draft), submission))
+  const isPreviewed = previewed === draft
+  const preview = (event: Event): void => {
     event.preventDefault()
-    if (isInvalid) return
-    if (previewed === draft) onSave(jsonOf(draft))
-    else setPreviewed(draft)
+    setPreviewed(draft)
   }
   const editAsText = (): void => {
     if (layout !== null) return
@@ -59,11 +71,8 @@ export function ValueEditor ({ label, json, allowsText = false, check, onSave, o
     if (layout !== null) setDraft(jsonDraft(jsonOf(draft)))
   }
   return (
-    <form
-      class='editor' onSubmit={submit}
-      onKeyDown={(event) => { if (event.key === 'Enter' && !event.repeat && (event.ctrlKey || event.metaKey)) submit(event) }}
-    >
-      {allowsText && (
+    <form class='editor' onSubmit={isPreviewed ? onSubmit : preview} onKeyDown={submitOnControlEnter}>
+      {ofKey !== undefined && (
         <div class='tabs' role='group' aria-label='Type of the value'>
           <button type='button' aria-pressed={layout === null} onClick={editAsJson}>JSON</button>
           <button type='button' aria-pressed={layout !== null} onClick={editAsText}>Text</button>
@@ -71,20 +80,37 @@ export function ValueEditor ({ label, json, allowsText = false, check, onSave, o
       )}
       <CheckedText
         label={label} content={content} isJson={layout === null} fault={fault} violations={violations}
-        onInput={(typed) => setDraft({ layout, content: typed })}
+        onInput={(text) => setDraft({ layout, content: text })}
       />
       <p class='hint muted'>
         {layout !== null && `${layoutText(layout)}. `}
         {fromMarkers(content) !== content && 'Each <U+…> is saved as the one character with this code.'}
       </p>
-      {previewed === draft && <DiffView before={json} after={jsonOf(draft)} />}
+      {ofKey !== undefined && <SealChoice sealing={ofKey.sealing} json={typed} />}
+      {isPreviewed && <DiffView before={json} after={jsonOf(draft)} />}
       {children}
-      <div class='actions'>
-        <button class='primary' disabled={isInvalid}>{previewed === draft ? 'Save' : 'Preview'}</button>
-        <button type='button' onClick={onCancel}>Cancel</button>
-      </div>
+      <Failure error={error} />
+      {ofKey !== undefined && (
+        <Submit
+          label='Save' mayWrite={canWrite(caller, ofKey.tenant)} stagedTenant={ofKey.tenant}
+          needsPreview={!isPreviewed} isDisabled={isInvalid || isBusy} onCancel={onCancel}
+        />
+      )}
+      {ofKey === undefined && (
+        <div class='actions'>
+          <button class='primary' disabled={isInvalid}>{isPreviewed ? 'Save' : 'Preview'}</button>
+          <button type='button' onClick={onCancel}>Cancel</button>
+        </div>
+      )}
     </form>
   )
+}
+
+function submitOnControlEnter (event: KeyboardEvent): void {
+  if (event.key !== 'Enter' || event.repeat || !(event.ctrlKey || event.metaKey)) return
+  event.preventDefault()
+  const form = event.currentTarget as HTMLFormElement
+  form.querySelector<HTMLElement>('button.primary')!.click()
 }
 
 function draftOf (json: string): Draft {
@@ -111,16 +137,5 @@ function faultOf ({ content, layout }: Draft): string | null {
     return null
   } catch (error) {
     return `Invalid JSON: ${(error as Error).message}`
-  }
-}
-
-/** Asks the user before a link, the Back button or a reload discards the text. Returns a function that ends this. */
-function warnBeforeLeaving (): () => void {
-  const release = holdPage(() => confirm('Discard your changes?'))
-  const onUnload = (event: Event): void => event.preventDefault()
-  addEventListener('beforeunload', onUnload)
-  return () => {
-    release()
-    removeEventListener('beforeunload', onUnload)
   }
 }

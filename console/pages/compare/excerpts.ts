@@ -1,5 +1,6 @@
 /** Shortens the values of a row to the parts in which they differ. */
 import { membersOf } from '../../../model/json/json-text.ts'
+import { isSealed } from '../../../model/sealed/format.ts'
 import { oneLineOf, textOf } from '../../parts/text/text-value.ts'
 
 export interface Line {
@@ -30,7 +31,7 @@ export function excerptsOf (values: string[]): Excerpt[] {
 }
 
 function differingFields (values: string[]): Excerpt[] | null {
-  if (!values.every((json) => json.startsWith('{'))) return null
+  if (!values.every((json) => json.startsWith('{') && !isSealed(json))) return null
   const objects = values.map((json) => new Map(fieldsOf(json, '', depthMax)))
   const all = [...new Set(objects.flatMap((object) => [...object.keys()]))]
   const differing = all.filter((field) => objects.some((object) => object.get(field) !== objects[0]!.get(field)))

@@ -1,8 +1,11 @@
 import { useLayoutEffect, useState } from 'preact/hooks'
 import type { Promotion } from '../../../model/api/responses.ts'
 import { countText, shortList } from '../../../model/api/amounts.ts'
-import { ChangePlan, postPlan, refreshWith } from '../../parts/change-plan.tsx'
+import { roleOf, useCaller } from '../../api/caller.ts'
+import { dryRunOf, isSubmitted, type Submission } from '../../api/submission.ts'
+import { ChangePlan, confirmPlan, readPlan } from '../../parts/change-plan.tsx'
 import { Failure } from '../../parts/notice.tsx'
+import { openSubmitted } from '../../parts/submit.tsx'
 import type { Written } from '../../api/written.ts'
 import type { Comparison } from './comparison.ts'
 
@@ -31,20 +34,23 @@ export function Promote ({ comparison, source, keys, onDone, onCancel }: Props) 
   const sent = keys.filter((key) => !unset.has(key))
   const isEmpty = to !== '' && scope === 'keys' && sent.length === 0
   const request = { from, to, ...scope !== 'tenant' && { collection }, ...scope === 'keys' && { keys: sent }, delete: deletes }
-  const send = (fields: object): Promise<Promotion<string>> => postPlan('promotions', { ...request, ...fields })
+  const role = roleOf(useCaller(), to)
+  const dryRun = (): Promise<Promotion<string>> => readPlan('promotions', { ...request, ...dryRunOf(role) })
 
   useLayoutEffect(() => {
     let isCurrent = true
     setPreview({})
     if (to === '' || isEmpty) return
-    send({ dryRun: true }).then((found) => ({ plan: found }), (reason: Error) => ({ error: reason }))
+    dryRun().then((found) => ({ plan: found }), (reason: Error) => ({ error: reason }))
       .then((preview) => { if (isCurrent) setPreview(preview) })
     return () => { isCurrent = false }
   }, [JSON.stringify(request)])
 
-  const confirm = async (message: string): Promise<void> => {
-    const { previous, revision, changes } = await send({ plan: plan!.plan, ...message !== '' && { message } })
-      .catch(refreshWith(async () => setPreview({ plan: await send({ dryRun: true }) })))
+  const confirm = async (submission: Submission): Promise<void> => {
+    const refresh = async (): Promise<void> => setPreview({ plan: await dryRun() })
+    const result = await confirmPlan<Promotion>('promotions', { ...request, plan: plan!.plan, ...submission }, refresh)
+    if (isSubmitted(result)) return openSubmitted(result)
+    const { previous, revision, changes } = result
     const count = countText(changes.filter(({ key }) => key !== undefined).length, 'key')
     onDone({ text: `Promoted ${count} from ${from} to ${to}`, tenant: to, previous, revision })
   }
@@ -86,19 +92,26 @@ export function Promote ({ comparison, source, keys, onDone, onCancel }: Props) 
       {plan !== undefined && plan.excludedCount > 0 && (
         <p>
           Not promoted, because their schema has <code>"x-promote": false</code>:{' '}
-          {shortList(plan.excluded.map((item) => `${item.collection}/${item.key}`), plan.excludedCount)}
+          {shortList(plan.excluded.map(pathOf), plan.excludedCount)}
         </p>
+      )}
+      {plan !== undefined && plan.sealedCount > 0 && (
+        <p>Not promoted, because they are sealed: {shortList(plan.sealed.map(pathOf), plan.sealedCount)}</p>
       )}
       {isEmpty && <p>Nothing would change, because {from} does not set these keys itself.</p>}
       <Failure error={error} />
       {plan !== undefined && (
         <ChangePlan
-          label={`Promote to ${to}`} changes={plan.changes} skippedChecks={plan.skippedChecks}
+          label={`Promote to ${to}`} role={role} changes={plan.changes} skippedChecks={plan.skippedChecks}
           onConfirm={confirm} onCancel={onCancel}
         />
       )}
     </>
   )
+}
+
+function pathOf ({ collection, key }: { collection: string, key: string }): string {
+  return `${collection}/${key}`
 }
 
 function option (tenant: string) {

@@ -1,4 +1,5 @@
 /** A value that is a JSON string is a text, such as the content of `nginx.conf`. */
+import { shownValue } from '../../../model/sealed/format.ts'
 
 /** Returns the text of a value, or null if the value is not a string. */
 export function textOf (json: string): string | null {
@@ -39,7 +40,7 @@ export function layoutText ({ mark, lineEnd }: Layout): string {
 /** Returns a value as one line. A text with one line keeps its quotation marks, to tell `"3"` from `3`. */
 export function oneLineOf (json: string): string {
   const text = textOf(json)
-  if (text === null) return json
+  if (text === null) return shownValue(json)
   return /[\r\n]/.test(text) ? withoutLayout(text, layoutOf(text)).replace(/\r?\n[ \t]*/g, ' ↵ ') : `"${text}"`
 }
 
