@@ -4,7 +4,6 @@ import { CallerContext } from './api/caller.ts'
 import type { Caller } from '../model/api/responses.ts'
 import { toMarkers } from './parts/text/invisible.ts'
 import { DataPage } from './pages/data.tsx'
-import { OverviewPage } from './pages/overview.tsx'
 import { SearchPage } from './pages/search.tsx'
 import { SignInPage } from './pages/sign-in.tsx'
 import { lazy } from './parts/lazy.tsx'
@@ -18,9 +17,20 @@ const ChangesPage = lazy(async () => (await import('./pages/changes.tsx')).Chang
 const ComparePage = lazy(async () => (await import('./pages/compare.tsx')).ComparePage)
 const LeasesPage = lazy(async () => (await import('./pages/leases.tsx')).LeasesPage)
 const OperationsPage = lazy(async () => (await import('./pages/operations.tsx')).OperationsPage)
+const OverviewPage = lazy(async () => (await import('./pages/overview.tsx')).OverviewPage)
+const ProposalPage = lazy(async () => (await import('./pages/proposal.tsx')).ProposalPage)
+const ProposalsPage = lazy(async () => (await import('./pages/proposals.tsx')).ProposalsPage)
 
 const pages = {
-  '': 'Overview', data: 'Data', compare: 'Compare', changes: 'Changes', leases: 'Leases', access: 'Access', operations: 'Operations',
+  '': 'Overview',
+  data: 'Data',
+  compare: 'Compare',
+  proposals: 'Proposals',
+  rollouts: 'Rollouts',
+  changes: 'Changes',
+  leases: 'Leases',
+  access: 'Access',
+  operations: 'Operations',
 }
 
 interface Session {
@@ -79,6 +89,7 @@ export function App () {
         )}
         <div class='account'>
           <a href='docs/'>Documentation</a>
+          <a href='changewell.mjs' download class='wide'>Command line</a>
           <a href='documentation'>API</a>
           {caller?.identity != null && <span class='identity'>{caller.identity}</span>}
           {hasCredentials() && !needsSignIn && <button class='quiet' onClick={() => signIn(null)}>Sign out</button>}
@@ -104,14 +115,21 @@ export function App () {
 
 const signInLink = link(['sign-in'])
 
-function isOffered (page: string, { admin, write }: Caller): boolean {
-  return admin || (page === 'access' || page === 'leases' ? write.length > 0 : page !== 'operations')
+function isOffered (page: string, { admin, metrics, audit, write, propose = [], approve = [] }: Caller): boolean {
+  if (admin) return true
+  if (page === 'operations') return metrics
+  if (page === 'access') return audit === true || [...write, ...propose, ...approve].length > 0
+  return page !== 'leases' || write.length > 0
 }
 
 function Page ({ route: { path: [name, ...rest], query } }: { route: Route }) {
   if (name === undefined) return <OverviewPage />
   if (name === 'data') return <DataPage path={rest} />
   if (name === 'compare') return <ComparePage path={rest} query={query} />
+  if (name === 'proposals' || name === 'rollouts') {
+    if (rest[0] !== undefined) return <ProposalPage key={rest[0]} kind={name} id={rest[0]} />
+    return <ProposalsPage key={`${name}?${query}`} kind={name} query={query} />
+  }
   if (name === 'search') return <SearchPage key={String(query)} query={query} />
   if (name === 'changes' && rest[0] !== undefined) return <ChangePage key={rest[0]} revision={rest[0]} />
   if (name === 'access') return <AccessPage part={rest[0]} />

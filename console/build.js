@@ -15,7 +15,7 @@ export async function buildConsole (directory) {
   // Otherwise, the bundles of earlier builds would remain.
   rmSync(directory, { recursive: true, force: true })
   const { metafile } = await build({
-    entryPoints: ['main.tsx', 'main.css', 'icon.svg', 'manual/documentation-search.ts'].map((name) => join(source, name)),
+    entryPoints: ['main.tsx', 'styles.css', 'icon.svg', 'manual/documentation-search.ts'].map((name) => join(source, name)),
     outdir: directory,
     entryNames: '[name]-[hash]',
     loader: { '.svg': 'copy' },

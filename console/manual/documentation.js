@@ -23,7 +23,7 @@ const index = 'docs/README.md'
  * Writes one HTML file for each page, the images, and `search.json`.
  *
  * @param {string} directory for the output
- * @param {Map<string, string>} bundles the names with a hash of `main.css`, `icon.svg` and `documentation-search.js`
+ * @param {Map<string, string>} bundles the names with a hash of `styles.css`, `icon.svg` and `documentation-search.js`
  */
 export function buildDocumentation (directory, bundles) {
   const sources = readdirSync(join(project, 'docs'), { recursive: true, encoding: 'utf8' })
@@ -148,7 +148,7 @@ function escaped (text) {
 function pageHtml (page, html, menu, bundles) {
   const home = relativeUrl(page, '')
   const root = `${home}../`
-  const [style, icon, script] = ['main.css', 'icon.svg', 'documentation-search.js'].map((name) => bundles.get(name))
+  const [style, icon, script] = ['styles.css', 'icon.svg', 'documentation-search.js'].map((name) => bundles.get(name))
   const groups = menu.map(({ heading, pages }) => `<h2>${escaped(heading)}</h2>
 <ul>
 ${pages.map((other) => `<li><a href="${relativeUrl(page, other.address)}"${other === page ? ' aria-current="page"' : ''}>${escaped(other.title)}</a></li>`).join('\n')}

@@ -7,14 +7,14 @@ import { link } from '../parts/route.ts'
 
 const parts = { tokens: 'Tokens', rules: 'Rules', audit: 'Audit log' }
 
-/** Tokens for each caller who can write. Rules and the audit log for administrators. */
+/** The tokens of the caller. Rules and the audit log for administrators and auditors. */
 export function AccessPage ({ part = 'tokens' }: { part: string | undefined }) {
-  const { identity, admin } = useCaller()
+  const { identity, admin, audit } = useCaller()
   return (
     <>
       <div class='heading'>
         <h1>Access</h1>
-        {admin && (
+        {(admin || audit) && (
           <nav class='tabs' aria-label='Access'>
             {Object.entries(parts).map(([name, title]) => (
               <a key={name} class='button' href={link(['access', name])} aria-current={name === part ? 'page' : undefined}>{title}</a>

@@ -1,5 +1,6 @@
 import { authorText } from '../../model/author-text.ts'
 import { placeOf, type Change } from '../api/change.ts'
+import { Approval } from '../parts/approval.tsx'
 import { ExpiryNote } from '../parts/expiry.tsx'
 import { link } from '../parts/route.ts'
 import { timeText } from '../parts/text/format.ts'
@@ -10,7 +11,7 @@ export function ChangeRow ({ change, href }: { change: Change, href?: string | u
   return (
     <a class='change' href={href ?? link(['changes', String(revision)])}>
       <span class='line'>
-        <span class='change-place'><span class={`badge ${type.split('-').at(-1)}`}>{type}</span> {placeOf(change)}{from !== undefined && <span class='source inherited'> from {from}</span>}{promotedFrom !== undefined && <span class='source'> promoted from {promotedFrom.tenant}</span>}<ExpiryNote change={change} /></span>
+        <span class='change-place'><span class={`badge ${type.split('-').at(-1)}`}>{type}</span> {placeOf(change)}{from !== undefined && <span class='source inherited'> from {from}</span>}{promotedFrom !== undefined && <span class='source'> promoted from {promotedFrom.tenant}</span>}<ExpiryNote change={change} /><Approval change={change} /></span>
         <span class='change-revision'>{revision}</span>
       </span>
       <span class='line muted'>

@@ -1,13 +1,14 @@
 import { useState } from 'preact/hooks'
-import type { TenantHistory } from '../../model/api/responses.ts'
 import { authorText } from '../../model/author-text.ts'
-import { ApiError, url } from '../api/call.ts'
-import { canWrite, useCaller } from '../api/caller.ts'
+import { url } from '../api/call.ts'
+import { canPropose, useCaller } from '../api/caller.ts'
 import { placeOf, updateText, type Change } from '../api/change.ts'
 import { callExact } from '../api/exact.ts'
 import { timeText } from '../parts/text/format.ts'
 import { membersOf } from '../../model/json/json-text.ts'
 import { useLoaded } from '../api/load.ts'
+import { readPastChange } from '../api/past-change.ts'
+import { Approval, originOf } from '../parts/approval.tsx'
 import { DiffView } from '../parts/diff-view.tsx'
 import { ExpiryNote } from '../parts/expiry.tsx'
 import { Failure } from '../parts/notice.tsx'
@@ -43,6 +44,7 @@ export function ChangePage ({ revision }: { revision: string }) {
           <><dt>Write</dt><dd>atomic, ends at <a href={link(['changes', String(writeEnd)])}>revision {writeEnd}</a></dd></>
         )}
         {author != null && <><dt>Author</dt><dd>{authorText(author, change)}</dd></>}
+        {originOf(change) !== null && <><dt>Origin</dt><dd><Approval change={change} hasLink /></dd></>}
         {message != null && <><dt>Message</dt><dd>{message}</dd></>}
         {tags.length > 0 && <><dt>Tags</dt><dd>{tags.join(', ')}</dd></>}
       </dl>
@@ -56,43 +58,24 @@ export function ChangePage ({ revision }: { revision: string }) {
 /** Takes back the write that contains a change, then shows the last change of the undo. */
 function UndoAction ({ tenant, revision }: { tenant: string, revision: number }) {
   const [isUndoing, setUndoing] = useState(false)
-  if (!canWrite(useCaller(), tenant)) return null
+  if (!canPropose(useCaller(), tenant)) return null
   if (!isUndoing) return <div class='actions'><button onClick={() => setUndoing(true)}>Undo this write</button></div>
   return <Undo revision={revision} onCancel={() => setUndoing(false)} onDone={(last) => { location.hash = link(['changes', String(last)]) }} />
 }
 
 /** The differences to the previous value of the key, and a way back. */
 function Effect ({ change }: { change: Change }) {
-  const mayWrite = canWrite(useCaller(), change.tenant!)
-  const { value: earlier, error } = useLoaded((signal) => readEarlier(change, signal), [])
+  const mayRevert = canPropose(useCaller(), change.tenant!)
+  const { value: earlier, error } = useLoaded((signal) => readPastChange(change, signal), [])
   if (earlier === undefined) return <Failure error={error} />
   if (earlier === null) return <p class='muted'>The previous value is not available under the names in this change.</p>
   return (
     <>
       <h2>Differences</h2>
-      <DiffView before={earlier.data} after={change.data} />
-      {mayWrite && <RevertBefore change={change} revision={earlier.revision} />}
+      <DiffView before={earlier.before} after={change.data} />
+      {mayRevert && <RevertBefore change={change} revision={earlier.previous} />}
     </>
   )
-}
-
-interface Earlier {
-  /** The value before the change as JSON text */
-  data: string | undefined
-  /** The revision before the whole write. A revision inside the write would mean the state after it. */
-  revision: number
-}
-
-/** Returns null if the names of the change lead to another place, or to none, because of a rename. */
-async function readEarlier ({ tenant, collection, revision }: Change, signal: AbortSignal): Promise<Earlier | null> {
-  try {
-    const address = url`tenants/${tenant}/history?collection=${collection}&before=${revision + 1}&limit=1`
-    const { changes: [found] } = await callExact<TenantHistory<string>>(address, { signal })
-    return found?.revision === revision ? { data: found.before, revision: found.previous } : null
-  } catch (error) {
-    if (error instanceof ApiError && [403, 404].includes(error.status)) return null
-    throw error
-  }
 }
 
 /** Reverts the key of a change, or its collection. */

@@ -1,6 +1,7 @@
 import { useState } from 'preact/hooks'
 import type { Callers, SlowWrites, WriteLocks, WriteQueue } from '../../model/api/responses.ts'
 import { call, get } from '../api/call.ts'
+import { useCaller } from '../api/caller.ts'
 import { placeOf } from '../api/change.ts'
 import { ageText, timeText } from '../parts/text/format.ts'
 import { bytesText, numberText } from '../../model/api/amounts.ts'
@@ -10,19 +11,27 @@ import { Failure } from '../parts/notice.tsx'
 import { Table } from '../parts/table.tsx'
 import { ValueEditor } from '../parts/value-editor.tsx'
 import { ValueView } from '../parts/value-view.tsx'
+import { RightsView } from './access/rights.tsx'
+import { ClusterSection } from './operations/cluster.tsx'
 
 const updateSeconds = 2
 
-/** Work in progress, the shared settings and the permissions, for administrators. */
+/** The nodes and their load. For administrators also work in progress, the shared settings and the permissions. */
 export function OperationsPage () {
+  const { admin } = useCaller()
   return (
     <>
       <h1>Operations</h1>
-      <SlowWritesSection />
-      <LocksSection />
-      <QueueSection />
-      <SettingsSection />
-      <PermissionsSection />
+      <ClusterSection />
+      {admin && (
+        <>
+          <SlowWritesSection />
+          <LocksSection />
+          <QueueSection />
+          <SettingsSection />
+          <PermissionsSection />
+        </>
+      )}
     </>
   )
 }
@@ -139,9 +148,8 @@ function PermissionsSection () {
       <Failure error={error} />
       {value !== undefined && (
         <Table
-          label='Permissions' headings={['Identity', 'Read', 'Write', 'Admin', 'Metrics']}
-          rows={value.identities.map(({ identity, read, write, admin, metrics }) => (
-            [identity ?? 'anonymous', read.join(', '), write.join(', '), admin ? 'yes' : '', metrics ? 'yes' : '']))}
+          label='Permissions' headings={['Identity', 'Rights']}
+          rows={value.identities.map((caller) => [caller.identity ?? 'anonymous', <RightsView key='rights' rights={caller} />])}
         />
       )}
     </section>

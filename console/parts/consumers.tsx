@@ -18,7 +18,7 @@ export function Consumers ({ tenant }: { tenant: string }) {
     <section>
       <div class='heading'>
         <h2>Consumers</h2>
-        {Object.entries(value?.counts ?? {}).map(([state, count]) => count > 0 && <span key={state} class={`state ${state}`}>{numberText(count)} {state}</span>)}
+        {value !== undefined && <ConsumerCounts counts={value.counts} />}
       </div>
       <Failure error={error} />
       {value !== undefined && <Gaps list={value} />}
@@ -39,6 +39,11 @@ export function Consumers ({ tenant }: { tenant: string }) {
       {value !== undefined && total > value.consumers.length && <p class='muted'>and {numberText(total - value.consumers.length)} more</p>}
     </section>
   )
+}
+
+export function ConsumerCounts ({ counts }: Pick<ConsumerList, 'counts'>) {
+  const present = Object.entries(counts).filter(([, count]) => count > 0)
+  return <>{present.map(([state, count]) => <span key={state} class={`state ${state}`}>{numberText(count)} {state}</span>)}</>
 }
 
 export function totalOf ({ counts }: ConsumerList): number {
@@ -63,6 +68,9 @@ export function Status ({ consumer: { state, rejected, revoked, replaced } }: { 
 }
 
 export function Gaps ({ list }: { list: ConsumerList }) {
-  const gaps = gapsOf(list)
+  return <GapNotice gaps={gapsOf(list)} />
+}
+
+export function GapNotice ({ gaps }: { gaps: string[] }) {
   return gaps.length === 0 ? null : <Notice kind='warning'>Consumers can be missing. {gaps.join(' ')}</Notice>
 }

@@ -2,6 +2,7 @@ import { structuredPatch } from 'diff'
 import { useMemo } from 'preact/hooks'
 import { indentJson } from '../../model/json/json-text.ts'
 import { readEnvelope, shownValue } from '../../model/sealed/format.ts'
+import { splitLines } from './text/split-lines.ts'
 import { layoutOf, textOf, withoutLayout } from './text/text-value.ts'
 
 const kinds: Record<string, string> = { '+': 'added', '-': 'removed', ' ': 'same', '\\': 'muted' }
@@ -14,13 +15,15 @@ interface Props {
 
 /** Shows the lines that differ between two values. A sealed value is one line with its recipients. */
 export function DiffView ({ before, after }: Props) {
-  const hunks = useMemo(() => hunksOf(before, after), [before, after])
+  const hunks = useMemo(() => hunksOf(before, after).map(splitLines), [before, after])
   if (hunks.length === 0) return <p class='empty'>The values are equal.</p>
   return (
     <pre class='diff' tabIndex={0} aria-label='Differences'>
       {hunks.map((lines, hunk) => (
         <div class='hunk' key={hunk}>
-          {lines.map((line, at) => <div key={at} class={kinds[line[0]!]}>{line}</div>)}
+          {lines.map(({ sign, start, changed, end }, at) => (
+            <div key={at} class={kinds[sign]}><span class='sign'>{sign}</span>{start}{changed && <b>{changed}</b>}{end}</div>
+          ))}
         </div>
       ))}
     </pre>

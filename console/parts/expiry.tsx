@@ -33,7 +33,8 @@ export function ExpiryNote ({ change }: { change: Change }) {
   return text === undefined ? null : <span class='source expiry'> {text}</span>
 }
 
-function noteOf ({ type, ttlSeconds, previousJson, lease, expired }: Change): string | undefined {
+function noteOf ({ type, ttlSeconds, previousJson, lease, expired, rollout }: Change): string | undefined {
+  if (lease !== undefined && rollout !== undefined) return 'staged value'
   if (expired === true) return lease === undefined ? 'expired' : 'lease expired'
   if (lease !== undefined) return type === 'delete' ? 'lease revoked' : 'with a lease'
   if (ttlSeconds === undefined) return undefined

@@ -5,7 +5,7 @@ import { usePages } from '../../api/load.ts'
 import { Failure } from '../../parts/notice.tsx'
 import { Table } from '../../parts/table.tsx'
 
-/** Changes of tokens, rules, issuers, settings, members and hooks, newest first, for administrators. */
+/** Changes of tokens, rules, issuers, settings, members and hooks, newest first. */
 export function Audit () {
   const { items, isComplete, error, more } = usePages<AuditPage['records'][number], number>(async (before, signal) => {
     const { records, next } = await get<AuditPage>(`audit?limit=100${before === null ? '' : `&before=${before}`}`, signal)

@@ -1,15 +1,17 @@
 import { useState } from 'preact/hooks'
 import type { Rule, RuleList } from '../../../model/api/responses.ts'
 import { call, get, url } from '../../api/call.ts'
+import { useCaller } from '../../api/caller.ts'
 import { toMarkers } from '../../parts/text/invisible.ts'
 import { useLoaded } from '../../api/load.ts'
 import { Failure, Warnings } from '../../parts/notice.tsx'
 import { Table } from '../../parts/table.tsx'
-import { FormDialog } from './form-dialog.tsx'
+import { FormDialog } from '../../parts/form-dialog.tsx'
 import { RightsFields, rightsOf, RightsView } from './rights.tsx'
 
-/** The rights of people and groups, for administrators. */
+/** The rights of people and groups. Only administrators can change them. */
 export function Rules () {
+  const { admin } = useCaller()
   const { value, error, reload } = useLoaded((signal) => get<RuleList>('rules', signal), [])
   /** Null for a new rule. Undefined if the dialog is closed. */
   const [edited, setEdited] = useState<Rule | null>()
@@ -32,18 +34,19 @@ export function Rules () {
   const remove = (subject: string): void => {
     if (confirm(`Delete the rule for ${toMarkers(subject)}?`)) call(url`rules/${subject}`, { method: 'DELETE' }).then(finish, setWriteError)
   }
+  const headings = ['Subject', 'Rights', ...admin ? ['Actions'] : []]
   return (
     <section>
       <div class='heading'>
         <h2>Rules</h2>
-        <button class='primary' onClick={() => setEdited(null)}>New rule</button>
+        {admin && <button class='primary' onClick={() => setEdited(null)}>New rule</button>}
       </div>
       <Failure error={writeError ?? error} />
       <Warnings warnings={warnings} />
       {value?.rules.length === 0 && <p class='muted'>There are no rules. A rule gives rights to a person or a group.</p>}
       {value !== undefined && value.rules.length > 0 && (
         <Table
-          label='List of rules' headings={['Subject', 'Rights', 'Actions']}
+          label='List of rules' headings={headings}
           rows={value.rules.map((rule) => [
             <b key='subject' class='wrapped'>{rule.subject}</b>,
             <RightsView key='rights' rights={rule} />,
@@ -51,7 +54,7 @@ export function Rules () {
               <button aria-label={toMarkers(`Edit ${rule.subject}`)} onClick={() => setEdited(rule)}>Edit</button>
               <button aria-label={toMarkers(`Delete ${rule.subject}`)} class='danger' onClick={() => remove(rule.subject)}>Delete</button>
             </span>,
-          ])}
+          ].slice(0, headings.length))}
         />
       )}
       {edited !== undefined && (

@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks'
-import type { IssuedToken, RevokedTokens, Token, TokenPage } from '../../../model/api/responses.ts'
+import type { Caller, IssuedToken, RevokedTokens, Token, TokenPage } from '../../../model/api/responses.ts'
 import { call, get, url } from '../../api/call.ts'
 import { useCaller } from '../../api/caller.ts'
 import { listText } from '../../parts/text/format.ts'
@@ -9,7 +9,7 @@ import { Dialog } from '../../parts/dialog.tsx'
 import { Moment } from '../../parts/moment.tsx'
 import { Failure, Warnings } from '../../parts/notice.tsx'
 import { Table } from '../../parts/table.tsx'
-import { FormDialog } from './form-dialog.tsx'
+import { FormDialog } from '../../parts/form-dialog.tsx'
 import { RightsFields, rightsOf, RightsView } from './rights.tsx'
 
 type Task = { type: 'create' } | { type: 'rotate', name: string } | { type: 'secret', token: IssuedToken }
@@ -67,10 +67,12 @@ export function Tokens () {
             token.creator,
             <Expiry key='expiry' token={token} />,
             token.lastUsedAt === null ? 'never' : <Moment key='use' time={token.lastUsedAt} />,
-            <span key='actions' class='labelled'>
-              <button aria-label={`Rotate ${token.name}`} onClick={() => setTask({ type: 'rotate', name: token.name })}>Rotate</button>
-              <button aria-label={`Revoke ${token.name}`} class='danger' onClick={() => { revoke(token.name).catch(setWriteError) }}>Revoke</button>
-            </span>,
+            mayManage(caller, token) && (
+              <span key='actions' class='labelled'>
+                <button aria-label={`Rotate ${token.name}`} onClick={() => setTask({ type: 'rotate', name: token.name })}>Rotate</button>
+                <button aria-label={`Revoke ${token.name}`} class='danger' onClick={() => { revoke(token.name).catch(setWriteError) }}>Revoke</button>
+              </span>
+            ),
           ])}
         />
       )}
@@ -101,6 +103,12 @@ export function Tokens () {
       {task?.type === 'secret' && <Secret token={task.token} onClose={() => { close(); reload() }} />}
     </section>
   )
+}
+
+/** The list of an auditor also has the tokens of others. For an auditor who can write, the node decides. */
+function mayManage ({ identity, admin, audit, write }: Caller, { name, creator }: Token): boolean {
+  const isOnlyAuditor = audit === true && !admin && write.length === 0
+  return !isOnlyAuditor || identity === creator || identity === `token:${name}`
 }
 
 function Duration ({ label, name, choices, chosen }: { label: string, name: string, choices: Record<string, number | ''>, chosen: string }) {

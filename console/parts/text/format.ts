@@ -18,3 +18,10 @@ export function listText (names: string[], count = names.length): string {
   const shown = names.slice(0, 8)
   return new Intl.ListFormat('en-GB').format(count > shown.length ? [...shown, `${numberText(count - shown.length)} more`] : shown)
 }
+
+/** Formats a duration with up to two units: 45 s, 9 min 30 s, 2 h. */
+export function durationText (seconds: number): string {
+  const minutes = Math.floor(seconds / 60)
+  const parts = minutes < 60 ? [[minutes, 'min'], [seconds % 60, 's']] : [[Math.floor(minutes / 60), 'h'], [minutes % 60, 'min']]
+  return parts.filter(([amount]) => amount !== 0).flat().join(' ') || '0 s'
+}

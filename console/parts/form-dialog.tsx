@@ -1,7 +1,7 @@
 import type { ComponentChildren } from 'preact'
 import { useState } from 'preact/hooks'
-import { Dialog } from '../../parts/dialog.tsx'
-import { Failure } from '../../parts/notice.tsx'
+import { Dialog } from './dialog.tsx'
+import { Failure } from './notice.tsx'
 
 interface Props {
   title: string

@@ -1,0 +1,71 @@
+import { numberText } from '../../../model/api/amounts.ts'
+import type { ProposalSummary } from '../../../model/api/responses.ts'
+import { ApiError } from '../../api/call.ts'
+import { useLoaded } from '../../api/load.ts'
+import { isRolling, readProposals } from '../../api/proposals.ts'
+import { Details } from '../../parts/details.tsx'
+import { Failure } from '../../parts/notice.tsx'
+import { ProposalList } from '../../parts/proposal-list.tsx'
+import { link } from '../../parts/route.ts'
+
+const updateSeconds = 10
+const shownMax = 5
+
+/** The proposals and rollouts that need the caller, and those that the caller waits for. */
+export function Waiting () {
+  const { value: active, error } = useLoaded(readActive, [], updateSeconds)
+  if (error instanceof ApiError && error.code === 'CLUSTER_VERSION_TOO_LOW') return null
+  const waiting = active?.filter(needsCaller) ?? []
+  const others = active?.filter((each) => !needsCaller(each) && (isRolling(each) || isOwn(each))) ?? []
+  return (
+    <>
+      <section>
+        <div class='heading'>
+          <h2>Waiting for you {waiting.length > 0 && <span class='count'>{numberText(waiting.length)}</span>}</h2>
+          <a href={link(['proposals'], { all: 'true' })}>All proposals</a>
+        </div>
+        <Failure error={error} />
+        {waiting.length > 0 && <FoldedList label='Waiting for you' proposals={waiting} />}
+        {waiting.length === 0 && active !== undefined && error === undefined && <p class='panel empty'>Nothing waits for your decision.</p>}
+      </section>
+      {others.length > 0 && (
+        <section>
+          <div class='heading'><h2>In progress <span class='count'>{numberText(others.length)}</span></h2></div>
+          <FoldedList label='In progress' proposals={others} />
+        </section>
+      )}
+    </>
+  )
+}
+
+function FoldedList ({ label, proposals }: { label: string, proposals: ProposalSummary[] }) {
+  const rest = proposals.slice(shownMax)
+  return (
+    <>
+      <ProposalList label={label} proposals={proposals.slice(0, shownMax)} />
+      {rest.length > 0 && <Details summary={`${numberText(rest.length)} more`}><ProposalList label='More' proposals={rest} /></Details>}
+    </>
+  )
+}
+
+function isOwn ({ actions }: ProposalSummary): boolean {
+  return actions.includes('withdraw')
+}
+
+function needsCaller (proposal: ProposalSummary): boolean {
+  if (proposal.state === 'outdated') return isOwn(proposal)
+  return proposal.actions.includes(proposal.state === 'paused' ? 'abort' : 'approve')
+}
+
+/** The cluster limits the number of active proposals. */
+async function readActive (signal: AbortSignal): Promise<ProposalSummary[]> {
+  const byId = new Map<number, ProposalSummary>()
+  for (const kind of ['proposals', 'rollouts'] as const) {
+    for (let before: number | null = Number.MAX_SAFE_INTEGER; before !== null;) {
+      const page = await readProposals(kind, { before: String(before) }, signal)
+      for (const proposal of page.items) byId.set(proposal.id, proposal)
+      before = page.next
+    }
+  }
+  return [...byId.values()].sort((a, b) => b.id - a.id)
+}

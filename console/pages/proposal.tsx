@@ -1,0 +1,53 @@
+import type { ProposalEffects } from '../../model/api/responses.ts'
+import { authorText } from '../../model/author-text.ts'
+import { get, url } from '../api/call.ts'
+import { useLoaded } from '../api/load.ts'
+import { useProposal, type ProposalKind } from '../api/proposals.ts'
+import { Moment } from '../parts/moment.tsx'
+import { Failure } from '../parts/notice.tsx'
+import { extentText, titleOf, tones } from '../parts/proposal-list.tsx'
+import { link } from '../parts/route.ts'
+import { Decision } from './proposal/decision.tsx'
+import { Deliveries } from './proposal/deliveries.tsx'
+import { Differences } from './proposal/differences.tsx'
+import { Effects } from './proposal/effects.tsx'
+import { Stages } from './proposal/stages.tsx'
+import { Timeline } from './proposal/timeline.tsx'
+
+/** One proposal or rollout, from its review to its delivery. */
+export function ProposalPage ({ kind, id }: { kind: ProposalKind, id: string }) {
+  const { value: proposal, error, reload } = useProposal(id)
+  const isOpen = proposal?.state === 'open'
+  // This request calls the validation hooks, so only the user repeats it.
+  const checked = useLoaded(async (signal) => isOpen ? get<ProposalEffects>(url`proposals/${id}/effects`, signal) : undefined, [isOpen])
+  const effects = isOpen && checked.error === undefined ? checked.value : undefined
+  const checkAgain = (): void => {
+    reload()
+    checked.reload()
+  }
+  const path = <p class='path'><a href={link([kind])}>{kind === 'proposals' ? 'Proposals' : 'Rollouts'}</a></p>
+  if (proposal === undefined) return <>{path}<Failure error={error} /></>
+  const { state, author, needsApproval, createdAt } = proposal
+  return (
+    <div class='review'>
+      {path}
+      <h1>{titleOf(proposal)} <span class='muted'>#{proposal.id}</span></h1>
+      <p class='byline'>
+        <span class={`pill ${tones[state]}`}>{state}</span>{' '}
+        <b>{authorText(author, proposal) ?? 'An anonymous caller'}</b> {needsApproval ? 'proposed' : 'staged'} {extentText(proposal)}
+        {' · '}<Moment time={createdAt} />
+      </p>
+      <Failure error={error} />
+      <Decision proposal={proposal} effects={effects} onChange={reload} />
+      {state === 'applied' && <Deliveries proposal={proposal} />}
+      {proposal.stages !== undefined && <Stages proposal={proposal} />}
+      <div class='columns'>
+        <Differences proposal={proposal} />
+        <div class='side'>
+          {isOpen && <Effects proposal={proposal} effects={effects} error={checked.error} onCheck={checkAgain} />}
+          <Timeline events={proposal.events} />
+        </div>
+      </div>
+    </div>
+  )
+}

@@ -1,0 +1,70 @@
+import type { Caller, ProposalEffects } from '../../../model/api/responses.ts'
+import { patternCovers } from '../../../model/tenant-pattern.ts'
+import type { Proposal } from '../../api/proposals.ts'
+import { approverText } from '../../parts/approval.tsx'
+import { progressText } from '../../parts/proposal-list.tsx'
+import { listText } from '../../parts/text/format.ts'
+
+/** The situation of a proposal, in words for one caller. */
+export interface Verdict {
+  headline: string
+  /** The cause, in the words of a person or of the cluster */
+  reason?: string | undefined
+  advice: string
+  /** True if the node would refuse each approval. */
+  isBlocked?: boolean
+}
+
+export function verdictOf (proposal: Proposal, effects: ProposalEffects | undefined, caller: Caller): Verdict {
+  const { state, reason, approver, events } = proposal
+  const { identity } = events.at(-1)!
+  const by = identity === undefined ? '' : ` by ${identity}`
+  const unchanged = 'Nothing was changed.'
+  switch (state) {
+    case 'open': return openVerdict(proposal, effects, caller)
+    case 'outdated': return { headline: 'Outdated', reason, advice: 'It cannot be approved. A new proposal compares the same values with the current data.' }
+    case 'running': return { headline: 'Rolling out', advice: `${progressText(proposal)} A failure takes the change back.` }
+    case 'paused': return { headline: `Paused${by}`, reason, advice: pauseAdvice(proposal) }
+    case 'applied': return { headline: 'Applied', advice: approver === undefined ? 'It needed no approval.' : `Approved by ${approverText(proposal)}.` }
+    case 'aborted': return { headline: `Aborted${by}`, reason, advice: 'The rings no longer have the staged values.' }
+    case 'undone': return { headline: `Undone${by}`, reason, advice: 'The changes were applied, and then taken back.' }
+    case 'rejected': return { headline: `Rejected${by}`, reason, advice: unchanged }
+    case 'withdrawn': return { headline: `Withdrawn${by}`, reason, advice: unchanged }
+    case 'expired': return { headline: 'Expired', reason, advice: unchanged }
+  }
+}
+
+function openVerdict (proposal: Proposal, effects: ProposalEffects | undefined, caller: Caller): Verdict {
+  const { blocked, actions } = proposal
+  if (blocked !== undefined) return { headline: 'Blocked', reason: blocked, advice: 'Reject it. Then another person can propose it again.', isBlocked: true }
+  if (effects?.checks.some(({ result }) => result === 'failed')) {
+    return { headline: 'A check has failed', advice: 'It cannot be approved until all checks pass.', isBlocked: true }
+  }
+  if (!actions.includes('approve')) return { headline: 'Waiting for a second person', advice: refusalOf(proposal, caller) }
+  return { headline: 'Waiting for your review', advice: approvalText(proposal) }
+}
+
+/** Says what an approval causes. */
+export function approvalText ({ stages }: Proposal): string {
+  return stages === undefined ? 'Your approval applies these changes at once.' : `Your approval starts the rollout in the ring ${stages[0]!.ring}.`
+}
+
+/** Explains why the node does not offer the approval. */
+function refusalOf ({ actions, tenants }: Proposal, caller: Caller): string {
+  if (caller.identity === null) return 'You cannot approve without signing in.'
+  if (actions.includes('withdraw')) return 'You cannot approve your own proposal. Send the address of this page to a person with the role approve.'
+  const missing = tenants.filter((tenant) => !canApprove(caller, tenant))
+  const places = missing.length > 0 ? listText(missing) : 'a tenant that it affects, such as the parent of a new or deleted tenant'
+  return `You cannot approve it, because you lack the role approve on ${places}.`
+}
+
+/** The role `write` of an administrator includes `approve`. */
+function canApprove ({ admin, write, approve = [] }: Caller, tenant: string): boolean {
+  return [...approve, ...admin ? write : []].some((pattern) => patternCovers(pattern, tenant))
+}
+
+function pauseAdvice ({ actions }: Proposal): string {
+  const kept = 'The reached rings keep the staged values, and the time does not count.'
+  // The node offers a pause during a pause only if no person holds the rollout.
+  return actions.includes('pause') ? `${kept} It continues when the cause ends.` : kept
+}

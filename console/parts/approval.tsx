@@ -1,0 +1,26 @@
+import { authorText } from '../../model/author-text.ts'
+import type { Change } from '../api/change.ts'
+import { link } from './route.ts'
+
+export function approverText ({ approver, approverRoot }: Pick<Change, 'approver' | 'approverRoot'>): string | undefined {
+  return authorText(approver, approverRoot === undefined ? {} : { root: approverRoot })
+}
+
+/** Returns the proposal or rollout behind a change, or null for a direct write. */
+export function originOf (change: Change): { text: string, href: string } | null {
+  const { proposal, rollout, undoneProposal } = change
+  if (proposal !== undefined) {
+    return { text: `proposal ${proposal}, approved by ${approverText(change)}`, href: link(['proposals', String(proposal)]) }
+  }
+  if (undoneProposal !== undefined) return { text: `takes back #${undoneProposal}`, href: link(['proposals', String(undoneProposal)]) }
+  return rollout === undefined ? null : { text: `rollout ${rollout}`, href: link(['rollouts', String(rollout)]) }
+}
+
+/** Names the proposal and the approver of a change. Shows nothing for a direct write. */
+export function Approval ({ change, hasLink = false }: { change: Change, hasLink?: boolean }) {
+  const origin = originOf(change)
+  if (origin === null) return null
+  const classes = `approval ${change.approver === undefined ? '' : 'approved'}`
+  if (hasLink) return <> <a class={classes} href={origin.href}>{origin.text}</a></>
+  return <> <span class={classes}>{origin.text}</span></>
+}
