@@ -50,7 +50,7 @@ async function schemaRoutes (instance: FastifyInstance): Promise<void> {
       operationId: 'listSchemas',
       summary: 'List schemas',
       description: 'Returns the schemas that bind a collection: its own, then those of the ancestors, nearest first. The collection need not exist. ' +
-        'The schemas of an ancestor appear if the tenant inherits its collection, if the caller can read the ancestor, or if the caller can write to the tenant.',
+        'The schemas of an ancestor appear if the tenant inherits its collection, if the caller can read the ancestor, or if the caller can write or propose to the tenant.',
       tags: ['schemas'],
       params: collectionParams(),
       querystring: consistencyQuery,
@@ -139,7 +139,7 @@ async function schemaRoutes (instance: FastifyInstance): Promise<void> {
   function visibleSchemas (request: FastifyRequest, tenant: TenantNode, collection: string): ListedSchema[] {
     const { catalog } = database
     const access = app.access.of(request)
-    const isVisible = (name: string): boolean => access.can('read', name) || access.can('write', tenant.name) ||
+    const isVisible = (name: string): boolean => access.can('read', name) || access.can('propose', tenant.name) ||
       isSourceOf(catalog, tenant, catalog.tenantByName(name)!.collections.get(collection)!)
     return schemaSourcesOf(catalog, tenant, collection).filter(({ from }) => isVisible(from)).flatMap((source) => (
       source.schemas.map((row) => ({ ...row, from: source.from })).sort((a, b) => a.pattern < b.pattern ? -1 : 1)))
