@@ -38,6 +38,9 @@ const changesPerStep = 32
 /** One write to a parent starts a read for each of its descendants. */
 const slices = new SharedSlices()
 
+/** The running reads of each node. All readers of a tenant need the same page at the same time. */
+const runningReads = new WeakMap<Tail, Map<string, Promise<Page>>>()
+
 /**
  * The changes to the effective values of one tenant. They are derived from the changes of the tenant and its ancestors
  * when they are read, so a write does no work for descendants (docs/decisions/0098).
@@ -50,6 +53,8 @@ export class EffectiveSource implements Source {
   readonly #query: EffectiveQuery
   readonly #limits: ReadLimits
   readonly #tenant: number
+  /** Equal for sources that select the same changes. */
+  readonly #selection: string
   /** The lineage since `Tail.catalogRevision`. */
   #newest: { version: string, catalog: Catalog, inherited: Inherited } | null = null
 
@@ -59,6 +64,9 @@ export class EffectiveSource implements Source {
     this.#query = query
     this.#limits = limits
     this.#tenant = query.path.at(-1)!
+    const { collection, key, tags, author } = query
+    this.#selection = JSON.stringify([this.#tenant, collection, key, tags, author, limits.pageScanMax])
+    if (!runningReads.has(tail)) runningReads.set(tail, new Map())
   }
 
   get firstRevision (): number {
@@ -89,8 +97,26 @@ export class EffectiveSource implements Source {
     if (Math.max(since, this.#query.startedAt) + 1 < firstRevision) throw new Problem('HISTORY_GONE', { firstRevision })
   }
 
-  /** @throws Problem HISTORY_GONE, INHERITANCE_CHANGED */
-  async read (since: number, limit: number, bytesMax = this.#limits.pageBytesMax): Promise<Page> {
+  /**
+   * Other readers can get the same object, so the caller must not change the page.
+   *
+   * @throws Problem HISTORY_GONE, INHERITANCE_CHANGED
+   */
+  read (since: number, limit: number, bytesMax = this.#limits.pageBytesMax): Promise<Page> {
+    const { lastRevision, restarts } = this.#tail
+    // `startedAt` has no effect on a reader that has passed it.
+    const base = Math.max(since, this.#query.startedAt)
+    const id = `${since} ${base} ${lastRevision} ${restarts} ${limit} ${bytesMax} ${this.#selection}`
+    const running = runningReads.get(this.#tail)!
+    let page = running.get(id)
+    if (page === undefined) {
+      page = this.#read(since, limit, bytesMax).finally(() => running.delete(id))
+      running.set(id, page)
+    }
+    return page
+  }
+
+  async #read (since: number, limit: number, bytesMax: number): Promise<Page> {
     const { collection, startedAt } = this.#query
     while (slices.isOver) await slices.next()
     const { lastRevision } = this.#tail

@@ -1,6 +1,7 @@
 import type { FastifyReply } from 'fastify'
 import type { Change, StoredChange } from '../../storage/rows/change.ts'
 import { Problem } from '../../model/problem.ts'
+import { nextTurn } from '../../model/slices.ts'
 import { SharedLimit } from '../shares/shared-limit.ts'
 import { ChunkCache, FeedStream, type EndReason, type StreamOptions } from './stream.ts'
 import { Tail } from './tail.ts'
@@ -19,6 +20,9 @@ export interface FeedOptions {
   renderProblem: StreamOptions['renderProblem']
 }
 
+/** Writing to this many streams takes about as long as a slice of other work. */
+const streamsPerTurn = 256
+
 /** Delivers new changes to the open streams and long polls. */
 export class Feed {
   readonly tail: Tail
@@ -32,6 +36,7 @@ export class Feed {
   readonly #heartbeatTimer: NodeJS.Timeout
   /** Published changes whose delivery has not started yet. */
   #undelivered: Change[] = []
+  #isPumping = false
   #closed = false
 
   constructor (options: FeedOptions) {
@@ -68,9 +73,24 @@ export class Feed {
     setImmediate(() => {
       const undelivered = this.#undelivered
       this.#undelivered = []
-      for (const stream of this.#streams) stream.pump()
+      if (!this.#isPumping) void this.#pumpStreams()
       this.waiters.publish(undelivered)
     })
+  }
+
+  /** Changes that arrive during a round go out together, so more writes do not cause more system calls. */
+  async #pumpStreams (): Promise<void> {
+    this.#isPumping = true
+    let revision: number
+    do {
+      revision = this.tail.lastRevision
+      let count = 0
+      for (const stream of [...this.#streams]) {
+        if (++count % streamsPerTurn === 0) await nextTurn()
+        stream.pump()
+      }
+    } while (revision !== this.tail.lastRevision)
+    this.#isPumping = false
   }
 
   /**

@@ -1,8 +1,10 @@
 import type { ServerResponse } from 'node:http'
 import { Problem } from '../../model/problem.ts'
+import type { Page } from '../../storage/read/history.ts'
 import { onStalled } from '../http/stalled-clients/index.ts'
 import type { View } from '../auth/visibility/feed-view.ts'
 import { endAtAccessChange } from './page.ts'
+import { SharedSlices } from './shared-slices.ts'
 import type { Source } from './source.ts'
 import { encodeChanges, encodeProgress, type Framing, type Tail } from './tail.ts'
 
@@ -40,6 +42,9 @@ const diskChangesMax = 2000
 const endGraceMs = 1000
 
 const retryMs = 1000
+
+/** One read can end the wait of thousands of streams. */
+const slices = new SharedSlices()
 
 /**
  * One open stream. It sends the changes after its cursor, from memory if possible and otherwise from disk. While the
@@ -167,15 +172,17 @@ export class FeedStream {
     const { restarts } = tail
     this.#isReading = true
     try {
-      const page = await this.#options.source.read(this.#cursor, diskChangesMax, this.#diskChunkBytes())
-      const { changes, lastRevision, atEnd = false } = endAtAccessChange(page, this.#options.view)
+      const found = await this.#options.source.read(this.#cursor, diskChangesMax, this.#diskChunkBytes())
+      while (slices.isOver) await slices.next()
+      const page = endAtAccessChange(found, this.#options.view)
+      const { changes, lastRevision, atEnd = false } = page
       this.#isReading = false
       if (this.#ended) return
       this.#cursor = lastRevision
       if (changes.length > 0 || (atEnd && !this.#isEndReported)) {
         // During constant writes, each read ends behind the newest revision. The reader could never apply its changes.
-        const bytes = encodeChanges(changes, framing)
-        this.#write(atEnd ? Buffer.concat([bytes, encodeProgress(framing, lastRevision, true)]) : bytes)
+        const bytes = encodePage(page, framing)
+        this.#write(bytes)
         this.#isEndReported = atEnd
         // The limit for streams bounds the memory for pages of the usual size.
         if (this.#isBlocked && bytes.length > 2 * diskChunkBytesMax) this.#release ??= this.#options.hold(bytes.length)
@@ -200,6 +207,19 @@ export class FeedStream {
     const isFull = !response.write(bytes)
     if (isFull && response.writableLength > bufferBytesMax) this.#isBlocked = true
   }
+}
+
+const encodedPages = { sse: new WeakMap<Page, Buffer>(), ndjson: new WeakMap<Page, Buffer>() }
+
+/** Streams that share a page also share its bytes. */
+function encodePage (page: Page, framing: Framing): Buffer {
+  let bytes = encodedPages[framing].get(page)
+  if (bytes === undefined) {
+    bytes = encodeChanges(page.changes, framing)
+    if (page.atEnd === true) bytes = Buffer.concat([bytes, encodeProgress(framing, page.lastRevision, true)])
+    encodedPages[framing].set(page, bytes)
+  }
+  return bytes
 }
 
 /** Larger chunks could fill the buffer of a socket. */
