@@ -1,5 +1,5 @@
 import { Option, type Command } from 'commander'
-import type { Grant } from '../../../../model/access.ts'
+import { clusterRoles, tenantRoles, type Grant } from '../../../../model/access.ts'
 import type { Rule } from '../../../../model/api/responses.ts'
 import { printWarning } from '../../terminal/print-warning.ts'
 
@@ -8,19 +8,24 @@ export function addRightsOptions (command: Command): Command {
   const tenants = (role: string): Option => (
     new Option(`--${role} <tenant>`, `Grant the ${role} role on a tenant, a pattern such as '*/staging', or '*'. Repeat the option for several.`)
       .argParser((name, names: string[] = []) => [...names, name]))
-  return command.addOption(tenants('read')).addOption(tenants('write'))
-    .option('--admin', 'Grant the admin role')
-    .option('--metrics', 'Grant the metrics role')
+  for (const role of tenantRoles) command.addOption(tenants(role))
+  for (const role of clusterRoles) command.option(`--${role}`, `Grant the ${role} role`)
+  return command
 }
 
 /** Returns the rights in the options of a command. Ends the command if there are none. */
 export function rightsOf (command: Command): Grant {
-  const { read = [], write = [], admin = false, metrics = false } = command.opts<Partial<Grant>>()
-  if (read.length + write.length === 0 && !admin && !metrics) command.error('set at least one of --read, --write, --admin and --metrics')
-  for (const name of [...read, ...write].filter((each) => each.includes(','))) {
+  const options = command.opts<Partial<Grant>>()
+  const names = tenantRoles.flatMap((role) => options[role] ?? [])
+  if (names.length === 0 && !clusterRoles.some((role) => options[role])) {
+    command.error('set at least one of --read, --write, --propose, --approve, --admin, --metrics and --audit')
+  }
+  for (const name of names.filter((each) => each.includes(','))) {
     printWarning(`${JSON.stringify(name)} is the name of one tenant. For several tenants, repeat the option.`)
   }
-  return { read, write, admin, metrics }
+  const { read = [], write = [], propose, approve, admin = false, metrics = false, audit } = options
+  // Nodes of earlier releases reject the last three roles, even if they are empty.
+  return { read, write, admin, metrics, ...propose && { propose }, ...approve && { approve }, ...audit && { audit } }
 }
 
 /** Prints the warnings in the response to a grant. */
@@ -28,9 +33,10 @@ export function printGrantWarnings ({ warnings = [] }: Pick<Rule, 'warnings'>): 
   for (const warning of warnings) printWarning(warning)
 }
 
-export function rightsText ({ read, write, admin, metrics }: Grant): string {
+export function rightsText (grant: Grant): string {
   const roles = [
-    read.length > 0 && `read ${read.join(', ')}`, write.length > 0 && `write ${write.join(', ')}`, admin && 'admin', metrics && 'metrics',
+    ...tenantRoles.filter((role) => grant[role]?.length).map((role) => `${role} ${grant[role]!.join(', ')}`),
+    ...clusterRoles.filter((role) => grant[role]),
   ]
-  return roles.filter(Boolean).join('; ') || 'none'
+  return roles.join('; ') || 'none'
 }

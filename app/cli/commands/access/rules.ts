@@ -1,5 +1,6 @@
 import { stderr, stdout } from 'node:process'
 import type { Command } from 'commander'
+import type { tenantRoles } from '../../../../model/access.ts'
 import { shortList } from '../../../../model/api/amounts.ts'
 import type { IssuerList, Rule, RuleList, Token } from '../../../../model/api/responses.ts'
 import { patternCovers } from '../../../../model/tenant-pattern.ts'
@@ -15,11 +16,12 @@ const subjects = 'user:NAME (files and certificates), user:ISSUER:NAME, group:IS
 
 export default function rules (command: Command): void {
   command
-    .description('Lists and changes the rules that give rights to people and groups. Requires the admin role.')
+    .description('Lists and changes the rules that give rights to people and groups. Requires the admin role. The audit role can list them.')
     .addHelpText('afterAll', `
 Examples:
   changewell rules
   changewell rules set group:corp:developers --read '*' --write '*/staging'
+  changewell rules set group:corp:checkout --read acme --propose acme/checkout --approve acme/checkout
   changewell rules set user:ann --write acme
   changewell rules delete user:ann`)
 
@@ -50,16 +52,18 @@ Examples:
 
 /** The command replaces a rule, but people often expect it to add to the rule. */
 function printRemoved (before: Rule, after: Rule): void {
-  const lost = (role: 'read' | 'write'): string[] => (
-    before[role].filter((name) => !after[role].some((pattern) => patternCovers(pattern, name))))
-  const removed = {
+  const lost = (role: typeof tenantRoles[number]): string[] => (
+    (before[role] ?? []).filter((name) => !after[role]?.some((pattern) => patternCovers(pattern, name))))
+  const removed = rightsText({
     read: lost('read'),
     write: lost('write'),
+    propose: lost('propose'),
+    approve: lost('approve'),
     admin: before.admin && !after.admin,
     metrics: before.metrics && !after.metrics,
-  }
-  const hasLost = removed.read.length > 0 || removed.write.length > 0 || removed.admin || removed.metrics
-  if (hasLost) stderr.write(`Removed from the rule: ${rightsText(removed)}\n`)
+    audit: before.audit === true && after.audit !== true,
+  })
+  if (removed !== 'none') stderr.write(`Removed from the rule: ${removed}\n`)
 }
 
 /** Without a rule, the tokens of a person only lack permissions. A later rule for the same name gives them back. */

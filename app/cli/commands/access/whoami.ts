@@ -19,12 +19,16 @@ Examples:
 async function run ({ url, json }: NodeOptions): Promise<void> {
   const body = await callOnce<Caller>(url, 'GET', '/whoami')
   if (json) return printJson(body)
-  const { identity, read, write, admin, metrics } = body
+  const { identity, read, write, admin, metrics, propose = [], approve = [], audit } = body
   printRows(null, [
     ['identity', identity ?? 'anonymous'],
     ['read', read.join(', ') || 'no'],
     ['write', write.join(', ') || 'no'],
     ['admin', admin ? 'yes' : 'no'],
     ['metrics', metrics ? 'yes' : 'no'],
+    // Programs can expect only the rows above, so these appear only if they are granted.
+    ...propose.length > 0 ? [['propose', propose.join(', ')]] : [],
+    ...approve.length > 0 ? [['approve', approve.join(', ')]] : [],
+    ...audit === true ? [['audit', 'yes']] : [],
   ])
 }
