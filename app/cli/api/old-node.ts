@@ -19,7 +19,7 @@ export function explainMissingRings (error: unknown): never {
   throw isAboutRing && /not a known|unknown/i.test(error.message) ? oldNodeError('rings') : error
 }
 
-function oldNodeError (feature: string): ExplainedError {
+export function oldNodeError (feature: string): ExplainedError {
   return new ExplainedError(`the node runs a release without ${feature}. Nothing was written. Upgrade all members, then retry. ` +
     'To see which members remain, run: changewell status')
 }

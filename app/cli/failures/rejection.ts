@@ -24,6 +24,7 @@ export interface ProblemBody extends Partial<Violations> {
 /** By error code: the start of the advice for HTTP clients at the end of `detail`, and the text that replaces it. */
 const advice: Record<string, [start: string, replacement: string]> = {
   UNAUTHENTICATED: [' Send valid credentials', ' Set --token or --user, or run changewell login.'],
+  FORBIDDEN: [', or send "propose":true', '. For tenants, collections and schemas, use: changewell apply --propose'],
   CREDENTIAL_EXPIRED: [' Send a new token', ' Use a new token, or run changewell login.'],
   RIGHTS_CHANGED: [' (Reconnect with|Rebuild any)', ' To see your permissions, run: changewell whoami'],
   HISTORY_GONE: [' Read GET', ''],

@@ -27,12 +27,14 @@ export function describeDifference (
   const [sign, color] = signs[type]
   const head = styled(color, `${sign} ${inLine(name)}`)
   if (type === 'added' && after != null) return `${head}: ${startOf(after.bytes.toString())}\n`
-  return `${head}\n${type === 'changed' ? describeValues(before!, after!, comparesLines) : ''}`
+  return `${head}\n${type === 'changed' && before != null ? describeValues(before, after!, comparesLines) : ''}`
 }
 
 /** Describes the difference of two values in indented lines. */
-export function describeValues (before: RawJson, after: RawJson, comparesLines = Boolean(stdout.isTTY)): string {
-  const { lines, texts } = valueChanges(before.bytes, after.bytes, comparesLines)
+export function describeValues (
+  before: RawJson, after: RawJson, comparesLines = Boolean(stdout.isTTY), lengthMax?: number
+): string {
+  const { lines, texts } = valueChanges(before.bytes, after.bytes, comparesLines, lengthMax)
   if (lines.length + texts.length === 0) lines.push(before.bytes.equals(after.bytes) ? 'same value' : 'other order of members')
   return `${lines.map((line) => `    ${inLine(line)}\n`).join('')}${describeTexts(texts)}`
 }

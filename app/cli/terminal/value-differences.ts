@@ -20,8 +20,10 @@ export interface ValueChanges {
  * Finds the differences between two JSON values. Objects are equal if only the order of their members differs.
  *
  * @param findsTexts false to describe strings with line breaks in `lines`, like other values
+ * @param lengthMax longer values are shortened
  */
-export function valueChanges (before: Buffer, after: Buffer, findsTexts: boolean): ValueChanges {
+export function valueChanges (before: Buffer, after: Buffer, findsTexts: boolean, lengthMax = shownMax): ValueChanges {
+  const shown = (value: Buffer): string => startOf(value.toString(), lengthMax)
   const found: ValueChanges = { lines: [], texts: [] }
   /** @param path names of the parent members, each followed by a full stop */
   function compare (from: Buffer, to: Buffer, path: string): void {
@@ -30,17 +32,17 @@ export function valueChanges (before: Buffer, after: Buffer, findsTexts: boolean
     if (old === null || current === null) {
       const texts = findsTexts ? textsOf(from, to) : null
       if (texts !== null) found.texts.push({ name: path.slice(0, -1), ...texts })
-      else found.lines.push(`${path === '' ? '' : `${path.slice(0, -1)}: `}${shorten(from.toString(), to.toString()).join(' → ')}`)
+      else found.lines.push(`${path === '' ? '' : `${path.slice(0, -1)}: `}${shorten(from.toString(), to.toString(), lengthMax).join(' → ')}`)
       return
     }
     for (const name of new Set([...old.keys(), ...current.keys()])) {
-      if (!old.has(name)) found.lines.push(`+ ${path}${name}: ${startOf(current.get(name)!.toString())}`)
+      if (!old.has(name)) found.lines.push(`+ ${path}${name}: ${shown(current.get(name)!)}`)
       else if (!current.has(name)) found.lines.push(`- ${path}${name}`)
       else compare(old.get(name)!, current.get(name)!, `${path}${name}.`)
     }
   }
   if (before.equals(after)) return found
-  if (isEnvelope(before) || isEnvelope(after)) found.lines.push(`${startOf(before.toString())} → ${startOf(after.toString())}`)
+  if (isEnvelope(before) || isEnvelope(after)) found.lines.push(`${shown(before)} → ${shown(after)}`)
   else compare(before, after, '')
   return found
 }
@@ -86,16 +88,17 @@ function membersOf (value: Buffer): Map<string, Buffer> | null {
 }
 
 /** Shortens two different texts to the part that contains their first difference. */
-function shorten (before: string, after: string): [string, string] {
+function shorten (before: string, after: string, lengthMax: number): [string, string] {
+  if (lengthMax === Infinity) return [before, after]
   let same = 0
   while (before[same] === after[same]) same++
   const start = same > contextMax ? same - contextMax : 0
-  const part = (text: string): string => `${start > 0 ? '…' : ''}${startOf(text.slice(start))}`
+  const part = (text: string): string => `${start > 0 ? '…' : ''}${startOf(text.slice(start), lengthMax)}`
   return [part(before), part(after)]
 }
 
 /** Returns a value for people: its text, the start of a long text, or the recipients of a sealed value. */
-export function startOf (json: string): string {
+export function startOf (json: string, lengthMax = shownMax): string {
   const text = shownValue(json)
-  return text.length <= shownMax ? text : `${text.slice(0, shownMax)}…`
+  return text.length <= lengthMax ? text : `${text.slice(0, lengthMax)}…`
 }

@@ -1,6 +1,6 @@
 import { stderr, stdout } from 'node:process'
 import type { Command } from 'commander'
-import type { Import } from '../../../model/api/responses.ts'
+import type { Import, Submitted } from '../../../model/api/responses.ts'
 import { validateMessage } from '../../../model/names.ts'
 import { ExplainedError } from '../../../model/explained-error.ts'
 import { messageOption } from '../options/arguments.ts'
@@ -21,8 +21,10 @@ import { describeReach, readReach } from '../api/reach.ts'
 import { writeInParts } from './write-in-parts.ts'
 import { assertStaysSealed } from '../sealing/seal-source.ts'
 import { warnAboutValues } from '../sealing/warnings.ts'
+import { isSubmission, type SubmitOptions } from '../api/post-write.ts'
+import { printStaging } from '../terminal/staging.ts'
 
-export interface ApplyOptions {
+export interface ApplyOptions extends SubmitOptions {
   url: string
   dryRun?: true
   delete?: true
@@ -49,10 +51,10 @@ export function addApplyOptions (command: Command): Command {
  * Writes the data of a source to a cluster, except keys that already have the same data there. The changes are one
  * atomic write if they fit into one. Keys that other clients change in the meantime are not overwritten.
  *
- * @returns the revisions before and after the write, or null if there was no atomic write
+ * @returns the revisions before and after the write, the proposal or rollout, or null if there was no atomic write
  * @throws ExplainedError, before anything is written if the source is invalid
  */
-export async function apply (source: Source, options: ApplyOptions): Promise<Import | null> {
+export async function apply (source: Source, options: ApplyOptions): Promise<Import | Submitted | null> {
   const { url, dryRun, yes, message, inParts, onKey } = options
   const fault = message === undefined ? null : validateMessage(message)
   if (fault !== null) throw new ExplainedError(`--message ${fault}`, 2)
@@ -63,6 +65,9 @@ export async function apply (source: Source, options: ApplyOptions): Promise<Imp
   const { added, changed, deleted, unchanged } = comparison.counts()
   const count = added + changed + deleted
   function allowParts (error: unknown): null {
+    if (isSubmission(options)) {
+      throw error instanceof NotAtomicError ? new ExplainedError(`nothing was submitted, because ${error.reason}. Divide the files.`) : error
+    }
     // Scripts must continue to work during an upgrade.
     if (error instanceof OldNodeError) stderr.write('changewell: this node cannot check or write all keys at once. Upgrade it.\n')
     else if (!(error instanceof NotAtomicError) || inParts === false) throw error
@@ -83,7 +88,11 @@ export async function apply (source: Source, options: ApplyOptions): Promise<Imp
     if (reach !== '') (stdout.isTTY ? stdout : stderr).write(reach)
     return check(changes, updates, options).then(() => null, allowParts)
   }
-  if (deleted > 0 && yes !== true) await confirm(`${summary}. Continue?`, 'the deletion of keys')
+  if (deleted > 0 && yes !== true && !options.propose) await confirm(`${summary}. Continue?`, 'the deletion of keys')
+  if (isSubmission(options)) {
+    stderr.write(`${summary}\n`)
+    return await writeAtomically(url, changes!, options, updates).catch(allowParts)
+  }
   const result = changes === null ? null : await writeTogether(changes, updates, options).catch(allowParts)
   const written = result?.written ?? null
   let remaining = result?.remaining ?? updates
@@ -99,7 +108,7 @@ export async function apply (source: Source, options: ApplyOptions): Promise<Imp
 /** Makes one atomic write, which includes the updates if possible. `remaining` has the updates that it lacks. */
 async function writeTogether (
   changes: Change[], updates: MissingUpdate[], options: ApplyOptions
-): Promise<{ written: Import | null, remaining: MissingUpdate[] }> {
+): Promise<{ written: Import | Submitted | null, remaining: MissingUpdate[] }> {
   try {
     if (options.checksSchemas === true) {
       return { written: await writeAtomically(options.url, changes, options, updates), remaining: [] }
@@ -118,13 +127,15 @@ async function check (changes: Change[] | null, updates: MissingUpdate[], option
   }
   try {
     const { written, remaining } = await writeTogether(changes, updates, options)
-    printSkippedChecks(written)
+    const checked = written as Import | null
+    printSkippedChecks(checked)
+    printStaging(checked)
     if (options.checksSchemas === true && remaining.some(({ update }) => 'pattern' in update)) {
       stderr.write('changewell: the cluster has not checked the values against the schemas of the file\n')
     }
   } catch (error) {
     // Nodes of earlier releases require the write role.
-    if (!isDenied(error)) throw error
+    if (!isDenied(error) || isSubmission(options)) throw error
     stderr.write(`changewell: the cluster has not checked these changes. ${(error as Error).message}\n`)
   }
 }

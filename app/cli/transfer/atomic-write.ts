@@ -1,5 +1,4 @@
-import { json } from 'node:stream/consumers'
-import type { Import } from '../../../model/api/responses.ts'
+import type { Import, Submitted } from '../../../model/api/responses.ts'
 import { encodeCollectionUpdate } from '../../../model/collection-update.ts'
 import { importBytesMax, importChangesMax } from '../../../model/import-limits.ts'
 import { ExplainedError } from '../../../model/explained-error.ts'
@@ -10,11 +9,15 @@ import { renderChange, type Change } from '../api/change.ts'
 import { forceHint, isSchemaRefusal } from './collection-updates.ts'
 import type { Comparison, MissingUpdate } from './comparison.ts'
 import type { Source } from '../api/item.ts'
+import { postWrite, type SubmitOptions } from '../api/post-write.ts'
 
 /** Thrown before anything is written, if the changes cannot be one atomic write. */
 export class NotAtomicError extends ExplainedError {
+  readonly reason: string
+
   constructor (reason: string) {
     super(`nothing was written, because ${reason}. To write the keys one by one, add --in-parts.`)
+    this.reason = reason
   }
 }
 
@@ -59,16 +62,16 @@ export async function collectChanges (comparison: Comparison, source: Source, co
  * @throws NotAtomicError, OldNodeError, SeparateUpdatesError; ExplainedError if the node rejects a change
  */
 export async function writeAtomically (
-  url: string, changes: Change[], options: { message?: string | undefined, dryRun?: true | undefined },
+  url: string, changes: Change[], options: SubmitOptions & { message?: string | undefined, dryRun?: true | undefined },
   updates: readonly MissingUpdate[] = []
-): Promise<Import | null> {
+): Promise<Import | Submitted | null> {
   if (changes.length + updates.length === 0) return null
   const fields = JSON.stringify({ message: options.message, dryRun: options.dryRun ?? false }).slice(0, -1)
   const send = await openStreamCall(url)
   try {
     const content = `${fields},"changes":[${[...changes.map(renderChange), ...updates.map(renderUpdate)].join()}]}`
-    const { body } = await send('POST', '/imports', { 'content-type': 'application/json' }, content).catch(explainMissingRings)
-    return await json(body) as Import
+    const text = await postWrite(send, '/imports', content, options).catch(explainMissingRings)
+    return JSON.parse(text.toString()) as Import | Submitted
   } catch (error) {
     if (!(error instanceof RejectedError)) throw error
     if (updates.length > 0 && needsSeparateUpdates(error)) throw new SeparateUpdatesError()
@@ -98,7 +101,7 @@ function explain (error: RejectedError, changes: Array<Change | MissingUpdate>):
   const place = /^\/changes\/(\d+)/.exec(pointer ?? field ?? '')?.[1]
   if (place === undefined) {
     if (code === 'ROUTE_NOT_FOUND') return new OldNodeError()
-    if (status === 413) return new NotAtomicError('the node or a proxy rejects a request of this size')
+    if (status === 413 && code !== 'PROPOSAL_TOO_LARGE') return new NotAtomicError('the node or a proxy rejects a request of this size')
   }
   // After other errors, such as a timeout, the write may still commit.
   if (isDenied(error) || (place === undefined && code !== 'WRITE_REJECTED' && code !== 'QUOTA_EXCEEDED')) return error

@@ -1,5 +1,4 @@
-import { json } from 'node:stream/consumers'
-import type { Import } from '../../../model/api/responses.ts'
+import type { Import, Submitted } from '../../../model/api/responses.ts'
 import { escapeLine } from '../../../model/escape-controls.ts'
 import { ExplainedError } from '../../../model/explained-error.ts'
 import { describeViolation, type Violation, type Violations } from '../../../model/schema-violation.ts'
@@ -9,8 +8,9 @@ import { subjectOf } from './describe-plan.ts'
 import { requestText, type PlannedChange } from './plan.ts'
 import type { Folder } from './read-folder.ts'
 import { singleFileAdvice } from './write-limit.ts'
+import { postWrite, type SubmitOptions } from '../api/post-write.ts'
 
-interface SendOptions {
+interface SendOptions extends SubmitOptions {
   /** For the files and lines in errors. */
   folder: Folder
   dryRun: boolean
@@ -27,7 +27,9 @@ const earlierTypes = ['put', 'delete', 'tenant-create', 'collection-create']
  *
  * @throws ExplainedError
  */
-export async function sendPlan (send: StreamCall, changes: PlannedChange[], options: SendOptions): Promise<Import> {
+export async function sendPlan (
+  send: StreamCall, changes: PlannedChange[], options: SendOptions
+): Promise<Import | Submitted> {
   try {
     return await post(send, changes, options)
   } catch (error) {
@@ -38,11 +40,12 @@ export async function sendPlan (send: StreamCall, changes: PlannedChange[], opti
   }
 }
 
-async function post (send: StreamCall, changes: PlannedChange[], { dryRun, message }: SendOptions): Promise<Import> {
+async function post (send: StreamCall, changes: PlannedChange[], options: SendOptions): Promise<Import | Submitted> {
+  const { dryRun, message } = options
   const content = `${JSON.stringify({ message, dryRun }).slice(0, -1)},"changes":[${changes.map(requestText).join()}]}`
-  const { body } = await send('POST', '/imports', { 'content-type': 'application/json' }, content)
+  const text = await postWrite(send, '/imports', content, options)
     .catch(explainOldNode('atomic imports')).catch(explainMissingRings)
-  return await json(body) as Import
+  return JSON.parse(text.toString()) as Import | Submitted
 }
 
 /** Finds the violations after a truncated list, with dry runs in which the listed keys do not exist. */
@@ -90,7 +93,7 @@ async function explain (error: RejectedError, changes: PlannedChange[], { folder
   const { status, code, pointer, field } = error.problem
   const [, index, part] = /^\/changes\/(\d+)(?:\/(\w+))?/.exec(field ?? pointer ?? '') ?? []
   if (index === undefined) {
-    if (status !== 413) return error
+    if (status !== 413 || code === 'PROPOSAL_TOO_LARGE') return error
     return new ExplainedError('nothing was written, because the node or a proxy rejects a request of this size. ' +
       `Apply subfolders one by one.\n${singleFileAdvice}`)
   }

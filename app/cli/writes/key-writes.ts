@@ -1,7 +1,7 @@
 import { stdout } from 'node:process'
 import { json as jsonOf } from 'node:stream/consumers'
 import { Option } from 'commander'
-import type { WrittenKey } from '../../../model/api/responses.ts'
+import type { Import, Submitted, WrittenKey } from '../../../model/api/responses.ts'
 import { ExplainedError } from '../../../model/explained-error.ts'
 import type { PatchType } from '../../../model/json/patch/index.ts'
 import { RawJson } from '../../../model/json/raw-json.ts'
@@ -20,10 +20,13 @@ import { openStreamCall, RejectedError } from '../api/call.ts'
 import { keyPath } from '../api/paths.ts'
 import { endText, isTemporary } from '../terminal/expiry.ts'
 import { describeChange, type ListedChange } from './listed-changes.ts'
+import { isSubmission, postWrite, type SubmitOptions } from '../api/post-write.ts'
+import { printStaging } from '../terminal/staging.ts'
+import { finishSubmission } from './submission.ts'
 
 /* The writes of put, patch, edit and rm, and their dry runs. */
 
-export interface WriteOptions extends WaitOptions {
+export interface WriteOptions extends WaitOptions, SubmitOptions {
   ifRevision?: number
   ifLock?: true
   /** In seconds. */
@@ -48,6 +51,7 @@ export async function putValue (target: Target, key: string, data: Buffer, optio
   await warnAboutReplacedValue(target, key, options)
   const change: Change = { type: 'put', ...target, key, ...ifRevision !== undefined && { ifRevision }, ...expiry, data }
   if (dryRun) return await previewChanges([change], options)
+  if (isSubmission(options)) return await submitChanges([change], options)
   const notes = JSON.stringify({ tags: tag, message, ...expiry }).slice(1)
   const send = await openStreamCall(url)
   const headers = { 'content-type': 'application/json', ...conditionOf(ifRevision) }
@@ -114,14 +118,33 @@ function conditionOf (revision: number | undefined): Record<string, string> {
   return revision === 0 ? { 'if-none-match': '*' } : { 'if-match': `"${revision}"` }
 }
 
+/** Stores the changes as a proposal or starts their rollout, and prints the id. */
+export async function submitChanges (changes: Change[], options: WriteOptions): Promise<void> {
+  await assertCanWait(options, changes[0]!.tenant)
+  await finishSubmission(await postChanges<Submitted>(changes, options), options)
+}
+
+async function postChanges<Body> (changes: Change[], options: WriteOptions): Promise<Body> {
+  const { url, dryRun, tag, message } = options
+  const fields = JSON.stringify({ dryRun: dryRun ?? false, tags: tag, message }).slice(0, -1)
+  const content = `${fields},"changes":[${changes.map(renderChange).join()}]}`
+  const text = await postWrite(await openStreamCall(url), '/imports', content, options).catch(explainUnknownExpiry)
+  return JSON.parse(text.toString()) as Body
+}
+
+/** Only the route for patches keeps the TTL or the lease of a key, and it cannot submit. */
+export function assertCanSubmitEdit (stored: EffectiveValue, options: WriteOptions): void {
+  const keepsExpiry = isTemporary(stored) && inheritedFrom(stored) === undefined && !isTemporary(expiryOf(options))
+  if (!keepsExpiry || !isSubmission(options)) return
+  throw new ExplainedError(`the value ends ${endText(stored)}, and a proposal or a rollout cannot keep this end. ` +
+    'Add --for with a new TTL, or write a permanent value with: changewell put')
+}
+
 /** Checks that the cluster would accept the changes, and prints them with the tenants that they reach. */
 export async function previewChanges (changes: Change[], options: WriteOptions): Promise<void> {
-  const { url, tag, message, json } = options
+  const { url, json } = options
   const send = await openStreamCall(url)
-  const content = `${JSON.stringify({ dryRun: true, tags: tag, message }).slice(0, -1)},"changes":[${changes.map(renderChange).join()}]}`
-  const { body } = await send('POST', '/imports', { 'content-type': 'application/json' }, content)
-    .catch(explainUnknownExpiry).catch(explainOldNode('dry runs'))
-  await jsonOf(body)
+  printStaging(await postChanges<Import>(changes, options).catch(explainOldNode('dry runs')))
   const listed: ListedChange[] = []
   for (const { ifRevision, keepPrevious, data, ...change } of changes) {
     const { tenant, collection, key } = change

@@ -19,7 +19,7 @@ type PlannedChange = Undo<RawJson>['changes'][number] & Promotion<RawJson>['chan
 export type ListedChange = Omit<PlannedChange, keyof Expiry> & Expiry
 
 /** Parses a response with the member `changes`. Keeps the text of their values, because numbers would lose digits. */
-export function parseWithChanges<Body extends { changes: ListedChange[] }> (text: Buffer): Body {
+export function parseWithChanges<Body extends object> (text: Buffer): Body {
   return parseMembers(text, (name, value) => name === 'changes' ? elementsOf(value).map(parseChange) : undefined) as Body
 }
 
@@ -65,7 +65,7 @@ export function describeChange (change: ListedChange, comparesLines?: boolean): 
   return describeDifference({ name, type: 'changed', before, after: data }, comparesLines)
 }
 
-function describeUpdate (data: RawJson): string {
+export function describeUpdate (data: RawJson): string {
   const update = decodeCollectionUpdate(data.bytes)
   if ('shared' in update) return update.shared ? 'shared' : 'no longer shared'
   return `schema for ${update.pattern} ${update.schema === null ? 'removed' : 'set'}`

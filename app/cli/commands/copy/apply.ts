@@ -1,7 +1,7 @@
 import { stderr, stdout } from 'node:process'
 import { Option, type Command } from 'commander'
 import { count, shortList } from '../../../../model/api/amounts.ts'
-import type { Import } from '../../../../model/api/responses.ts'
+import type { Import, Submitted } from '../../../../model/api/responses.ts'
 import { escapeLine } from '../../../../model/escape-controls.ts'
 import { ExplainedError } from '../../../../model/explained-error.ts'
 import { isDecimal, validateMessage } from '../../../../model/names.ts'
@@ -25,8 +25,11 @@ import { assertFitsOneWrite } from '../../tree/write-limit.ts'
 import { undoHint } from '../../writes/listed-changes.ts'
 import type { ListedValue } from '../../writes/other-values.ts'
 import { addWaitOptions, assertCanWait, waitForConsumers, type WaitOptions } from '../../writes/wait.ts'
+import { isSubmitted, type SubmitOptions } from '../../api/post-write.ts'
+import { printStaging } from '../../terminal/staging.ts'
+import { addSubmitOptions, finishSubmission, outputOf } from '../../writes/submission.ts'
 
-interface Options extends WaitOptions {
+interface Options extends WaitOptions, SubmitOptions {
   check?: true
   dryRun?: true
   plan?: string
@@ -45,13 +48,13 @@ interface Prepared {
 }
 
 export default function apply (command: Command): void {
-  addWaitOptions(addNodeOptions(command))
+  addSubmitOptions(addWaitOptions(addNodeOptions(command)))
     .description('Makes a tenant and its child tenants equal to a folder, in one atomic write. A subfolder is a child tenant, ' +
       'a file is a collection, and the file _tenant.yaml has the sharing and the schemas. Keys that expire are left alone.')
     .argument('<path>', 'A folder, such as one from `changewell export --tree`')
     .argument('<tenant>', 'The tenant of the folder, such as acme')
     .addOption(new Option('--check', 'Like --dry-run, but exit with code 1 if the cluster differs, also if it only has more data')
-      .conflicts(['dryRun', 'plan', 'wait']))
+      .conflicts(['dryRun', 'plan', 'wait', 'propose', 'stages']))
     .option('-n, --dry-run', 'Print the changes and their plan, and check that the cluster would accept them')
     .option('--plan <plan>', 'Make exactly the changes of an earlier dry run, or fail. Does not ask for confirmation.')
     .option('--delete', 'Also delete the tenants, collections, keys, schemas and sharing that only the cluster has')
@@ -83,25 +86,33 @@ async function run (path: string, tenant: string, options: Options): Promise<voi
   })
   const { folder, plan } = prepared
   await warnAboutValues(options.url, plan.changes)
-  const submit = async (dryRun: boolean): Promise<Import | null> => (
-    plan.changes.length === 0 ? null : await sendPlan(send, plan.changes, { folder, dryRun, message }))
+  const post = async (dryRun: boolean): Promise<Import | Submitted | null> => (
+    plan.changes.length === 0 ? null : await sendPlan(send, plan.changes, { ...options, folder, dryRun, message }))
   if (options.check ?? options.dryRun) {
-    stdout.write(report(prepared, await submit(true), options))
+    const checked = await post(true) as Import | null
+    printStaging(checked)
+    stdout.write(report(prepared, checked, options))
     if (options.check && differs(plan)) process.exitCode = 1
     return
   }
   await assertCanWait(options, folder.top)
   const removals = plan.changes.filter(isRemoval).length
-  const asks = removals > 0 && !options.yes && options.plan === undefined
+  const asks = removals > 0 && !options.yes && !options.propose && options.plan === undefined
   if (asks) {
-    await submit(true)
+    await post(true)
     stderr.write(planText(plan, reachOf(plan.changes, prepared.current)))
     await confirm(`Make ${count(plan.changes.length, 'change')} with ${count(removals, 'deletion')} in ${folder.top}?`, 'the deletions')
   }
-  const written = await submit(false)
-  const isShown = asks && !options.json && options.format === 'text'
-  stdout.write(isShown ? `${outcomeOf(plan, written, options)}\n` : report(prepared, written, options))
-  await waitForConsumers(options, { tenant: folder.top, ...written, listUnchanged: async () => listCommon(prepared) })
+  const written = await post(false)
+  if (isSubmitted(written)) {
+    if (!asks) stderr.write(planText(plan, reachOf(plan.changes, prepared.current)))
+    await finishSubmission(written, options)
+  } else {
+    const isShown = asks && !options.json && options.format === 'text'
+    const output = options.json ? stdout : outputOf(options)
+    output.write(isShown ? `${outcomeOf(plan, written, options)}\n` : report(prepared, written, options))
+    await waitForConsumers(options, { tenant: folder.top, ...written, listUnchanged: async () => listCommon(prepared) })
+  }
   if (plan.blocked.length === 0) return
   const names = escapeLine(shortList(plan.blocked.map(subjectOf)))
   throw new ExplainedError(`temporary values block ${count(plan.blocked.length, 'change')}: ${names}. ` +

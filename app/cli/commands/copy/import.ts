@@ -13,11 +13,13 @@ import { collectionArgument } from '../../options/arguments.ts'
 import { addWaitOptions, assertCanWait, waitForConsumers, type WaitOptions } from '../../writes/wait.ts'
 import { explainPathFailure } from '../../failures/path-failure.ts'
 import { addSealOptions, sealSource, type SealOptions } from '../../sealing/seal-source.ts'
+import { isSubmitted } from '../../api/post-write.ts'
+import { addSubmitOptions, finishSubmission } from '../../writes/submission.ts'
 
 type Options = ApplyOptions & FileOptions & SealOptions & WaitOptions
 
 export default function importFiles (command: Command): void {
-  addWaitOptions(addSealOptions(addFileOptions(addApplyOptions(command))))
+  addSubmitOptions(addWaitOptions(addSealOptions(addFileOptions(addApplyOptions(command)))))
     .description('Writes JSON, YAML, TOML, .properties, .env and text files to a collection. The differences are one atomic write.')
     .argument('<path>', 'A folder: each file becomes a key, such as eu/checkout for eu/checkout.json. ' +
       'A file: each member or variable becomes a key.')
@@ -45,7 +47,8 @@ async function run (path: string, target: Target, options: Options): Promise<voi
     const otherValues = new Map<string, number>()
     const sealed = await sealSource(source, target, options)
     const written = await apply(sealed, { ...options, onKey: (key, revision) => otherValues.set(key, revision) })
-    await waitForConsumers(options, { ...target, ...written, otherValues })
+    if (isSubmitted(written)) await finishSubmission(written, options)
+    else await waitForConsumers(options, { ...target, ...written, otherValues })
   } catch (error) {
     throw explainPathFailure(error, (error as NodeJS.ErrnoException).path ?? path)
   }

@@ -6,6 +6,7 @@ import type { Command } from 'commander'
 import { indentJson } from '../../../../model/json/json-text.ts'
 import { textOfValue } from '../../../../model/json/text-value.ts'
 import { ExplainedError } from '../../../../model/explained-error.ts'
+import { stagesText } from '../../../../model/stages.ts'
 import { explainPathFailure } from '../../failures/path-failure.ts'
 import { ask } from '../../terminal/ask.ts'
 import { runEditor } from '../../terminal/run-editor.ts'
@@ -17,10 +18,12 @@ import { openStreamCall, RejectedError } from '../../api/call.ts'
 import { forOption } from '../../options/duration.ts'
 import { addNodeOptions } from '../../options/node-options.ts'
 import { isTemporary } from '../../terminal/expiry.ts'
-import { patchValue, putValue, type WriteOptions } from '../../writes/key-writes.ts'
+import { assertCanSubmitEdit, patchValue, putValue, type WriteOptions } from '../../writes/key-writes.ts'
 import { textToJson } from '../../files/value-input.ts'
 import { shellWord } from '../../terminal/shell-word.ts'
 import { assertNotSealed, warnAboutValues } from '../../sealing/warnings.ts'
+import { isSubmission } from '../../api/post-write.ts'
+import { addSubmitOptions } from '../../writes/submission.ts'
 
 /** A value in a temporary file. */
 interface Draft {
@@ -33,7 +36,7 @@ interface Draft {
 }
 
 export default function edit (command: Command): void {
-  addNodeOptions(command)
+  addSubmitOptions(addNodeOptions(command))
     .description('Opens a value in the editor that VISUAL or EDITOR names, and writes the result if no one else has changed the key. ' +
       'Opens a JSON string as text. An edited inherited value becomes an override. Without --for, a key keeps its TTL or lease. If the write fails, your version stays in a file.')
     .addArgument(collectionArgument())
@@ -53,6 +56,7 @@ async function run (target: Target, key: string, options: WriteOptions): Promise
   const send = await openStreamCall(options.url)
   const stored = await readEffective(send, target, key)
   assertNotSealed(stored.data.bytes)
+  assertCanSubmitEdit(stored, options)
   // The directory is private, because values can be secrets. It survives a signal, so that saved work is not lost.
   const directory = await mkdtemp(join(tmpdir(), 'changewell-edit-'))
     .catch((error: unknown) => { throw explainPathFailure(error, tmpdir()) })
@@ -66,13 +70,14 @@ async function run (target: Target, key: string, options: WriteOptions): Promise
       const keepsExpiry = from === undefined && isTemporary(stored) && options.for === undefined
       if (!keepsExpiry) await putValue(target, key, data, conditional)
       else await patchValue(target, key, 'application/json-patch+json', `[{"op":"replace","path":"","value":${data.toString()}}]`, conditional)
-      if (from !== undefined) stderr.write(`changewell: ${target.tenant} now overrides the whole value. Changes in ${from} no longer reach it.\n`)
+      const verb = isSubmission(options) ? 'will override' : 'now overrides'
+      if (from !== undefined) stderr.write(`changewell: ${target.tenant} ${verb} the whole value. Changes in ${from} no longer reach it.\n`)
     })
   } catch (error) {
     const isUnchanged = await readFile(draft.path).then((content) => content.equals(draft.original), () => false)
     if (isUnchanged) await rm(directory, { recursive: true, force: true })
     if (isUnchanged || !(error instanceof ExplainedError)) throw error
-    const attempt = { revision: stored.revision, seconds: options.for }
+    const attempt = { ...options, revision: stored.revision }
     throw new ExplainedError(explainFailure(error, draft, target, key, attempt))
   }
   await rm(directory, { recursive: true, force: true })
@@ -124,10 +129,15 @@ async function readDraft ({ path, isText, original, value }: Draft): Promise<Buf
 /** Explains why the draft was not written, and how to write it. */
 function explainFailure (
   error: ExplainedError, { path, isText }: Draft, target: Target, key: string,
-  { revision, seconds }: { revision: number, seconds: number | undefined }
+  { revision, for: seconds, propose, stages }: WriteOptions & { revision: number }
 ): string {
   const place = keyWords(target, key)
-  const flags = `${isText ? ' --text' : ''}${seconds === undefined ? '' : ` --for ${seconds}s`}`
+  const flags = [
+    isText && ' --text',
+    seconds !== undefined && ` --for ${seconds}s`,
+    propose && ' --propose',
+    stages && ` --stages ${shellWord(stagesText(stages))}`,
+  ].filter(Boolean).join('')
   const put = (at: number): string => `changewell put ${place}${flags} -f ${shellWord(path)} --if-revision ${at}`
   if (!(error instanceof RejectedError) || error.code !== 'PRECONDITION_FAILED') {
     return `${error.message}\nYour version is in ${path}. To write it, run: ${put(revision)}`

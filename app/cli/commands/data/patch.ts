@@ -9,15 +9,17 @@ import { collectionArgument, integerOption, messageOption, tagOption } from '../
 import { openStreamCall } from '../../api/call.ts'
 import { addNodeOptions } from '../../options/node-options.ts'
 import { forOption, ttlOption } from '../../options/duration.ts'
-import { dryRunOption, patchValue, putValue, type WriteOptions } from '../../writes/key-writes.ts'
+import { assertCanSubmitEdit, dryRunOption, patchValue, putValue, type WriteOptions } from '../../writes/key-writes.ts'
 import { readJson } from '../../files/value-input.ts'
 import { assertNotSealed, warnAboutValues } from '../../sealing/warnings.ts'
+import { isSubmission } from '../../api/post-write.ts'
+import { addSubmitOptions } from '../../writes/submission.ts'
 
 /** The media type for the first character of a patch. */
 const types: Record<string, PatchType> = { '{': 'application/merge-patch+json', '[': 'application/json-patch+json' }
 
 export default function patch (command: Command): void {
-  addWaitOptions(addNodeOptions(command))
+  addSubmitOptions(addWaitOptions(addNodeOptions(command)))
     .description('Changes a part of a value, atomically. An object is a JSON Merge Patch (RFC 7396): it sets its fields, and null ' +
       'removes a field. A list is a JSON Patch (RFC 6902). The result of patching an inherited value overrides the whole value.')
     .addArgument(collectionArgument())
@@ -53,8 +55,13 @@ async function run (
   const current = await findEffective(await openStreamCall(url), target, key)
   if (current !== null) assertNotSealed(current.data.bytes)
   await warnAboutValues(url, [{ ...target, key, data: Buffer.from(text) }])
-  if (!options.dryRun) return await patchValue(target, key, type, text, options)
+  if (!options.dryRun && !isSubmission(options)) return await patchValue(target, key, type, text, options)
   const stored = await readEffective(await openStreamCall(url), target, key)
+  assertCanSubmitEdit(stored, options)
+  // The condition must name the value that was patched.
+  if (!options.dryRun && (options.ifRevision ?? stored.revision) !== stored.revision) {
+    throw new ExplainedError(`the key ${key} is at revision ${stored.revision}, not ${options.ifRevision}. Nothing was written.`)
+  }
   const data = await applyPatch(type, text, stored.data.bytes)
   await putValue(target, key, data, { ifRevision: stored.revision, ...options })
 }
@@ -62,7 +69,7 @@ async function run (
 /** The highest settings of a node. The node checks its own limits when it gets the result. */
 const limits = { bytesMax: 256 * 1024 * 1024, depthMax: 10_000, operationsMax: Infinity }
 
-/** Only for dry runs, which the route for patches does not offer. */
+/** Only for dry runs, proposals and rollouts, which the route for patches does not offer. */
 async function applyPatch (type: PatchType, text: string, value: Buffer): Promise<Buffer> {
   try {
     return await (await readPatch(type, Buffer.from(text), limits)).apply(value)

@@ -1,5 +1,4 @@
 import { stderr, stdout } from 'node:process'
-import { buffer } from 'node:stream/consumers'
 import type { Command } from 'commander'
 import type { Promotion, TenantPage } from '../../../../model/api/responses.ts'
 import { ExplainedError } from '../../../../model/explained-error.ts'
@@ -20,8 +19,11 @@ import { addNodeOptions } from '../../options/node-options.ts'
 import { describeChange, parseWithChanges, undoHint } from '../../writes/listed-changes.ts'
 import { printSkippedChecks } from '../../terminal/print-skipped-checks.ts'
 import { shellWord } from '../../terminal/shell-word.ts'
+import { isSubmission, postWrite, type SubmitOptions } from '../../api/post-write.ts'
+import { printStaging } from '../../terminal/staging.ts'
+import { addSubmitOptions, outputOf, submitPlan } from '../../writes/submission.ts'
 
-interface Options extends WaitOptions {
+interface Options extends WaitOptions, SubmitOptions {
   dryRun?: true
   plan?: string
   delete?: true
@@ -37,7 +39,7 @@ type Result = Promotion<RawJson> & { text: string }
 const namesMax = 10
 
 export default function promote (command: Command): void {
-  addWaitOptions(addNodeOptions(command))
+  addSubmitOptions(addWaitOptions(addNodeOptions(command)))
     .description('Copies the own values of a tenant, a collection or chosen keys to another tenant, in one atomic write. ' +
       'Creates missing collections. Does not copy inherited values, keys that expire, child tenants, sharing or schemas. ' +
       'Leaves sealed values alone, and keys whose schema has "x-promote": false.')
@@ -57,6 +59,7 @@ Output: + added, ~ changed, - deleted
 Examples:
   changewell promote acme/staging acme/production --dry-run
   changewell promote acme/staging acme/production -m 'Release 42' --yes
+  changewell promote acme/staging acme/production -m 'Release 42' --propose
   changewell promote acme/staging/config acme/production http db
   changewell promote acme/production/canary acme/production
   plan=$(changewell promote acme/staging acme/production --dry-run --json | jq -r .plan)
@@ -82,22 +85,27 @@ async function run (sourceName: string, targetName: string, keys: string[], opti
   }
   await assertCanWait(options, target.tenant)
   const children = await describeChildren(call, source, target)
-  const asks = !dryRun && !options.yes && options.plan === undefined
-  let promotion = await post(send, { ...request, plan: options.plan, dryRun: dryRun ?? asks })
-  const reach = await readReach(url, dryRun ?? asks ? promotion.changes : [])
+  const asks = !dryRun && !options.yes && !options.propose && options.plan === undefined
+  const hasPreview = dryRun ?? (asks || isSubmission(options))
+  const output = outputOf(options)
+  let promotion = await post(send, { ...request, plan: options.plan, dryRun: hasPreview }, options)
+  const reach = await readReach(url, hasPreview ? promotion.changes : [])
   const total = count(promotion.changes.length, 'change')
   const summary = promotion.changes.map((change) => describeChange(change)).join('') +
     describeReach(reach) + describeKept(promotion, target) + children
-  if (!json) stdout.write(summary)
+  if (!json) output.write(summary)
   printSkippedChecks(promotion)
-  if (asks && promotion.changes.length > 0) {
+  if (dryRun) printStaging(promotion)
+  else if (hasPreview && promotion.changes.length > 0) {
     if (json) stderr.write(summary)
-    await confirm(`Make ${total} in ${target.tenant}?`, 'the promotion')
-    promotion = await post(send, { ...request, plan: promotion.plan })
+    if (asks) await confirm(`Make ${total} in ${target.tenant}?`, 'the promotion')
+    const planned = { ...request, plan: promotion.plan }
+    if (isSubmission(options)) return await submitPlan('/promotions', planned, options)
+    promotion = await post(send, planned, options)
   }
   const { text, changes, plan, unchanged } = promotion
   if (json) stdout.write(`${withReach(text, reach)}\n`)
-  else if (changes.length === 0) stdout.write(`Nothing to do: ${target.tenant} already has the ${promotion.excludedCount > 0 || promotion.sealedCount > 0 ? 'other' : 'own'} values of ${sourceName} (${count(unchanged, 'key')}).\n`)
+  else if (changes.length === 0) output.write(`Nothing to do: ${target.tenant} already has the ${promotion.excludedCount > 0 || promotion.sealedCount > 0 ? 'other' : 'own'} values of ${sourceName} (${count(unchanged, 'key')}).\n`)
   else if (dryRun) stdout.write(`Nothing was written. To make exactly ${changes.length === 1 ? 'this change' : `these ${total}`}, replace --dry-run with: --plan ${plan}\n`)
   else stdout.write(`Promoted ${total} to ${target.tenant}. ${undoHint(promotion.revision)}\n`)
   const { previous, revision } = promotion
@@ -133,11 +141,10 @@ async function findTarget (call: Call, source: Place, name: string): Promise<Pla
   throw new ExplainedError(`the tenant ${missing} does not exist.${hint} To create the tenant, run: changewell tenants create ${shellWord(missing)}`)
 }
 
-async function post (send: StreamCall, request: object): Promise<Result> {
-  const { body } = await send('POST', '/promotions', { 'content-type': 'application/json' }, JSON.stringify(request))
+async function post (send: StreamCall, request: object, options: SubmitOptions): Promise<Result> {
+  const text = await postWrite(send, '/promotions', JSON.stringify(request), options)
     .catch(explainOldNode('promotions'))
     .catch((error: unknown) => { throw error instanceof RejectedError ? explain(error) : error })
-  const text = await buffer(body)
   return { ...parseWithChanges<Promotion<RawJson>>(text), text: text.toString() }
 }
 

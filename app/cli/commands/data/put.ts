@@ -13,6 +13,8 @@ import { readJson, readText } from '../../files/value-input.ts'
 import { recipientsOption, type RecipientOptions } from '../../sealing/recipients.ts'
 import { sealInput } from '../../sealing/seal-input.ts'
 import { warnAboutValues } from '../../sealing/warnings.ts'
+import { isSubmission } from '../../api/post-write.ts'
+import { addSubmitOptions } from '../../writes/submission.ts'
 
 interface Options extends WriteOptions, RecipientOptions {
   file?: string
@@ -21,7 +23,7 @@ interface Options extends WriteOptions, RecipientOptions {
 }
 
 export default function put (command: Command): void {
-  addWaitOptions(addNodeOptions(command))
+  addSubmitOptions(addWaitOptions(addNodeOptions(command)))
     .description('Writes a key. The value is JSON. Enclose it in single quotes, so that the shell does not change it. ' +
       'The value overrides an inherited one.')
     .addArgument(collectionArgument())
@@ -52,6 +54,7 @@ Examples:
   changewell put acme/web/config banner --text 'Back soon' --ttl 1h
   changewell put acme/config http '{"timeoutMs":300}' --dry-run
   changewell put acme/web/env DB_PASSWORD --seal
+  changewell put acme/web/env WORKERS 8 --propose --stages canary:10m
   jq .http settings.json | changewell put acme/web/config http -`)
 }
 
@@ -64,7 +67,7 @@ async function run (
     : await readPlain(argument, options, command)
   await warnAboutValues(options.url, [{ ...target, key, data }])
   await hintAtSimilarKey(target, key, options)
-  if (options.dryRun) await warnAboutTemporaryValue(target, key, options)
+  if (options.dryRun ?? isSubmission(options)) await warnAboutTemporaryValue(target, key, options)
   await putValue(target, key, data, options)
 }
 

@@ -1,5 +1,4 @@
 import { stdin, stdout } from 'node:process'
-import { buffer } from 'node:stream/consumers'
 import type { Command } from 'commander'
 import { deletionsText, isDeletion } from '../../../../model/api/differences.ts'
 import type { Revert } from '../../../../model/api/responses.ts'
@@ -21,8 +20,11 @@ import { addNodeOptions } from '../../options/node-options.ts'
 import { momentOption } from '../../options/moment.ts'
 import { tenantPath } from '../../api/paths.ts'
 import { createsPlace, describeChange, parseWithChanges, printNotes, undoHint } from '../../writes/listed-changes.ts'
+import { isSubmission, postWrite, type SubmitOptions } from '../../api/post-write.ts'
+import { printStaging } from '../../terminal/staging.ts'
+import { addSubmitOptions, outputOf, submitPlan } from '../../writes/submission.ts'
 
-interface Options extends WaitOptions {
+interface Options extends WaitOptions, SubmitOptions {
   at: Moment
   /** False leaves the child tenants as they are. */
   children: boolean
@@ -42,7 +44,7 @@ interface Result {
 }
 
 export default function revert (command: Command): void {
-  addWaitOptions(addNodeOptions(command))
+  addSubmitOptions(addWaitOptions(addNodeOptions(command)))
     .description('Reverts a tenant, a collection or a key to an earlier revision, in one atomic write. Restores deleted data, and deletes keys, collections and child tenants that were created since. To take back only one write, use undo.')
     .argument('<place>', 'A tenant with its child tenants, such as acme/web, or a collection, such as acme/web/config')
     .argument('[key]', 'Revert only this key of the collection')
@@ -71,11 +73,14 @@ async function run (name: string, key: string | undefined, options: Options): Pr
   const call = callOf(send)
   const request = { ...'revision' in at ? { revision: Number(at.revision) } : at, key, message, ...!children && { descendants: false } }
   const meanings = meaningsOf(name).filter(({ collection }) => key === undefined || collection !== undefined)
-  const post = (fields: object): Promise<Result | null> => revertPlace(send, meanings, { ...request, ...fields })
+  const post = (fields: object): Promise<Result | null> => (
+    revertPlace(send, meanings, { ...request, ...fields }, options))
   if (meanings[0] !== undefined) await assertCanWait(options, meanings[0].tenant)
-  const asks = stdin.isTTY && stdout.isTTY && !yes && !dryRun
-  const result = asks ? await revertAfterQuestion(options, post) : await post({ dryRun })
+  const submits = isSubmission(options) && !dryRun
+  const asks = stdin.isTTY && stdout.isTTY && !yes && !dryRun && !submits
+  const result = asks ? await revertAfterQuestion(options, post) : await post({ dryRun: submits || dryRun })
   if (result === null) throw new ExplainedError(await explainMissing(call, send, name, meanings, at))
+  if (submits && result.answer.changes.length > 0) return await submit(result, request, options)
   await print(call, name, key, result, options)
   const { place, answer: { previous, revision } } = result
   async function listUnchanged (reverted: ListedPlace): Promise<ListedValue[]> {
@@ -86,6 +91,16 @@ async function run (name: string, key: string | undefined, options: Options): Pr
   await waitForConsumers(options, { ...place, previous, revision, listUnchanged })
 }
 
+/** Shows the result of a dry run, and submits its changes as a proposal or a rollout. */
+async function submit ({ place, answer }: Result, request: object, options: Options): Promise<void> {
+  const { changes, from, plan } = answer
+  printChanges(answer, await readReach(options.url, changes), options)
+  const asks = stdin.isTTY && !options.yes && !options.propose && changes.some(isDeletion)
+  if (asks) await confirm(`This deletes ${deletionsText(changes)}. Continue?`, 'the revert')
+  const planned = { ...request, collection: place.collection, at: undefined, revision: from, plan }
+  await submitPlan(`${tenantPath(place.tenant)}/revert`, planned, options)
+}
+
 async function print (
   call: Call, name: string, key: string | undefined, result: Result, options: Options
 ): Promise<void> {
@@ -94,16 +109,19 @@ async function print (
   const { changes, from, notes = [] } = answer
   const reach = await readReach(url, dryRun ? changes : [])
   if (json) return void stdout.write(`${withReach(text.toString(), reach)}\n`)
-  if (!isShown) printChanges(answer, reach, options.at)
+  if (!isShown) printChanges(answer, reach, options)
+  printStaging(answer)
+  const output = outputOf(options)
   const total = count(changes.length, 'change')
-  if (changes.length === 0 && notes.length > 0) stdout.write(`Nothing was written, but the data may still differ from revision ${from}.\n`)
-  else if (changes.length === 0) stdout.write(`Nothing to do: the data is the same as at revision ${from}.\n`)
+  if (changes.length === 0 && notes.length > 0) output.write(`Nothing was written, but the data may still differ from revision ${from}.\n`)
+  else if (changes.length === 0) output.write(`Nothing to do: the data is the same as at revision ${from}.\n`)
   else if (dryRun) stdout.write(`Nothing was written. Without --dry-run, this command makes ${total}.\n`)
   else stdout.write(`Reverted to revision ${from} with ${total}. ${await hintOf(call, name, key, result)}\n`)
 }
 
-function printChanges (answer: Result['answer'], reach: Reach, at: Moment): void {
-  stdout.write(answer.changes.map((change) => describeChange(change)).join('') + describeReach(reach))
+function printChanges (answer: Result['answer'], reach: Reach, options: Options): void {
+  const { at } = options
+  outputOf(options).write(answer.changes.map((change) => describeChange(change)).join('') + describeReach(reach))
   printNotes(answer)
   if (!('revision' in at) || Number(at.revision) === answer.from) return
   printWarning(`revision ${at.revision} is part of an atomic write that ends at revision ${answer.from}, so this whole write stays. ` +
@@ -111,20 +129,20 @@ function printChanges (answer: Result['answer'], reach: Reach, at: Moment): void
 }
 
 /** Tries each meaning of the name, because a deleted place cannot be looked up first. Returns null if none existed. */
-async function revertPlace (send: StreamCall, meanings: PlaceName[], request: object): Promise<Result | null> {
+async function revertPlace (
+  send: StreamCall, meanings: PlaceName[], request: object, options: SubmitOptions
+): Promise<Result | null> {
   for (const place of meanings) {
     const content = JSON.stringify({ ...request, collection: place.collection })
-    const response = await unlessMissing(send('POST', `${tenantPath(place.tenant)}/revert`, { 'content-type': 'application/json' }, content))
-    if (response === null) continue
-    const text = await buffer(response.body)
-    return { place, text, answer: parseWithChanges(text) }
+    const text = await unlessMissing(postWrite(send, `${tenantPath(place.tenant)}/revert`, content, options))
+    if (text !== null) return { place, text, answer: parseWithChanges(text) }
   }
   return null
 }
 
 /** Asks if the revert deletes data. Makes only the changes of the dry run. */
 async function revertAfterQuestion (
-  { url, at }: Options, post: (fields: object) => Promise<Result | null>
+  options: Options, post: (fields: object) => Promise<Result | null>
 ): Promise<Result | null> {
   for (let attempt = 1; ; attempt++) {
     const preview = await post({ dryRun: true })
@@ -132,7 +150,7 @@ async function revertAfterQuestion (
     const { changes, from, plan } = preview.answer
     const isShown = changes.some(isDeletion)
     if (isShown) {
-      printChanges(preview.answer, await readReach(url, changes), at)
+      printChanges(preview.answer, await readReach(options.url, changes), options)
       await confirm(`This deletes ${deletionsText(changes)}. Continue?`, 'the revert')
     }
     try {

@@ -10,13 +10,15 @@ import { findSource } from '../../api/inheritance.ts'
 import { collectionArgument, messageOption, tagOption } from '../../options/arguments.ts'
 import { callOf, openStreamCall, RejectedError } from '../../api/call.ts'
 import { addNodeOptions } from '../../options/node-options.ts'
-import { dryRunOption, previewChanges, type WriteOptions } from '../../writes/key-writes.ts'
+import { dryRunOption, previewChanges, submitChanges, type WriteOptions } from '../../writes/key-writes.ts'
+import { isSubmission } from '../../api/post-write.ts'
+import { addSubmitOptions } from '../../writes/submission.ts'
 
 /** After the deletion, the command looks up the inherited values of this many keys. */
 const lookupsMax = 20
 
 export default function rm (command: Command): void {
-  addWaitOptions(addNodeOptions(command))
+  addSubmitOptions(addWaitOptions(addNodeOptions(command)))
     .description('Deletes keys. If one of the keys does not exist, nothing is deleted. If a key overrides an inherited value, that value applies again.')
     .addArgument(collectionArgument())
     .argument('<keys...>', 'Names of the keys')
@@ -40,6 +42,7 @@ async function run (target: Target, keys: string[], options: WriteOptions): Prom
   let written: Array<{ revision: number }>
   try {
     if (dryRun) return await previewChanges(changes, options)
+    if (isSubmission(options)) return await submitChanges(changes, options)
     if (options.ifLock) written = await writeIfLocked(send, changes, { tags: tag, message })
     else {
       const { body } = await callOf(send)<WrittenChanges>('POST', '/changes', { changes: changes.map((change) => ({ ...change, tags: tag, message })) })

@@ -1,5 +1,4 @@
 import { stderr, stdin, stdout } from 'node:process'
-import { buffer } from 'node:stream/consumers'
 import { InvalidArgumentError, type Command } from 'commander'
 import type { Undo } from '../../../../model/api/responses.ts'
 import { count } from '../../../../model/api/amounts.ts'
@@ -14,8 +13,11 @@ import { messageOption } from '../../options/arguments.ts'
 import { openStreamCall, type StreamCall } from '../../api/call.ts'
 import { addNodeOptions } from '../../options/node-options.ts'
 import { describeChange, parseWithChanges, undoHint } from '../../writes/listed-changes.ts'
+import { isSubmission, postWrite, type SubmitOptions } from '../../api/post-write.ts'
+import { printStaging } from '../../terminal/staging.ts'
+import { addSubmitOptions, outputOf, submitPlan } from '../../writes/submission.ts'
 
-interface Options extends WaitOptions {
+interface Options extends WaitOptions, SubmitOptions {
   dryRun?: true
   yes?: true
   message?: string
@@ -26,9 +28,9 @@ interface Options extends WaitOptions {
 type Result = Undo<RawJson> & { text: string }
 
 export default function undo (command: Command): void {
-  addWaitOptions(addNodeOptions(command))
+  addSubmitOptions(addWaitOptions(addNodeOptions(command)))
     .description('Takes back the atomic write that contains a revision, and leaves all other data as it is. ' +
-      'Writes nothing if a later write has changed the same data.')
+      'Writes nothing if a later write has changed the same data. For an approved proposal, the role propose or approve is enough.')
     .argument('<revision>', 'Any revision of the write, as printed by the write or by changewell history', parseRevision)
     .option('-n, --dry-run', 'Print the changes and the tenants that inherit them, and check that the cluster would accept them')
     .option('--yes', 'Do not ask for confirmation. The command asks only on a terminal.')
@@ -53,30 +55,34 @@ function parseRevision (text: string): number {
 async function run (revision: number, options: Options): Promise<void> {
   const { url, dryRun = false, yes, message, json, wait } = options
   const send = await openStreamCall(url)
-  const asks = stdin.isTTY && stdout.isTTY && !yes && !dryRun
-  const hasPreview = dryRun || asks || wait !== undefined
-  let result = await post(send, revision, { message, dryRun: hasPreview })
+  const path = `/changes/${revision}/undo`
+  const output = outputOf(options)
+  const asks = stdin.isTTY && output.isTTY && !yes && !dryRun && !options.propose
+  const hasPreview = dryRun || asks || wait !== undefined || isSubmission(options)
+  let result = await post(send, path, { message, dryRun: hasPreview }, options)
   const reach = await readReach(url, dryRun || asks ? result.changes : [])
   const print = (to: NodeJS.WriteStream): void => {
     to.write(result.changes.map((change) => describeChange(change)).join('') + describeReach(reach))
     for (const warning of warningsOf(result)) printWarning(warning)
   }
-  if (asks || !json) print(json ? stderr : stdout)
+  if (asks || !json) print(json ? stderr : output)
+  if (dryRun) printStaging(result)
   if (hasPreview && !dryRun && result.changes.length > 0) {
     for (const tenant of result.undone.tenants) await assertCanWait(options, tenant)
     if (asks) await confirm(`Undo the write with ${count(result.changes.length, 'change')}?`, 'the undo')
-    result = await post(send, revision, { message, plan: result.plan })
+    const planned = { message, plan: result.plan }
+    if (isSubmission(options)) return await submitPlan(path, planned, options)
+    result = await post(send, path, planned, options)
   }
-  stdout.write(`${json ? withReach(result.text, reach) : describeResult(result, dryRun)}\n`)
+  if (json) stdout.write(`${withReach(result.text, reach)}\n`)
+  else output.write(`${describeResult(result, dryRun)}\n`)
   const { tenants } = result.undone
   const written = { tenant: tenants[0]!, tenants, previous: result.previous, revision: result.revision }
   await waitForConsumers(options, written)
 }
 
-async function post (send: StreamCall, revision: number, request: object): Promise<Result> {
-  const { body } = await send('POST', `/changes/${revision}/undo`, { 'content-type': 'application/json' }, JSON.stringify(request))
-    .catch(explainOldNode('undo'))
-  const text = await buffer(body)
+async function post (send: StreamCall, path: string, request: object, options: SubmitOptions): Promise<Result> {
+  const text = await postWrite(send, path, JSON.stringify(request), options).catch(explainOldNode('undo'))
   return { ...parseWithChanges<Undo<RawJson>>(text), text: text.toString() }
 }
 

@@ -1,4 +1,3 @@
-import { stdout } from 'node:process'
 import type { Command } from 'commander'
 import { count } from '../../../../model/api/amounts.ts'
 import { ExplainedError } from '../../../../model/explained-error.ts'
@@ -20,8 +19,10 @@ import { NotAtomicError, writeAtomically } from '../../transfer/atomic-write.ts'
 import { FaultList } from '../../transfer/fault-list.ts'
 import { undoHint } from '../../writes/listed-changes.ts'
 import { addWaitOptions, assertCanWait, waitForConsumers, type WaitOptions } from '../../writes/wait.ts'
+import { isSubmitted, type SubmitOptions } from '../../api/post-write.ts'
+import { addSubmitOptions, finishSubmission, outputOf } from '../../writes/submission.ts'
 
-interface Options extends RecipientOptions, WaitOptions {
+interface Options extends RecipientOptions, SubmitOptions, WaitOptions {
   unseal: string[]
   dryRun?: true
   message?: string
@@ -35,7 +36,7 @@ interface Plan {
 }
 
 export default function reseal (command: Command): void {
-  addWaitOptions(addNodeOptions(command))
+  addSubmitOptions(addWaitOptions(addNodeOptions(command)))
     .description('Seals values again for the current recipients of their tenants, in one atomic write. ' +
       'The secrets stay the same, and a removed key still opens the history.')
     .addArgument(placeArgument())
@@ -60,13 +61,15 @@ async function run (name: string, options: Options): Promise<void> {
     if (!(error instanceof NotAtomicError)) throw error
     throw new ExplainedError('nothing was written, because the changes exceed one write. Name a child tenant or a collection.')
   })
+  const output = outputOf(options)
   for (const { tenant, collection, key, data } of changes) {
-    stdout.write(`~ ${inLine(nameOf(tenant, collection, key))}: ${shownValue(data!.toString())}\n`)
+    output.write(`~ ${inLine(nameOf(tenant, collection, key))}: ${shownValue(data!.toString())}\n`)
   }
-  if (written === null) stdout.write(`Nothing was written. ${count(unchanged, 'sealed value')} had the current recipients.\n`)
-  else if (options.dryRun) stdout.write('Nothing was written.\n')
-  else stdout.write(`Sealed ${count(changes.length, 'value')} again. ${undoHint(written.revision)}\n`)
-  if (!options.dryRun) await waitForConsumers(options, { ...place, ...written })
+  if (isSubmitted(written)) await finishSubmission(written, options)
+  else if (written === null) output.write(`Nothing was written. ${count(unchanged, 'sealed value')} had the current recipients.\n`)
+  else if (options.dryRun) output.write('Nothing was written.\n')
+  else output.write(`Sealed ${count(changes.length, 'value')} again. ${undoHint(written.revision)}\n`)
+  if (!options.dryRun && !isSubmitted(written)) await waitForConsumers(options, { ...place, ...written })
   if (temporary.length === 0) return
   throw new ExplainedError(`these keys keep other recipients, because they expire or have a lease: ${temporary.join(', ')}. ` +
     'Run the command again when their values have ended.')

@@ -1,0 +1,104 @@
+/* The text that a person reads before an approval. Unlike other previews, it never shortens a value. */
+import { count, shortList } from '../../../model/api/amounts.ts'
+import type { ProposalDetails, ProposalEffects, ProposalSummary } from '../../../model/api/responses.ts'
+import { authorText } from '../../../model/author-text.ts'
+import { escapeLine } from '../../../model/escape-controls.ts'
+import type { RawJson } from '../../../model/json/raw-json.ts'
+import { shownValue } from '../../../model/sealed/format.ts'
+import { nameOf } from '../api/item.ts'
+import { describeDifference, describeValues } from '../terminal/difference.ts'
+import { expiryNote, withNote } from '../terminal/expiry.ts'
+import { eventText } from '../terminal/rollout-text.ts'
+import { table } from '../terminal/table.ts'
+import { timeText } from '../terminal/time.ts'
+import { describePromotion } from './listed-changes.ts'
+import { stagingText } from '../terminal/staging.ts'
+
+type Proposal = ProposalDetails<RawJson>
+type Change = Proposal['changes'][number]
+type Row = [name: string, text: string | undefined]
+
+/** @param effects absent unless the proposal is open */
+export function describeProposal (proposal: Proposal, effects?: ProposalEffects): string {
+  return [
+    tableOf(factsOf(proposal)),
+    proposal.changes.map(describeChange).join(''),
+    effects === undefined
+      ? tableOf(proposal.events.map((event) => [timeText(event.timestamp), eventText(event)]))
+      : tableOf(effectsOf(effects)),
+  ].join('\n')
+}
+
+export function stateText ({ state, reason, revision }: ProposalSummary): string {
+  return state === 'applied' ? `applied at revision ${revision}` : escapeLine(withNote(state, reason))
+}
+
+function tableOf (rows: Row[]): string {
+  return table(rows.flatMap(([name, text]) => text === undefined ? [] : [[name, escapeLine(text)]]))
+}
+
+function factsOf (proposal: Proposal): Row[] {
+  const { id, blocked, author, approver, message, createdAt, expiresAt, changes, tenants, plan } = proposal
+  const source = changes.find(({ promotedFrom }) => promotedFrom !== undefined)?.promotedFrom
+  return [
+    ['proposal', String(id)],
+    ['state', stateText(proposal)],
+    ['blocked', blocked],
+    ['author', authorText(author, proposal)],
+    ['approver', approver],
+    ['message', message],
+    ['created', timeText(createdAt)],
+    ['expires', expiresAt && timeText(expiresAt)],
+    ['changes', withNote(`${changes.length} in ${tenants.join(', ')}`, source && describePromotion(source))],
+    ['stages', stagingText(proposal) ?? 'none'],
+    ['plan', plan],
+  ]
+}
+
+function describeChange (change: Change): string {
+  const { type, tenant, collection, key, before, data, inherited } = change
+  const isDeletion = type.endsWith('delete')
+  const place = `${nameOf(tenant, collection, key)}${key === undefined ? '/' : ''}`
+  const name = escapeLine(withNote(place, notesOf(change).join('; ') || undefined))
+  const head = describeDifference({ name, type: isDeletion ? 'removed' : before === undefined ? 'added' : 'changed' })
+  const [old, current] = isDeletion ? [before, inherited] : [before ?? inherited, data]
+  if (old !== undefined && current !== undefined) return head + describeValues(old, current, true, Infinity)
+  const only = old ?? current
+  return only === undefined ? head : `${head}    ${escapeLine(shownValue(only.bytes.toString()))}\n`
+}
+
+function notesOf (change: Change): string[] {
+  const { type, data, inheritedFrom, ring, tags = [], staged } = change
+  const { pattern } = (type === 'collection-update' ? JSON.parse(data!.bytes.toString()) : {}) as { pattern?: string }
+  return [
+    pattern !== undefined && `schema for ${pattern}`,
+    inheritedFrom !== undefined && `${type === 'delete' ? 'inherits again from' : 'overrides'} ${inheritedFrom}`,
+    ring === true && 'ring',
+    expiryNote(change, false),
+    tags.length > 0 && `tags: ${tags.join(', ')}`,
+    staged === false && 'not staged',
+  ].filter((note) => typeof note === 'string')
+}
+
+function effectsOf (effects: ProposalEffects): Row[] {
+  const { checks, reaches, reachesCount, overriddenBy, overriddenByCount, consumers, consumersCount, gaps } = effects
+  const tenants = (names: string[], total: number): string => `${count(total, 'tenant')}: ${shortList(names, total)}`
+  const omitted = consumersCount - consumers.length
+  return [
+    ...checks.map((check): Row => [check.type, checkText(check)]),
+    ['reaches', reachesCount === 0 ? 'no other tenant' : tenants(reaches, reachesCount)],
+    ['overridden', overriddenByCount === 0 ? undefined : `in ${tenants(overriddenBy, overriddenByCount)}`],
+    ['consumers', consumersCount === 0 ? 'none' : String(consumersCount)],
+    ...consumers.map(({ name, instance, tenant, state }): Row => ['', `${name} ${instance} in ${tenant}: ${state}`]),
+    ['', omitted === 0 ? undefined : `and ${omitted} more`],
+    ['incomplete', effects.truncated ? 'The proposal is too large to find all tenants and consumers.' : undefined],
+    ...gaps.map((gap): Row => ['incomplete', gap]),
+  ]
+}
+
+function checkText ({ type, result, names, detail }: ProposalEffects['checks'][number]): string {
+  if (result === 'skipped') return 'not checked'
+  if (result === 'failed') return `failed: ${detail}`
+  if (type === 'data') return 'passed'
+  return names.length === 0 ? 'none apply' : `passed (${names.join(', ')})`
+}
