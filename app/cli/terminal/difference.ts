@@ -1,7 +1,8 @@
 import { stdout } from 'node:process'
+import { escapeLine } from '../../../model/escape-controls.ts'
 import type { RawJson } from '../../../model/json/raw-json.ts'
 import { inLine, styled } from './guard.ts'
-import { describeTexts } from './line-differences.ts'
+import { allLines, describeTexts } from './line-differences.ts'
 import { startOf, valueChanges } from './value-differences.ts'
 
 export interface Difference {
@@ -31,10 +32,19 @@ export function describeDifference (
 }
 
 /** Describes the difference of two values in indented lines. */
-export function describeValues (
-  before: RawJson, after: RawJson, comparesLines = Boolean(stdout.isTTY), lengthMax?: number
-): string {
-  const { lines, texts } = valueChanges(before.bytes, after.bytes, comparesLines, lengthMax)
-  if (lines.length + texts.length === 0) lines.push(before.bytes.equals(after.bytes) ? 'same value' : 'other order of members')
+export function describeValues (before: RawJson, after: RawJson, comparesLines = Boolean(stdout.isTTY)): string {
+  const { lines, texts } = valueChanges(before.bytes, after.bytes, comparesLines)
+  if (lines.length + texts.length === 0) return describeEqual(before, after)
   return `${lines.map((line) => `    ${inLine(line)}\n`).join('')}${describeTexts(texts)}`
+}
+
+/** Like `describeValues`, but shortens nothing. */
+export function describeWholeValues (before: RawJson, after: RawJson): string {
+  const { lines, texts } = valueChanges(before.bytes, after.bytes, true, Infinity)
+  if (lines.length + texts.length === 0) return describeEqual(before, after)
+  return `${lines.map((line) => `    ${escapeLine(line)}\n`).join('')}${describeTexts(texts, allLines)}`
+}
+
+function describeEqual (before: RawJson, after: RawJson): string {
+  return `    ${before.bytes.equals(after.bytes) ? 'same value' : 'other order of members'}\n`
 }

@@ -7,11 +7,15 @@ const require = createRequire(import.meta.url)
 /** Limits of the comparison, whose time can grow with the product of the lines and the changed lines. */
 const limits = { maxEditLength: 2000, timeout: 1000 }
 
-/** Describes changed texts as indented unified diffs. */
-export function describeTexts (texts: ValueChanges['texts']): string {
+/**
+ * Describes changed texts as indented unified diffs.
+ *
+ * @param fallback describes texts that have too little in common
+ */
+export function describeTexts (texts: ValueChanges['texts'], fallback = summarize): string {
   return texts.flatMap(({ name, before, after }) => [
     ...name === '' ? [] : [`${inLine(name)}:`],
-    ...lineDifferences(before, after).map(colored),
+    ...(lineDifferences(before, after) ?? fallback(before, after)).map(colored),
   ]).map((line) => `    ${line}\n`).join('')
 }
 
@@ -21,14 +25,22 @@ function colored (line: string): string {
   return line.startsWith('+') ? styled('green', text) : line.startsWith('-') ? styled('red', text) : text
 }
 
-/** Returns the lines of a unified diff without file names, or a summary if the texts have too little in common. */
-function lineDifferences (before: string, after: string): string[] {
+/** Returns the lines of a unified diff without file names, or null if the texts have too little in common. */
+function lineDifferences (before: string, after: string): string[] | null {
   // Most commands compare no texts.
   const { structuredPatch } = require('diff') as typeof import('diff')
   const patch = structuredPatch('', '', before, after, undefined, undefined, { context: 2, ...limits })
-  if (patch === undefined) return [`too many changed lines to show (${lineCount(before)} before, ${lineCount(after)} after)`]
+  if (patch === undefined) return null
   return patch.hunks.flatMap(({ oldStart, oldLines, newStart, newLines, lines }) => (
     [`@@ -${oldStart - Number(oldLines === 0)},${oldLines} +${newStart - Number(newLines === 0)},${newLines} @@`, ...lines]))
+}
+
+function summarize (before: string, after: string): string[] {
+  return [`too many changed lines to show (${lineCount(before)} before, ${lineCount(after)} after)`]
+}
+
+export function allLines (before: string, after: string): string[] {
+  return [...before.split('\n').map((line) => `-${line}`), ...after.split('\n').map((line) => `+${line}`)]
 }
 
 function lineCount (text: string): number {

@@ -6,7 +6,7 @@ import { escapeLine } from '../../../model/escape-controls.ts'
 import type { RawJson } from '../../../model/json/raw-json.ts'
 import { shownValue } from '../../../model/sealed/format.ts'
 import { nameOf } from '../api/item.ts'
-import { describeDifference, describeValues } from '../terminal/difference.ts'
+import { describeDifference, describeWholeValues } from '../terminal/difference.ts'
 import { expiryNote, withNote } from '../terminal/expiry.ts'
 import { eventText } from '../terminal/rollout-text.ts'
 import { table } from '../terminal/table.ts'
@@ -62,7 +62,7 @@ function describeChange (change: Change): string {
   const name = escapeLine(withNote(place, notesOf(change).join('; ') || undefined))
   const head = describeDifference({ name, type: isDeletion ? 'removed' : before === undefined ? 'added' : 'changed' })
   const [old, current] = isDeletion ? [before, inherited] : [before ?? inherited, data]
-  if (old !== undefined && current !== undefined) return head + describeValues(old, current, true, Infinity)
+  if (old !== undefined && current !== undefined) return head + describeWholeValues(old, current)
   const only = old ?? current
   return only === undefined ? head : `${head}    ${escapeLine(shownValue(only.bytes.toString()))}\n`
 }

@@ -65,7 +65,7 @@ export function describeChange (change: ListedChange, comparesLines?: boolean): 
   return describeDifference({ name, type: 'changed', before, after: data }, comparesLines)
 }
 
-export function describeUpdate (data: RawJson): string {
+function describeUpdate (data: RawJson): string {
   const update = decodeCollectionUpdate(data.bytes)
   if ('shared' in update) return update.shared ? 'shared' : 'no longer shared'
   return `schema for ${update.pattern} ${update.schema === null ? 'removed' : 'set'}`

@@ -148,9 +148,11 @@ async function review (id: number, options: ApproveOptions): Promise<string> {
   for (const tenant of tenants) await assertCanWait(options, tenant)
   const output = options.json ? stderr : stdout
   output.write(`${describeProposal(proposal, effects)}\n`)
-  if (!options.yes && options.plan === undefined) {
-    await confirm(`${stages === undefined ? 'Apply' : 'Roll out'} ${count(changeCount, 'change')}?`, 'the approval')
+  if (options.yes || options.plan !== undefined) return plan
+  if (!proposal.actions.includes('approve')) {
+    throw new ExplainedError(`you cannot approve proposal ${id}. It needs a person other than its author, with the role approve.`)
   }
+  await confirm(`${stages === undefined ? 'Apply' : 'Roll out'} ${count(changeCount, 'change')}?`, 'the approval')
   return plan
 }
 
