@@ -84,6 +84,7 @@ add('Delivery', 'sync', 'Keep files equal to a collection', () => import('./cli/
 add('Delivery', 'run', 'Run a program with a collection as its environment', () => import('./cli/commands/delivery/run.ts'))
 add('Delivery', 'consumers', 'Show which programs have applied which revision', () => import('./cli/commands/delivery/consumers.ts'))
 add('Delivery', 'rollouts', 'Show, wait for, pause and abort rollouts', () => import('./cli/commands/delivery/rollouts.ts'))
+add('Delivery', 'checks', 'List, add and delete health checks for rollouts', () => import('./cli/commands/delivery/checks.ts'))
 add('Coordination', 'lock', 'Run a program while holding a lock', () => import('./cli/commands/locks/lock.ts'))
 add('Coordination', 'elect', 'Run a program as the leader, or print the leader', () => import('./cli/commands/locks/elect.ts'))
 add('Copy data', 'dump', 'Save all values as JSON lines', () => import('./cli/commands/copy/dump.ts'))

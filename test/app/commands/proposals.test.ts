@@ -63,7 +63,8 @@ test('each command that writes can propose, and prints only the id', async (t) =
     await team.node.post('/proposals/2/approve', {}, team.bob)
     await admin(`recipients create ${production} offline --private-key-file ${keyFile}2`)
     const id = idOf(await ann(`reseal ${env} --unseal ${keyFile} --propose`))
-    matches(t, await team.until(id, 'open'), { changes: [{ data: { $sealed: { recipients: [{}, {}] } } }] })
+    const { changes: [{ data }] } = await team.until(id, 'open')
+    t.equal(data.$sealed.recipients.length, 2)
   })
 
   await t.test('refuses what only a direct write can do', async (t) => {
