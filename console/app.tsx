@@ -90,7 +90,7 @@ export function App () {
         <div class='account'>
           <a href='docs/'>Documentation</a>
           <a href='changewell.mjs' download class='wide'>Command line</a>
-          <a href='documentation'>API</a>
+          <a href='documentation' class='wide'>API</a>
           {caller?.identity != null && <span class='identity'>{caller.identity}</span>}
           {hasCredentials() && !needsSignIn && <button class='quiet' onClick={() => signIn(null)}>Sign out</button>}
           {caller?.identity === null && !caller.admin && <a href={signInLink}>Sign in</a>}

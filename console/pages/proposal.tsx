@@ -27,7 +27,10 @@ export function ProposalPage ({ kind, id }: { kind: ProposalKind, id: string }) 
   }
   const path = <p class='path'><a href={link([kind])}>{kind === 'proposals' ? 'Proposals' : 'Rollouts'}</a></p>
   if (proposal === undefined) return <>{path}<Failure error={error} /></>
-  const { state, author, needsApproval, createdAt } = proposal
+  const { state, author, approver, needsApproval, createdAt } = proposal
+  // A reviewer needs the differences first. Afterwards, the progress matters most.
+  const hasStarted = !needsApproval || approver !== undefined
+  const stages = proposal.stages !== undefined && <Stages proposal={proposal} />
   return (
     <div class='review'>
       {path}
@@ -40,9 +43,12 @@ export function ProposalPage ({ kind, id }: { kind: ProposalKind, id: string }) 
       <Failure error={error} />
       <Decision proposal={proposal} effects={effects} onChange={reload} />
       {state === 'applied' && <Deliveries proposal={proposal} />}
-      {proposal.stages !== undefined && <Stages proposal={proposal} />}
+      {hasStarted && stages}
       <div class='columns'>
-        <Differences proposal={proposal} />
+        <div>
+          <Differences proposal={proposal} />
+          {!hasStarted && stages}
+        </div>
         <div class='side'>
           {isOpen && <Effects proposal={proposal} effects={effects} error={checked.error} onCheck={checkAgain} />}
           <Timeline events={proposal.events} />

@@ -39,6 +39,7 @@ export function Difference ({ change, name, openLengthMax }: Props) {
       <span class={`badge ${badges[kind]}`}>{kind}</span>{' '}
       {name !== undefined && <code>{name} </code>}
       <span class='muted'>{[...notesOf(change), ...length > openLengthMax ? ['long value, open it to compare'] : []].join(' · ')}</span>
+      {warning === null && isSealed(after ?? '') && <span class='badge'>sealed</span>}
       {change.staged === false && <span class='badge rename'>not staged</span>}
       {warning !== null && <span class='badge delete'>{warning}</span>}
     </span>

@@ -72,6 +72,7 @@ test('serves the documentation with working links', async (t) => {
 test('searches the documentation', { skip }, async (t) => {
   const { url } = await startNodeProcess(t)
   const page = await openPage(t, url)
+  t.equal(await page.getByRole('link', { name: 'Command line' }).getAttribute('href'), 'changewell.mjs')
   await page.getByRole('link', { name: 'Documentation' }).click()
   await page.getByRole('heading', { name: 'Documentation' }).waitFor()
   await page.keyboard.press('/')
@@ -292,6 +293,7 @@ test('keeps the edited text when the credentials expire, and removes all data af
 test('saves only the cluster settings that the user has edited', { skip }, async (t) => {
   const { url } = await startNodeProcess(t)
   const page = await openPage(t, url, 'operations')
+  await page.getByRole('cell', { name: 'leader' }).waitFor()
   await page.getByRole('button', { name: 'Edit' }).click()
   await send(url, 'PUT', 'cluster/settings', { historyChanges: 5000 })
   const editor = page.getByRole('textbox', { name: 'Cluster settings' })
@@ -358,7 +360,7 @@ test('has no accessibility violations, and fits a narrow screen', { skip }, asyn
   const { url } = await startNodeProcess(t)
   await fill(url)
   const page = await openPage(t, url, '', { viewport: { width: 360, height: 740 } })
-  const pages = ['', 'data', 'data/acme', 'data/acme/settings', 'data/acme/settings/checkout', 'changes', 'changes/3', 'operations', 'search?text=3', 'sign-in']
+  const pages = ['', 'data', 'data/acme', 'data/acme/settings', 'data/acme/settings/checkout', 'changes', 'changes/3', 'proposals', 'operations', 'search?text=3', 'sign-in']
   for (const path of [...pages.map((page) => `#/${page}`), 'docs/', 'docs/start/undo', 'docs/reference/errors']) {
     await page.goto(`${url}/${path}`)
     await page.locator('h1:visible').waitFor()

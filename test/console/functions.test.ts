@@ -5,6 +5,7 @@ import { excerptsOf } from '../../console/pages/compare/excerpts.ts'
 import { familyOf } from '../../console/pages/compare/family.ts'
 import { parseExact } from '../../console/api/exact.ts'
 import { fromMarkers, toMarkers } from '../../console/parts/text/invisible.ts'
+import { splitLines } from '../../console/parts/text/split-lines.ts'
 import { spansOf } from '../../console/parts/text/violations.ts'
 import { membersOf } from '../../model/json/json-text.ts'
 
@@ -56,4 +57,12 @@ test('keeps the text of each value in a response', async (t) => {
   }))
   t.strictSame(membersOf('{}'), new Map())
   t.throws(() => membersOf('{"a":1,"\\u0061":2}'), /appears twice/)
+})
+
+test('marks the changed words of a line, and keeps its text', async (t) => {
+  t.strictSame(splitLines([' {', '-"ms": 800,', '+"ms": 8000,']).map(({ changed }) => changed), ['', '800', '8000'])
+  const line = fc.tuple(fc.constantFrom(...'-+ '), fc.string({ unit: fc.constantFrom(...'a1 \r😀') })).map((parts) => parts.join(''))
+  fc.assert(fc.property(fc.array(line), (lines) => {
+    assert.deepEqual(splitLines(lines).map(({ sign, start, changed, end }) => sign + start + changed + end), lines)
+  }))
 })

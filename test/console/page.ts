@@ -38,8 +38,11 @@ root.teardown(async () => { await (await browser)?.close() })
  * violations of its Content-Security-Policy, and sent no request to another origin.
  *
  * @param path address of the page, such as `data/acme`
+ * @param issuer origin of an identity provider, which the page may also open
  */
-export async function openPage (t: Test, url: string, path = '', options: BrowserContextOptions = {}): Promise<Page> {
+export async function openPage (
+  t: Test, url: string, path = '', options: BrowserContextOptions = {}, issuer?: string
+): Promise<Page> {
   const context = await (await sharedBrowser()).newContext(options)
   t.teardown(() => context.close())
   const page = await context.newPage()
@@ -51,7 +54,7 @@ export async function openPage (t: Test, url: string, path = '', options: Browse
     if (message.type() === 'error' && !message.text().startsWith('Failed to load resource')) faults.push(message.text())
   })
   page.on('request', (request) => {
-    if (new URL(request.url()).origin !== new URL(url).origin) faults.push(`request to ${request.url()}`)
+    if (![new URL(url).origin, issuer].includes(new URL(request.url()).origin)) faults.push(`request to ${request.url()}`)
   })
   t.teardown(() => assert.deepEqual(faults, []))
   await page.goto(`${url}/#/${path}`)

@@ -40,9 +40,10 @@ export function RecentWrites () {
 }
 
 /** Selects the tenants that the caller can change or approve, and their ancestors, which can share values with them. */
-function concerns (caller: Caller, { type, tenant, key, lease }: Change): boolean {
-  // Events, locks and the overrides of rollouts would displace the configuration.
+function concerns (caller: Caller, { type, tenant, key, lease, rollout }: Change): boolean {
+  // Events, locks and the steps of rollouts would displace the configuration.
   if (tenant === undefined || lease !== undefined || (type === 'put' && key === undefined)) return false
+  if (rollout !== undefined && type === 'collection-create') return false
   const own = [...caller.write, ...caller.propose ?? [], ...caller.approve ?? []]
   const depth = tenant.split('/').length
   return own.length === 0 || own.some((pattern) => patternCovers(pattern.split('/').slice(0, depth).join('/'), tenant))

@@ -13,8 +13,8 @@ export interface Recent {
 
 const writesMax = 8
 
-/** A search ends after this many ranges of the history, or after this many changes. */
-const rangesMax = 6
+/** A search ends after this many revisions, or after this many visible changes. */
+const revisionsMax = 100_000
 const changesMax = 2000
 
 /** Finds the latest writes. Reads only the changes after an earlier result. */
@@ -23,7 +23,7 @@ export async function findRecent (
 ): Promise<Recent> {
   const last = await newestRevision(signal)
   const byEnd = new Map<number, Change[]>()
-  let [after, ranges, scanned] = [last, 0, 0]
+  let [after, scanned] = [last, 0]
   let oldest: Change | undefined
   for await (const range of searchBackwards({ filter: {}, after: known.last, last, shorten, signal })) {
     for (const change of range.changes.filter(isWanted)) {
@@ -33,8 +33,7 @@ export async function findRecent (
     after = range.after
     oldest = range.changes.at(-1) ?? oldest
     scanned += range.changes.length
-    ranges++
-    if (byEnd.size > writesMax || scanned >= changesMax || ranges === rangesMax) break
+    if (byEnd.size > writesMax || scanned >= changesMax || last - after >= revisionsMax) break
   }
   // After a gap, the earlier writes would wrongly appear as the next ones.
   const earlier = after <= known.last ? known : { writes: [], after, cutWrite: oldest && endOf(oldest) }

@@ -10,6 +10,7 @@ import { link } from '../../parts/route.ts'
 
 const updateSeconds = 10
 const shownMax = 5
+const dayMs = 86_400_000
 
 /** The proposals and rollouts that need the caller, and those that the caller waits for. */
 export function Waiting () {
@@ -28,6 +29,7 @@ export function Waiting () {
         {waiting.length > 0 && <FoldedList label='Waiting for you' proposals={waiting} />}
         {waiting.length === 0 && active !== undefined && error === undefined && <p class='panel empty'>Nothing waits for your decision.</p>}
       </section>
+      <Aborted />
       {others.length > 0 && (
         <section>
           <div class='heading'><h2>In progress <span class='count'>{numberText(others.length)}</span></h2></div>
@@ -35,6 +37,19 @@ export function Waiting () {
         </section>
       )}
     </>
+  )
+}
+
+/** A rollout can end while nobody watches, and then leaves no change in its tenant. */
+function Aborted () {
+  const { value } = useLoaded((signal) => readProposals('rollouts', { all: 'true' }, signal), [], updateSeconds)
+  const aborted = value?.items.filter(({ state, updatedAt }) => state === 'aborted' && Date.now() - Date.parse(updatedAt) < dayMs) ?? []
+  if (aborted.length === 0) return null
+  return (
+    <section>
+      <div class='heading'><h2>Aborted in the last 24 hours</h2></div>
+      <FoldedList label='Aborted rollouts' proposals={aborted} />
+    </section>
   )
 }
 

@@ -38,6 +38,7 @@ export function Decision ({ proposal, effects, onChange }: Props) {
   const { state, actions, replacedBy, revision, expiresAt } = proposal
   const { headline, reason, advice, isBlocked = false } = verdictOf(proposal, effects, useCaller())
   const [chosen, setChosen] = useState<Action | 'undo'>()
+  const conflict = state === 'outdated' ? reason?.match(/at revision (\d+)$/)?.[1] : undefined
   const close = (): void => setChosen(undefined)
   return (
     <>
@@ -56,6 +57,7 @@ export function Decision ({ proposal, effects, onChange }: Props) {
             </button>
           ))}
           {actions.includes('undo') && <button onClick={() => setChosen('undo')}>Undo</button>}
+          {conflict !== undefined && <a class='button' href={link(['changes', conflict])}>Show the other change</a>}
           {replacedBy !== undefined && <a class='button' href={link(['proposals', String(replacedBy)])}>Continue at #{replacedBy}</a>}
         </div>
       </section>

@@ -55,9 +55,9 @@ function CheckItem ({ check, proposal }: { check: Check, proposal: Proposal }) {
 function checkText ({ type, names, result, detail }: Check, { skipsSchemas }: Proposal): string {
   if (detail !== undefined) return detail
   if (type === 'schemas' && skipsSchemas) return 'Schemas do not check a revert or an undo.'
-  if (result === 'skipped') return 'Runs only for the author and for approvers.'
+  if (result === 'skipped') return 'Needs the role propose or approve.'
   if (type === 'data') return 'No conflict, and the quotas have room.'
-  return type === 'schemas' && names.length > 0 ? `Of ${listText(names)}` : listText(names)
+  return type === 'schemas' && names.length > 0 ? `For the values in ${listText(names)}` : listText(names)
 }
 
 function Tenants ({ changed, effects }: { changed: string[], effects: ProposalEffects }) {

@@ -37,8 +37,9 @@ export function verdictOf (proposal: Proposal, effects: ProposalEffects | undefi
 function openVerdict (proposal: Proposal, effects: ProposalEffects | undefined, caller: Caller): Verdict {
   const { blocked, actions } = proposal
   if (blocked !== undefined) return { headline: 'Blocked', reason: blocked, advice: 'Reject it. Then another person can propose it again.', isBlocked: true }
-  if (effects?.checks.some(({ result }) => result === 'failed')) {
-    return { headline: 'A check has failed', advice: 'It cannot be approved until all checks pass.', isBlocked: true }
+  const failed = effects?.checks.find(({ result }) => result === 'failed')
+  if (failed !== undefined) {
+    return { headline: 'A check has failed', reason: failed.detail, advice: 'It cannot be approved until all checks pass.', isBlocked: true }
   }
   if (!actions.includes('approve')) return { headline: 'Waiting for a second person', advice: refusalOf(proposal, caller) }
   return { headline: 'Waiting for your review', advice: approvalText(proposal) }
