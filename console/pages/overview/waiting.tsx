@@ -40,7 +40,7 @@ export function Waiting () {
   )
 }
 
-/** A rollout can end while nobody watches, and then leaves no change in its tenant. */
+/** A rollout can abort by itself, and then leaves no change in its tenant. */
 function Aborted () {
   const { value } = useLoaded((signal) => readProposals('rollouts', { all: 'true' }, signal), [], updateSeconds)
   const aborted = value?.items.filter(({ state, updatedAt }) => state === 'aborted' && Date.now() - Date.parse(updatedAt) < dayMs) ?? []
