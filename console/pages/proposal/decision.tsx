@@ -47,7 +47,7 @@ export function Decision ({ proposal, effects, onChange }: Props) {
           <p role='status'><b>{headline}</b>{reason !== undefined && `: ${reason}`}</p>
           <p class='muted'>
             {advice}
-            {expiresAt !== undefined && <> The proposal expires <Moment time={expiresAt} />.</>}
+            {state === 'open' && expiresAt !== undefined && <> The proposal expires <Moment time={expiresAt} />.</>}
           </p>
         </div>
         <div class='actions'>
