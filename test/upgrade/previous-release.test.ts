@@ -77,3 +77,30 @@ t.test('applies the values of a folder, but refuses sharing and schemas', { skip
     matches(t, await apply(), { code: 1, stderr })
   }
 })
+
+t.test('refuses proposals and rollouts until the upgrade is complete', { skip }, async (t) => {
+  const cluster = new Cluster(t, {}, old)
+  const node = await cluster.add()
+  await createCollection(node)
+  await node.set('k', 1)
+  await node.write('POST', '/tenants', { name: 'other' })
+  const { revision } = await node.view()
+  const folder = withFiles(tempDir(t), { 'c.yaml': 'k: 2' })
+  const run = (line: string) => runProgram(t, program(), [...line.split(' '), '--url', node.url])
+  const lines = [
+    'put t/c k 2 --propose',
+    'put t/c k 2 --stages canary:1m',
+    `import ${folder}/c.yaml t/c --propose`,
+    `apply ${folder} t --propose`,
+    'promote t other --propose',
+    'revert t --at 2 --propose',
+    'undo 3 --propose',
+    'proposals',
+  ]
+  for (const line of lines) {
+    matches(t, await run(line), { code: 1, stdout: '', stderr: /release without proposals and rollouts.*Upgrade all members/ }, line)
+  }
+  await restartWith(node, program(), { CHANGEWELL_CLUSTER_VERSION_MAX: '2' })
+  matches(t, await run(lines[0]!), { code: 1, stdout: '', stderr: /needs cluster version 3/ })
+  t.equal((await node.view()).revision, revision, 'nothing was written')
+})

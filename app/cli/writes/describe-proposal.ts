@@ -71,7 +71,7 @@ function notesOf (change: Change): string[] {
   const { type, data, inheritedFrom, ring, tags = [], staged } = change
   const { pattern } = (type === 'collection-update' ? JSON.parse(data!.bytes.toString()) : {}) as { pattern?: string }
   return [
-    pattern !== undefined && `schema for ${pattern}`,
+    type === 'collection-update' && (pattern === undefined ? 'sharing' : `schema for ${pattern}`),
     inheritedFrom !== undefined && `${type === 'delete' ? 'inherits again from' : 'overrides'} ${inheritedFrom}`,
     ring === true && 'ring',
     expiryNote(change, false),
