@@ -4,18 +4,16 @@ import type { Database } from '../../storage/database/database.ts'
 import { findProposalConflict } from '../../storage/read/proposal-conflict.ts'
 import { readProposalContent } from '../../storage/read/proposals.ts'
 import type { StoredChange } from '../../storage/rows/change.ts'
-import { Rounds } from './rounds.ts'
+import { Rounds, type Clocks } from './rounds.ts'
 import { abortWrite, assertApplied, stepWrite } from './step-writes.ts'
 
 /** The parts of a node that its background work for proposals needs. */
-export interface LeaderContext {
+export interface LeaderContext extends Clocks {
   database: Database
   /** Returns null until this node is the leader and has applied an entry of its term, and again after this term. */
   leaderTerm: () => number | null
   /** Resolves when this node has applied the write. */
   propose: (write: WriteProposal) => Promise<Outcome>
-  /** A monotonic clock, in milliseconds. */
-  now: () => number
   /** The time of the cluster, in milliseconds since 1970. */
   time: () => number
 }
@@ -51,10 +49,10 @@ export class ProposalKeeper {
    * @throws the error of a read or a write. A later call tries again.
    */
   async tick (): Promise<void> {
-    const { database, leaderTerm, now } = this.#context
+    const { database, leaderTerm } = this.#context
     const isLeader = leaderTerm() !== null
     for (const id of this.#watches.keys()) if (!isLeader || !database.proposals.active.has(id)) this.#unwatch(id)
-    this.#rounds = isLeader ? this.#rounds ?? new Rounds(now) : null
+    this.#rounds = isLeader ? this.#rounds ?? new Rounds(this.#context) : null
     if (this.#rounds === null || database.proposals.active.size === 0) return
     const due = [...database.proposals.active.values()].filter((record) => this.#isDue(record))
     await this.#rounds.run(due, ({ id }) => this.#check(id))

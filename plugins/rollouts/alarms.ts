@@ -26,7 +26,7 @@ export class RolloutAlarms {
 
   constructor (context: AlarmContext) {
     this.#context = context
-    this.#rounds = new Rounds(context.now)
+    this.#rounds = new Rounds(context)
   }
 
   add (report: Report): void {
@@ -45,19 +45,27 @@ export class RolloutAlarms {
   }
 
   async #check (record: ProposalRecord): Promise<void> {
-    const { survey, propose, time } = this.#context
     const reports = this.#reports.get(record.id) ?? []
     this.#reports.delete(record.id)
+    try {
+      const rejection = await this.#findRejection(record, reports)
+      if (rejection !== null) assertApplied(await this.#context.propose(abortWrite(record, rejection)))
+    } catch (error) {
+      // A restarted program replaces its report, so the next leader might never learn of the failure.
+      this.#reports.set(record.id, reports)
+      throw error
+    }
+  }
+
+  async #findRejection (record: ProposalRecord, reports: Report[]): Promise<string | null> {
+    const { survey, time } = this.#context
     for (const stage of record.rollout!.stages.filter(hasStarted)) {
       const write = stageWriteOf(record, stage)
       const consumers = await survey(reports.filter((report) => concerns(stage, report)), write)
       const { rejection } = judge(consumers, stage, write, time())
-      if (rejection === null) continue
-      const outcome = await propose(abortWrite(record, rejection))
-      // The leader has made a step in the meantime.
-      if (!outcome.ok) for (const report of reports) this.add(report)
-      return assertApplied(outcome)
+      if (rejection !== null) return rejection
     }
+    return null
   }
 }
 

@@ -52,6 +52,11 @@ export class Bake {
     return Math.floor(this.#bakedMs)
   }
 
+  /** True until the health check has its first result. */
+  get awaitsHealth (): boolean {
+    return this.#stage.check !== undefined && this.health === null
+  }
+
   get nextLookMs (): number {
     return this.#endedAt === null ? Math.min(lookMs, this.#leftMs) : lastLookMs
   }
@@ -60,14 +65,17 @@ export class Bake {
     return this.#stage.seconds * 1000 - this.#bakedMs
   }
 
-  /** Call this for each look that has found the stage healthy. */
-  countHealthyTime (): void {
-    const now = this.#context.now()
+  /**
+   * Call this for each look that has found the stage healthy.
+   *
+   * @param lookedAt the start of the look. The record and the reports can have changed since.
+   */
+  countHealthyTime (lookedAt: number): void {
     // A leader that has stalled has seen nothing in the meantime.
-    const seenMs = Math.min(now - (this.#healthyAt ?? now), 2 * lookMs)
+    const seenMs = Math.min(lookedAt - (this.#healthyAt ?? lookedAt), 2 * lookMs)
     this.#bakedMs += Math.min(seenMs, this.#leftMs)
-    this.#healthyAt = now
-    if (this.#leftMs <= 0) this.#endedAt ??= now
+    this.#healthyAt = lookedAt
+    if (this.#leftMs <= 0) this.#endedAt ??= lookedAt
   }
 
   /** The time since the last look does not count. */
@@ -79,7 +87,7 @@ export class Bake {
   /** A killed consumer stays current until it has missed several reports, so each one must report after the end. */
   hasPassed (running: Consumer[]): boolean {
     if (this.#endedAt === null) return false
-    const sinceEndMs = this.#context.now() - this.#endedAt
+    const sinceEndMs = this.#healthyAt! - this.#endedAt
     const isChecked = this.#stage.check === undefined || this.#goodAt >= this.#endedAt
     const hasReports = this.#stage.seconds === 0 || running.every(({ ageSeconds = Infinity }) => (
       ageSeconds * 1000 <= sinceEndMs))
@@ -94,7 +102,7 @@ export class Bake {
     this.#isChecking = true
     this.#checkedAt = now
     void this.#callCheck().then((health) => {
-      const isNews = health.result !== (this.health?.result ?? 'good')
+      const isNews = health.result !== this.health?.result
       this.#isChecking = false
       this.health = health
       if (health.result === 'good') this.#goodAt = now

@@ -28,14 +28,14 @@ export class RolloutDriver {
    * @throws the error of a read or a write. A later call tries again.
    */
   async tick (): Promise<void> {
-    const { database, leaderTerm, now } = this.#context
+    const { database, leaderTerm } = this.#context
     const term = leaderTerm()
     const { active } = database.proposals
     if (term === null || active.size === 0) {
       this.#term = null
       return
     }
-    if (this.#term?.term !== term) this.#term = { term, rounds: new Rounds(now), runs: new Map() }
+    if (this.#term?.term !== term) this.#term = { term, rounds: new Rounds(this.#context), runs: new Map() }
     const { rounds, runs } = this.#term
     for (const id of runs.keys()) if (!active.has(id)) runs.delete(id)
     const due = [...active.values()].filter((record) => (

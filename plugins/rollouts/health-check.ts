@@ -1,3 +1,4 @@
+import { setMaxListeners } from 'node:events'
 import { get as httpGet, type IncomingMessage } from 'node:http'
 import { get as httpsGet } from 'node:https'
 import { withDeadline } from '../../discovery/deadline.ts'
@@ -18,6 +19,8 @@ const failureStatuses = [500, 503]
  * @param ring the full name of the ring
  */
 export async function callHealthCheck (check: HealthCheck, ring: string, signal: AbortSignal): Promise<Health> {
+  // The calls of all rollouts share the signal.
+  setMaxListeners(0, signal)
   try {
     return await withDeadline(check.timeoutMs, signal, async (combined) => {
       const response = await get(urlFor(check, ring), check.headers, combined)
@@ -28,8 +31,9 @@ export async function callHealthCheck (check: HealthCheck, ring: string, signal:
       }
     })
   } catch (error) {
-    const { name, code } = error as NodeJS.ErrnoException
-    return unknown(name === 'TimeoutError' ? `no response within ${check.timeoutMs} ms` : `the request failed (${code ?? name})`)
+    const { name, code, cause } = error as NodeJS.ErrnoException
+    const isTimeout = (cause as Error | undefined)?.name === 'TimeoutError'
+    return unknown(isTimeout ? `no response within ${check.timeoutMs} ms` : `the request failed (${code ?? name})`)
   }
 }
 

@@ -62,6 +62,7 @@ export class RolloutRun {
 
   /** @throws the error of a read or a write. A later call tries again. */
   async look (record: ProposalRecord): Promise<void> {
+    const lookedAt = this.#context.now()
     // A person may have paused and resumed the rollout since the last look.
     if (record.version !== this.#record.version) this.#bake?.interrupt()
     this.#record = record
@@ -81,9 +82,10 @@ export class RolloutRun {
     if (this.#rollout.clusterId !== this.#context.database.clusterId) return await this.#holdAfterRestore()
     if (obstacle !== null) return await this.#pause(obstacle)
     if (!isHealthy) return this.#awaitReports()
+    if (bake?.awaitsHealth === true) return
     if (current === undefined) return await this.#advance()
     if (record.state === 'paused') return await this.#step({ type: 'resumed' })
-    if (bake !== null) return await this.#continueBaking(bake, current.running)
+    if (bake !== null) return await this.#continueBaking(bake, current.running, lookedAt)
     await this.#step({ type: 'stage-confirmed', ring: stage!.ring }, this.#withStage(stage!, { state: 'baking' }))
   }
 
@@ -143,8 +145,8 @@ export class RolloutRun {
     this.#lookAgainIn(Math.min(pausedLookMs, 100 + (this.#context.now() - this.#waitsSince!) / 4))
   }
 
-  async #continueBaking (bake: Bake, running: Consumer[]): Promise<void> {
-    bake.countHealthyTime()
+  async #continueBaking (bake: Bake, running: Consumer[], lookedAt: number): Promise<void> {
+    bake.countHealthyTime(lookedAt)
     this.#lookAgainIn(bake.nextLookMs)
     if (!bake.hasPassed(running)) return await this.#storeProgress(bake, progressStoreMs)
     await this.#step({ type: 'stage-passed', ring: bake.ring }, this.#withStage(bake, { state: 'passed' }))
@@ -204,7 +206,8 @@ export class RolloutRun {
   }
 
   async #pause (reason: string): Promise<void> {
-    if (this.#record.state === 'paused') return
+    const { state, events } = this.#record
+    if (state === 'paused' && subjectOf(events.at(-1)!.reason) === subjectOf(reason)) return
     await this.#step({ type: 'paused', reason }, this.#bake === null ? this.#rollout : this.#withStage(this.#bake))
   }
 
@@ -251,6 +254,11 @@ function hasReader (consumers: Consumer[], { compare }: Overrides): boolean {
     if (collections === undefined || !consumer.inherit || !isRunning(consumer)) return false
     return consumer.collections?.some((name) => collections.has(name)) ?? true
   })
+}
+
+/** The first words of a reason name the cause of a pause. An event for each new detail would fill the record. */
+function subjectOf (reason = ''): string {
+  return reason.split(' ', 2).join(' ')
 }
 
 function incomplete (gaps: string[]): string {

@@ -16,7 +16,7 @@ export interface Verdict {
   rejection: string | null
   /** Describes a consumer that has stopped reporting. Only a complete list can prove this. */
   silence: string | null
-  /** Describes a running consumer that does not have the values. */
+  /** Describes a running consumer that does not have the values, or that rejects another write. */
   delay: string | null
   running: Consumer[]
 }
@@ -44,15 +44,20 @@ export function judge (
   consumers: Consumer[], { silentBefore = 0 }: Stage, { since, until }: StageWrite, time: number
 ): Verdict {
   const running = consumers.filter(isRunning)
-  const rejecting = consumers.filter(({ causedByWrite, state, rejected }) => (
-    causedByWrite === true || (state === 'failed' && rejected!.revision > since)))
+  // The lag alone can be an assumption, if the history of a long stage was trimmed or is too long to read.
+  const lacksValues = ({ lag, revision }: Consumer): boolean => lag > 0 && revision < until
+  const rejecting = consumers.filter((consumer) => {
+    if ((consumer.rejected?.revision ?? 0) <= since) return false
+    // A consumer can get the values together with another write, so that the cause is unknown.
+    return consumer.causedByWrite === true || consumer.state === 'failed' || lacksValues(consumer)
+  })
   // A program that has got a new token has a second report.
   const programs = new Set(running.map(programOf))
   const silent = consumers.filter((consumer) => {
     if (consumer.state !== 'silent' || programs.has(programOf(consumer))) return false
     return consumer.revision >= until || (consumer.revoked !== true && reportTimeOf(consumer, time) > silentBefore)
   })
-  const late = running.filter(({ lag, replaced }) => lag > 0 || replaced === true)
+  const late = running.filter((consumer) => lacksValues(consumer) || consumer.rejected !== undefined)
   return { rejection: describe(rejecting), silence: describe(silent), delay: describe(late), running }
 }
 

@@ -82,3 +82,16 @@ t.test('pauses while no ring has a consumer', async (t) => {
   await report(early)
   matches(t, (await until(id, inStage(1, 'confirming'))).stages, [{ state: 'skipped' }, { state: 'confirming' }])
 })
+
+t.test('gives the default stages to proposals that put a key and name no stages', async (t) => {
+  const defaultStages = [{ tenant: production, stages: stages(60) }]
+  t.equal((await node.put('/cluster/settings', { defaultStages }, admin)).status, 200)
+  const stagesOf = async (change: object, fields = {}) => (await until(await propose([change], fields), 'open')).stages
+  matches(t, await stagesOf(put('G', 'new')), stages(60))
+  matches(t, await stagesOf(put('G', 'new'), { stages: stages(1) }), stages(1))
+  t.equal(await stagesOf(put('G', 'new'), { stages: [] }), undefined)
+  t.equal(await stagesOf(put('G', 'new', 'acme/staging')), undefined)
+  await write(put('G', 'direct'))
+  t.equal(await valueOf(production, 'G'), 'direct')
+  t.equal(await stagesOf({ ...put('G', undefined), type: 'delete' }), undefined)
+})
