@@ -16,6 +16,7 @@ import { consumersText, currentStage, eventText } from '../../terminal/rollout-t
 import { table } from '../../terminal/table.ts'
 import { durationText, timeText } from '../../terminal/time.ts'
 import { rolloutExitCodes, waitForRollout } from '../../writes/wait-for-rollout.ts'
+import { addDefaultStages } from './default-stages.ts'
 
 const decisions = {
   pause: 'Stop the time of a rollout until you resume it. A failure still aborts it.',
@@ -32,7 +33,8 @@ Examples:
   id=$(changewell put acme/production/env WORKERS 8 --stages canary:10m,early:30m)
   changewell rollouts acme
   changewell rollouts wait "$id" --timeout 1h
-  changewell rollouts abort "$id" -m 'Latency has doubled'`)
+  changewell rollouts abort "$id" -m 'Latency has doubled'
+  changewell rollouts defaults acme/production canary:10m,early:30m`)
 
   addNodeCommand(command, 'list', 'List the rollouts that have not ended, with their stage, its consumers and the time left', true)
     .argument('[tenant]', 'Name of a tenant. Includes its child tenants.')
@@ -62,6 +64,7 @@ Exit codes:
         else stdout.write(`rollout ${id}: ${stateText(rollout)}\n`)
       })
   }
+  addDefaultStages(command)
 }
 
 function idArgument (): Argument {
@@ -112,7 +115,9 @@ async function show (id: number, { url, json }: NodeOptions): Promise<void> {
   const factRows = Object.entries(facts).flatMap(([name, text]) => text === undefined ? [] : [[name, escapeLine(text)]])
   const stageRows = stages.map((stage) => {
     const left = isRolling(rollout) ? durationText(stage.secondsLeft) : ''
-    return [stage.ring, stage.state, durationText(stage.seconds), left, stage.check ?? '', consumersText(stage)]
+    const isStopped = stage === currentStage(stages) && rollout.state !== 'running'
+    const state = isStopped ? rollout.state : stage.state
+    return [stage.ring, state, durationText(stage.seconds), left, stage.check ?? '', consumersText(stage)]
   })
   stdout.write([
     table(factRows),

@@ -1,0 +1,70 @@
+import type { Command } from 'commander'
+import type { Settings, Tenant } from '../../../../model/api/responses.ts'
+import { ExplainedError } from '../../../../model/explained-error.ts'
+import type { DefaultStages, StageRequest } from '../../../../model/rollout.ts'
+import { stagesText } from '../../../../model/stages.ts'
+import { openCall, RejectedError, type Call } from '../../api/call.ts'
+import { tenantPath } from '../../api/paths.ts'
+import { addNodeCommand, type NodeOptions } from '../../options/node-options.ts'
+import { printJson } from '../../terminal/print-json.ts'
+import { printRows } from '../../terminal/print-rows.ts'
+import { shellWord } from '../../terminal/shell-word.ts'
+import { parseStagesArgument } from '../../writes/submission.ts'
+
+const settingsPath = '/cluster/settings'
+
+/** Adds the subcommand `rollouts defaults`. */
+export function addDefaultStages (command: Command): void {
+  addNodeCommand(command, 'defaults', 'List or set the stages of proposals that name none. Requires the role admin.')
+    .argument('[tenant]', 'Name or id of a tenant')
+    .argument('[stages]', 'Its new default stages, such as canary:10m,early:30m, or none', parseStagesArgument)
+    .action(defaults)
+}
+
+async function defaults (
+  reference: string | undefined, stages: StageRequest[] | undefined, { url, json }: NodeOptions
+): Promise<void> {
+  const call = await openCall(url)
+  const settings = (await call<Settings>('GET', settingsPath)).body
+  const all = settings.defaultStages ?? []
+  if (reference === undefined) return print(all, json)
+
+  const tenant = await findTenant(call, reference)
+  const old = all.filter((entry) => [reference, tenant?.name, tenant?.id].includes(entry.tenant))
+  const added = stages === undefined || stages.length === 0 ? [] : [{ tenant: reference, stages }]
+  // The entry of a deleted tenant can still be shown and removed.
+  if (tenant === null && (old.length === 0 || added.length > 0)) {
+    throw new ExplainedError(`the tenant ${reference} does not exist. To list the tenants, run: changewell tenants`)
+  }
+  if (stages === undefined) return print(old, json)
+
+  for (const stage of stages) await assertUsable(call, settings, tenant!, stage)
+  await call('PUT', settingsPath, { defaultStages: [...all.filter((entry) => !old.includes(entry)), ...added] })
+  print([{ tenant: reference, stages }], json)
+}
+
+/** The node would accept a wrong name here, and then refuse each proposal. */
+async function assertUsable (call: Call, settings: Settings, tenant: Tenant, stage: StageRequest): Promise<void> {
+  const { check } = stage
+  const ring = `${tenant.name}/${stage.ring}`
+  if ((await findTenant(call, ring))?.ring !== true) {
+    throw new ExplainedError(`there is no ring ${ring}. Create it with: changewell tenants create ${shellWord(ring)} --ring`)
+  }
+  if (check !== undefined && settings.healthChecks?.some(({ name }) => name === check) !== true) {
+    throw new ExplainedError(`there is no health check ${check}. Register it with: changewell checks set ${check} URL`)
+  }
+}
+
+async function findTenant (call: Call, reference: string): Promise<Tenant | null> {
+  try {
+    return (await call<Tenant>('GET', tenantPath(reference))).body
+  } catch (error) {
+    if (error instanceof RejectedError && error.code === 'TENANT_NOT_FOUND') return null
+    throw error
+  }
+}
+
+function print (defaultStages: DefaultStages[], json: true | undefined): void {
+  if (json) printJson({ defaultStages })
+  else printRows(['TENANT', 'STAGES'], defaultStages.map(({ tenant, stages }) => [tenant, stagesText(stages)]))
+}
