@@ -16,6 +16,7 @@ const suites: Record<string, () => Promise<(options: SuiteOptions) => Promise<vo
   'fan-out': async () => (await import('./suites/fan-out.ts')).fanOut,
   readers: async () => (await import('./suites/readers.ts')).readers,
   consumers: async () => (await import('./suites/consumers.ts')).consumers,
+  rollouts: async () => (await import('./suites/rollouts.ts')).rollouts,
   environments: async () => (await import('./suites/environments.ts')).environments,
   command: async () => (await import('./suites/command.ts')).command,
   apply: async () => (await import('./suites/apply.ts')).apply,
