@@ -5,9 +5,11 @@ import { stripVTControlCharacters } from 'node:util'
 import { test } from 'tap'
 import { files, tokenOf } from '../auth/files.ts'
 import { program } from '../support/build.ts'
+import { freePort } from '../support/free-port.ts'
 import { matches } from '../support/matches.ts'
 import { startNodeProcess } from '../support/node-process.ts'
 import { project } from '../support/project.ts'
+import { without, type Program } from '../support/requirements.ts'
 import { tempDir } from '../support/temp-dir.ts'
 
 interface Example {
@@ -54,8 +56,21 @@ const rejectedWrite = [
   })}'`,
 ]
 
+interface Page {
+  path: string
+  tokens: string[]
+  section?: string
+  end?: string
+  setup?: string[]
+  needs?: Program[]
+  /** Files that the reader saves. Each is a code block that starts with its name in a comment. */
+  saved?: string[]
+  /** Ports of the programs that the page starts. The test replaces them with free ones. */
+  ports?: number[]
+}
+
 /** The tutorial needs two users. The other pages use a node without authentication. */
-const pages: Array<{ path: string, tokens: string[], section?: string, end?: string, setup?: string[] }> = [
+const pages: Page[] = [
   { path: 'docs/concepts/data-model.md', tokens: [], section: 'Text values' },
   { path: 'docs/concepts/expiry.md', tokens: [] },
   { path: 'docs/concepts/inheritance.md', tokens: [] },
@@ -69,6 +84,9 @@ const pages: Array<{ path: string, tokens: string[], section?: string, end?: str
   { path: 'docs/operating/secrets.md', tokens: [], end: 'Remove a secret that was stored by mistake' },
   { path: 'docs/operating/secrets.md', tokens: [], section: 'Remove a secret that was stored by mistake' },
   { path: 'docs/start/roll-out.md', tokens: [] },
+  {
+    path: 'docs/start/staged-rollouts.md', tokens: [], needs: ['prometheus'], saved: ['app.mjs', 'prometheus.yml'], ports: [8081, 8082, 9090],
+  },
   { path: 'docs/start/getting-started.md', tokens: [] },
   { path: 'docs/start/git.md', tokens: [] },
   { path: 'docs/start/locks.md', tokens: [] },
@@ -88,19 +106,21 @@ $ keys=$CHANGEWELL_URL/tenants/acme/collections/settings/keys
   return `\`\`\`\n${setup}\`\`\`\n${page.split(/^## /m).find((part) => part.startsWith(`${heading}\n`))}`
 }
 
-for (const { path, tokens, section, end, setup } of pages) {
-  test(`the examples in ${path} have the documented output on a terminal`, async (t) => {
+for (const { path, tokens, section, end, setup, needs = [], saved = [], ports = [] } of pages) {
+  test(`the examples in ${path} have the documented output on a terminal`, { skip: without(...needs) }, async (t) => {
     const { authTokens, authPolicy } = files(t, { tokens, policy }).config
     const { url } = await startNodeProcess(t, {
       CHANGEWELL_NODE_NAME: 'node-1',
       ...(tokens.length === 0 ? {} : { CHANGEWELL_AUTH_TOKENS: authTokens!, CHANGEWELL_AUTH_POLICY: authPolicy! }),
     })
-    const page = readFileSync(join(project, path), 'utf8').replaceAll('localhost:9000', new URL(url).host)
+    let page = readFileSync(join(project, path), 'utf8').replaceAll('localhost:9000', new URL(url).host)
+    for (const port of ports) page = page.replace(new RegExp(`\\b${port}\\b`, 'g'), String(await freePort()))
     const [start = ''] = end === undefined ? [page] : page.split(`\n## ${end}\n`)
     const examples = examplesOf(section === undefined ? start : sectionOf(page, section))
     if (setup !== undefined) examples.unshift(...setup.map((command) => ({ command, output: '...' })))
     t.ok(examples.length > 5, `${examples.length} examples`)
     const directory = tempDir(t)
+    for (const name of saved) writeFileSync(join(directory, name), new RegExp(`^(?:#|//) ${name}\n(.*?)^\`{3}`, 'ms').exec(page)![1]!)
     mkdirSync(join(directory, 'bin'))
     writeFileSync(join(directory, 'bin/changewell'), `#!/bin/sh\nexec ${process.execPath} ${program()} "$@"\n`, { mode: 0o700 })
     const commands = examples.map(({ command }) => `${command}\nprintf '\\036'\n`).join('')

@@ -10,6 +10,7 @@ const packages = {
   etcd: 'conda-forge package: etcd',
   etcdctl: 'conda-forge package: etcd',
   faketime: 'Debian package: faketime',
+  gcc: 'Debian package: gcc',
   go: 'conda-forge package: go',
   helm: 'conda-forge package: kubernetes-helm',
   ip: 'Debian package: iproute2',
@@ -19,8 +20,10 @@ const packages = {
   mvn: 'Debian package: maven',
   nft: 'Debian package: nftables',
   nginx: 'Debian package: nginx-light',
+  prometheus: 'Debian package: prometheus',
   promtool: 'Debian package: prometheus',
   python3: 'Debian package: python3',
+  staticcheck: 'go install honnef.co/go/tools/cmd/staticcheck@v0.8.2',
   traefik: 'conda-forge package: traefik',
   varnishd: 'Debian package: varnish',
 }
