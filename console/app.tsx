@@ -4,7 +4,6 @@ import { CallerContext } from './api/caller.ts'
 import type { Caller } from '../model/api/responses.ts'
 import { toMarkers } from './parts/text/invisible.ts'
 import { DataPage } from './pages/data.tsx'
-import { SearchPage } from './pages/search.tsx'
 import { SignInPage } from './pages/sign-in.tsx'
 import { lazy } from './parts/lazy.tsx'
 import { Failure, Notice } from './parts/notice.tsx'
@@ -20,6 +19,7 @@ const OperationsPage = lazy(async () => (await import('./pages/operations.tsx'))
 const OverviewPage = lazy(async () => (await import('./pages/overview.tsx')).OverviewPage)
 const ProposalPage = lazy(async () => (await import('./pages/proposal.tsx')).ProposalPage)
 const ProposalsPage = lazy(async () => (await import('./pages/proposals.tsx')).ProposalsPage)
+const SearchPage = lazy(async () => (await import('./pages/search.tsx')).SearchPage)
 
 const pages = {
   '': 'Overview',
