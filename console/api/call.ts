@@ -98,7 +98,7 @@ export async function call (url: string, options: CallOptions = {}): Promise<Res
   if (response.ok) return response
   const error = await errorOf(response)
   if (error.status !== 401) throw error
-  if ((options.method ?? 'GET') === 'GET' && document.querySelector('textarea') === null) {
+  if ((options.method ?? 'GET') === 'GET' && document.querySelector('textarea, .value-field') === null) {
     window.dispatchEvent(new CustomEvent(signedOutEvent, { detail: error }))
     throw error
   }

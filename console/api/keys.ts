@@ -15,7 +15,7 @@ type Page = Pick<KeyPage, 'next'> & { keys: StoredKey[], revision: string }
 
 /** Reads the own or inherited value of a key. Returns null if there is none. */
 export async function readKey (
-  { tenant, collection }: Place, key: string, signal: AbortSignal
+  { tenant, collection }: Place, key: string, signal?: AbortSignal
 ): Promise<StoredKey | null> {
   try {
     return await callExact<StoredKey>(url`tenants/${tenant}/collections/${collection}/keys/${key}?inherit=true`, { signal })

@@ -1,15 +1,15 @@
 import { useEffect } from 'preact/hooks'
-import type { Collection, CollectionPage, TenantPage } from '../../model/api/responses.ts'
+import type { Collection, CollectionPage, Tenant, TenantPage } from '../../model/api/responses.ts'
 import { get, url, type ApiError } from './call.ts'
 import { usePages, type Pages } from './load.ts'
 
-/** Loads the names of all tenants that the caller can read. */
-export function useTenants (): Pages<string> {
-  const pages = usePages<string, string>(async (after, signal) => {
+/** Loads all tenants that the caller can read. Starts again when an input changes. */
+export function useTenants (inputs: unknown[] = []): Pages<Tenant> {
+  const pages = usePages<Tenant, string>(async (after, signal) => {
     const { tenants, next } = await withLargePage((limit) => get<TenantPage>(
       `tenants?${new URLSearchParams({ limit, ...after !== null && { after } })}`, signal))
-    return { items: tenants.map(({ name }) => name), next }
-  }, [])
+    return { items: tenants, next }
+  }, inputs)
   useEffect(pages.more, [pages.items.length])
   return pages
 }

@@ -1,27 +1,23 @@
 import { useState } from 'preact/hooks'
 import { get, url } from '../api/call.ts'
 import { canPropose, canWrite, useCaller } from '../api/caller.ts'
-import { timeText } from '../parts/text/format.ts'
-import { toMarkers } from '../parts/text/invisible.ts'
-import { readKeys, type StoredKey } from '../api/keys.ts'
-import { useLoaded, usePages } from '../api/load.ts'
-import { Expiry } from '../parts/expiry.tsx'
+import { useLoaded } from '../api/load.ts'
 import { Export } from '../parts/export.tsx'
 import { Import } from '../parts/import.tsx'
+import { lazy } from '../parts/lazy.tsx'
 import { NameForm } from '../parts/name-form.tsx'
-import { Failure } from '../parts/notice.tsx'
-import { Revert } from '../parts/revert.tsx'
-import { Schemas } from '../parts/schemas.tsx'
-import { Sharing } from '../parts/sharing.tsx'
-import { Source, sourceOf } from '../parts/source.tsx'
-import { Spread } from '../parts/spread.tsx'
-import { VirtualList } from '../parts/virtual-list.tsx'
-import { link } from '../parts/route.ts'
+import { Source } from '../parts/source.tsx'
+import { link, mayLeavePage } from '../parts/route.ts'
 import type { Collection } from '../../model/api/responses.ts'
-import { excerptOf } from '../parts/text/text-value.ts'
 import type { Written } from '../api/written.ts'
+import { KeyTable } from './collection/key-table.tsx'
 
-/** The own and inherited keys of a collection with the start of their values. Loads more at the end of the list. */
+const Revert = lazy(async () => (await import('../parts/revert.tsx')).Revert)
+const Schemas = lazy(async () => (await import('../parts/schemas.tsx')).Schemas)
+const Sharing = lazy(async () => (await import('../parts/sharing.tsx')).Sharing)
+const Spread = lazy(async () => (await import('../parts/spread.tsx')).Spread)
+
+/** The keys of a collection, and the actions that concern all of them. */
 export function CollectionPage ({ tenant, collection }: { tenant: string, collection: string }) {
   const caller = useCaller()
   const [dialog, setDialog] = useState<'export' | 'import' | 'revert' | 'schemas' | 'sharing' | null>(null)
@@ -29,11 +25,6 @@ export function CollectionPage ({ tenant, collection }: { tenant: string, collec
   const [imports, setImports] = useState(0)
   const [prefix, setPrefix] = useState('')
   const [attempt, setAttempt] = useState(0)
-  const { items, isComplete, error, more } = usePages<StoredKey, string>(async (after, signal) => {
-    const query = { inherit: 'true', prefix, ...after !== null && { after } }
-    const { keys, next } = await readKeys({ tenant, collection }, query, { signal })
-    return { items: keys.map((key) => ({ ...key, data: excerptOf(key.data) })), next }
-  }, [prefix, attempt])
   const { value: facts } = useLoaded((signal) => (
     get<Collection>(url`tenants/${tenant}/collections/${collection}?inherit=true`, signal)), [attempt])
   const [written, setWritten] = useState<Written>()
@@ -47,6 +38,10 @@ export function CollectionPage ({ tenant, collection }: { tenant: string, collec
     close()
     reload()
   }
+  const search = (field: HTMLInputElement): void => {
+    if (mayLeavePage()) setPrefix(field.value)
+    else field.value = prefix
+  }
   return (
     <>
       <div class='heading'>
@@ -59,6 +54,10 @@ export function CollectionPage ({ tenant, collection }: { tenant: string, collec
         )}
       </div>
       <div class='toolbar'>
+        <input
+          type='search' class='key-search' aria-label='Search keys by prefix' placeholder='Search keys by prefix'
+          value={prefix} onInput={({ currentTarget }) => search(currentTarget)}
+        />
         <a class='button' href={link(['changes'], isOwn ? { tenant, collection } : { tenant })}>Changes</a>
         <button onClick={() => setDialog('schemas')}>Schemas</button>
         {canWrite(caller, tenant) && facts !== undefined && <button onClick={() => setDialog('sharing')}>{isShared ? 'Unshare' : 'Share'}</button>}
@@ -74,23 +73,7 @@ export function CollectionPage ({ tenant, collection }: { tenant: string, collec
       {written !== undefined && dialog === null && (
         <Spread key={written.revision} {...written} onUndone={() => { setWritten(undefined); reload() }} />
       )}
-      <input type='search' class='search' aria-label='Search keys by prefix' placeholder='Search keys by prefix' value={prefix} onInput={({ currentTarget }) => setPrefix(currentTarget.value)} />
-      <Failure error={error} />
-      <div class='panel'>
-        {isComplete && items.length === 0 && <p class='empty'>{prefix === '' ? 'This collection has no keys.' : 'No key starts with this text.'}</p>}
-        <VirtualList label='Keys' items={items} rowHeight={36} keyOf={({ key }) => key} onEnd={more}>
-          {({ key, revision, timestamp, data, ...origin }) => (
-            <a class={`row ${sourceOf(tenant, origin)}`} href={link(['data', tenant, collection, key])} title={toMarkers(key)}>
-              <span class='name'>{key}</span>
-              <code class='excerpt'>{data}</code>
-              <Expiry value={origin} />
-              <Source tenant={tenant} value={origin} />
-              <span class='row-revision wide'>{revision}</span>
-              <time class='wide' dateTime={timestamp}>{timeText(timestamp)}</time>
-            </a>
-          )}
-        </VirtualList>
-      </div>
+      <KeyTable key={`${attempt} ${prefix}`} tenant={tenant} collection={collection} prefix={prefix} />
     </>
   )
 }

@@ -34,7 +34,8 @@ const rowsStep = 100
 
 /** Compares a collection in several tenants. An address without columns leads to those around the tenant in `path`. */
 export function ComparePage ({ path, query }: { path: string[], query: URLSearchParams }) {
-  const { items: names, isComplete, error } = useTenants()
+  const { items, isComplete, error } = useTenants()
+  const names = items.map(({ name }) => name)
   const text = (name: string): string => query.get(name) ?? ''
   const view: View = {
     tenant: [...new Set(query.getAll('tenant'))],

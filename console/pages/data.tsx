@@ -1,30 +1,37 @@
 import { useState } from 'preact/hooks'
+import { useTenants } from '../api/tenants.ts'
+import { lazy } from '../parts/lazy.tsx'
+import { RoleMark } from '../parts/role-mark.tsx'
 import { link } from '../parts/route.ts'
 import { CollectionPage } from './collection.tsx'
-import { KeyPage } from './key.tsx'
-import { TenantPage } from './tenant.tsx'
 import { TenantTree } from './tenant-tree.tsx'
+
+const KeyPage = lazy(async () => (await import('./key.tsx')).KeyPage)
+const TenantPage = lazy(async () => (await import('./tenant.tsx')).TenantPage)
 
 /** The tenants, and next to them the selected tenant, collection or key. A narrow screen shows only one of the two. */
 export function DataPage ({ path }: { path: string[] }) {
   const [tenant, collection, key] = path
   const [tenantsCreated, setTenantsCreated] = useState(0)
+  const tenants = useTenants([tenantsCreated])
+  const onCreated = (): void => setTenantsCreated((count) => count + 1)
+  const selected = tenants.items.find(({ name }) => name === tenant)
   return (
     <div class={`data ${tenant === undefined ? '' : 'selected'}`}>
-      <TenantTree key={tenantsCreated} selected={tenant} onCreated={() => setTenantsCreated(tenantsCreated + 1)} />
+      <TenantTree tenants={tenants} selected={tenant} onCreated={onCreated} />
       <section>
         {tenant === undefined && <p class='empty'>Select a tenant.</p>}
         {tenant !== undefined && (
           <nav class='path' aria-label='Path'>
             <a href={link(['data'])}>Tenants</a>
             {path.slice(0, -1).map((name, at) => <a key={at} href={link(['data', ...path.slice(0, at + 1)])}>{name}</a>)}
+            {selected?.ring === true && <span class='badge'>ring</span>}
+            {selected !== undefined && <RoleMark tenant={tenant} hasText />}
           </nav>
         )}
-        {key !== undefined
-          ? <KeyPage key={path.join('\n')} tenant={tenant!} collection={collection!} name={key} />
-          : collection !== undefined
-            ? <CollectionPage key={path.join('\n')} tenant={tenant!} collection={collection} />
-            : tenant !== undefined && <TenantPage key={tenant} tenant={tenant} />}
+        {key !== undefined && <KeyPage key={path.join('\n')} tenant={tenant!} collection={collection!} name={key} />}
+        {path.length === 2 && <CollectionPage key={path.join('\n')} tenant={tenant!} collection={collection!} />}
+        {path.length === 1 && <TenantPage key={tenant} tenant={tenant!} all={tenants.items} onCreated={onCreated} />}
       </section>
     </div>
   )

@@ -1,23 +1,34 @@
 import { useState } from 'preact/hooks'
-import type { Usage } from '../../model/api/responses.ts'
+import type { Tenant, Usage } from '../../model/api/responses.ts'
 import { call, get, url } from '../api/call.ts'
-import { canWrite, useCaller } from '../api/caller.ts'
+import { roleOf, useCaller } from '../api/caller.ts'
 import { bytesText, numberText } from '../../model/api/amounts.ts'
 import { useLoaded } from '../api/load.ts'
 import { Consumers } from '../parts/consumers.tsx'
 import { NameForm } from '../parts/name-form.tsx'
 import { Failure } from '../parts/notice.tsx'
+import { Recipients } from '../parts/recipients.tsx'
 import { Revert } from '../parts/revert.tsx'
 import { Source } from '../parts/source.tsx'
 import { Spread } from '../parts/spread.tsx'
+import { openSubmitted } from '../parts/submit.tsx'
 import { Table } from '../parts/table.tsx'
 import { link } from '../parts/route.ts'
-import { readCollections } from '../api/tenants.ts'
+import { submitChanges, type SentChange } from '../api/submission.ts'
+import { isBelow, readCollections } from '../api/tenants.ts'
 import type { Written } from '../api/written.ts'
 
-/** The own and inherited collections of a tenant with their sizes, and its consumers. */
-export function TenantPage ({ tenant }: { tenant: string }) {
-  const caller = useCaller()
+interface Props {
+  tenant: string
+  /** The tenants that the caller can read */
+  all: readonly Tenant[]
+  /** Called after the creation of a ring. */
+  onCreated: () => void
+}
+
+/** The own and inherited collections of a tenant with their sizes, and its consumers, rings and recipients. */
+export function TenantPage ({ tenant, all, onCreated }: Props) {
+  const role = roleOf(useCaller(), tenant)
   const [isReverting, setReverting] = useState(false)
   const [written, setWritten] = useState<Written>()
   const { value: collections, error, reload } = useLoaded(async (signal) => {
@@ -25,21 +36,29 @@ export function TenantPage ({ tenant }: { tenant: string }) {
     const sizes = new Map(usage.tenants[0]?.collections.map((size) => [size.name, size]))
     return list.map((collection) => ({ collection, size: sizes.get(collection.name) }))
   }, [])
+  const action = role === 'write' ? 'Create' : 'Propose'
+  const createCollection = async (name: string): Promise<void> => {
+    if (role !== 'write') return await propose({ type: 'collection-create', tenant, collection: name })
+    await call(url`tenants/${tenant}/collections`, { method: 'POST', body: JSON.stringify({ name }) })
+    location.hash = link(['data', tenant, name])
+  }
+  const createRing = async (segment: string): Promise<void> => {
+    if (segment.includes('/')) throw new Error('Enter only the last segment of the name, such as canary.')
+    const name = `${tenant}/${segment}`
+    if (role !== 'write') return await propose({ type: 'tenant-create', tenant: name, ring: true })
+    await call('tenants', { method: 'POST', body: JSON.stringify({ name, ring: true }) })
+    onCreated()
+  }
+  const below = all.filter(({ name, ring }) => ring && isBelow(name, tenant))
+  const rings = below.map(({ name }) => name.slice(tenant.length + 1)).filter((name) => !name.includes('/'))
   return (
     <>
       <div class='heading'>
         <h1>{tenant}</h1>
         <a class='button' href={link(['compare', tenant])}>Compare</a>
         <a class='button' href={link(['changes'], { tenant })}>Changes</a>
-        {canWrite(caller, tenant) && <button onClick={() => setReverting(true)}>Revert</button>}
-        {canWrite(caller, tenant) && (
-          <NameForm
-            label='New collection' onCreate={async (name) => {
-              await call(url`tenants/${tenant}/collections`, { method: 'POST', body: JSON.stringify({ name }) })
-              location.hash = link(['data', tenant, name])
-            }}
-          />
-        )}
+        {role !== 'read' && <button onClick={() => setReverting(true)}>Revert</button>}
+        {role !== 'read' && <NameForm label='New collection' action={action} onCreate={createCollection} />}
       </div>
       {isReverting && (
         <Revert
@@ -65,7 +84,26 @@ export function TenantPage ({ tenant }: { tenant: string }) {
           ])}
         />
       )}
-      {collections !== undefined && <Consumers tenant={tenant} />}
+      {collections !== undefined && (
+        <>
+          <Consumers tenant={tenant} />
+          <section aria-label='Rings'>
+            <div class='heading'>
+              <h2>Rings</h2>
+              {role !== 'read' && <NameForm label='New ring' action={action} onCreate={createRing} />}
+            </div>
+            <p class='muted'>A ring sees all values of this tenant, and gets a staged change first.</p>
+            <div class='actions'>
+              {rings.map((ring) => <a key={ring} class='button' href={link(['data', `${tenant}/${ring}`])}>{ring}</a>)}
+            </div>
+          </section>
+          <Recipients tenant={tenant} />
+        </>
+      )}
     </>
   )
+}
+
+async function propose (change: SentChange): Promise<void> {
+  openSubmitted(await submitChanges([change], { propose: true }))
 }

@@ -5,11 +5,13 @@ import { Failure } from './notice.tsx'
 interface Props {
   /** Text of the button that opens the form */
   label: string
+  /** Text of the button that sends the form */
+  action?: string
   onCreate: (name: string) => Promise<void> | void
 }
 
 /** A button that asks for the name of a new object. */
-export function NameForm ({ label, onCreate }: Props) {
+export function NameForm ({ label, action = 'Create', onCreate }: Props) {
   const [isOpen, setOpen] = useState(false)
   const [error, setError] = useState<Error>()
   if (!isOpen) return <button onClick={() => setOpen(true)}>{label}</button>
@@ -25,7 +27,7 @@ export function NameForm ({ label, onCreate }: Props) {
   return (
     <form class='name-form' onSubmit={onSubmit} onKeyDown={({ key }) => { if (key === 'Escape') setOpen(false) }}>
       <input name='name' aria-label={`${label}: name`} placeholder='Name' required ref={takeFocus} spellcheck={false} autocapitalize='off' />
-      <button class='primary'>Create</button>
+      <button class='primary'>{action}</button>
       <button type='button' onClick={() => setOpen(false)}>Cancel</button>
       <Failure error={error} />
     </form>

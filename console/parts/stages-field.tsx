@@ -20,6 +20,7 @@ export function StagesField ({ tenant, onChange }: Props) {
         name='stages' placeholder={rings.slice(0, 3).map((ring) => `${ring}:10m`).join()} spellcheck={false} autocapitalize='off' autocomplete='off'
         onInput={({ currentTarget }) => onChange?.(currentTarget.value)}
       />
+      <small>Rings and their times. A proposal without stages gets the tenant's default.</small>
     </label>
   )
 }

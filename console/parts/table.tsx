@@ -6,14 +6,16 @@ interface Props {
   rows: ComponentChildren[][]
 }
 
-/** A table that scrolls horizontally on narrow screens. */
+/** A table whose cells wrap. On a narrow screen, each row is a list of labelled cells. */
 export function Table ({ label, headings, rows }: Props) {
   return (
     <div class='panel scroll' tabIndex={0} role='region' aria-label={label}>
-      <table>
+      <table class='fitted'>
         <thead><tr>{headings.map((heading) => <th key={heading}>{heading}</th>)}</tr></thead>
         <tbody>
-          {rows.map((cells, row) => <tr key={row}>{cells.map((cell, at) => <td key={at}>{cell}</td>)}</tr>)}
+          {rows.map((cells, row) => (
+            <tr key={row}>{cells.map((cell, at) => <td key={at} data-label={headings[at]}>{cell}</td>)}</tr>
+          ))}
         </tbody>
       </table>
     </div>

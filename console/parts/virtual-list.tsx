@@ -7,6 +7,8 @@ interface Props<Item> {
   /** Height of each row in pixels */
   rowHeight: number
   keyOf: (item: Item) => string | number
+  /** The key of a row to scroll to, as soon as it is in the list */
+  revealed?: string | undefined
   /** Called when the last row becomes visible. */
   onEnd?: () => void
   children: (item: Item) => ComponentChildren
@@ -16,7 +18,7 @@ interface Props<Item> {
 const spareRows = 10
 
 /** A scrollable list that renders only its visible rows, so it can have a million items. */
-export function VirtualList<Item> ({ label, items, rowHeight, keyOf, onEnd, children }: Props<Item>) {
+export function VirtualList<Item> ({ label, items, rowHeight, keyOf, revealed, onEnd, children }: Props<Item>) {
   const box = useRef<HTMLDivElement>(null)
   const [top, setTop] = useState(0)
   const [height, setHeight] = useState(1000)
@@ -38,10 +40,18 @@ export function VirtualList<Item> ({ label, items, rowHeight, keyOf, onEnd, chil
     newest.current = items[0] === undefined ? null : keyOf(items[0])
   }, [items])
 
+  const revealedAt = revealed === undefined ? -1 : items.findIndex((item) => keyOf(item) === revealed)
+  useLayoutEffect(() => {
+    const list = box.current!
+    const offset = revealedAt * rowHeight - list.scrollTop
+    const room = list.clientHeight - rowHeight
+    if (revealedAt !== -1 && (offset < 0 || offset > room)) list.scrollTop += offset - room / 2
+  }, [revealed, revealedAt === -1])
+
   const onKeyDown = (event: KeyboardEvent): void => {
     const row = (event.target as HTMLElement).closest('li')
     const next = event.key === 'ArrowDown' ? row?.nextElementSibling : event.key === 'ArrowUp' ? row?.previousElementSibling : null
-    const target = next?.querySelector<HTMLElement>('a, button')
+    const target = next?.querySelector('a') ?? next?.querySelector('button')
     if (target == null) return
     event.preventDefault()
     target.focus()

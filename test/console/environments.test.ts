@@ -72,7 +72,7 @@ test('environments', { skip: without('chromium') }, async (t) => {
     await page.getByRole('button', { name: 'Unshare' }).waitFor()
     await page.getByRole('link', { name: 'dev', exact: true }).click()
     await page.getByRole('row', { name: 'config from acme' }).getByRole('link').click()
-    await page.getByRole('link', { name: /^currency "EUR" from acme/ }).click()
+    await page.getByRole('row', { name: /^currency .*"EUR" from acme/ }).getByRole('link').click()
     await page.getByText('inherited from acme').waitFor()
     t.equal(await page.getByRole('button', { name: 'Delete' }).count(), 0)
     t.equal(await page.getByRole('alert').count(), 0)

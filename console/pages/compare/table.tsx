@@ -1,6 +1,7 @@
 import { Fragment, type ComponentChildren } from 'preact'
 import { useMemo } from 'preact/hooks'
 import { toMarkers } from '../../parts/text/invisible.ts'
+import { RoleMark } from '../../parts/role-mark.tsx'
 import { Source, sourceOf } from '../../parts/source.tsx'
 import { link } from '../../parts/route.ts'
 import type { Cell, Column, Row } from './comparison.ts'
@@ -33,6 +34,7 @@ export function CompareTable (props: Props) {
               <th key={tenant} scope='col'>
                 <div class='column'>
                   <a href={link(['data', tenant, ...collection === undefined ? [] : [collection.name]])}>{tenant}</a>
+                  <RoleMark tenant={tenant} />
                   {collection?.shared === true && <span class='badge'>shared</span>}
                   <span class='column-tools'>
                     {at > 0 && <Tool label={`Move ${tenant} to the left`} sign='←' onClick={() => onColumns(tenants.with(at, tenants[at - 1]!).with(at - 1, tenant))} />}

@@ -44,8 +44,19 @@ export function oneLineOf (json: string): string {
   return /[\r\n]/.test(text) ? withoutLayout(text, layoutOf(text)).replace(/\r?\n[ \t]*/g, ' ↵ ') : `"${text}"`
 }
 
+/** Returns the type of a value that fits a field with one line, and null for other values. */
+export function simpleTypeOf (json: string): 'boolean' | 'number' | 'text' | null {
+  if (json.length > 200) return null
+  if (json === 'true' || json === 'false') return 'boolean'
+  if (/^[-\d]/.test(json)) return 'number'
+  const text = textOf(json)
+  return text === null || /[\r\n]/.test(text) ? null : 'text'
+}
+
 /** Returns the start of a value for a row of a list. */
 export function excerptOf (json: string): string {
+  const line = oneLineOf(json)
   // A slice would keep the whole value in memory, and could split a character.
-  return [...oneLineOf(json).slice(0, 400)].slice(0, 200).join('')
+  const start = [...line.slice(0, 400)].slice(0, 200).join('')
+  return start.length < line.length ? `${start}…` : start
 }
