@@ -122,10 +122,12 @@ test('sealing', { skip: without('chromium') }, async (t) => {
       const { pathname, search } = new URL(incoming.url!)
       const options = { method: incoming.method, headers: { ...incoming.headers, host: new URL(url).host, origin: url } }
       const outgoing = forward(url + pathname + search, options, (answer) => {
+        // Without HTTPS, Chromium logs an error about this header.
+        delete answer.headers['cross-origin-opener-policy']
         answer.pipe(response.writeHead(answer.statusCode!, answer.headers))
       })
       incoming.pipe(outgoing.on('error', () => response.destroy()))
-    }).listen(0, '127.0.0.1')
+    }).listen(0, '127.0.0.1').unref()
     await once(proxy, 'listening')
     t.teardown(() => { proxy.close() })
     const insecure = await openPage(t, 'http://console.test', `data/${encodeURIComponent(dev)}/env/SALT`, {
