@@ -1,6 +1,6 @@
 import type { RecipientList, SchemaList } from '../../model/api/responses.ts'
 import { matchesPattern } from '../../model/key-pattern.ts'
-import { isSealed } from '../../model/sealed/format.ts'
+import { readEnvelope } from '../../model/sealed/format.ts'
 import { looksSecret } from '../../model/sealed/looks-secret.ts'
 import type { Recipient } from '../../model/sealed/recipient.ts'
 import { get, url, type ApiError } from './call.ts'
@@ -42,12 +42,13 @@ export class Sealer {
 
   /** True if a node may check a value before the user confirms it. With recipients, any value may still be sealed. */
   mayCheck (key: string, json: string): boolean {
-    return isSealed(json) || (this.recipients.length === 0 && !this.isRequired(key) && !looksSecret(key, json))
+    if (readEnvelope(json) !== null) return true
+    return this.recipients.length === 0 && !this.isRequired(key) && !looksSecret(key, json)
   }
 
   /** Returns the JSON text of the sealed value. A value that is already sealed stays as it is. */
   async seal (key: string, json: string): Promise<string> {
-    if (isSealed(json)) return json
+    if (readEnvelope(json) !== null) return json
     if (this.obstacle !== null) throw new Error(`The key "${key}" cannot be sealed. ${this.obstacle}`)
     const { seal } = await import('../../model/sealed/cipher.ts')
     return await seal(json, { collection: this.#place.collection, key }, this.recipients)

@@ -18,6 +18,10 @@ export function Reach ({ tenant, collection, keys }: Place & { keys: string[] })
   const { value: { shared, keys: found } = noReach, error } = useLoaded((signal) => (
     readReach({ tenant, collection }, keys.slice(0, keysMax), signal)), [JSON.stringify(keys.slice(0, keysMax))])
   if (found.length === 0) return <Failure error={error} />
+  // Rings get every change, so a warning would appear each time.
+  if (!shared && found.length === keys.length && found.every(({ overriddenByCount }) => overriddenByCount === 0)) {
+    return <p class='reach muted'>{reachText(found)[0]}</p>
+  }
   return (
     <Notice kind='warning'>
       <p><b>{shared ? `${tenant} shares ${collection}.` : `The rings of ${tenant} inherit ${collection}.`}</b></p>

@@ -11,6 +11,6 @@ export function RoleMark ({ tenant, hasText = false }: { tenant: string, hasText
   const role = roleOf(useCaller(), tenant)
   if (role === 'write') return null
   const { icon, text } = marks[role]
-  if (hasText) return <span class={`role-mark pill may-${role}`}><Icon name={icon} />{text}</span>
+  if (hasText) return <span class={`role-mark with-text may-${role}`}><Icon name={icon} />{text}</span>
   return <span class={`role-mark may-${role}`} role='img' aria-label={text} title={text}><Icon name={icon} /></span>
 }

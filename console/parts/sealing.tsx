@@ -6,6 +6,7 @@ import { useLoaded } from '../api/load.ts'
 import { Sealer } from '../api/sealer.ts'
 import { Notice } from './notice.tsx'
 import { listText } from './text/format.ts'
+import { textOf } from './text/text-value.ts'
 
 export type Sealing = ReturnType<typeof useSealing>
 
@@ -27,12 +28,12 @@ export function useSealing (place: Place, key: string, replaced: string | undefi
     const current = await Sealer.load(place)
     return isOn || current.isRequired(key) ? await current.seal(key, json) : json
   }
-  return { key, sealer, wasSealed, isRequired, isOn, choose, prepare }
+  return { key, replaced, sealer, wasSealed, isRequired, isOn, choose, prepare }
 }
 
 /** Offers to seal a value, and warns about a secret in plain text. `json` is null while the draft is invalid. */
 export function SealChoice ({ sealing, json }: { sealing: Sealing, json: string | null }) {
-  const { key, sealer, wasSealed, isRequired, isOn, choose } = sealing
+  const { key, replaced, sealer, wasSealed, isRequired, isOn, choose } = sealing
   const isSuspect = json !== null && (wasSealed ? !isSealed(json) : looksSecret(key, json))
   return (
     <div class='sealing'>
@@ -45,6 +46,8 @@ export function SealChoice ({ sealing, json }: { sealing: Sealing, json: string 
           Your browser encrypts it for {listText(sealer.recipients.map(({ name }) => name))}.
           The console cannot show it again.
           {wasSealed && ' Your text replaces the whole sealed value.'}
+          {!wasSealed && replaced !== undefined && ' The current plain value stays in the history.'}
+          {json !== null && /\s/.test(textOf(json)?.at(-1) ?? '') && <b> The text ends with a space or a line break.</b>}
         </p>
       )}
       {isOn && sealer?.obstacle != null && <Notice>{sealer.obstacle}</Notice>}

@@ -13,14 +13,15 @@ interface Props {
 export function StagesField ({ tenant, onChange }: Props) {
   const { value: rings = [] } = useLoaded((signal) => readRings(tenant, signal), [tenant])
   if (rings.length === 0) return null
+  const example = rings.slice(0, 3).map((ring) => `${ring}:10m`).join()
   return (
     <label class='stages-field'>
       Stages (optional)
       <input
-        name='stages' placeholder={rings.slice(0, 3).map((ring) => `${ring}:10m`).join()} spellcheck={false} autocapitalize='off' autocomplete='off'
+        name='stages' spellcheck={false} autocapitalize='off' autocomplete='off'
         onInput={({ currentTarget }) => onChange?.(currentTarget.value)}
       />
-      <small>Rings and their times. A proposal without stages gets the tenant's default.</small>
+      <small>Such as {example}. If empty, a proposal gets the tenant's default.</small>
     </label>
   )
 }

@@ -2,6 +2,7 @@ import type { ComponentChildren } from 'preact'
 import { useState } from 'preact/hooks'
 import { compactJson, indentJson } from '../../model/json/json-text.ts'
 import { canWrite, useCaller } from '../api/caller.ts'
+import { useLoaded } from '../api/load.ts'
 import type { Submission } from '../api/submission.ts'
 import { fromMarkers, toMarkers } from './text/invisible.ts'
 import { layoutOf, layoutText, textOf, withLayout, withoutLayout, type Layout } from './text/text-value.ts'
@@ -87,7 +88,8 @@ export function ValueEditor ({ label, json, ofKey, onSave, onCancel, children }:
         {fromMarkers(content) !== content && 'Each <U+…> is saved as the one character with this code.'}
       </p>
       {ofKey !== undefined && <SealChoice sealing={ofKey.sealing} json={typed} />}
-      {isPreviewed && <DiffView before={json} after={jsonOf(draft)} />}
+      {isPreviewed && isSealing && <SealedDiff sealing={ofKey.sealing} json={jsonOf(draft)} />}
+      {isPreviewed && !isSealing && <DiffView before={json} after={jsonOf(draft)} />}
       {children}
       <Failure error={error} />
       {ofKey !== undefined && (
@@ -104,6 +106,12 @@ export function ValueEditor ({ label, json, ofKey, onSave, onCancel, children }:
       )}
     </form>
   )
+}
+
+/** The differences as all readers will see them. Saving reports why a value cannot be sealed. */
+function SealedDiff ({ sealing, json }: { sealing: Sealing, json: string }) {
+  const { value: sealed } = useLoaded(() => sealing.prepare(json), [json])
+  return sealed === undefined ? null : <DiffView before={sealing.replaced} after={sealed} />
 }
 
 function submitOnControlEnter (event: KeyboardEvent): void {

@@ -6,7 +6,7 @@ import { unseal } from '../../model/sealed/cipher.ts'
 import { bearer } from '../auth/files.ts'
 import { newRecipient } from '../sealed/keys.ts'
 import { without } from '../support/requirements.ts'
-import { addConsole, openPage, violationsOf } from './page.ts'
+import { addConsole, changedLines, openPage, violationsOf } from './page.ts'
 import { dev, openServices, production, tenantPath } from './services.ts'
 
 before(addConsole)
@@ -53,9 +53,10 @@ test('sealing', { skip: without('chromium') }, async (t) => {
     await type(`"${secret}"`)
     await click('Preview')
     await box.check()
+    t.strictSame(await changedLines(page), ['+sealed for billing'])
     t.strictSame(await violationsOf(page), [])
     await click('Save')
-    await page.getByText('sealed for billing').first().waitFor()
+    await page.locator('.key-facts').getByText('bob').waitFor()
     t.equal(await opened(await read(dev, 'SALT')), secret)
     await click('Edit')
     t.ok(await page.getByRole('button', { name: 'Preview' }).isDisabled(), 'an empty text cannot replace the secret')
@@ -72,6 +73,17 @@ test('sealing', { skip: without('chromium') }, async (t) => {
     await type(secret)
     await click('Preview')
     t.equal(await opened((await propose()).changes[0]), secret)
+  })
+
+  await t.test('marks the violations of a plain value after the attempt to save it', async (t) => {
+    await request('PUT', `${tenantPath(dev)}/collections/env/schemas/WORKERS`, { schema: { maximum: 10 } })
+    await open(dev, 'env', 'WORKERS')
+    await click('Edit')
+    await field.fill('11')
+    await click('Preview')
+    await click('Save')
+    t.match(await page.locator('.marks .invalid').textContent(), 'must be <= 10')
+    await click('Cancel')
   })
 
   await t.test('warns and seals in the list, which shows recipients, time and author', async (t) => {
