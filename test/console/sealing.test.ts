@@ -125,15 +125,16 @@ test('sealing', { skip: without('chromium') }, async (t) => {
   await t.test('has put the plain text into no request and no storage of the browser', async (t) => {
     t.ok(sent.some((text) => text.includes('$sealed')))
     t.strictSame(sent.filter((text) => text.includes(secret)), [])
-    t.notMatch(await page.evaluate(() => JSON.stringify([sessionStorage, localStorage, history.state])), secret)
+    const stored = await page.evaluate(() => JSON.stringify([sessionStorage, localStorage, history.state]))
+    t.notOk(stored.includes(secret))
   })
 
   await t.test('explains that a page without HTTPS cannot seal', async (t) => {
     // Browsers trust loopback addresses, so a proxy serves the node under another name.
     const proxy = createServer((incoming, response) => {
       const { pathname, search } = new URL(incoming.url!)
-      const options = { method: incoming.method, headers: { ...incoming.headers, host: new URL(url).host, origin: url } }
-      const outgoing = forward(url + pathname + search, options, (answer) => {
+      const headers = { ...incoming.headers, host: new URL(url).host, origin: url }
+      const outgoing = forward(url + pathname + search, { method: incoming.method, headers }, (answer) => {
         // Without HTTPS, Chromium logs an error about this header.
         delete answer.headers['cross-origin-opener-policy']
         answer.pipe(response.writeHead(answer.statusCode!, answer.headers))
