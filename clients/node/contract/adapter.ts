@@ -7,7 +7,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
 import {
   ChangewellError, Client, openReplica, RawJson, type ConsumerOptions, type Index, type Replica, type Step,
-  type PutOptions, type Transaction,
+  type PutOptions, type Transaction, type View,
 } from '../src/index.ts'
 import { leaseCalls, type LeaseCall } from './lease-calls.ts'
 
@@ -19,6 +19,7 @@ interface Call extends LeaseCall {
   folder?: string
   inherit?: boolean
   rings?: string
+  rejectText?: string
   consumer?: false | ConsumerOptions
   token?: string
   tokenFile?: string
@@ -44,6 +45,7 @@ interface Call extends LeaseCall {
 interface Opened {
   replica: Replica
   steps: Step[]
+  validated: number[]
   indexes: Map<string, Index<unknown, unknown>>
 }
 
@@ -92,6 +94,14 @@ const calls: Record<string, (call: Call) => unknown> = {
     // Node.js 20 has a bug: AbortSignal.any ignores a timeout signal after a garbage collection.
     const timer = setTimeout(() => closing.abort(), timeoutMs ?? 10_000)
     const fileOf = (path: string | undefined) => path === undefined ? undefined : () => readFile(path, 'utf8')
+    const validated: number[] = []
+    const validate = (view: View): void => {
+      validated.push(view.revision)
+      for (const [collection, values] of view.collections) {
+        const invalid = [...values.keys()].find((key) => values.entry(key)!.text === call.rejectText)
+        if (invalid !== undefined) throw new Error(`${collection}/${invalid} is invalid`)
+      }
+    }
     const replica = await openReplica({
       url: urls,
       tenant,
@@ -106,16 +116,19 @@ const calls: Record<string, (call: Call) => unknown> = {
       key: fileOf(key),
       proxy: settings.proxy,
       onForbidden,
+      validate: call.rejectText === undefined ? undefined : validate,
       waitForCurrentMs: call.waitForCurrentMs,
       signal: closing.signal,
     }).finally(() => clearTimeout(timer))
     const steps: Step[] = []
     replica.on('change', (step) => { steps.push(step) })
-    opened.set(name, { replica, steps, indexes: new Map() })
+    opened.set(name, { replica, steps, validated, indexes: new Map() })
     return replica.status
   },
 
   status: ({ replica }) => find(replica).replica.status,
+
+  validated: ({ replica }) => find(replica).validated,
 
   ring: ({ replica }) => find(replica).replica.ring,
 

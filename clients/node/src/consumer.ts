@@ -3,6 +3,7 @@ import { hostname } from 'node:os'
 import { parse } from 'node:path'
 import { assertName } from './checks.ts'
 import type { Step } from './step.ts'
+import type { Rejection } from './validation.ts'
 
 /** Identifies a replica in the list of the consumers of its tenant. */
 export interface ConsumerOptions {
@@ -96,9 +97,15 @@ export class Consumer {
   /** @param copyRevision the revision of the copy, which also advances without a step */
   report (copyRevision: number): Report {
     const rejected = this.#rejected
-    const received = this.#isManual && this.#confirmed < this.#step ? this.#confirmed : copyRevision
+    const isUnconfirmed = this.#isManual && this.#confirmed < this.#step
+    const received = isUnconfirmed ? Math.min(this.#confirmed, copyRevision) : copyRevision
     const revision = rejected === undefined ? received : Math.max(0, Math.min(received, rejected.revision - 1))
     return { ...this.#identity, revision, rejected }
+  }
+
+  /** Returns the report for a state that has not passed the validation. */
+  reportOf ({ acceptedRevision, revision, reason }: Rejection): Report {
+    return { ...this.report(acceptedRevision), rejected: { revision, reason: shorten(reason, reasonLengthMax) } }
   }
 }
 

@@ -1,4 +1,5 @@
 import type { Entry } from './entry.ts'
+import type { SortedEntries } from './sorted-entries.ts'
 import { Change } from './step.ts'
 import { EntryMap, Table } from './table.ts'
 import type { Tenant, Update } from './update.ts'
@@ -17,6 +18,11 @@ export class Copy {
     let table = this.tables.get(name)
     if (table === undefined) this.tables.set(name, table = new Table())
     return table
+  }
+
+  /** Returns the entries of the existing collections. Later changes do not affect the result. */
+  sortedCollections (): Map<string, SortedEntries> {
+    return new Map([...this.tables].filter(([, { exists }]) => exists).map(([name, { sorted }]) => [name, sorted]))
   }
 
   /**

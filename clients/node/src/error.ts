@@ -44,6 +44,7 @@ export class ChangewellError extends Error {
    * - `RING_NOT_FOUND`: the ring that the option `rings` picks does not exist, or is not a ring
    * - `LEASE_UNCONFIRMED`: a lease or a lock was not renewed in time
    * - `LOCK_LOST`: the key of a lock was deleted or overwritten, or its tenant was renamed
+   * - `REJECTED`: the option `validate` has rejected a state
    * - `UNSEAL_FAILED`: a sealed value cannot be opened
    * - `CLOSED`: the replica was closed, or the holder has ended its lease or lock
    */

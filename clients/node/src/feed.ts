@@ -59,7 +59,7 @@ interface Line {
 const plain = '[ !#-[\\]-~]*'
 const plainPut = new RegExp(`{"revision":(\\d+),"timestamp":"(${plain})","type":"put","tenant":"${plain}",` +
   `"collection":"(${plain})","key":"(${plain})("(?:,"from":"(${plain})")?(?:,"writeEnd":\\d+)?` +
-  `(?:,"(?:author|root|actor)":"${plain}")*,"data":)`, 'y')
+  `(?:,"(?:author|root|actor|approver|approverRoot)":"${plain}"|,"(?:proposal|rollout)":\\d+)*,"data":)`, 'y')
 
 /**
  * Like `parseLine`, but faster. Returns null unless the line is a put whose names are ASCII without escapes.

@@ -1,7 +1,7 @@
 import type { IncomingMessage } from 'node:http'
 import { Backoff } from './backoff.ts'
 import type { Copy } from './copy.ts'
-import { ChangewellError, isRejection } from './error.ts'
+import { ChangewellError, closedConnection, isRejection } from './error.ts'
 import { readFeed } from './feed.ts'
 import { bodyOf, type Http } from './http.ts'
 import type { Node } from './nodes.ts'
@@ -19,8 +19,10 @@ export interface FollowerOptions {
   copyName: string
   inherit: boolean
   signal: AbortSignal
+  /** Called before each connection, which continues at the revision of the copy. */
+  onConnect: () => void
   /** Called when a node has confirmed the revision. The update contains all changes since the last call. */
-  onProgress: (revision: number, update: Update) => void
+  onProgress: (revision: number, update: Update) => Promise<void>
   onProblem: (problem: ChangewellError) => void
   /** Called when the tenant of the copy no longer exists. */
   onGone: () => void
@@ -57,11 +59,12 @@ export class Follower {
   }
 
   async run (): Promise<void> {
-    const { http, signal, onProblem } = this.#options
+    const { http, signal, onConnect, onProblem } = this.#options
     while (!signal.aborted) {
       const node = http.nodes.current
       const token = await http.token().catch(() => undefined)
       try {
+        onConnect()
         await this.#connect(node)
       } catch (error) {
         if (signal.aborted) return
@@ -121,18 +124,17 @@ export class Follower {
 
   /** @param since the revision of the copy, or 0 to replace the copy */
   async #follow (node: Node, tenant: Tenant, since: number): Promise<void> {
-    const { copy } = this.#options
-    const clusterId = await this.#catchUp(node, tenant, since)
+    const { clusterId, end } = await this.#catchUp(node, tenant, since)
     void this.#learnNodes(node)
-    const changes = await this.#open(node, `/changes?tenant=${tenant.id}&since=${copy.revision}`, clusterId)
-    for await (const { update, revision } of readFeed(changes, null)) this.#report(revision, update)
+    const changes = await this.#open(node, `/changes?tenant=${tenant.id}&since=${end}`, clusterId)
+    for await (const { update, revision } of readFeed(changes, null)) await this.#report(revision, update)
   }
 
   /**
-   * Reads the feed of the tenant to its end, and returns the id of the cluster. This is a separate method, because
-   * the variables of `#follow` stay in memory as long as its connection is open.
+   * Reads the feed of the tenant to its end, and returns its cluster and last revision. This is a separate method,
+   * because the variables of `#follow` stay in memory as long as its connection is open.
    */
-  async #catchUp (node: Node, tenant: Tenant, since: number): Promise<string> {
+  async #catchUp (node: Node, tenant: Tenant, since: number): Promise<{ clusterId: string, end: number }> {
     // This feed is complete even if old history was deleted. Only its end is a consistent state.
     const feed = await this.#open(node, `/tenants/${tenant.id}/changes?since=${since}`, tenant.clusterId)
     const clusterId = clusterOf(feed)
@@ -141,10 +143,10 @@ export class Follower {
       this.#assertNotOlder(revision, clusterId)
       this.#reloadCode = null
       this.#options.http.nodes.setCluster(clusterId)
-      this.#report(revision, update)
-      break
+      await this.#report(revision, update)
+      return { clusterId, end: revision }
     }
-    return clusterId
+    throw closedConnection()
   }
 
   /** Opens a stream. Fails if the node belongs to another cluster. An empty id matches all clusters. */
@@ -169,8 +171,8 @@ export class Follower {
     throw new ChangewellError({ code: 'REVISION_AHEAD', message })
   }
 
-  #report (revision: number, update: Update): void {
-    this.#options.onProgress(revision, update)
+  async #report (revision: number, update: Update): Promise<void> {
+    await this.#options.onProgress(revision, update)
     this.#backoff.succeeded()
     this.#startFailures = Infinity
     this.#isConfirmed = true

@@ -13,6 +13,7 @@ export { openReplica, type Replica, type ReplicaOptions } from './replica.ts'
 export type { Decrypt, Jwe } from './sealed.ts'
 export type { State, Status } from './status.ts'
 export type { Change, Step } from './step.ts'
+export type { Validate } from './validation.ts'
 export type { StoredValue } from './values.ts'
 export type { View } from './view.ts'
 export type {

@@ -14,6 +14,8 @@ export interface LockChange {
   lease?: string
   expired?: boolean
   author?: string
+  proposal?: number
+  approver?: string
 }
 
 export interface LossPage {
@@ -30,7 +32,8 @@ export interface LossSources {
 
 /** Describes how a change has ended a lock. Returns undefined if the change does not end it. */
 export function lossBy (change: LockChange, { tenant, collection, key }: HolderKey): string | undefined {
-  const by = change.author === undefined ? '' : ` by ${change.author}`
+  const approval = change.approver === undefined ? '' : ` (proposal ${change.proposal}, approved by ${change.approver})`
+  const by = change.author === undefined ? '' : ` by ${change.author}${approval}`
   if (change.type === 'tenant-delete') return `The tenant ${tenant} was deleted${by}.`
   if (change.type === 'collection-delete') return `The collection ${collection} was deleted${by}.`
   if (change.type === 'tenant-rename' && change.tenant !== tenant) return `The tenant ${tenant} was renamed to ${change.tenant}${by}.`

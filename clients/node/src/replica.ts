@@ -3,7 +3,7 @@ import { hostname } from 'node:os'
 import { assertDelay, assertInteger, assertName } from './checks.ts'
 import { TenantRequests } from './client.ts'
 import { Collection } from './collection.ts'
-import { Consumer, type ConsumerOptions } from './consumer.ts'
+import { Consumer, type ConsumerOptions, type Report } from './consumer.ts'
 import { Copy } from './copy.ts'
 import { CopyFile } from './disk/copy-file.ts'
 import type { Election } from './election.ts'
@@ -19,6 +19,7 @@ import type { Change, Step } from './step.ts'
 import { StepBuffer } from './step-buffer.ts'
 import { openValue, type Decrypt } from './sealed.ts'
 import { copyNameOf, Update } from './update.ts'
+import { Validation, type Validate } from './validation.ts'
 import { View } from './view.ts'
 import { keepAlive } from './wait.ts'
 import { warn, warnOnce } from './warn.ts'
@@ -53,6 +54,11 @@ export interface ReplicaOptions extends ConnectionOptions {
   waitForCurrentMs?: number | undefined
   /** Decrypts sealed values for `Replica.unseal`, for example with the package `jose`. */
   decrypt?: Decrypt | undefined
+  /**
+   * Checks each new state, and the copy on disk, before the program sees it. If the function throws, the replica keeps
+   * the last accepted state, is `stale`, and reports the message of the error to all readers of the tenant.
+   */
+  validate?: Validate | undefined
   /** With `clear`, the replica deletes its copy when the server denies access (403). Default: `keep`. */
   onForbidden?: 'keep' | 'clear' | undefined
   /** Limits the time to wait for the first copy, and for `current`. It has no effect after the replica is open. */
@@ -84,6 +90,7 @@ export class Replica extends EventEmitter<Events> {
   readonly #follower: Follower
   readonly #consumer: Consumer | null
   readonly #reporter: Reporter
+  readonly #validation: Validation | null
   readonly #closing = new AbortController()
   readonly #collections = new Map<string, Collection>()
   /** Open change streams. */
@@ -103,10 +110,10 @@ export class Replica extends EventEmitter<Events> {
     this.ring = rings?.own ?? null
     const copyName = copyNameOf(this.ring ?? options.tenant, inherit)
     this.#options = options
-    const consumer = this.#consumer = options.consumer === false ? null : new Consumer(options.consumer ?? {}, inherit)
-    this.#reporter = new Reporter(http, () => consumer !== null && this.#state === 'current'
-      ? { tenantId: this.#copy.tenant!.id, report: consumer.report(this.#copy.revision) }
-      : null)
+    this.#consumer = options.consumer === false ? null : new Consumer(options.consumer ?? {}, inherit)
+    this.#reporter = new Reporter(http, () => this.#nextReport())
+    const { validate, decrypt } = options
+    this.#validation = validate === undefined ? null : new Validation(this.#copy, validate, decrypt)
     this.#file = options.folder === undefined
       ? null
       : new CopyFile(options.folder, copyName, this.#copy, () => this.#notify('status', this.status))
@@ -125,7 +132,8 @@ export class Replica extends EventEmitter<Events> {
       copyName,
       inherit,
       signal: this.#closing.signal,
-      onProgress: (revision, update) => this.#apply(revision, update),
+      onConnect: () => this.#validation?.forget(),
+      onProgress: (revision, update) => this.#receive(revision, update),
       onProblem: (problem) => this.#handleProblem(problem),
       onGone: () => this.#publish('gone', this.#problem, this.#clear()),
     })
@@ -142,13 +150,15 @@ export class Replica extends EventEmitter<Events> {
       await keepAlive(replica.#open())
       return replica
     } catch (error) {
-      await replica.close()
+      const rejection = replica.#validation?.rejection
+      await (rejection == null ? replica.close() : replica.fail(rejection.revision, rejection.reason))
       throw error
     }
   }
 
   async #open (): Promise<void> {
     await this.#file?.load()
+    await this.#validation?.checkStored()
     if (this.#copy.tenant !== null) this.#state = 'stale'
     this.#consumer?.start(this.#copy.revision)
     void this.#follower.run()
@@ -158,7 +168,7 @@ export class Replica extends EventEmitter<Events> {
   async #waitForCurrent (): Promise<void> {
     const { waitForCurrentMs = 0, signal } = this.#options
     if (waitForCurrentMs === 0 || signal?.aborted === true) return
-    const isSettled = (): boolean => this.#state !== 'stale' || (this.#problem !== null && isRejection(this.#problem))
+    const isSettled = (): boolean => this.#state !== 'stale' || isLasting(this.#problem)
     const limit = new AbortController()
     const stop = (): void => limit.abort()
     const timer = setTimeout(stop, waitForCurrentMs)
@@ -171,22 +181,23 @@ export class Replica extends EventEmitter<Events> {
 
   async #waitForFirstCopy (): Promise<void> {
     const { tenant, signal } = this.#options
+    const storedReason = this.#validation?.storedReason
+    const stored = storedReason == null ? '' : `\nThe program rejects the stored copy: ${storedReason}`
     const timer = setTimeout(() => {
       const reason = this.#problem?.message ?? 'No node has responded.'
-      warn(`The replica of tenant "${tenant}" is waiting for its first copy. ${reason}`)
+      warn(`The replica of tenant "${tenant}" is waiting for its first copy. ${reason}${stored}`)
     }, openWarningMs)
     try {
       await this.#until(() => {
         if (this.#state !== 'starting') return true
-        // These errors remain until the options or the permissions are corrected.
-        if (this.#problem !== null && isRejection(this.#problem)) throw this.#problem
+        if (isLasting(this.#problem)) throw this.#problem
         return false
       }, signal)
     } catch (error) {
       if (signal?.aborted !== true) throw error
       const { code = 'UNREACHABLE', message = 'no node has responded' } = this.#problem ?? {}
       throw new ChangewellError({
-        code, message: `The replica of tenant "${tenant}" did not open in time: ${message}`, cause: this.#problem ?? error,
+        code, message: `The replica of tenant "${tenant}" did not open in time: ${message}${stored}`, cause: this.#problem ?? error,
       })
     } finally {
       clearTimeout(timer)
@@ -218,7 +229,7 @@ export class Replica extends EventEmitter<Events> {
 
   /** Returns all collections at the current revision. The first call for a collection sorts its keys. */
   view (): View {
-    return new View(this.#copy)
+    return new View(this.#copy.revision, this.#copy.sortedCollections(), this.#options.decrypt)
   }
 
   /**
@@ -364,6 +375,24 @@ export class Replica extends EventEmitter<Events> {
     return this.close()
   }
 
+  /** Returns null while no node is connected. */
+  #nextReport (): { tenantId: string, report: Report } | null {
+    if (this.#consumer === null) return null
+    const rejection = this.#validation?.rejection
+    if (rejection != null) return { tenantId: rejection.tenantId, report: this.#consumer.reportOf(rejection) }
+    if (this.#state !== 'current') return null
+    return { tenantId: this.#copy.tenant!.id, report: this.#consumer.report(this.#copy.revision) }
+  }
+
+  async #receive (revision: number, update: Update): Promise<void> {
+    if (this.#validation === null || this.#closing.signal.aborted) return this.#apply(revision, update)
+    const accepted = await this.#validation.check(revision, update)
+    if (accepted !== null) return this.#apply(revision, accepted)
+    if (update.isEmpty || this.#state === 'closed') return
+    this.#reporter.request()
+    this.#publish(this.#state === 'current' ? 'stale' : this.#state, this.#validation.rejection!.problem)
+  }
+
   #apply (revision: number, update: Update): void {
     // The last data of a connection can arrive after the replica was closed.
     if (this.#state === 'closed') return
@@ -382,6 +411,7 @@ export class Replica extends EventEmitter<Events> {
   }
 
   #handleProblem (problem: ChangewellError): void {
+    this.#validation?.forget()
     const isForbidden = problem.status === 403 && isRejection(problem)
     const changes = isForbidden && this.#options.onForbidden === 'clear' ? this.#clear() : []
     this.#publish(this.#state === 'current' ? 'stale' : this.#state, problem, changes)
@@ -396,7 +426,8 @@ export class Replica extends EventEmitter<Events> {
 
   /** Changes the status, and reports everything that is new. */
   #publish (state: State, problem: ChangewellError | null, changes: readonly Change[] = []): void {
-    const isSameStatus = this.#state === state && this.#problem?.code === problem?.code
+    const isSameProblem = problem?.code === 'REJECTED' ? this.#problem === problem : this.#problem?.code === problem?.code
+    const isSameStatus = this.#state === state && isSameProblem
     this.#state = state
     this.#problem = problem
     if (changes.length > 0) {
@@ -440,6 +471,11 @@ export class Replica extends EventEmitter<Events> {
   }
 }
 
+/** Returns true for an error that remains until someone corrects the options, the permissions or the values. */
+function isLasting (problem: ChangewellError | null): boolean {
+  return problem !== null && (isRejection(problem) || problem.code === 'REJECTED')
+}
+
 /** Picks a ring, and prints the choice. */
 function ringChoiceOf ({ tenant, rings, consumer }: ReplicaOptions): RingChoice | null {
   if (rings === undefined) return null
@@ -455,7 +491,7 @@ function ringChoiceOf ({ tenant, rings, consumer }: ReplicaOptions): RingChoice 
  * after at most `waitForCurrentMs`. Otherwise, it waits for the first copy.
  *
  * @throws ChangewellError if there is no copy, and the server rejects the request (for example with
- *   `TENANT_NOT_FOUND`) or the signal aborts
+ *   `TENANT_NOT_FOUND`), `validate` rejects the data (`REJECTED`), or the signal aborts
  */
 export function openReplica (options: ReplicaOptions): Promise<Replica> {
   return Replica.open(options)

@@ -1,7 +1,7 @@
 /**
  * - `starting`: there is no copy yet
  * - `current`: a node has confirmed the copy, and the connection is open
- * - `stale`: there is a copy, but no connection
+ * - `stale`: there is a copy, but no connection, or the option `validate` rejects the newest state
  * - `gone`: the tenant was deleted, so the copy is empty
  * - `closed`: the replica was closed, and the copy no longer changes
  */
@@ -14,7 +14,7 @@ export interface Status {
   readonly revision: number
   /** The last time at which a node confirmed the revision, or null. */
   readonly confirmedAt: Date | null
-  /** The error of the last connection, or null while the copy is current. */
+  /** The error of the last connection or the rejection (code `REJECTED`), or null while the copy is current. */
   readonly problem: { readonly code: string, readonly message: string } | null
   /** The reason why the copy on disk is out of date, or null. */
   readonly storageProblem: string | null

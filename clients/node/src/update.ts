@@ -111,9 +111,9 @@ export class Update {
   /** Adds the changes of a later update. */
   merge (later: Update): void {
     this.tenant = later.tenant ?? this.tenant
-    for (const [name, { exists, isWhole, entries }] of later.collections) {
+    for (const [name, { exists, isWhole, entries, expired }] of later.collections) {
       if (isWhole) this.reset(name, exists)
-      for (const [key, found] of entries) this.set(name, key, later.entryOf(key, found))
+      for (const [key, found] of entries) this.set(name, key, later.entryOf(key, found), expired?.has(key))
     }
   }
 }

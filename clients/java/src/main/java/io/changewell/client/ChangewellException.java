@@ -78,6 +78,7 @@ public final class ChangewellException extends RuntimeException {
      *     <li>{@code OUTCOME_UNKNOWN}: the time limit of a write ended, and the write may have been applied
      *     <li>{@code INHERITANCE_UNSUPPORTED}: inherited values need a newer node
      *     <li>{@code RING_NOT_FOUND}: the ring of this host does not exist, or is not a ring
+     *     <li>{@code REJECTED}: the {@link Validator} has rejected a state
      *     <li>{@code UNSEAL_FAILED}: a sealed value cannot be opened
      *     <li>{@code CLOSED}: the replica, lease or lock was closed
      *     <li>{@code LEASE_UNCONFIRMED}: no node has renewed a lease in time

@@ -104,28 +104,36 @@ final class ConsumerState {
     synchronized void reject(long revision, String why) {
         confirmed = Math.max(0, Math.min(confirmed, revision - 1));
         rejected = revision;
-        reason = shorten(String.valueOf(why), REASON_LENGTH_MAX);
+        reason = String.valueOf(why);
     }
 
     /**
      * Returns the body of {@code POST /tenants/{tenant}/consumers}.
      *
      * @param copyRevision the revision of the copy, which also advances without a step
+     * @param rejection null unless the validator rejects the newest state
      */
-    String report(long copyRevision, Ending ending) {
+    String report(long copyRevision, Rejection rejection, Ending ending) {
         String process = instance != null ? instance
             : Host.NAME + ":" + ProcessHandle.current().pid() + ":" + number;
         String names = collections == null ? ""
             : collections.stream().map(Json::quote).collect(Collectors.joining(",", ",\"collections\":[", "]"));
         return "{\"name\":" + Json.quote(name) + ",\"instance\":" + Json.quote(process) + names
             + (inherit ? ",\"inherit\":true" : "") + ending.members
-            + revisionMembers(copyRevision) + "}";
+            + revisionMembers(copyRevision, rejection) + "}";
     }
 
-    private synchronized String revisionMembers(long copyRevision) {
-        long received = isManual && confirmed < step ? confirmed : copyRevision;
-        if (reason == null) return ",\"revision\":" + received;
-        return ",\"revision\":" + Math.max(0, Math.min(received, rejected - 1))
-            + ",\"rejected\":{\"revision\":" + rejected + ",\"reason\":" + Json.quote(reason) + "}";
+    private synchronized String revisionMembers(long copyRevision, Rejection rejection) {
+        long applied = rejection == null ? copyRevision : rejection.acceptedRevision();
+        if (isManual && confirmed < step) applied = Math.min(applied, confirmed);
+        if (reason != null) applied = Math.max(0, Math.min(applied, rejected - 1));
+        String members = ",\"revision\":" + applied;
+        if (rejection != null) return members + rejectedMember(rejection.copy().revision, rejection.reason());
+        return reason == null ? members : members + rejectedMember(rejected, reason);
+    }
+
+    private static String rejectedMember(long revision, String why) {
+        String text = Json.quote(shorten(why, REASON_LENGTH_MAX));
+        return ",\"rejected\":{\"revision\":" + revision + ",\"reason\":" + text + "}";
     }
 }

@@ -28,6 +28,8 @@ final class Follower implements Runnable {
     private boolean hasConnected;
     /** True if a node has confirmed the copy since the last error. */
     private boolean isConfirmed;
+    /** True if the copy of this connection was loaded from the start, and is not visible yet. */
+    private boolean isReload;
 
     Follower(Http http, ReplicaBuilder options, RingChoice rings, LiveCopy live, Reporter reporter) {
         this.http = http;
@@ -103,7 +105,7 @@ final class Follower implements Runnable {
     }
 
     private void follow(Node node, Copy copy) throws InterruptedException {
-        boolean isReload = copy.revision == 0;
+        isReload = copy.revision == 0;
         String id = Http.escape(copy.identity.tenantId());
         // This feed is short and always complete, but its intermediate states can lack keys.
         copy = load(node, "/tenants/" + id + "/changes?since=", copy);
@@ -114,13 +116,32 @@ final class Follower implements Runnable {
             throw new ChangewellException("REVISION_AHEAD", "The node has older data than the copy.", null);
         }
         http.nodes.setCluster(copy.identity.clusterId());
-        live.publish(copy, isReload);
+        if (isReload || copy.collections != old.collections) offer(copy);
+        else live.publish(copy, false);
         reporter.request();
         reloadCode = null;
         hasConnected = true;
         isConfirmed = true;
         Mailbox.THREADS.execute(() -> findNodes(node));
         publishSteps(node, "/changes?tenant=" + id + "&since=", copy);
+    }
+
+    /** Makes a changed copy visible if the program accepts it. */
+    private void offer(Copy copy) throws InterruptedException {
+        Rejection rejection = live.validate(copy, isReload);
+        // The validator may have consumed the interrupt.
+        if (live.isClosed()) throw new InterruptedException();
+        if (rejection == null) {
+            live.publish(copy, isReload);
+            isReload = false;
+            return;
+        }
+        live.reject(rejection);
+        if (live.status().state() != Status.State.STARTING) return;
+        // The program can end as soon as opening fails, so the report comes first.
+        reporter.close(ConsumerState.Ending.FAILED).join();
+        live.firstCopy.completeExceptionally(rejection.problem());
+        throw new InterruptedException();
     }
 
     /**
@@ -156,9 +177,10 @@ final class Follower implements Runnable {
                 // Without `atEnd`, the last change can be in the middle of a batch.
                 if (!line.atEnd && !(line.isProgress && edits.isEmpty())) continue;
                 copy = copy.apply(edits, line.revision);
-                edits.clear();
                 backoff.reset();
-                live.publish(copy, false);
+                if (!edits.isEmpty()) offer(copy);
+                else if (live.rejection == null) live.publish(copy, false);
+                edits.clear();
                 if (hasWrite) reporter.request();
                 hasWrite = false;
             }

@@ -2,6 +2,7 @@ package io.changewell.client;
 
 import java.time.Instant;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
@@ -24,9 +25,17 @@ final class LiveCopy {
     private Disk disk;
     /** Null if the replica sends no reports. */
     final ConsumerState consumer;
+    /** Null if the program accepts all states. */
+    private final Validator validator;
+    /** Null unless the program rejects the newest state of an open connection. */
+    volatile Rejection rejection;
+    /** A line for error messages if the program has rejected the copy on disk. */
+    volatile String storedRejection = "";
 
-    LiveCopy(ConsumerState consumer) {
+    LiveCopy(ConsumerState consumer, Validator validator, Decrypter decrypter) {
         this.consumer = consumer;
+        this.validator = validator;
+        newest.set(new View(Copy.NONE, Map.of(), decrypter));
     }
 
     View view() {
@@ -37,16 +46,45 @@ final class LiveCopy {
         return status;
     }
 
-    /** Continues with the copy on disk, if there is one. */
-    synchronized void open(Disk newDisk) {
-        if (isClosed()) return;
-        disk = newDisk;
-        Blocks.Saved saved = disk.read();
+    /** Continues with the copy on disk, if there is one and the program accepts it. */
+    void open(Disk newDisk) {
+        Blocks.Saved saved = read(newDisk);
         if (saved == null) return;
+        Rejection found = validate(saved.copy, true);
+        if (found == null) start(saved);
+        else storedRejection = "\nThe program rejects the stored copy: " + found.reason();
+    }
+
+    private synchronized Blocks.Saved read(Disk newDisk) {
+        if (isClosed()) return null;
+        disk = newDisk;
+        return disk.read();
+    }
+
+    private synchronized void start(Blocks.Saved saved) {
+        if (isClosed()) return;
         if (consumer != null) consumer.start(saved.copy.revision);
         newest.set(view().advance(saved.copy));
         Instant confirmedAt = saved.confirmedAt == 0 ? null : Instant.ofEpochMilli(saved.confirmedAt);
         set(new Status(Status.State.STALE, view().revision(), confirmedAt, null, status.storageProblem()));
+    }
+
+    /** Returns null if the program accepts the copy. Takes no lock, because the validator can be slow. */
+    Rejection validate(Copy copy, boolean isReload) {
+        if (validator == null) return null;
+        try {
+            validator.validate(view().advance(copy));
+            return null;
+        } catch (Exception | Error error) {
+            return new Rejection(copy, isReload ? 0 : view().revision(), error);
+        }
+    }
+
+    /** Keeps the visible copy, and shows the rejection in the status. */
+    synchronized void reject(Rejection found) {
+        rejection = found;
+        setProblem(found.problem());
+        settled.complete(null);
     }
 
     /**
@@ -56,6 +94,7 @@ final class LiveCopy {
      */
     synchronized void publish(Copy copy, boolean isReload) {
         if (isClosed()) return;
+        rejection = null;
         Instant now = Instant.now();
         // The program can end as soon as it sees the copy, so the copy must be queued for the disk first.
         if (disk != null) disk.save(copy, now.toEpochMilli());
@@ -77,6 +116,11 @@ final class LiveCopy {
     }
 
     synchronized void fail(ChangewellException problem) {
+        rejection = null;
+        setProblem(problem);
+    }
+
+    private void setProblem(ChangewellException problem) {
         if (isClosed()) return;
         Status.State state = status.state() == Status.State.CURRENT ? Status.State.STALE : status.state();
         set(new Status(state, view().revision(), status.confirmedAt(), problem, status.storageProblem()));

@@ -12,7 +12,9 @@ import java.util.Map;
 record LockLoss(LockQueue queue, Lease lease, Place own) {
     /** Describes how a change has ended the lock. Returns null if the change does not end it. */
     String by(Map<String, Object> change) {
-        String end = change.get("author") instanceof String author ? " by " + author + "." : ".";
+        String approval = change.get("approver") instanceof String approver
+            ? " (proposal " + change.get("proposal") + ", approved by " + approver + ")" : "";
+        String end = change.get("author") instanceof String author ? " by " + author + approval + "." : ".";
         Object type = change.get("type");
         if ("tenant-delete".equals(type)) return tenant() + " was deleted" + end;
         if ("collection-delete".equals(type)) return collection() + " was deleted" + end;

@@ -19,7 +19,7 @@ final class NewestView {
     private final Map<String, Decoder<?>> decoders = new HashMap<>();
     /** Odd while the caches change. */
     private volatile long version;
-    private volatile View view = new View(Copy.NONE, new HashMap<>());
+    private volatile View view = new View(Copy.NONE, new HashMap<>(), null);
 
     View get() {
         return view;

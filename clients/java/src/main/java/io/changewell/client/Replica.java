@@ -37,7 +37,6 @@ public final class Replica implements AutoCloseable {
     private final LiveCopy live;
     private final Reporter reporter;
     private final Follower follower;
-    private final Decrypter decrypter;
     private volatile Thread thread;
 
     Replica(ReplicaBuilder options) {
@@ -49,9 +48,8 @@ public final class Replica implements AutoCloseable {
         RingChoice rings = options.pickRing();
         ring = rings == null ? null : rings.own;
         copyName = options.copyName(rings);
-        decrypter = options.decrypter;
         inherit = options.inherit;
-        live = new LiveCopy(options.reports ? new ConsumerState(options) : null);
+        live = new LiveCopy(options.reports ? new ConsumerState(options) : null, options.validator, options.decrypter);
         reporter = new Reporter(client.http, live);
         follower = new Follower(client.http, options, rings, live, reporter);
     }
@@ -74,7 +72,7 @@ public final class Replica implements AutoCloseable {
             ChangewellException problem = status().problem();
             live.firstCopy.completeExceptionally(new ChangewellException("UNREACHABLE",
                 "No node has sent a copy of tenant \"" + tenant + "\" within " + timeout.toMillis() + " ms"
-                + (problem == null ? "." : ": " + problem.getMessage()), problem));
+                + (problem == null ? "." : ": " + problem.getMessage()) + live.storedRejection, problem));
             live.settled.complete(null);
         });
         return opened;
@@ -139,8 +137,7 @@ public final class Replica implements AutoCloseable {
      * @return the JSON text of the value, or null if the key does not exist
      */
     public String unseal(String collection, String key, View view) {
-        Row row = Tree.get(view.copy.rows(collection), key);
-        return row == null ? null : SealedValues.open(row.text, collection, key, decrypter);
+        return view.unseal(collection, key);
     }
 
     /**

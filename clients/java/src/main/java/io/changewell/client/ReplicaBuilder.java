@@ -13,6 +13,7 @@ public final class ReplicaBuilder {
     String tenant;
     Path folder;
     Decrypter decrypter;
+    Validator validator;
     boolean clearIfForbidden;
     boolean inherit;
     RingList rings;
@@ -111,6 +112,19 @@ public final class ReplicaBuilder {
      */
     public ReplicaBuilder decrypter(Decrypter function) {
         decrypter = function;
+        return this;
+    }
+
+    /**
+     * Checks each new state, and the copy on disk, before the program sees it. If the function throws, the replica
+     * keeps the last accepted state, is {@code STALE}, and reports the rejection. Without an accepted state, opening
+     * fails with the code {@code REJECTED}.
+     *
+     * @param function throws an exception to reject a state
+     * @return this builder
+     */
+    public ReplicaBuilder validator(Validator function) {
+        validator = function;
         return this;
     }
 

@@ -27,6 +27,9 @@ final class Reporter {
         TIMERS.allowCoreThreadTimeOut(true);
     }
 
+    /** The state that a report describes. The rejection is null if the copy is the visible one. */
+    private record Subject(Copy copy, Rejection rejection) {}
+
     private final Http http;
     private final LiveCopy live;
     private Future<?> timer = CompletableFuture.completedFuture(null);
@@ -59,24 +62,27 @@ final class Reporter {
      * @return a future that completes after the report, or soon if the node is slow
      */
     synchronized CompletableFuture<Void> close(Ending ending) {
-        Copy copy = isClosing ? null : confirmedCopy();
+        Subject subject = isClosing ? null : subject();
         isClosing = true;
         timer.cancel(false);
-        if (copy == null) return CompletableFuture.completedFuture(null);
+        if (subject == null) return CompletableFuture.completedFuture(null);
         boolean hasFailed = ending == Ending.FAILED;
         // An earlier report that arrives later would revive the consumer.
         return request.thenRunAsync(() -> {
             // A node of 0.2.0 refuses the member "failed". It lists the consumer as rejecting instead.
-            if (isSupported && !send(copy, ending) && hasFailed) send(copy, Ending.STOPPED);
+            if (isSupported && !send(subject, ending) && hasFailed) send(subject, Ending.STOPPED);
         }, Mailbox.THREADS).completeOnTimeout(null, hasFailed ? FAIL_MS_MAX : CLOSE_MS_MAX, TimeUnit.MILLISECONDS)
             .exceptionally(error -> null);
     }
 
     /** Returns null if there is nothing to report. */
-    private Copy confirmedCopy() {
+    private Subject subject() {
+        if (live.consumer == null) return null;
+        Rejection rejection = live.rejection;
+        if (rejection != null) return new Subject(rejection.copy(), rejection);
         Copy copy = live.view().copy;
         boolean isCurrent = live.status().state() == Status.State.CURRENT && copy.identity != null;
-        return isCurrent && live.consumer != null ? copy : null;
+        return isCurrent ? new Subject(copy, null) : null;
     }
 
     private void schedule() {
@@ -90,18 +96,18 @@ final class Reporter {
         // A timer that has already started cannot be cancelled.
         if (isSending || isClosing) return;
         isDue = false;
-        Copy copy = confirmedCopy();
-        if (copy == null) return;
+        Subject subject = subject();
+        if (subject == null) return;
         isSending = true;
         notBeforeMs = nowMs() + GAP_MS;
-        request = CompletableFuture.runAsync(() -> send(copy, Ending.NONE), Mailbox.THREADS);
+        request = CompletableFuture.runAsync(() -> send(subject, Ending.NONE), Mailbox.THREADS);
     }
 
     /** Returns true if the node has accepted the report. */
-    private boolean send(Copy copy, Ending ending) {
+    private boolean send(Subject subject, Ending ending) {
         Node node = http.nodes.current();
-        String path = "/tenants/" + Http.escape(copy.identity.tenantId()) + "/consumers";
-        byte[] body = Json.encode(live.consumer.report(copy.revision, ending));
+        String path = "/tenants/" + Http.escape(subject.copy.identity.tenantId()) + "/consumers";
+        byte[] body = Json.encode(live.consumer.report(subject.copy.revision, subject.rejection, ending));
         try (Response response = http.sendShort(node, http.request(node, path)
                 .header("Content-Type", "application/json").POST(BodyPublishers.ofByteArray(body)))) {
             if (response.status >= 300) throw response.problem();

@@ -8,7 +8,8 @@ import java.time.Instant;
  * @param state whether the data can be read and is up to date
  * @param revision the replica contains all changes up to this revision
  * @param confirmedAt the time at which a node last confirmed this revision, or null if this has never happened
- * @param problem the last error of the connection, or null while the state is {@code CURRENT}
+ * @param problem the last error of the connection, or the code {@code REJECTED} if the {@link Validator} rejects the
+ *     newest state; null while the state is {@code CURRENT}
  * @param storageProblem the reason why the copy on disk is not updated, or null
  */
 public record Status(

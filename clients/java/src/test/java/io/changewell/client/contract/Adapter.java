@@ -32,6 +32,7 @@ import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 
@@ -46,8 +47,10 @@ public final class Adapter {
         final BlockingQueue<Step> steps = new LinkedBlockingQueue<>();
         final Map<String, ReplicaMap<Object>> maps = new ConcurrentHashMap<>();
         final Map<String, Index<String, Object>> indexes = new ConcurrentHashMap<>();
+        final List<Long> validated;
 
-        Session(CompletableFuture<Replica> opened) {
+        Session(CompletableFuture<Replica> opened, List<Long> validated) {
+            this.validated = validated;
             this.opened = opened;
         }
 
@@ -186,7 +189,9 @@ public final class Adapter {
         if (call.has("cert")) builder.certificate(Path.of(call.text("cert")), Path.of(call.text("key")));
         if ("clear".equals(call.text("onForbidden"))) builder.clearIfForbidden();
         if (call.has("waitForCurrentMs")) builder.waitForCurrent(Duration.ofMillis(call.number("waitForCurrentMs")));
-        Session session = new Session(builder.openAsync(Duration.ofMillis(call.number("timeoutMs"))));
+        List<Long> validated = new CopyOnWriteArrayList<>();
+        if (call.has("rejectText")) builder.validator(view -> validate(view, call.text("rejectText"), validated));
+        Session session = new Session(builder.openAsync(Duration.ofMillis(call.number("timeoutMs"))), validated);
         SESSIONS.put(call.text("replica"), session);
         return session.opened.thenApply(replica -> {
             replica.onChange(session.steps::add);
@@ -194,9 +199,19 @@ public final class Adapter {
         });
     }
 
+    private static void validate(View view, String rejectText, List<Long> validated) {
+        validated.add(view.revision());
+        for (String name : view.collections()) {
+            view.collection(name).forEach((key, text) -> {
+                if (text.equals(rejectText)) throw new IllegalArgumentException(name + "/" + key + " is invalid");
+            });
+        }
+    }
+
     private static Object run(Call call) throws InterruptedException {
         return switch (call.text("call")) {
             case "status" -> status(call.replica().status());
+            case "validated" -> call.session().validated;
             case "ring" -> call.replica().ring().orElse(null);
             case "dump" -> dump(call.replica());
             case "get" -> {
