@@ -50,7 +50,7 @@ final class LiveCopy {
     void open(Disk newDisk) {
         Blocks.Saved saved = read(newDisk);
         if (saved == null) return;
-        Rejection found = validate(saved.copy, true);
+        Rejection found = validator == null ? null : ask(validator::validateStored, saved.copy, 0);
         if (found == null) start(saved);
         else storedRejection = "\nThe program rejects the stored copy: " + found.reason();
     }
@@ -71,12 +71,15 @@ final class LiveCopy {
 
     /** Returns null if the program accepts the copy. Takes no lock, because the validator can be slow. */
     Rejection validate(Copy copy, boolean isReload) {
-        if (validator == null) return null;
+        return validator == null ? null : ask(validator, copy, isReload ? 0 : view().revision());
+    }
+
+    private Rejection ask(Validator function, Copy copy, long acceptedRevision) {
         try {
-            validator.validate(view().advance(copy));
+            function.validate(view().advance(copy));
             return null;
         } catch (Exception | Error error) {
-            return new Rejection(copy, isReload ? 0 : view().revision(), error);
+            return new Rejection(copy, acceptedRevision, error);
         }
     }
 

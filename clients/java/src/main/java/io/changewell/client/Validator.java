@@ -10,4 +10,14 @@ public interface Validator {
      * @throws Exception to reject the state; everyone who can read the tenant sees the message
      */
     void validate(View view) throws Exception;
+
+    /**
+     * Checks the copy on disk, before all other states. By default, this method calls {@link #validate(View)}.
+     *
+     * @param view all stored collections
+     * @throws Exception to open the replica as if there were no copy on disk
+     */
+    default void validateStored(View view) throws Exception {
+        validate(view);
+    }
 }
