@@ -1,0 +1,58 @@
+package io.changewell.spring;
+
+import io.changewell.client.Json;
+import io.changewell.client.View;
+import java.nio.charset.StandardCharsets;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.UUID;
+import org.springframework.core.env.MapPropertySource;
+
+/**
+ * The imported collection at one revision.
+ *
+ * @param digest identifies the values, and reveals nothing about sealed ones
+ */
+record State(long revision, String digest, MapPropertySource source) {
+    /** Throws if the collection does not exist, or if a sealed value cannot be opened. */
+    static State of(View view, Location location) {
+        String collection = location.collection;
+        if (!view.collections().contains(collection)) {
+            throw new IllegalStateException("The collection \"" + collection + "\" does not exist.");
+        }
+        Map<String, String> texts = view.collection(collection);
+        Map<String, Object> properties = new LinkedHashMap<>();
+        // The keys are sorted, so the key `shop.port` replaces the member `port` of the key `shop`.
+        for (String key : texts.keySet()) flatten(key, Json.read(view.unseal(collection, key)), properties);
+        String digest = UUID.nameUUIDFromBytes(texts.toString().getBytes(StandardCharsets.UTF_8)).toString();
+        return new State(view.revision(), digest, new MapPropertySource(location.toString(), properties));
+    }
+
+    /** Uses the names that Spring Boot gives to the parts of a YAML file. */
+    private static void flatten(String name, Object value, Map<String, Object> properties) {
+        if (value instanceof Map<?, ?> members) {
+            members.forEach((member, part) -> {
+                String separator = member.toString().startsWith("[") ? "" : ".";
+                flatten(name + separator + member, part, properties);
+            });
+        } else if (value instanceof List<?> items) {
+            if (items.isEmpty()) properties.put(name, "");
+            for (int at = 0; at < items.size(); at++) flatten(name + "[" + at + "]", items.get(at), properties);
+        } else {
+            // As a number, 2.5 would bind to an integer without an error.
+            properties.put(name, Objects.toString(value, ""));
+        }
+    }
+
+    /** Returns the names of the properties that differ. */
+    Set<String> differences(State other) {
+        Set<String> names = new TreeSet<>(source.getSource().keySet());
+        names.addAll(other.source.getSource().keySet());
+        names.removeIf(name -> Objects.equals(source.getProperty(name), other.source.getProperty(name)));
+        return names;
+    }
+}

@@ -1,0 +1,111 @@
+package io.changewell.spring;
+
+import io.changewell.client.Decrypter;
+import io.changewell.client.Replica;
+import io.changewell.client.Status;
+import io.changewell.client.Validator;
+import io.changewell.client.View;
+import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeUnit;
+import org.apache.commons.logging.Log;
+import org.apache.commons.logging.LogFactory;
+import org.springframework.context.ConfigurableApplicationContext;
+
+/**
+ * Connects a replica to an application. The replica stores a state only after {@link #validate} has returned, so this
+ * method waits until the application runs with the state.
+ */
+final class Subscription implements Validator {
+    private static final Log LOG = LogFactory.getLog(Subscription.class);
+    private static final Duration OPEN_TIMEOUT = Duration.ofSeconds(30);
+    private static final long REJECTION_SECONDS_MAX = 3;
+
+    final Location location;
+    private final LastFailure lastFailure;
+    /** Completes if a node has a newer state than {@link #stored}. */
+    private final CompletableFuture<State> newer = new CompletableFuture<>();
+    /** Completes when the application has started, and fails if it cannot start. */
+    private final CompletableFuture<Refresher> refresher = new CompletableFuture<>();
+    private CompletableFuture<Replica> opened;
+    /** The state with which the replica has opened. */
+    private volatile State stored;
+    /** The state with which the application starts. */
+    private State first;
+    /** The revision to confirm, or 0 while the application needs a restart. */
+    private volatile long usedRevision;
+
+    Subscription(Location location) {
+        this.location = location;
+        lastFailure = new LastFailure(location.folder().resolve("last-failure"));
+    }
+
+    /** Returns the state to start with. Throws CompletionException if there is none. */
+    State open(Decrypter decrypter) {
+        opened = location.builder().decrypter(decrypter).validator(this).confirmManually().openAsync(OPEN_TIMEOUT);
+        CompletableFuture.anyOf(opened, newer).join();
+        State newest = newer.getNow(stored);
+        first = lastFailure.is(newest) ? stored : newest;
+        usedRevision = first.revision();
+        return first;
+    }
+
+    @Override
+    public void validateStored(View view) {
+        stored = State.of(view, location);
+    }
+
+    @Override
+    public void validate(View view) throws InterruptedException {
+        State state = State.of(view, location);
+        // Without a copy on disk, there is no better state to protect.
+        if (stored == null) {
+            stored = state;
+            return;
+        }
+        newer.complete(state);
+        try {
+            usedRevision = refresher.get().apply(state) ? state.revision() : 0;
+            lastFailure.forget(state);
+        } catch (ExecutionException failedStart) {
+            throw Refusal.of(failedStart.getCause());
+        } catch (RuntimeException error) {
+            lastFailure.set(state);
+            LOG.error("Rejected revision " + state.revision() + " of " + location, error);
+            throw Refusal.of(error);
+        }
+    }
+
+    void started(ConfigurableApplicationContext context) {
+        LOG.info("Started with revision " + first.revision() + " of " + location);
+        refresher.complete(new Refresher(context, first));
+        opened.thenAccept(replica -> {
+            replica.onStatus(this::logProblems);
+            logProblems(replica.status());
+            replica.onChange(step -> replica.confirm(usedRevision));
+            replica.confirm(usedRevision);
+        });
+    }
+
+    void failed(Throwable error) {
+        lastFailure.set(first);
+        // If the validator is waiting, the replica can report only after it has got the result.
+        CompletableFuture<Object> rejected = new CompletableFuture<>();
+        boolean isWaiting = newer.isDone() && !refresher.isDone();
+        if (isWaiting && opened.isDone()) opened.join().onStatus(rejected::complete);
+        else rejected.complete(null);
+        refresher.completeExceptionally(error);
+        rejected.completeOnTimeout(null, REJECTION_SECONDS_MAX, TimeUnit.SECONDS).join();
+        opened.join().fail(first.revision(), Refusal.of(error).getMessage());
+    }
+
+    void close() {
+        opened.join().close();
+    }
+
+    private void logProblems(Status status) {
+        if (status.problem() != null) LOG.warn(location + " keeps its last values. " + status.problem().getMessage());
+        if (status.storageProblem() != null) LOG.warn(status.storageProblem());
+    }
+}

@@ -1,0 +1,151 @@
+import { generateKeyPairSync } from 'node:crypto'
+import { readFile, writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import t from 'tap'
+import { keyIdOf, seal } from '../../../model/sealed/cipher.ts'
+import type { PrivateKey } from '../../../model/sealed/recipient.ts'
+import { start, type RunningCommand } from '../../../test/app/command.ts'
+import { Site } from '../../../test/delivery/setup.ts'
+import { blocksOf, codeOf } from '../../../test/docs/code.ts'
+import { matches } from '../../../test/support/matches.ts'
+import { project } from '../../../test/support/project.ts'
+import { without } from '../../../test/support/requirements.ts'
+import { tempDir } from '../../../test/support/temp-dir.ts'
+import { waitFor } from '../../../test/support/wait-for.ts'
+import { FaultProxy, hangUp } from '../../contract/fault-proxy.ts'
+import { buildApplication, javaOptions, page } from './build.ts'
+
+t.test('a Spring Boot application', { skip: without('mvn') }, async (t) => {
+  const site = await Site.start(t)
+  const classPath = await buildApplication(tempDir(t))
+  const proxy = await FaultProxy.open(t, site.node.url)
+  const cwd = site.folder
+  await writeFile(join(cwd, 'application.properties'), (await codeOf(page, 'properties')).replace('http://localhost:9000', proxy.url))
+  for (const line of (await blocksOf(page, 'sh'))[1]!.trim().split('\n')) {
+    t.equal((await site.run(line.replaceAll("'", '').split(' ').slice(1))).code, 0, line)
+  }
+  await site.write({ 'pool.maxSize': 10 }, 'acme')
+
+  const settings = { CHANGEWELL_WAIT_FOR_CURRENT: '30s', CHANGEWELL_CACHE: 'cache', CHANGEWELL_INSTANCE: 'shop-1' }
+  const launch = (...args: string[]): RunningCommand => (
+    start(t, args, settings, { program: ['java', ...javaOptions, '-cp', classPath, 'example.Main'], cwd }))
+  let shop = launch()
+
+  /** The empty path returns the timeout, the workers, the currencies, the size of the pool and the greeting. */
+  async function get (path = ''): Promise<string> {
+    const pattern = /Listening on (\d+)\./
+    const [, port] = pattern.exec(await shop.waitForOutput(pattern))!
+    return (await fetch(`http://127.0.0.1:${port}/${path}`)).text()
+  }
+  async function stop (): Promise<void> {
+    shop.child.kill()
+    await shop.ended
+  }
+  /** Returns `current`, or the first sentence of the rejection. */
+  async function write (values: Record<string, unknown>): Promise<string> {
+    const { state, rejected } = await site.settled(await site.write(values))
+    return rejected?.reason.replace('. The log of the application has the details.', '') ?? state
+  }
+
+  await get()
+
+  await t.test('starts with own and inherited values', async (t) => {
+    t.equal(await get(), '[PT5S, 4, [EUR, USD], 10, hello]')
+    matches(t, await site.settled(await site.node.revision()), { name: 'shop', state: 'current', collections: ['config'] })
+  })
+
+  await t.test('refreshes its beans before it confirms a write', async (t) => {
+    t.equal(await write({ 'checkout.timeout': '6s', shop: { currencies: ['CHF'] }, 'mail.region': 'eu' }), 'current')
+    t.equal(await get(), '[PT6S, 1, [CHF], 10, hello]', 'a deleted property returns to its default')
+    t.equal(await get('refresh'), '[]', 'a manual refresh changes nothing')
+  })
+
+  await t.test('rejects a write that does not bind, and uses no part of it', async (t) => {
+    const cases: Array<[string, unknown, RegExp]> = [
+      ['checkout.timeout', 'soon', /^Cannot bind \$\{checkout.timeout} in Checkout$/],
+      ['checkout.timeout', undefined, /^Cannot bind \$\{checkout.timeout} in Checkout$/],
+      ['shop.workers', 2.5, /^Cannot bind shop.workers$/],
+      ['shop.workers', 800, /^shop.workers violates the constraint Max$/],
+      ['pool.maxSize', 'many', /^Cannot bind pool.max-size$/],
+      ['mail.region', 'e', /^Cannot bind mail.region$/],
+      ['logging.level.example', 'loud', /^Cannot bind logging.level.example$/],
+    ]
+    for (const [key, value, reason] of cases) {
+      t.match(await write({ 'checkout.timeout': '99s', [key]: value }), reason)
+      t.equal(await write({ [key]: undefined, 'checkout.timeout': '6s' }), 'current')
+    }
+    t.match(await get('timeouts'), /^\[6s(, 6s)*]$/)
+  })
+
+  await t.test('opens sealed values, and does not report them', async (t) => {
+    const { d, ...publicKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' }).privateKey.export({ format: 'jwk' }) as PrivateKey
+    await writeFile(join(cwd, 'shop.key'), JSON.stringify({ ...publicKey, d, kid: await keyIdOf(publicKey) }))
+    const sealed = async (json: string): Promise<unknown> => (
+      JSON.parse(await seal(json, { collection: 'config', key: 'shop.workers' }, [{ name: 'shop', publicKey }])))
+    t.equal(await write({ 'shop.workers': await sealed('"secret"') }), 'Cannot bind shop.workers')
+    t.equal(await write({ 'shop.workers': await sealed('8') }), 'current')
+    t.equal(await get(), '[PT6S, 8, [CHF], 10, hello]')
+    t.equal(await write({ 'shop.workers': 8 }), 'current')
+    const main = await readFile(join(project, 'clients/spring/test/Main.java'), 'utf8')
+    t.ok(main.includes((await blocksOf(page, 'java'))[1]!), 'the application has the line of the guide')
+  })
+
+  await t.test('does not confirm a value that needs a restart', async (t) => {
+    const revision = await site.write({ 'pool.maxSize': 20 })
+    await shop.waitForOutput(/Restart the application to use the new values of \[pool.maxSize]/)
+    const laterReport = await site.settled(await site.write({ 'checkout.timeout': 'soon' }))
+    t.ok(laterReport.revision < revision)
+  })
+
+  await t.test('restores the earlier values if a bean throws', async (t) => {
+    t.equal(await write({ greeting: '', 'checkout.timeout': '7s', 'shop.workers': 9 }), 'Cannot create the bean scopedTarget.greeting')
+    t.equal(await get(), '[PT6S, 8, [CHF], 10, hello]')
+  })
+
+  await t.test('restarts with the last accepted state while the cluster has a rejected one', async (t) => {
+    await stop()
+    shop = launch()
+    await shop.waitForOutput(/Rejected revision/)
+    t.equal(await get(), '[PT6S, 8, [CHF], 20, hello]')
+  })
+
+  await t.test('is listed as failed if it cannot start with a new state', async (t) => {
+    await stop()
+    await site.write({ greeting: 'hi', 'shop.workers': 'many' })
+    t.equal((await launch().ended).code, 1)
+    matches(t, await site.consumers(), [{ state: 'failed', rejected: { reason: /^Cannot bind shop.workers\./ } }])
+  })
+
+  await t.test('starts during an outage, and refreshes afterwards', async (t) => {
+    proxy.fault = hangUp
+    await site.write({ 'shop.workers': 9 })
+    shop = launch('--changewell.wait-for-current=1s')
+    t.equal(await get(), '[PT6S, 8, [CHF], 20, hello]')
+    proxy.fault = null
+    await waitFor(async () => (await site.consumers())[0]?.state === 'current', 'the confirmation', 90)
+    t.equal(await get(), '[PT7S, 9, [CHF], 20, hi]')
+    await stop()
+    await waitFor(async () => (await site.consumers()).length === 0, 'the last report')
+  })
+
+  await t.test('starts with values that have changed since its last run', async (t) => {
+    const revision = await site.write({ 'pool.maxSize': 30 })
+    shop = launch()
+    t.equal(await get(), '[PT7S, 9, [CHF], 30, hi]')
+    t.equal((await site.settled(revision)).state, 'current')
+    await stop()
+  })
+
+  await t.test('explains why it cannot import a collection', async (t) => {
+    const { code, stdout, stderr } = await launch('--changewell.rings=canary=100').ended
+    t.equal(code, 1)
+    t.match(stdout + stderr, /Cannot import changewell:acme\/production\/config\. .*acme\/production\/canary/)
+  })
+
+  await t.test('refuses a URL that comes too late for the import', async (t) => {
+    await writeFile(join(cwd, 'application-late.properties'), `changewell.url=${site.node.url}`)
+    const { code, stdout, stderr } = await launch('--spring.profiles.active=late').ended
+    t.equal(code, 1)
+    t.match(stdout + stderr, 'Set them in the file that has spring.config.import')
+  })
+}).catch(t.threw)
