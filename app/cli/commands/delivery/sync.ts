@@ -13,6 +13,7 @@ import type { Target } from '../../api/target.ts'
 import { layoutOf } from '../../files/write-files.ts'
 import { addWithholdOption } from '../../processes/withhold-credentials.ts'
 import type { Files, KeyValue } from './destination.ts'
+import { flagFileOf } from './flag-file.ts'
 import { stableInstance } from './stable-instance.ts'
 import { addSubscriptionOptions, Subscription, type SubscriptionOptions } from './subscription.ts'
 import { SyncedFile } from './synced-file.ts'
@@ -25,6 +26,7 @@ import { renderOpened } from './opened-files.ts'
 interface Options extends SubscriptionOptions, Scripts {
   format: 'json' | 'yaml'
   nest?: true
+  flagd?: true
   text?: boolean
 }
 
@@ -42,18 +44,21 @@ export default function sync (command: Command): void {
     .option('--text', 'In a folder, write each string as a text file with the name of its key (default)')
     .option('--no-text', 'In a folder, also write strings in the format of --format')
     .option('--nest', 'In a single file, make nested objects from dotted keys, such as db.port')
+    .addOption(new Option('--flagd', 'Check each key as a feature flag, and write a .json file for the flagd providers of OpenFeature').conflicts('nest'))
   addSubscriptionOptions(command, 'the name of the collection')
     .action(run)
     .addHelpText('after', `
 Examples:
   changewell sync acme/production/nginx /etc/nginx/conf.d --check 'nginx -t' --exec 'nginx -s reload'
   changewell sync acme/production/config app.yaml --once
+  changewell sync acme/production/flags flags.json --flagd
   changewell sync acme/production/env .env --name billing --exec 'systemctl restart billing'`)
 }
 
 async function run (target: Target, path: string, options: Options, command: Command): Promise<void> {
   if (path === '-') throw new ExplainedError('sync needs a file or a folder. For standard output, run: changewell export', 2)
   const format = layoutOf(path, { ...options, warn: printWarning })
+  if (options.flagd && format !== 'json') throw new ExplainedError(`--flagd needs a .json file, such as flags.json, but the path is ${path}`, 2)
   if (command.getOptionValueSource('format') === 'cli' && (format ?? options.format) !== options.format) {
     printWarning(`--format is ignored, because the name ${path} determines the format`)
   }
@@ -86,7 +91,8 @@ async function renderToFolder (values: KeyValue[], { format, text }: Options): P
   return files
 }
 
-async function renderToFile (values: KeyValue[], format: Format, { nest }: Options): Promise<Files> {
+async function renderToFile (values: KeyValue[], format: Format, { nest, flagd }: Options): Promise<Files> {
+  if (flagd) values = flagFileOf(values)
   if (format === 'env') values = values.map(({ key, data }) => ({ key, data: JSON.stringify(variableText(data)) }))
   let content = ''
   for await (const part of renderFile(values, format, { nest, warn: printWarning })) content += part
