@@ -15,6 +15,7 @@ export interface OpenOptions {
   cert?: string
   key?: string
   onForbidden?: 'clear'
+  rejectText?: string
   waitForCurrentMs?: number
   timeoutMs?: number
 }

@@ -2,7 +2,7 @@ import { readFileSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import t from 'tap'
 import { production, Site } from '../delivery/setup.ts'
-import { matches } from '../support/matches.ts'
+import { containing, matches } from '../support/matches.ts'
 import { invalidFlags, validFlag } from './invalid-flags.ts'
 
 async function put ({ node }: Site, body: string): Promise<Response> {
@@ -25,7 +25,7 @@ t.test('sync --flagd never writes a file with an invalid flag', async (t) => {
     await put(site, json)
     const { rejected } = await site.settled(await site.node.revision())
     t.match(rejected?.reason, 'the flag "other" is invalid: ', json)
-    t.match(rejected?.reason, reason)
+    matches(t, rejected?.reason, containing(reason))
   }
   t.equal(statSync(path).ctimeMs, ctimeMs)
   t.equal((await site.settled(await site.write({ other: undefined }))).state, 'current')

@@ -79,7 +79,7 @@ public class Main {
             object.decrypt(new MultiDecrypter(JWK.parse(Files.readString(Path.of("shop.key")))));
             return object.getPayload().toBytes();
         };
-        application.addBootstrapRegistryInitializer(registry -> registry.register(Decrypter.class, context -> decrypter));
+        application.addBootstrapRegistryInitializer(registry -> registry.register(Decrypter.class, unused -> decrypter));
         var context = application.run(args);
         var server = HttpServer.create(new InetSocketAddress("127.0.0.1", 0), 0);
         server.createContext("/", exchange -> {

@@ -71,7 +71,7 @@ t.test('a Spring Boot application', { skip: without('mvn') }, async (t) => {
       ['logging.level.example', 'loud', /^Cannot bind logging.level.example$/],
     ]
     for (const [key, value, reason] of cases) {
-      t.match(await write({ 'checkout.timeout': '99s', [key]: value }), reason)
+      matches(t, await write({ 'checkout.timeout': '99s', [key]: value }), reason)
       t.equal(await write({ [key]: undefined, 'checkout.timeout': '6s' }), 'current')
     }
     t.match(await get('timeouts'), /^\[6s(, 6s)*]$/)

@@ -60,7 +60,8 @@ record Binding(boolean isFixed, Consumer<Trial> action) {
     /** Returns the fields and parameters with {@code @Value}. The factory method can be null. */
     private static List<DependencyDescriptor> valuesOf(Class<?> type, Method factory) {
         List<DependencyDescriptor> points = new ArrayList<>();
-        ReflectionUtils.doWithFields(type, field -> points.add(new DependencyDescriptor(field, true)), Binding::isValue);
+        ReflectionUtils.doWithFields(type, field -> points.add(new DependencyDescriptor(field, true)),
+            Binding::isValue);
         List<Executable> calls = new ArrayList<>();
         if (factory == null) calls.addAll(List.of(type.getDeclaredConstructors()));
         else calls.add(factory);

@@ -20,7 +20,9 @@ record Settings(
         if (hasText(token)) builder.token(() -> token);
         if (hasText(tokenFile)) builder.tokenFile(Path.of(tokenFile));
         if (hasText(ca)) builder.ca(Path.of(ca));
-        if (hasText(cert) != hasText(key)) throw new IllegalArgumentException("Set both changewell.cert and changewell.key.");
+        if (hasText(cert) != hasText(key)) {
+            throw new IllegalArgumentException("Set both changewell.cert and changewell.key.");
+        }
         if (hasText(cert)) builder.certificate(Path.of(cert), Path.of(key));
         if (hasText(rings)) builder.rings(rings);
         return hasText(instance) ? builder.consumer(application, instance) : builder.consumer(application);
