@@ -10,7 +10,7 @@ import { Problem } from '../../model/problem.ts'
 /** Only days that exist match, because `Date.parse` reads February 30 as March 2. */
 const monthAndDay = '(0[1-9]|1[0-2])-(0[1-9]|1[0-9]|2[0-8])|(0[13-9]|1[0-2])-(29|30)|(0[13578]|1[02])-31'
 const leapYear = '[0-9]{2}(0[48]|[2468][048]|[13579][26])|([02468][048]|[13579][26])00'
-const timePattern = `^([0-9]{4}-(${monthAndDay})|(${leapYear})-02-29)T([01][0-9]|2[0-3]):[0-5][0-9]` +
+export const timePattern = `^([0-9]{4}-(${monthAndDay})|(${leapYear})-02-29)T([01][0-9]|2[0-3]):[0-5][0-9]` +
   '(:[0-5][0-9](\\.[0-9]{1,9})?)?(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])$'
 const time = new RegExp(timePattern)
 

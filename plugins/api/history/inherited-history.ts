@@ -1,3 +1,4 @@
+import { reviewOf } from '../../../model/proposal-record.ts'
 import { readCatalogHistory, undo, type UndoStep } from '../../../storage/read/branch.ts'
 import { firstRevisionOf } from '../../../storage/read/history-gaps.ts'
 import { allChanges, readEach } from '../../../storage/read/history.ts'
@@ -106,7 +107,7 @@ class InheritedHistory {
       scanned += 1 + revisions.length
       if (scanned >= scanMax) return { changes, next: Math.max(low, revisionOfKey(row.key)), trimmed: false }
     }
-    return { changes, next: null, trimmed: this.#firstRevision() > created + 1 }
+    return { changes, next: null, trimmed: this.#firstRevision() > Math.max(first, created + 1) }
   }
 
   #firstRevision (): number {
@@ -148,8 +149,9 @@ class InheritedHistory {
   #withNotes (change: Change, text: Buffer, before?: Buffer): HistoryEntry {
     const entry = entryOf({ revision: change.revision, text }, this.#previous, before)
     if (!this.#query.access.seesChange(change)) return entry
-    const { author, root, actor, message, tags, promotedFrom } = headOf(change.text)
-    const notes = JSON.stringify({ author, root, actor, message, tags, promotedFrom })
+    const head = headOf(change.text)
+    const { author, root, actor, message, tags, promotedFrom } = head
+    const notes = JSON.stringify({ author, root, actor, ...reviewOf(head), message, tags, promotedFrom })
     return notes === '{}' ? entry : { ...entry, text: `${entry.text.slice(0, -1)},${notes.slice(1)}` }
   }
 }

@@ -15,6 +15,7 @@ import { sendJson } from '../../http/send-json.ts'
 import { confirmInherit, inheritHeader, inheritQuery } from '../inherit.ts'
 import { entryOf, mergePages, type HistoryPage } from './history-page.ts'
 import { readInheritedPage } from './inherited-history.ts'
+import { periodOf, periodQuery, type Period } from './period.ts'
 
 /** Query parameters for pages of changes, newest first. */
 export const historyQuery = {
@@ -31,6 +32,7 @@ const query = Type.Object({
   collection: Type.Optional(Type.String({ description: 'Returns only the changes of this collection.', examples: ['settings'] })),
   inherit: Type.Optional({ ...inheritQuery.inherit, description: 'Adds the changes of ancestors that reached the tenant, and the start and end of their sharing. These changes have `from`.' }),
   own: Type.Optional(Type.Boolean({ description: 'If `false`, omits the changes of the tenant and its child tenants. Use it with `inherit=true`.', examples: [true] })),
+  ...periodQuery,
   ...historyQuery,
 }, { additionalProperties: false })
 
@@ -41,7 +43,7 @@ export const history = Type.Object({
     before: Type.Optional(Type.Any({ description: 'The value of the key before this change. Absent if the key did not exist.' })),
   })),
   next: nextBefore,
-  trimmed: Type.Boolean({ description: 'True on the last page if older changes were removed from the history.' }),
+  trimmed: Type.Boolean({ description: 'True on the last page if older changes were removed from the history. With `since`, only changes after it count.' }),
 }, {
   examples: [{ changes: [{ ...exampleChange, previous: 1041, before: { retries: 2 } }], next: null, trimmed: false }],
 })
@@ -69,15 +71,18 @@ export function tenantHistoryRoute (instance: FastifyInstance): void {
     if (request.query.consistency === 'linearizable') await app.raft.readBarrier()
     if (database.indexedSince === null) throw new Problem('NOT_READY', { reason: 'the indexes of the history are being built after an upgrade' })
     const access = app.access.of(request)
-    const last = Math.min(before - 1, database.revision)
+    const { first, last: end } = await periodOf(database, request.query)
+    const last = Math.min(before - 1, end)
     // No change has the revision 0, so this only looks for the place.
-    let page = await readPage(placesNamed(database, tenant, collection), own ? last : 0, limit, access)
+    let page = await readPage(placesNamed(database, tenant, collection), { first, last: own ? last : 0 }, limit, access)
     if (confirmInherit(request.query, reply)) {
       const size = { limit, bytesMax: config.pageBytesMax, scanMax: config.pageScanMax }
-      const range = { first: page?.next ?? 0, last }
+      const range = { first: page?.next ?? first, last }
       const inherited = await readInheritedPage(database, { tenant, collection, access, ...range, ...size })
       page = page === null || inherited === null ? page ?? inherited : mergePages([page, inherited], size)
     }
+    // The deleted history can have had another tenant with this name, or a collection that was shared.
+    if (page?.next === null && first > 0 && first < database.firstRevision) page.trimmed = true
     // The tenant can get a hidden name during the read.
     access.assert('read', tenant)
     if (page !== null) return sendJson(reply, Buffer.from(`{"changes":[${page.changes.map(({ text }) => text).join()}],"next":${page.next},"trimmed":${page.trimmed}}`))
@@ -87,14 +92,14 @@ export function tenantHistoryRoute (instance: FastifyInstance): void {
 
   /** Returns null if there is no place. */
   async function readPage (
-    places: AsyncIterable<Place>, last: number, limit: number, access: Access
+    places: AsyncIterable<Place>, { first, last }: Period, limit: number, access: Access
   ): Promise<HistoryPage | null> {
     let page: HistoryPage | null = null
     let [bytes, scanned, previous] = [0, 0, Infinity]
     for await (const place of places) {
       if (!access.seesTenant(place.tenant)) continue
       page ??= { changes: [], next: null, trimmed: false }
-      for await (const step of placeHistory(database, place, firstOf(place), last)) {
+      for await (const step of placeHistory(database, place, Math.max(first, firstOf(place)), last)) {
         for await (const changes of step.changes) {
           for (const change of changes.filter((one) => access.seesChange(one))) {
             if (page.changes.length === limit || bytes >= config.pageBytesMax) {
@@ -110,7 +115,7 @@ export function tenantHistoryRoute (instance: FastifyInstance): void {
         }
         if (++scanned === config.pageScanMax) return { ...page, next: step.before }
       }
-      if (firstOf(place) > place.from) return { ...page, trimmed: true }
+      if (firstOf(place) > Math.max(first, place.from)) return { ...page, trimmed: true }
     }
     return page
   }

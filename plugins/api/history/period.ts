@@ -1,0 +1,49 @@
+import { isDecimal } from '../../../model/names.ts'
+import { Problem } from '../../../model/problem.ts'
+import { Type } from '../../../model/schema-type.ts'
+import type { Database } from '../../../storage/database/database.ts'
+import { revisionAt } from '../../../storage/read/past-catalog.ts'
+import { timePattern } from '../past-revision.ts'
+
+/** The oldest and the newest revision to read. `first` is 0 without a start. */
+export interface Period {
+  first: number
+  last: number
+}
+
+const pattern = `^(0|[1-9][0-9]{0,14})$|${timePattern}`
+const moment = new RegExp(pattern)
+
+const bound = (description: string) => Type.Optional(
+  Type.String({ description, examples: ['2026-11-23T21:45:10Z'], limits: () => ({ pattern }) }))
+
+export const periodQuery = {
+  since: bound('Returns only changes after this revision, or after this time (ISO 8601, with a time zone).'),
+  until: bound('Returns only changes up to this revision or time.'),
+}
+
+/** @throws Problem INVALID_FIELD, REVISION_NOT_FOUND */
+export async function periodOf (
+  database: Database, { since, until }: { since?: string, until?: string }
+): Promise<Period> {
+  const first = since === undefined ? 0 : await revisionOf(database, since, 'since') + 1
+  const last = until === undefined ? database.revision : await revisionOf(database, until, 'until')
+  if (last < first - 1) throw new Problem('INVALID_FIELD', { field: 'until', reason: 'must not be before since' })
+  return { first, last }
+}
+
+/** Returns 0 for a time before the history. */
+async function revisionOf (database: Database, text: string, field: string): Promise<number> {
+  if (!moment.test(text)) {
+    throw new Problem('INVALID_FIELD', { field, reason: 'must be a revision, or a date and time such as 2026-11-23T14:00Z' })
+  }
+  if (isDecimal(text)) {
+    const [revision, lastRevision] = [Number(text), database.revision]
+    if (revision > lastRevision) throw new Problem('REVISION_NOT_FOUND', { revision, lastRevision })
+    return revision
+  }
+  return await revisionAt(database, Date.parse(text)).catch((error: unknown) => {
+    if (error instanceof Problem && error.code === 'TIME_TRIMMED') return 0
+    throw error
+  })
+}
