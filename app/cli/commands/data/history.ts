@@ -5,6 +5,7 @@ import type { RawJson } from '../../../../model/json/raw-json.ts'
 import { ExplainedError } from '../../../../model/explained-error.ts'
 import { describeTexts } from '../../terminal/line-differences.ts'
 import { printRows } from '../../terminal/print-rows.ts'
+import { reviewText } from '../../terminal/review-text.ts'
 import { shownAuthor } from '../../terminal/shown-author.ts'
 import { timeText } from '../../terminal/time.ts'
 import { keyWords, type Target } from '../../api/target.ts'
@@ -83,8 +84,11 @@ function noteOf (change: Version, previous: Version | undefined): string | undef
   return expiryNote(change, change.data === undefined) ?? (replacesTemporary ? 'permanent' : undefined)
 }
 
-function messageOf ({ message = '', promotedFrom }: Version): string {
-  return promotedFrom === undefined ? message : `${message} (${describePromotion(promotedFrom)})`.trimStart()
+function messageOf (change: Version): string {
+  const { message = '', promotedFrom } = change
+  const notes = [promotedFrom && describePromotion(promotedFrom), reviewText(change)]
+    .filter((note) => note !== undefined)
+  return notes.length === 0 ? message : `${message} (${notes.join(', ')})`.trimStart()
 }
 
 function describe ({ data }: Version, previous: Version | undefined): { cell: string, details?: string } {

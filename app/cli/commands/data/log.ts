@@ -1,16 +1,18 @@
 import { stderr, stdout } from 'node:process'
 import { buffer } from 'node:stream/consumers'
-import type { TenantHistory } from '../../../../model/api/responses.ts'
+import type { RolloutDetails, TenantHistory } from '../../../../model/api/responses.ts'
 import { decodeCollectionUpdate } from '../../../../model/collection-update.ts'
 import type { RawJson } from '../../../../model/json/raw-json.ts'
 import { ExplainedError } from '../../../../model/explained-error.ts'
+import { reviewOf } from '../../../../model/proposal-record.ts'
 import { printWarning } from '../../terminal/print-warning.ts'
 import { isTopLevel } from '../../api/inheritance.ts'
 import { inLine, styled } from '../../terminal/guard.ts'
+import { reviewText } from '../../terminal/review-text.ts'
 import { shownAuthor } from '../../terminal/shown-author.ts'
 import { timeText } from '../../terminal/time.ts'
 import { findCurrentPlace, meaningsOf, throwMissing, unlessMissing, type PlaceName } from '../../api/place.ts'
-import { toJsonText } from '../../api/raw-json.ts'
+import { readJson, toJsonText } from '../../api/raw-json.ts'
 import { openCall, openStreamCall, RejectedError, type StreamCall } from '../../api/call.ts'
 import { tenantPath } from '../../api/paths.ts'
 import { createsPlace, describeChange, describePromotion, parseWithChanges } from '../../writes/listed-changes.ts'
@@ -44,10 +46,16 @@ export async function printLog (name: string, options: Options): Promise<void> {
     const first = await unlessMissing(readPage(Math.min(limit + 1, pageSizeMax)))
     if (first === null) continue
     let count = 0
+    const rollouts = new Set<number>()
     if (json) stdout.write('{"writes":[')
     for await (const changes of writesOf(readPage, first)) {
       if (count > 0) stdout.write(json ? ',' : '\n')
       stdout.write(json ? jsonOf(changes) : describe(changes, place))
+      const { rollout } = signedChange(changes)
+      if (!json && rollout !== undefined && !rollouts.has(rollout)) {
+        rollouts.add(rollout)
+        stdout.write(await describeRollout(send, rollout))
+      }
       if (++count === limit) break
     }
     if (json) stdout.write(']}\n')
@@ -97,9 +105,10 @@ async function * writesOf (readPage: PageReader, first: Page): AsyncGenerator<Ch
 
 function jsonOf (changes: Change[]): string {
   const { revision, previous, timestamp } = changes.at(-1)!
-  const { author, root, actor } = signedChange(changes)
+  const signed = signedChange(changes)
+  const { author, root, actor } = signed
   const list = changes.map((change) => toJsonText({ ...change, previous: undefined }))
-  return `${JSON.stringify({ revision, previous, timestamp, author, root, actor }).slice(0, -1)},"changes":[${list.join()}]}`
+  return `${JSON.stringify({ revision, previous, timestamp, author, root, actor, ...reviewOf(signed) }).slice(0, -1)},"changes":[${list.join()}]}`
 }
 
 function describe (changes: Change[], place: PlaceName): string {
@@ -107,13 +116,27 @@ function describe (changes: Change[], place: PlaceName): string {
   const signed = signedChange(changes)
   const author = shownAuthor(signed.author, signed)
   const origin = promotedFrom === undefined ? undefined : describePromotion(promotedFrom)
-  // A revert keeps the schemas and the values of ancestors.
+  // A revert keeps the schemas, the overrides of rollouts and the values of ancestors.
   const own = changes.filter(({ from }) => from === undefined)
-  const isFinal = own.some((change) => createsPlace(change, place)) || own.every(isSchemaChange)
+  const isFinal = own.some((change) => createsPlace(change, place)) || own.every(isSchemaChange) || isStage(own)
   const undo = isFinal ? undefined : `(undo: --at ${previous})`
-  const head = [`revision ${revision}`, timeText(timestamp), author, origin, undo].filter((part) => part !== undefined).join('  ')
+  const head = [`revision ${revision}`, timeText(timestamp), author, reviewText(signed), origin, undo]
+    .filter((part) => part !== undefined).join('  ')
   const messages = new Set(changes.flatMap(({ message }) => message === undefined ? [] : [`"${inLine(message)}"\n`]))
   return `${styled('bold', inLine(head))}\n${[...messages, ...changes.map(describeWithSource)].join('')}`
+}
+
+/** A pause changes no data, so only the record has its reason. The record can be hidden, deleted or unavailable. */
+async function describeRollout (send: StreamCall, id: number): Promise<string> {
+  const { state, reason } = await readJson<RolloutDetails>(send, `/rollouts/${id}`).catch(() => null) ?? {}
+  if (state === undefined) return ''
+  return `${inLine(`Rollout ${id} is ${state}${reason === undefined ? '.' : `: ${reason}`}`)}\n`
+}
+
+/** Returns true for a write that only adds or removes the overrides of a rollout. */
+function isStage (changes: Change[]): boolean {
+  const keys = changes.filter(({ key }) => key !== undefined)
+  return keys.length > 0 && keys.every(({ rollout, lease }) => rollout !== undefined && lease !== undefined)
 }
 
 /** Returns a change with the author of its write. An inherited change can lack the author. */
