@@ -1,4 +1,5 @@
 import { stderr } from 'node:process'
+import { addAbortSignal } from 'node:stream'
 import { Backoff } from '../../../clients/node/src/backoff.ts'
 import { ChangewellError, isRejection } from '../../../clients/node/src/error.ts'
 import { parseLine } from '../../../clients/node/src/feed.ts'
@@ -18,6 +19,17 @@ export interface Position {
   revision: number
   /** Number of descendants at this revision. A tenant whose deletion has left the history shows only here. */
   children?: number | undefined
+  /** For `watch --writes`: all events of proposals up to this number have been processed. */
+  sequence?: number | undefined
+}
+
+export interface FollowOptions {
+  /** True to include inherited values, but no child tenants. The default is true for a collection. */
+  inherits?: boolean | undefined
+  /** Gets a sentence for each gap. With it, a gap at the start is no error, and no step stands for a gap. */
+  onGap?: (reason: string) => void
+  /** Ends the feed, also while it waits for a change. */
+  signal?: AbortSignal
 }
 
 export interface Step extends Position {
@@ -42,12 +54,15 @@ const countMs = 10_000
  * cannot continue at its position. Deleted history is no obstacle if it had no change for the feed.
  *
  * @param position where the feed resumes, or null to start with new changes
- * @param inherits true to include inherited values, but no child tenants. The default is true for a collection.
  * @throws ExplainedError if the first connection fails, if the place is deleted, or if the caller loses access
  */
 export async function * follow (
-  urls: string, name: string, position: Position | null, inherits?: boolean
+  urls: string, name: string, position: Position | null, { inherits, onGap, signal }: FollowOptions
 ): AsyncGenerator<Step> {
+  function reportGap (reason: string): void {
+    warn(reason)
+    onGap?.(reason)
+  }
   const backoff = new Backoff(new Set(), 1000)
   let scope = await scopeOf(urls, name, inherits)
   let clusterId = position?.clusterId
@@ -68,7 +83,7 @@ export async function * follow (
         // A restore keeps the ids of tenants. In an unrelated cluster, the same id can belong to another tenant.
         const found = await scopeOf(urls, name, inherits)
         if (queryOf(found) !== queryOf(scope)) since = 'now'
-        warn(`this is now cluster ${foundId} instead of ${clusterId}, for example after a restore. Changes may have been missed.`)
+        reportGap(`this is now cluster ${foundId} instead of ${clusterId}, for example after a restore. Changes may have been missed.`)
         ;[scope, clusterId, isForeign, children] = [found, foundId, true, undefined]
       }
       const send = await openStreamCall(urls, { timeoutMs: responseTimeoutMs })
@@ -84,6 +99,7 @@ export async function * follow (
       }
       const path = `/changes?${queryOf(scope)}&since=${since}`
       const { headers, body } = await inheriting(send, !scope.inherits)('GET', path, { accept: 'application/x-ndjson' })
+      if (signal !== undefined) addAbortSignal(signal, body)
       foundId = String(headers['changewell-cluster-id'])
       clusterId ??= foundId
       if (foundId !== clusterId) {
@@ -110,6 +126,7 @@ export async function * follow (
         }
       }
     } catch (thrown) {
+      if (signal?.aborted === true) return
       const error = explained(thrown, urls)
       if (gap !== null && error instanceof RejectedError && error.code === 'REVISION_TRIMMED') {
         // The next request shows whether the gap has grown.
@@ -123,12 +140,14 @@ export async function * follow (
         const isOwn = (error.headers['changewell-cluster-id'] ?? clusterId) === clusterId
         if (isOwn && until > examinedUntil) gap = { error, until }
         if (gap !== null) continue
+        if (isOwn && onGap !== undefined) isStarted = true
       }
       if (error instanceof RejectedError && error.code === 'INHERITANCE_CHANGED' && clusterId !== undefined) {
         // Scripts must run, because many inherited values can have changed.
         since = error.problem.revision!
         isStarted = true
-        yield { clusterId, revision: since, change: inheritanceChange(since) }
+        onGap?.(`the write at revision ${since} has changed which collections ${name} inherits. Its values are not listed.`)
+        yield { clusterId, revision: since, change: onGap === undefined ? inheritanceChange(since) : null }
         continue
       }
       if (!isStarted || error instanceof SignedOutError) throw error
@@ -140,7 +159,7 @@ export async function * follow (
         foundId = error.headers['changewell-cluster-id']?.toString() ?? foundId
         const isOwn = foundId === clusterId
         if (isOwn && (isRejection(error.cause) || error.problem.status === 421)) throw error
-        const next: number | 'now' = isOwn ? skipGap(error, since, isForeign) : since
+        const next: number | 'now' = isOwn ? skipGap(error, since, isForeign, reportGap) : since
         if (next !== since) [since, children] = [next, undefined]
       }
       // The other sentences of the message contain advice for commands that do not reconnect.
@@ -177,17 +196,19 @@ function withoutOwnSource (change: Buffer): Buffer {
   return Buffer.from(`{${[...members].map(([name, value]) => `${JSON.stringify(name)}:${value.toString()}`).join()}}`)
 }
 
-/** Returns the revision after which the feed can continue. Prints a warning if changes are missed. */
-function skipGap ({ code, problem }: RejectedError, since: number | 'now', isForeign: boolean): number | 'now' {
+/** Returns the revision after which the feed can continue. Reports if changes are missed. */
+function skipGap (
+  { code, problem }: RejectedError, since: number | 'now', isForeign: boolean, report: (reason: string) => void
+): number | 'now' {
   switch (code) {
     case 'HISTORY_GONE':
-      warn(`missed the changes after revision ${since} and before revision ${problem.firstRevision}, because the history was deleted.`)
+      report(`missed the changes after revision ${since} and before revision ${problem.firstRevision}, because the history was deleted.`)
       return problem.firstRevision! - 1
     case 'REVISION_LOST':
-      warn(`a restore has undone the changes after revision ${problem.restored}, up to revision ${since}.`)
+      report(`a restore has undone the changes after revision ${problem.restored}, up to revision ${since}.`)
       return problem.restored!
     case 'RIGHTS_CHANGED':
-      warn('your permissions have changed or were revoked. Earlier changes of data that is now visible are missed.')
+      report('your permissions have changed or were revoked. Earlier changes of data that is now visible are missed.')
       return problem.revision ?? since
     default:
       return code === 'REVISION_AHEAD' && isForeign ? 'now' : since

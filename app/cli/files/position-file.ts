@@ -20,12 +20,12 @@ export async function readPosition (path: string, place: string): Promise<Positi
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') return null
     throw explainPathFailure(error, path)
   }
-  const { place: savedPlace, clusterId, revision, children } = parse(content, path)
-  if (typeof clusterId !== 'string' || !Number.isSafeInteger(revision)) {
+  const { place: savedPlace, clusterId, revision, children, sequence } = parse(content, path)
+  if (typeof clusterId !== 'string' || !Number.isSafeInteger(revision) || !Number.isSafeInteger(sequence ?? 0)) {
     throw new ExplainedError(`${path} contains no position. Choose another file.`, 2)
   }
   if (savedPlace !== place) throw new ExplainedError(`${path} contains a position in ${savedPlace}, not in ${place}. Choose another file.`, 2)
-  return { clusterId, revision: revision!, children }
+  return { clusterId, revision: revision!, children, sequence }
 }
 
 function parse (content: Buffer, path: string): Partial<Position & { place: string }> {
@@ -38,8 +38,8 @@ function parse (content: Buffer, path: string): Partial<Position & { place: stri
 
 /** Saves the position. After a crash, the file contains the previous position or the new one. */
 export async function savePosition (path: string, place: string, position: Position): Promise<void> {
-  const { clusterId, revision, children } = position
-  const line = Buffer.from(`${JSON.stringify({ place, clusterId, revision, children })}\n`)
+  const { clusterId, revision, children, sequence } = position
+  const line = Buffer.from(`${JSON.stringify({ place, clusterId, revision, children, sequence })}\n`)
   try {
     await replaceFile(path, Readable.from([line]), async (written) => buffer(written))
   } catch (error) {

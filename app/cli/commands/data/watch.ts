@@ -1,11 +1,12 @@
 import { stderr, stdout } from 'node:process'
-import { Option, type Command } from 'commander'
+import { InvalidArgumentError, Option, type Command } from 'commander'
+import type { Review } from '../../../../model/access.ts'
 import { authorText, type Responsible } from '../../../../model/author-text.ts'
 import { splitMembers } from '../../../../model/json/envelope.ts'
 import { ExplainedError } from '../../../../model/explained-error.ts'
 import { inLine } from '../../terminal/guard.ts'
 import { timeText } from '../../terminal/time.ts'
-import { follow } from '../../api/follow.ts'
+import { follow, type Position } from '../../api/follow.ts'
 import { ownOption } from '../../api/inheritance.ts'
 import { nameOf } from '../../api/item.ts'
 import { readPosition, savePosition } from '../../files/position-file.ts'
@@ -16,6 +17,9 @@ import { RejectedError } from '../../api/call.ts'
 import { addNodeOptions } from '../../options/node-options.ts'
 import { expiryNote, type Expiry } from '../../terminal/expiry.ts'
 import { shownValue } from '../../../../model/sealed/format.ts'
+import { reviewText } from '../../terminal/review-text.ts'
+import { followNotices } from './notices/follow-notices.ts'
+import { jsonOf, linkOf, summaryOf } from './notices/notice.ts'
 
 interface Options {
   url: string
@@ -24,6 +28,13 @@ interface Options {
   inherit?: true
   own?: true
   json?: true
+  writes?: true
+  consoleUrl?: string
+}
+
+interface Output extends Position {
+  /** Ends with a line break. Null if only the position has advanced. */
+  text: string | null
 }
 
 /** While no change matches, the position file is updated at most once in this interval. */
@@ -34,6 +45,8 @@ export default function watch (command: Command): void {
     .description('Prints each new change of a tenant or collection, or runs a script for it. Reconnects after errors. ' +
       'The changes of a collection include those of inherited values.')
     .addArgument(placeArgument())
+    .option('--writes', 'Instead of each change, deliver one message for each write, and for each event of a proposal or rollout')
+    .option('--console-url <url>', 'With --writes, the address of the console for links (default: the first URL of --url)', parseConsoleUrl)
     .option('--exec <script>', 'Run this shell command for each change, with the change as JSON on standard input. ' +
       'If the command fails, it is repeated until it succeeds.')
     .option('--position <file>', 'Save the position in this file after each change, and continue there after a restart')
@@ -46,23 +59,31 @@ Examples:
   changewell watch acme/web
   changewell watch acme/web/config --json | jq --unbuffered .key
   changewell watch acme/production --inherit
-  changewell watch acme/web --exec ./reload.sh --position reload.position`)
+  changewell watch acme/web --exec ./reload.sh --position reload.position
+  changewell watch acme --writes --exec ./notify.sh --position notify.position`)
 }
 
-async function run (name: string, { url, exec, position: path, inherit, own, json }: Options): Promise<void> {
+function parseConsoleUrl (text: string): string {
+  if (/^https?:\/\/[^@?#]+(#.*)?$/.test(text) && URL.canParse(text)) return new URL(text.split('#')[0]!).href
+  throw new InvalidArgumentError('Write a URL without a password or a query, such as https://config.example.com.')
+}
+
+async function run (name: string, options: Options, command: Command): Promise<void> {
+  const { exec, position: path, writes } = options
+  if (options.consoleUrl !== undefined && !writes) command.error('--console-url needs --writes.')
   const saved = path === undefined ? null : await readPosition(path, name)
   let savedAt = -Infinity
   let isStarted = false
   try {
-    for await (const { change, ...position } of follow(url, name, saved, own ? false : inherit)) {
+    for await (const { text, ...position } of (writes ? noticeOutputs : changeOutputs)(name, saved, options)) {
       if (!isStarted) {
         const { revision } = saved ?? position
         stderr.write(`Watching ${name} after revision ${revision}. Press Ctrl-C to stop.\n`)
         isStarted = true
       }
-      if (change !== null && exec !== undefined) await runUntilSuccess(exec, Buffer.concat([change, Buffer.from('\n')]))
-      else if (change !== null) stdout.write(json ? `${change.toString()}\n` : describe(change))
-      if (path === undefined || (change === null && performance.now() - savedAt < saveMs)) continue
+      if (text !== null && exec !== undefined) await runUntilSuccess(exec, Buffer.from(text))
+      else if (text !== null) await print(text)
+      if (path === undefined || (text === null && performance.now() - savedAt < saveMs)) continue
       await savePosition(path, name, position)
       savedAt = performance.now()
     }
@@ -74,12 +95,35 @@ async function run (name: string, { url, exec, position: path, inherit, own, jso
   }
 }
 
+/** Waits for a slow reader. Otherwise, the position would pass a text that is only in the memory of this process. */
+async function print (text: string): Promise<void> {
+  await new Promise((resolve) => stdout.write(text, resolve))
+}
+
+async function * changeOutputs (name: string, saved: Position | null, options: Options): AsyncGenerator<Output> {
+  const { url, exec, inherit, own, json = exec !== undefined } = options
+  for await (const { change, ...position } of follow(url, name, saved, { inherits: own ? false : inherit })) {
+    yield { ...position, text: change && (json ? `${change.toString()}\n` : describe(change)) }
+  }
+}
+
+async function * noticeOutputs (name: string, saved: Position | null, options: Options): AsyncGenerator<Output> {
+  const { url, exec, inherit, own, json = exec !== undefined, consoleUrl = url.split(',')[0]!.trim() } = options
+  for await (const { notice, ...position } of followNotices(url, name, saved, own ? false : inherit)) {
+    if (notice === null) yield { ...position, text: null }
+    else if (json) yield { ...position, text: `${jsonOf(notice, consoleUrl)}\n` }
+    else yield { ...position, text: `${timeText(notice.timestamp)}  ${summaryOf(notice)}\n${linkOf(notice, consoleUrl)}\n\n` }
+  }
+}
+
 /** Returns a line such as `2026-12-16 18:23:03.120  put  acme/web/config/http  {"timeoutMs":250}`. */
 function describe (change: Buffer): string {
-  const fields = JSON.parse(change.toString()) as Record<string, string> & Expiry & Responsible
+  const fields = JSON.parse(change.toString()) as Record<string, string> & Expiry & Responsible & Review
   const { timestamp, type, tenant = '', collection, key, from } = fields
   const notes = [from === undefined ? undefined : `from ${from}`, expiryNote(fields, type === 'delete')].filter((note) => note !== undefined)
   if (stdout.isTTY && fields.author !== undefined) notes.push(inLine(`by ${authorText(fields.author, fields)}`))
+  const review = reviewText(fields)
+  if (stdout.isTTY && review !== undefined) notes.push(inLine(review))
   const json = splitMembers(change)!.get('data')?.toString() ?? ''
   const data = stdout.isTTY ? shownValue(json) : json
   return `${[timeText(timestamp!), type, nameOf(tenant, collection, key), data, ...notes].join(stdout.isTTY ? '  ' : '\t').trimEnd()}\n`

@@ -1,0 +1,52 @@
+import { shortList } from '../../../../../model/api/amounts.ts'
+import type { ProposalEventPage } from '../../../../../model/api/responses.ts'
+import { authorText } from '../../../../../model/author-text.ts'
+import type { LineChange } from '../../../writes/change-line.ts'
+import { changesMax, type Notice } from './notice.ts'
+
+export type ProposalEvent = ProposalEventPage['events'][number]
+
+const rolloutVerbs: Record<string, string> = {
+  started: 'was started',
+  'stage-started': 'has reached the ring',
+  'stage-confirmed': 'is confirmed in the ring',
+  'stage-passed': 'has passed the ring',
+  paused: 'was paused',
+  resumed: 'was resumed',
+  aborted: 'was aborted',
+  finished: 'was finished',
+}
+
+const verbs: Record<string, string> = { ...rolloutVerbs, outdated: 'is outdated', expired: 'has expired' }
+
+/** @param changes the changes of the proposal that concern the reader */
+export function eventNotice (event: ProposalEvent, changes: LineChange[]): Notice {
+  const { type, sequence, timestamp, identity, ring, reason } = event
+  const { id, needsApproval, stages, tenants, author, root, actor, approver, approverRoot, message } = event.proposal
+  const isRollout = !needsApproval || type in rolloutVerbs
+  const words = [
+    `${isRollout ? 'Rollout' : 'Proposal'} ${id}`,
+    verbs[type] ?? `was ${type}`,
+    type.startsWith('stage-') ? ring : undefined,
+    identity && `by ${authorText(identity, event)}`,
+    `for ${shortList(tenants)}`,
+  ]
+  const lines = [words.filter((word) => word !== undefined).join(' '), message && `"${message}"`, reason && `Reason: ${reason}`]
+  const review = {
+    ...needsApproval && { proposal: id },
+    // The proposal has its current state, which can be later than the event.
+    ...type !== 'proposed' && { approver, approverRoot },
+    ...stages !== undefined && { rollout: id },
+  }
+  return {
+    type,
+    id: `event-${sequence}`,
+    timestamp,
+    lines: lines.filter((line) => line !== undefined),
+    page: `${isRollout ? 'rollouts' : 'proposals'}/${id}`,
+    fields: { tenants, author, root, actor, ...review, message, identity, ring, reason },
+    changes: changes.slice(0, changesMax),
+    changeCount: changes.length,
+    isBrief: type !== 'proposed' && type !== 'started',
+  }
+}
