@@ -2,7 +2,7 @@ import { join } from 'node:path'
 import t from 'tap'
 import { tempDir } from '../support/temp-dir.ts'
 import { compileCode, loadCode } from './environment/code-under-test.ts'
-import { usesExpiry } from './environment/plan.ts'
+import { usesExpiry, usesRollouts } from './environment/plan.ts'
 import { plant } from './mutants/mutant.ts'
 import { mutants } from './mutants/mutants.ts'
 import { detectsMutant, simulate } from './simulation.ts'
@@ -22,7 +22,7 @@ for (const [at, mutant] of mutants.entries()) {
     await compileCode(codeDir)
     const code = await loadCode(codeDir)
     const seeds = [mutant.seed, ...Array.from({ length: additionalSeeds }, (_, more) => more + 1)]
-      .filter((seed) => usesExpiry(seed) || !usesExpiry(mutant.seed))
+      .filter((seed) => [usesExpiry, usesRollouts].every((uses) => uses(seed) || !uses(mutant.seed)))
     for (const seed of seeds) {
       const result = await simulate(seed, { code })
       if (!detectsMutant(result)) continue

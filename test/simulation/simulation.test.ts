@@ -18,6 +18,7 @@ t.test('keeps all invariants under faults and recovers afterwards', async (t) =>
   t.ok(counts.all.reverts! > 0, 'some writes were reverts')
   t.ok(counts.all['access changes']! > 0, 'some runs changed tokens')
   for (const name of ['expired keys', 'ended leases', 'renewals']) t.ok(counts.all[name]! > 0, `some runs had ${name}`)
+  for (const type of ['paused', 'aborted', 'finished']) t.ok(counts.all[`rollout steps: ${type}`]! > 0, `some rollouts ${type}`)
   t.strictSame(faultKinds.filter((kind) => counts.all[kind] === undefined), [], 'every kind of fault occurred')
 })
 
@@ -36,4 +37,7 @@ t.test('runs a seed identically each time, with or without a trace', async (t) =
   // Seed 4 lets keys and leases expire.
   const expiring = await simulate(4, { code: currentCode })
   t.equal((await simulate(4, { code: currentCode })).fingerprint, expiring.fingerprint)
+  // Seed 10 has rollouts.
+  const rolling = await simulate(10, { code: currentCode })
+  t.equal((await simulate(10, { code: currentCode })).fingerprint, rolling.fingerprint)
 })

@@ -9,6 +9,7 @@ import { Recovery } from './checks/recovery.ts'
 import { Client } from './clients/client.ts'
 import { ExpiryClient } from './clients/expiry-client.ts'
 import { FeedReader } from './clients/feed-reader.ts'
+import { RolloutClient } from './clients/rollout-client.ts'
 import type { CodeUnderTest } from './environment/code-under-test.ts'
 import { Counts } from './environment/counts.ts'
 import { Trace, type Environment } from './environment/environment.ts'
@@ -81,12 +82,15 @@ async function run (env: Environment): Promise<Result['violation']> {
     if (env.plan.changesAccess) changeAccess(env, cluster)
     const expiry = env.plan.expires ? new ExpiryClient(env, cluster) : null
     expiry?.start()
+    const rollouts = env.plan.rollsOut ? new RolloutClient(env, cluster) : null
+    rollouts?.start()
     const faults = new Faults(env, cluster)
     faults.start()
     let recovery: Recovery | undefined
     env.events.after(env.plan.faultsEndMicros, async () => {
       await faults.end()
-      recovery = new Recovery(env, committedLog, cluster, { clients, operator, auditor, expiry })
+      const background = expiry ?? rollouts
+      recovery = new Recovery(env, committedLog, cluster, { clients, operator, auditor, background })
       await recovery.check()
     })
     while (recovery?.isComplete !== true) await step(env)

@@ -1,3 +1,4 @@
+import type { Outcome } from '../../../model/types.ts'
 import type { Entry, Message, Status } from '../../../plugins/raft/core/index.ts'
 import type { ApplyRequest, PersistRequest } from '../../../plugins/raft/replica/driver.ts'
 import type { SimNode } from '../nodes/node.ts'
@@ -21,7 +22,7 @@ export interface Check {
   /** The node is about to send a message. */
   sending? (node: SimNode, message: Message): void
   applying? (node: SimNode, entries: readonly Entry[]): void
-  applied? (node: SimNode, request: ApplyRequest): void
+  applied? (node: SimNode, request: ApplyRequest, outcomes: ReadonlyArray<Outcome | null>): void
   /** The node has replaced its state machine with a snapshot. */
   installed? (node: SimNode): void
 }

@@ -1,3 +1,4 @@
+import type { Outcome } from '../../../model/types.ts'
 import type { Entry, Message } from '../../../plugins/raft/core/index.ts'
 import type { ApplyRequest, PersistRequest } from '../../../plugins/raft/replica/driver.ts'
 import type { CommittedLog } from '../../support/consistency/committed-log.ts'
@@ -63,8 +64,8 @@ export class Checks implements Required<Check> {
     for (const check of this.#checks) check.applying?.(node, entries)
   }
 
-  applied (node: SimNode, request: ApplyRequest): void {
-    for (const check of this.#checks) check.applied?.(node, request)
+  applied (node: SimNode, request: ApplyRequest, outcomes: ReadonlyArray<Outcome | null>): void {
+    for (const check of this.#checks) check.applied?.(node, request, outcomes)
   }
 
   installed (node: SimNode): void {

@@ -3,7 +3,6 @@ import { families } from '../../../storage/rows/store.ts'
 import type { CommittedLog } from '../../support/consistency/committed-log.ts'
 import { Violation } from '../../support/consistency/violation.ts'
 import type { Client } from '../clients/client.ts'
-import type { ExpiryClient } from '../clients/expiry-client.ts'
 import type { Environment } from '../environment/environment.ts'
 import type { Operator } from '../faults/operator.ts'
 import type { Cluster } from '../nodes/cluster.ts'
@@ -21,7 +20,8 @@ export interface Participants {
   clients: readonly Client[]
   operator: Operator
   auditor: Auditor
-  expiry: ExpiryClient | null
+  /** Describes the leases or rollouts that the leader must still end. */
+  background: { blocker: string | null } | null
 }
 
 /** After the last fault, checks that the cluster recovers by itself and that all databases are equal. */
@@ -32,7 +32,7 @@ export class Recovery {
   readonly #clients: readonly Client[]
   readonly #operator: Operator
   readonly #auditor: Auditor
-  readonly #expiry: ExpiryClient | null
+  readonly #background: Participants['background']
   readonly #deadline: number
   #completed: { writes: number, reads: number }[] = []
   /**
@@ -47,7 +47,8 @@ export class Recovery {
   isComplete = false
 
   constructor (
-    env: Environment, committedLog: CommittedLog, cluster: Cluster, { clients, operator, auditor, expiry }: Participants
+    env: Environment, committedLog: CommittedLog, cluster: Cluster,
+    { clients, operator, auditor, background }: Participants
   ) {
     this.#env = env
     this.#committedLog = committedLog
@@ -55,7 +56,7 @@ export class Recovery {
     this.#clients = clients
     this.#operator = operator
     this.#auditor = auditor
-    this.#expiry = expiry
+    this.#background = background
     this.#deadline = env.events.now + timeoutMicros
     this.#stage = env.plan.pauseClients ? 'idle' : 'serving'
     if (this.#stage === 'idle') for (const client of clients) client.pause()
@@ -127,7 +128,7 @@ export class Recovery {
     const busy = this.#clients.find(({ isBusy }) => isBusy)
     if (busy !== undefined) return `${busy.name} waits for its last response`
     if (this.#auditor.blocker !== null) return this.#auditor.blocker
-    if (this.#expiry?.blocker != null) return this.#expiry.blocker
+    if (this.#background?.blocker != null) return this.#background.blocker
     const { lastIndex } = leader.disk.appended
     const behind = this.members.find(({ machine }) => machine.applied.index < lastIndex)
     if (behind !== undefined) return `${behind.name} has applied ${behind.machine.applied.index} of ${lastIndex}`

@@ -5,6 +5,9 @@ import * as expirer from '../../../plugins/expiry/expirer.ts'
 import * as core from '../../../plugins/raft/core/index.ts'
 import * as driver from '../../../plugins/raft/replica/driver.ts'
 import * as expiryClock from '../../../plugins/raft/replica/expiry-clock.ts'
+import * as keeper from '../../../plugins/proposals/keeper.ts'
+import * as alarms from '../../../plugins/rollouts/alarms.ts'
+import * as rolloutDriver from '../../../plugins/rollouts/driver.ts'
 import * as database from '../../../storage/database/database.ts'
 import * as receipts from '../../../storage/read/receipts.ts'
 import { bundleOptions } from '../../support/build.ts'
@@ -17,6 +20,9 @@ export interface CodeUnderTest {
   readReceipt: typeof receipts.readReceipt
   Expirer: typeof expirer.Expirer
   ExpiryClock: typeof expiryClock.ExpiryClock
+  ProposalKeeper: typeof keeper.ProposalKeeper
+  RolloutAlarms: typeof alarms.RolloutAlarms
+  RolloutDriver: typeof rolloutDriver.RolloutDriver
 }
 
 export const currentCode: CodeUnderTest = {
@@ -26,6 +32,9 @@ export const currentCode: CodeUnderTest = {
   readReceipt: receipts.readReceipt,
   Expirer: expirer.Expirer,
   ExpiryClock: expiryClock.ExpiryClock,
+  ProposalKeeper: keeper.ProposalKeeper,
+  RolloutAlarms: alarms.RolloutAlarms,
+  RolloutDriver: rolloutDriver.RolloutDriver,
 }
 
 /**
@@ -38,6 +47,7 @@ export async function compileCode (folder: string): Promise<void> {
     entryPoints: [
       'plugins/raft/core/index.ts', 'plugins/raft/replica/driver.ts', 'storage/database/database.ts', 'storage/read/receipts.ts',
       'plugins/expiry/expirer.ts', 'plugins/raft/replica/expiry-clock.ts',
+      'plugins/proposals/keeper.ts', 'plugins/rollouts/alarms.ts', 'plugins/rollouts/driver.ts',
     ],
     outdir: 'compiled',
     ...bundleOptions,
@@ -56,5 +66,8 @@ export async function loadCode (folder: string): Promise<CodeUnderTest> {
   const { readReceipt } = await load('storage/read/receipts.js') as typeof receipts
   const { Expirer } = await load('plugins/expiry/expirer.js') as typeof expirer
   const { ExpiryClock } = await load('plugins/raft/replica/expiry-clock.js') as typeof expiryClock
-  return { Core, Driver, Database, readReceipt, Expirer, ExpiryClock }
+  const { ProposalKeeper } = await load('plugins/proposals/keeper.js') as typeof keeper
+  const { RolloutAlarms } = await load('plugins/rollouts/alarms.js') as typeof alarms
+  const { RolloutDriver } = await load('plugins/rollouts/driver.js') as typeof rolloutDriver
+  return { Core, Driver, Database, readReceipt, Expirer, ExpiryClock, ProposalKeeper, RolloutAlarms, RolloutDriver }
 }

@@ -6,6 +6,8 @@ export interface Plan {
   changesAccess: boolean
   /** True if a client uses leases and keys that expire. */
   expires: boolean
+  /** True if a client starts rollouts. */
+  rollsOut: boolean
   voters: number
   learners: number
   clients: number
@@ -84,6 +86,10 @@ export function usesExpiry (seed: number): boolean {
   return seed % 9 === 4
 }
 
+export function usesRollouts (seed: number): boolean {
+  return seed % 18 === 10
+}
+
 export function planOf (random: Random, seed: number): Plan {
   const plan = {
     ...anyPlan(random),
@@ -91,6 +97,7 @@ export function planOf (random: Random, seed: number): Plan {
     pendingValuesMax: seed % 4 === 3 ? 3 : 0,
     changesAccess: seed % 20 === 7,
     expires: usesExpiry(seed),
+    rollsOut: usesRollouts(seed),
   }
   return random.chance(0.25) ? leaderAttackPlan(plan, random) : plan
 }
@@ -113,7 +120,7 @@ function leaderAttackPlan (plan: Plan, random: Random): Plan {
   }
 }
 
-function anyPlan (random: Random): Omit<Plan, 'receipts' | 'pendingValuesMax' | 'changesAccess' | 'expires'> {
+function anyPlan (random: Random): Omit<Plan, 'receipts' | 'pendingValuesMax' | 'changesAccess' | 'expires' | 'rollsOut'> {
   const limit = (small: number): number => random.weighted([[2, 1_000_000], [1, small], [1, 1]])
   const weight = (): number => random.weighted([[1, 0], [2, 1], [1, 4]])
   const electionTicks = random.between(4, 10)

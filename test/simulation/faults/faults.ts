@@ -36,7 +36,7 @@ export class Faults {
           [leaderAttacks, () => { this.#attackLeaders() }],
           [coreCalls, () => { this.#callCore() }],
           // Lease reads are unsafe if a node misses its ticks.
-          [plan.expires && !plan.leaseReads ? 3 : 0, () => { this.#pauseLeader() }],
+          [(plan.expires || plan.rollsOut) && !plan.leaseReads ? 3 : 0, () => { this.#pauseLeader() }],
           [0.5, () => this.#stopRemoved()],
         ])()
       }

@@ -90,7 +90,8 @@ export class Cluster implements ClusterServices {
   }
 
   startExpiry (node: SimNode): NodeExpiry | null {
-    return this.#env.plan.expires ? new NodeExpiry(this.#env, this, node) : null
+    const { expires, rollsOut } = this.#env.plan
+    return expires || rollsOut ? new NodeExpiry(this.#env, this, node) : null
   }
 
   send (message: Message): void {

@@ -19,7 +19,7 @@ import type { SnapshotContents, StateMachine } from './state-machine.ts'
 /** The parts of the cluster that a node uses. */
 export interface ClusterServices {
   checks: Checks
-  /** Returns null if nothing expires in this run. */
+  /** Returns null if this run has no leases. */
   startExpiry (node: SimNode): NodeExpiry | null
   send (message: Message): void
   /** Transfers the contents of a snapshot, then delivers the message. */
@@ -353,7 +353,7 @@ export class SimNode implements DriverIo<Outcome | null>, DiskOwner {
     this.#cluster.checks.applying(this, request.entries)
     const outcomes = await this.machine.apply(request)
     this.expiry?.observe()
-    this.#cluster.checks.applied(this, request)
+    this.#cluster.checks.applied(this, request, outcomes)
     return outcomes
   }
 

@@ -1,0 +1,54 @@
+import type { Mutant } from './mutant.ts'
+
+const run = 'plugins/rollouts/run.ts'
+const step = 'storage/apply/proposal-step.ts'
+
+/** Bugs in rollouts. */
+export const rolloutMutants: readonly Mutant[] = [
+  {
+    name: 'a new leader repeats a step of a rollout',
+    mistake: 26,
+    edits: [
+      { file: run, find: "stage?.state === 'baking' ?", replace: "stage?.state === 'baking' && this.hasConfirmed ?" },
+      { file: run, find: "await this.#step({ type: 'stage-confirmed'", replace: "this.hasConfirmed = true; await this.#step({ type: 'stage-confirmed'" },
+    ],
+    seed: 10,
+    invariant: 'order of steps',
+  },
+  {
+    name: 'a delayed step ignores the version of its rollout',
+    mistake: 26,
+    edits: [{ file: step, find: 'record?.version !== version', replace: 'record === undefined' }],
+    seed: 64,
+    invariant: 'order of steps',
+  },
+  {
+    name: 'a stalled old leader advances a rollout',
+    mistake: 26,
+    edits: [{ file: step, find: 'step.term !== position.term', replace: 'false' }],
+    seed: 100,
+    invariant: 'no step of an old leader',
+  },
+  {
+    name: 'the abort of a rollout removes the override of another caller',
+    mistake: 27,
+    edits: [{
+      file: step,
+      find: '...overrideDeletions(staging, rollout!),',
+      // Selects the overrides by the names of their keys, and not by the lease.
+      replace: `...!isAbort ? overrideDeletions(staging, rollout) : rollout.stages.flatMap(({ rings: [ring] }) => (
+        [...staging.catalog.tenantById(ring.id).collections.values()].flatMap(({ id, name }) => ['contested', 'undisturbed']
+          .filter((key) => staging.keyState({ tenant: ring.id, collection: id, key }).dataBytes > 0)
+          .map((key) => ({ type: 'delete', tenant: ring.name, collection: name, key }))))),`,
+    }],
+    seed: 64,
+    invariant: 'overrides of others stay',
+  },
+  {
+    name: 'the pause of a rollout counts as baking',
+    mistake: 27,
+    edits: [{ file: 'plugins/rollouts/bake.ts', find: 'this.#healthyAt = null', replace: '' }],
+    seed: 352,
+    invariant: 'full baking time',
+  },
+]

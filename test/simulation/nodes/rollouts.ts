@@ -1,0 +1,64 @@
+import type { Consumer } from '../../../model/consumer.ts'
+import type { LeaderContext } from '../../../plugins/proposals/keeper.ts'
+import type { SurveyRange } from '../../../plugins/consumers/tenant-survey.ts'
+import type { RolloutAlarms } from '../../../plugins/rollouts/alarms.ts'
+import type { Environment } from '../environment/environment.ts'
+import type { Cluster } from './cluster.ts'
+import { startMillis } from './initial-state.ts'
+import type { SimNode } from './node.ts'
+import { NodeTasks } from './tasks.ts'
+
+/** The clock of rollouts is 50 times as fast as virtual time, so that a run has several of them. */
+export function rolloutMillis ({ events }: Environment): number {
+  return events.now / 20
+}
+
+/** Returns the consumer of the ring with this id. */
+type Survey = (ring: number, range: SurveyRange) => Consumer
+
+/** Runs the real keeper, driver and alarms on a node, until a crash or a snapshot replaces its database. */
+export class NodeRollouts {
+  readonly alarms: RolloutAlarms
+  readonly #tasks: NodeTasks
+  readonly #workers: Array<{ tick: () => Promise<void> }>
+
+  constructor (env: Environment, cluster: Cluster, node: SimNode, survey: Survey) {
+    const { code, events, random } = env
+    const { database } = node.machine
+    const tasks = new NodeTasks(env, cluster, node, () => node.isUp && node.machine.database === database)
+    const context: LeaderContext = {
+      database,
+      leaderTerm: () => node.expiry?.leaderTime?.term ?? null,
+      propose: (write) => tasks.propose(write),
+      now: () => rolloutMillis(env),
+      busyMs: () => 0,
+      time: () => startMillis + rolloutMillis(env),
+    }
+    const isUnreachable = (): boolean => !env.faultsEnded && random.chance(0.05)
+    const delayed = <Result>(result: Result): Promise<Result> => new Promise((resolve) => {
+      events.after(cluster.network.delay(), () => tasks.run(() => resolve(result)))
+    })
+    const driver = new code.RolloutDriver({
+      ...context,
+      listConsumers: (_, query) => delayed({
+        counts: { failed: 0, rejected: 0, late: 0, silent: 0, current: 0 },
+        incompleteSeconds: 0,
+        ...isUnreachable() ? { consumers: [], unreachable: ['a node'] } : { consumers: [survey(query.tenant, query)], unreachable: [] },
+      }),
+      checkHealth: () => delayed(isUnreachable() ? { result: 'unknown', reason: 'no response' } : { result: 'good' }),
+      authorRefusal: () => null,
+      describe: ({ code }) => code,
+    })
+    this.alarms = new code.RolloutAlarms({
+      ...context, survey: async (reports, range) => reports.map(({ tenants }) => survey(tenants.at(-1)!, range)),
+    })
+    this.#tasks = tasks
+    this.#workers = [new code.ProposalKeeper(context), driver, this.alarms]
+  }
+
+  tick (): void {
+    for (const worker of this.#workers) {
+      this.#tasks.run(() => { worker.tick().catch((error) => this.#tasks.fail(error)) })
+    }
+  }
+}

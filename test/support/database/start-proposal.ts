@@ -1,0 +1,26 @@
+import type { StageRequest } from '../../../model/rollout.ts'
+import type { Operation, WriteProposal } from '../../../model/types.ts'
+import { planRollout } from '../../../plugins/rollouts/stages.ts'
+import type { Database } from '../../../storage/database/database.ts'
+import { planProposalContent } from '../../../storage/read/proposal-content.ts'
+
+/** Returns the write that starts a rollout, or without stages a proposal. It depends only on the data. */
+export async function startProposal (
+  database: Database, then: Operation[], stages: StageRequest[]
+): Promise<WriteProposal> {
+  const content = await planProposalContent(database, { then })
+  const rollout = planRollout(database, content, stages)
+  const tenants = [...new Set(then.map(({ tenant }) => tenant!))]
+  const lease = String(database.proposals.counters.lastId + 1).padStart(16, 'f')
+  const proposal = {
+    author: { identity: 'ann', roots: ['ann'] },
+    needsApproval: rollout === undefined,
+    tenants,
+    scope: tenants,
+    changeCount: then.length,
+    contentBytes: JSON.stringify(content).length,
+    plan: 'plan',
+    ...rollout && { rollout: { ...rollout, lease } },
+  }
+  return { kind: 'write', compare: content.compare, then: [], step: { proposal, content } }
+}
