@@ -74,6 +74,15 @@ t.test('waits while a consumer rejects a later write', async (t) => {
   await service.confirm('canary')
 })
 
+t.test('passes a stage only if its consumers report after the end of its time', async (t) => {
+  const [killed, alive] = [await Service.baking(node, { seconds: 1 }), await Service.baking(node, { seconds: 1 })]
+  await waitFor(async () => {
+    await alive.report(alive.canary)
+    return alive.record.rollout!.stages[0]!.state === 'passed'
+  }, 'the end of the stage')
+  t.equal(killed.record.rollout!.stages[0]!.state, 'baking')
+})
+
 t.test('skips an empty ring', async (t) => {
   const service = await Service.create(node)
   await service.report(service.early, { stopped: true })
