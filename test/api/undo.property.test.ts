@@ -27,7 +27,7 @@ const isPlace = (fact: string): boolean => fact.endsWith('/')
 async function readFacts ({ app: { database } }: TestNode): Promise<Facts> {
   const facts: Facts = new Map()
   for (const tenant of [...database.catalog.tenants()]) {
-    facts.set(`${tenant.name}/`, '')
+    facts.set(`${tenant.name}/`, tenant.ring === true ? 'ring' : '')
     for (const { id, name, shared, schemas = [] } of tenant.collections.values()) {
       const place = `${tenant.name}/:${name}/`
       facts.set(place, '')
@@ -74,7 +74,7 @@ function writeAtRandom (node: TestNode, random: Random): Promise<ApiResponse> {
     { pattern: random.pick(['k', '*']), schema: random.chance(0.1) ? null : { title: `${random.below(1e9)}` } },
   ].map((update) => ({ type: 'collection-update', tenant: name, collection: random.pick(['c', 'd']), ...update }))
   return random.weighted<() => Promise<ApiResponse>>([
-    [2, () => node.post('/tenants', { name: child })],
+    [2, () => node.post('/tenants', { name: child, ...child.includes('/') && { ring: true } })],
     [3, () => node.post('/imports', { changes: [...created, anyPut(child), anyPut(child)] })],
     [2, () => node.post(`${path}/collections`, { name: random.pick(['c', 'd']) })],
     [5, () => node.post('/changes', { ...anyPut(), ...random.chance(0.2) && { ttlSeconds: 3600 } })],
@@ -91,7 +91,25 @@ function writeAtRandom (node: TestNode, random: Random): Promise<ApiResponse> {
     [3, () => node.post('/imports', { changes: [...anyUpdates(), anyPut(tenant)] })],
     [2, async () => node.post('/imports', { changes: await deletionsOf(node, tenant, random.pick(['c', undefined])) })],
     [2, () => node.post('/promotions', { from: anyTenant(), to: tenant })],
+    [6, () => rollOut(node, (parent) => [anyPut(parent), anyPut(), ...random.chance(0.5) ? anyUpdates(parent) : []])],
   ])()
+}
+
+/** The ring has no consumer, so only the last write of the rollout changes data. */
+async function rollOut (node: TestNode, changesFor: (parent: string) => object[]): Promise<ApiResponse> {
+  const { catalog } = node.app.database
+  const ring = [...catalog.tenants()].find((tenant) => tenant.ring)
+  if (ring === undefined) {
+    const parent = [{ type: 'tenant-create' }, ...['c', 'd'].map((collection) => ({ type: 'collection-create', collection }))]
+    const missing = catalog.tenant('a') === null ? parent.map((change) => ({ ...change, tenant: 'a' })) : []
+    return node.post('/imports', { changes: [...missing, { type: 'tenant-create', tenant: 'a/r', ring: true }] })
+  }
+  const changes = changesFor(catalog.tenantById(ring.path.at(-2)!)!.name)
+  const started = await node.post('/imports', { changes, stages: [{ ring: ring.segment, seconds: 0 }] })
+  if (started.status !== 202) return started
+  const finished = await node.post(`/rollouts/${started.body.id}/finish`, {})
+  assert.equal(finished.status, 200, finished.text)
+  return finished
 }
 
 /** @param later the facts that later writes have changed */
@@ -151,5 +169,6 @@ for (let seed = 1; seed <= seeds; seed++) {
       facts = after
     }
     t.ok(counts.undone > 10 && counts.refused > 0, JSON.stringify(counts))
+    t.ok(node.app.database.proposals.byId.size > 0, 'some writes were rollouts')
   })
 }

@@ -15,6 +15,7 @@ import type { Command, WriteCommand } from '../../model/types.ts'
 import { answersOf, historyOf } from '../support/backup/answers.ts'
 import { createPart } from '../support/backup/create-part.ts'
 import { beginning, housekeeping, rejection, schemaWrite, tokenCommand, version3, write } from '../support/database/arbitrary-commands.ts'
+import { proposalSteps } from '../support/database/arbitrary-proposals.ts'
 import { assertExpiryIndex } from '../support/database/expiry-index.ts'
 import { allRows, applyAll, streamed } from '../support/database/filled-database.ts'
 import { MemoryRows, MemoryStore } from '../support/store/memory-store.ts'
@@ -70,9 +71,17 @@ const step: fc.Arbitrary<Step> = fc.oneof(
 const ringWrite = fc.constantFrom('a/y', 'a/x/z', 'b/x').map((tenant): Command => (
   { kind: 'write', timestamp: 1_000_000, compare: [], then: [{ type: 'tenant-create', tenant, ring: true }] }))
 
+const recipientCommand = fc.record({ action: fc.constantFrom('recipient-add', 'recipient-delete'), name: fc.constantFrom('web', 'offline') })
+  .map(({ action, name }): Command => {
+    const recipient = { name, tenantId: 1, keyId: name, publicKey: { kty: 'EC', crv: 'P-256', x: 'x', y: 'y' } } as const
+    return { kind: 'access', timestamp: 1, epoch: 1000, change: { action, tenant: 'a', recipient } }
+  })
+
+const laterStep = fc.oneof(step, step, tokenCommand, tokenCommand, schemaWrite, ringWrite, recipientCommand)
+
 const commands = fc.array(step, { maxLength: 16, size: 'max' })
-const laterCommands = fc.array(fc.oneof(step, step, tokenCommand, tokenCommand, schemaWrite, ringWrite), { maxLength: 24, size: 'max' })
-  .map((list) => [version3, ...list])
+const laterCommands = fc.array(fc.oneof({ weight: 4, arbitrary: laterStep }, proposalSteps), { maxLength: 24, size: 'max' })
+  .map((list) => [version3, ...list.flat()])
 
 /** Commands to apply before each part of the backup, and commands to apply after the restore. */
 const runs = fc.oneof(...[commands, laterCommands].map((list) => (
