@@ -1,0 +1,192 @@
+package changewell
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/json"
+	"errors"
+	"io"
+	"math/rand/v2"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"time"
+)
+
+const (
+	headersTimeout   = 20 * time.Second // a node can wait 10 seconds for the requested revision
+	heartbeatDefault = 15 * time.Second
+	heartbeatGrace   = 10 * time.Second
+	retryAfterMax    = 5 * time.Minute
+	documentBytesMax = 1 << 20
+	clusterHeader    = "Changewell-Cluster-Id"
+)
+
+// client sends all requests to the same node, until the follower moves on.
+type client struct {
+	options  *Options
+	token    tokenSource
+	nodes    []address
+	position atomic.Uint64
+}
+
+func newClient(options *Options) (*client, error) {
+	switch {
+	case len(options.URLs) == 0 || options.Tenant == "":
+		return nil, errorf("INVALID_OPTION", "Set the options URLs and Tenant.")
+	case options.Token != "" && options.TokenFile != "":
+		return nil, errorf("INVALID_OPTION", "Set only one of the options Token and TokenFile.")
+	case (options.CertFile == "") != (options.KeyFile == ""):
+		return nil, errorf("INVALID_OPTION", "Set both options CertFile and KeyFile, or neither.")
+	}
+	c := &client{options: options}
+	c.token.path, c.token.last = options.TokenFile, strings.TrimSpace(options.Token)
+	for _, text := range options.URLs {
+		node, err := parseAddress(text)
+		if err != nil {
+			return nil, err
+		}
+		// A random order spreads the replicas over the cluster.
+		c.nodes = slices.Insert(c.nodes, rand.N(len(c.nodes)+1), node)
+	}
+	return c, nil
+}
+
+func (c *client) useNextNode() { c.position.Add(1) }
+
+// call decodes a JSON response into result.
+func (c *client) call(ctx context.Context, path string, body []byte, result any) error {
+	response, err := c.send(ctx, path, "application/json", body)
+	if err != nil {
+		return err
+	}
+	defer response.Body.Close()
+	if err := json.NewDecoder(io.LimitReader(response.Body, documentBytesMax)).Decode(result); err != nil {
+		return errorf("INVALID_RESPONSE", "The response for %s is damaged: %w", path, err)
+	}
+	return nil
+}
+
+// send returns a successful response. A request with a body is a POST. Redirects are errors.
+func (c *client) send(ctx context.Context, path, accept string, body []byte) (*http.Response, error) {
+	token, err := c.token.read()
+	if err != nil {
+		return nil, err
+	}
+	node := c.nodes[c.position.Load()%uint64(len(c.nodes))]
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, node.base+path, bytes.NewReader(body))
+	if err != nil {
+		return nil, err
+	}
+	request.Header.Set("Accept", accept)
+	if body != nil {
+		request.Method = http.MethodPost
+		request.Header.Set("Content-Type", "application/json")
+	}
+	if token != "" {
+		request.Header.Set("Authorization", "Bearer "+token)
+	} else if node.authorization != "" {
+		request.Header.Set("Authorization", node.authorization)
+	}
+	response, err := c.exchange(request)
+	if err != nil {
+		return nil, errorf("UNREACHABLE", "The request to %s failed: %w%s", node.base, err, hintFor(err, request))
+	}
+	if response.StatusCode >= 300 {
+		defer response.Body.Close()
+		return nil, errorOf(response)
+	}
+	return response, nil
+}
+
+// exchange ends a request whenever its node is silent for too long.
+func (c *client) exchange(request *http.Request) (*http.Response, error) {
+	transport, err := newTransport(c.options)
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithCancelCause(request.Context())
+	timer := time.AfterFunc(headersTimeout, func() { cancel(errors.New("the node has sent no data for too long")) })
+	defer timer.Stop()
+	response, err := transport.RoundTrip(request.WithContext(ctx))
+	if err != nil {
+		cancel(nil)
+		return nil, err
+	}
+	heartbeat := cmp.Or(secondsIn(response, "Changewell-Heartbeat-Seconds"), heartbeatDefault)
+	response.Body = &watchedBody{response.Body, timer, heartbeat + heartbeatGrace, cancel}
+	return response, nil
+}
+
+type watchedBody struct {
+	body    io.ReadCloser
+	timer   *time.Timer
+	silence time.Duration
+	cancel  context.CancelCauseFunc
+}
+
+func (w *watchedBody) Read(buffer []byte) (int, error) {
+	w.timer.Reset(w.silence)
+	defer w.timer.Stop()
+	return w.body.Read(buffer)
+}
+
+func (w *watchedBody) Close() error {
+	w.cancel(nil)
+	return w.body.Close()
+}
+
+func hintFor(err error, request *http.Request) string {
+	switch {
+	case errors.As(err, &x509.UnknownAuthorityError{}):
+		return ". Set CAFile to the CA that has signed the certificate of the node, such as ca.pem."
+	case errors.As(err, &tls.RecordHeaderError{}):
+		return ". Use http:// instead of https:// in the URL."
+	case errors.Is(err, io.EOF) && request.URL.Scheme == "http":
+		return ". If the node uses TLS, use https:// instead of http:// in the URL."
+	}
+	return ""
+}
+
+// problemDocument is an error of a node (RFC 9457).
+type problemDocument struct {
+	Type, Code, Detail, Field string
+	Status                    int
+}
+
+func (p problemDocument) toError() *Error {
+	if p.Code == "INVALID_FIELD" && p.Field == "inherit" {
+		return inheritanceUnsupported()
+	}
+	return &Error{Code: p.Code, Message: p.Detail, status: p.Status}
+}
+
+func inheritanceUnsupported() *Error {
+	const message = "The node does not support inheritance. Upgrade all nodes, or remove the option Inherit. " +
+		"A proxy must forward the response header Changewell-Inherit."
+	return &Error{Code: "INHERITANCE_UNSUPPORTED", Message: message, status: 400}
+}
+
+func errorOf(response *http.Response) *Error {
+	text, _ := io.ReadAll(io.LimitReader(response.Body, documentBytesMax))
+	problem := errorf("INVALID_RESPONSE", "Unexpected response with status %d: %.200s", response.StatusCode, text)
+	var document problemDocument
+	// Proxies can send similar documents, but with another type.
+	if json.Unmarshal(text, &document) == nil && strings.HasSuffix(document.Type, "errors#"+document.Code) {
+		problem = document.toError()
+		problem.clusterID = response.Header.Get(clusterHeader)
+	}
+	problem.status = response.StatusCode
+	problem.retryAfter = min(secondsIn(response, "Retry-After"), retryAfterMax)
+	return problem
+}
+
+func secondsIn(response *http.Response, header string) time.Duration {
+	seconds, _ := strconv.ParseUint(response.Header.Get(header), 10, 31)
+	return time.Duration(seconds) * time.Second
+}

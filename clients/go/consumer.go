@@ -1,0 +1,98 @@
+package changewell
+
+import (
+	"cmp"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+)
+
+var labelPattern = regexp.MustCompile(`^\P{Cc}{1,128}$`)
+
+// report is the body of POST /tenants/{tenant}/consumers.
+type report struct {
+	Name        string     `json:"name"`
+	Instance    string     `json:"instance"`
+	Revision    int64      `json:"revision"`
+	Collections []string   `json:"collections,omitempty"`
+	Inherit     bool       `json:"inherit,omitempty"`
+	Rejected    *rejection `json:"rejected,omitempty"`
+	Stopped     bool       `json:"stopped,omitempty"`
+	Failed      bool       `json:"failed,omitempty"`
+	tenantID    string
+}
+
+type rejection struct {
+	Revision int64  `json:"revision"`
+	Reason   string `json:"reason"`
+}
+
+func newRejection(revision int64, reason string) *rejection {
+	return &rejection{revision, fmt.Sprintf("%.1000s", cmp.Or(reason, "no reason given"))}
+}
+
+// consumerState tracks which revision the program has applied, and which it has rejected.
+type consumerState struct {
+	Consumer
+	step      int64 // the revision of the last snapshot that concerns the program
+	confirmed int64
+	rejected  *rejection
+}
+
+func newConsumerState(c Consumer, host string) (*consumerState, error) {
+	c.Name = cmp.Or(c.Name, fmt.Sprintf("%.128s", filepath.Base(os.Args[0])))
+	// Two containers can have the same host name and the same process id.
+	c.Instance = cmp.Or(c.Instance, fmt.Sprintf("%.98s:%d:%08d", host, os.Getpid(), rand.N(100_000_000)))
+	c.Collections = slices.Clone(c.Collections)
+	if !labelPattern.MatchString(c.Name) || !labelPattern.MatchString(c.Instance) {
+		return nil, errorf("INVALID_OPTION",
+			"The name and the instance of a consumer must have at most 128 characters, and no control characters.")
+	}
+	if len(c.Collections) > 32 || slices.Contains(c.Collections, "") {
+		return nil, errorf("INVALID_OPTION", "Consumer.Collections must list at most 32 names. Omit it for all collections.")
+	}
+	return &consumerState{Consumer: c}, nil
+}
+
+func (c *consumerState) uses(change Change) bool {
+	return len(c.Collections) == 0 || slices.Contains(c.Collections, change.Collection)
+}
+
+func (c *consumerState) startStep(revision int64) {
+	// After a restore, earlier revisions belong to another history.
+	if revision < c.step {
+		c.confirmed = 0
+	}
+	if revision < c.step || !c.Manual {
+		c.rejected = nil
+	}
+	c.step = revision
+}
+
+func (c *consumerState) confirm(revision int64) {
+	c.confirmed = max(c.confirmed, revision)
+	if c.rejected != nil && revision >= c.rejected.Revision {
+		c.rejected = nil
+	}
+}
+
+func (c *consumerState) reject(revision int64, reason string) {
+	c.confirmed = max(0, min(c.confirmed, revision-1))
+	c.rejected = newRejection(revision, reason)
+}
+
+// report takes the revision of the copy, which also advances without a step.
+func (c *consumerState) report(revision int64) *report {
+	if c.Manual && c.confirmed < c.step {
+		revision = c.confirmed
+	}
+	if c.rejected != nil {
+		revision = max(0, min(revision, c.rejected.Revision-1))
+	}
+	return &report{
+		Name: c.Name, Instance: c.Instance, Collections: c.Collections, Revision: revision, Rejected: c.rejected,
+	}
+}

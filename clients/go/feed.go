@@ -1,0 +1,106 @@
+package changewell
+
+import (
+	"bufio"
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"io"
+	"time"
+)
+
+const lineBytesMax = 256 << 20
+
+// progress is the state at a progress line of a feed.
+type progress struct {
+	snapshot *Snapshot
+	atEnd    bool // false if the node has more changes
+	isEdited bool // a key or a collection was written since the last progress
+	hasWrite bool // the feed had a change, even one that does not affect the copy
+	isFirst  bool // the first state of a connection, which starts from the accepted snapshot
+	isReload bool // the snapshot was loaded from revision 0
+}
+
+// feed applies a stream of changes to a snapshot.
+type feed struct {
+	lines *bufio.Scanner
+	draft *draft
+}
+
+type feedLine struct {
+	Type, Collection, Key, From, Lease  string
+	Revision, ValueRevision, TTLSeconds int64
+	Timestamp, ExpiresAt                time.Time
+	Problem                             *problemDocument
+	Progress                            *struct {
+		LastRevision int64
+		AtEnd        bool
+	}
+	text string
+}
+
+func newFeed(body io.Reader, base *Snapshot) *feed {
+	lines := bufio.NewScanner(body)
+	lines.Buffer(nil, lineBytesMax)
+	// An incomplete last line is not a line.
+	lines.Split(func(data []byte, _ bool) (int, []byte, error) { return bufio.ScanLines(data, false) })
+	return &feed{lines, newDraft(base)}
+}
+
+// next reads up to the next complete state. The end of the stream is an error.
+func (f *feed) next() (progress, error) {
+	var result progress
+	for f.lines.Scan() {
+		line, isValid := parseLine(f.lines.Bytes())
+		switch {
+		case !isValid:
+			return result, errorf("INVALID_RESPONSE", "A line of the feed is damaged")
+		case line.Problem != nil:
+			return result, line.Problem.toError()
+		case line.Progress == nil:
+			f.apply(line)
+			result.hasWrite = true
+			result.isEdited = len(f.draft.edited) > 0
+		case line.Progress.AtEnd || !result.isEdited:
+			result.atEnd = line.Progress.AtEnd
+			result.snapshot = f.draft.commit(line.Progress.LastRevision, time.Now())
+			return result, nil
+		}
+	}
+	return result, errorf("UNREACHABLE", "The connection was lost: %w", cmp.Or(f.lines.Err(), io.EOF))
+}
+
+// apply ignores events, and the types of changes that it does not know.
+func (f *feed) apply(line feedLine) {
+	switch {
+	case line.Type == "collection-create":
+		f.draft.createCollection(line.Collection)
+	case line.Type == "collection-delete":
+		f.draft.deleteCollection(line.Collection)
+	case line.Type == "delete" && line.Key != "":
+		f.draft.delete(line.Collection, line.Key)
+	case line.Type == "put" && line.Key != "":
+		f.draft.put(line.Collection, line.Key, &Value{
+			Text: line.text,
+			// An inherited value that a deletion uncovers keeps its own revision.
+			Revision:   cmp.Or(line.ValueRevision, line.Revision),
+			Timestamp:  line.Timestamp,
+			From:       line.From,
+			ExpiresAt:  line.ExpiresAt,
+			Lease:      line.Lease,
+			ttlSeconds: line.TTLSeconds,
+		})
+	}
+}
+
+// parseLine does not parse the data, which is always the last member. Quotes in strings are
+// escaped, so the first `,"data":` cannot be part of a string.
+func parseLine(text []byte) (line feedLine, isValid bool) {
+	text, isComplete := bytes.CutSuffix(text, []byte("}"))
+	head, data, _ := bytes.Cut(text, []byte(`,"data":`))
+	line.text = cmp.Or(string(data), "null")
+	if !isComplete || json.Unmarshal(append(bytes.Clone(head), '}'), &line) != nil {
+		return line, false
+	}
+	return line, line.Revision > 0 || line.Progress != nil || line.Problem != nil
+}

@@ -1,0 +1,242 @@
+package changewell
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"net/http"
+	"net/url"
+	"time"
+)
+
+const (
+	retryMax       = 30 * time.Second
+	deniedRetryMax = 5 * time.Minute // a denial usually remains until an administrator acts
+)
+
+// follower reads the feed of a tenant, and reconnects after all errors.
+type follower struct {
+	replica        *Replica
+	client         *client
+	options        *Options
+	uncheckedRings []string
+	reloadCode     string // the code of the error after which the copy must be replaced
+	pauses         int    // since the last progress
+	hasConnected   bool
+}
+
+func (f *follower) run(ctx context.Context) {
+	isRenewal := false
+	for attempts := 1; ; attempts++ {
+		token, _ := f.client.token.read()
+		before := f.replica.Snapshot()
+		problem := problemOf(f.connect(ctx))
+		if ctx.Err() != nil {
+			return
+		}
+		// A stream ends when its token expires. This is a failure only if the next token fails too.
+		hasRenewalFailed := isRenewal && f.replica.Snapshot() == before
+		isRenewal = !hasRenewalFailed && problem.status == 401 && f.client.token.differsFrom(token)
+		if isRenewal {
+			continue
+		}
+		if hasCode(problem, "HISTORY_GONE", "REVISION_LOST", "RIGHTS_CHANGED", "INHERITANCE_CHANGED") {
+			f.reloadCode = problem.Code
+		}
+		f.replica.disconnect(problem)
+		f.client.useNextNode()
+		// The program may wait for the first connection, so the other URLs and a reload follow at once.
+		quickAttempts := len(f.client.nodes)
+		if f.reloadCode != "" {
+			quickAttempts++
+		}
+		if f.hasConnected || attempts >= quickAttempts {
+			f.pause(ctx, problem, token)
+		}
+	}
+}
+
+// pause waits for a random time, so that replicas do not reconnect together.
+func (f *follower) pause(ctx context.Context, problem *Error, token string) {
+	limit := retryMax
+	if problem.isDenial() {
+		limit = deniedRetryMax
+	}
+	delay := problem.retryAfter + rand.N(backoff(f.pauses, limit))
+	f.pauses++
+	for ; delay > 0 && sleep(ctx, min(delay, time.Second)); delay -= time.Second {
+		if problem.isDenial() && f.client.token.differsFrom(token) {
+			return
+		}
+	}
+}
+
+// connect follows the tenant on the current node until an error occurs.
+func (f *follower) connect(ctx context.Context) error {
+	known := f.replica.Snapshot()
+	if known.hasCopy() {
+		// A ring that was created again replaces the parent. This check must work without a leader.
+		ringID, err := f.findOwnRing(ctx, "?consistency=local")
+		if err != nil {
+			return err
+		}
+		if ringID == "" || ringID == known.origin.tenantID {
+			base := *known
+			if f.reloadCode != "" {
+				base = Snapshot{origin: known.origin}
+			}
+			if err := f.follow(ctx, base); !hasCode(err, "TENANT_NOT_FOUND", "OTHER_CLUSTER") {
+				return err
+			}
+		}
+	}
+	// A tenant that was deleted and created again has a new id.
+	id, err := f.findOwnRing(ctx, "")
+	if err == nil && id == "" {
+		id, _, err = f.findTenant(ctx, f.options.Tenant, "")
+	}
+	if err == nil {
+		err = f.follow(ctx, Snapshot{origin: origin{tenantID: id}})
+	}
+	problem := problemOf(err)
+	if known.hasCopy() && problem.Code == "TENANT_NOT_FOUND" && sameCluster(problem.clusterID, known.origin.clusterID) {
+		f.replica.loseTenant(problem)
+	}
+	return problem
+}
+
+func (f *follower) follow(ctx context.Context, base Snapshot) error {
+	head, err := f.catchUp(ctx, base)
+	if err != nil {
+		return err
+	}
+	path := fmt.Sprintf("/changes?tenant=%s&since=%d", head.origin.tenantID, head.revision)
+	response, err := f.open(ctx, path, head.origin.clusterID)
+	if err != nil {
+		return err
+	}
+	defer response.Body.Close()
+	for changes := newFeed(response.Body, head); ; {
+		next, err := changes.next()
+		if err != nil {
+			return err
+		}
+		f.replica.advance(next)
+	}
+}
+
+// catchUp reads the feed of the tenant, which is complete even if old history was deleted.
+// Only its end is a consistent state.
+func (f *follower) catchUp(ctx context.Context, base Snapshot) (*Snapshot, error) {
+	path := fmt.Sprintf("/tenants/%s/changes?since=%d", base.origin.tenantID, base.revision)
+	response, err := f.open(ctx, path, base.origin.clusterID)
+	if err != nil {
+		return nil, err
+	}
+	defer response.Body.Close()
+	if id := response.Header.Get(clusterHeader); id != "" {
+		base.origin.clusterID = id
+	}
+	base.decrypt = f.options.Decrypt
+	var end progress
+	for changes := newFeed(response.Body, &base); !end.atEnd; {
+		if end, err = changes.next(); err != nil {
+			return nil, err
+		}
+	}
+	// A node that is behind must not replace a newer copy. Only a restore can lower the revision.
+	known := f.replica.Snapshot()
+	isSameHistory := f.reloadCode != "REVISION_LOST" && sameCluster(known.origin.clusterID, base.origin.clusterID)
+	if isSameHistory && end.snapshot.revision < known.revision {
+		const format = "The node is at revision %d, but the copy is at revision %d"
+		return nil, errorf("REVISION_AHEAD", format, end.snapshot.revision, known.revision)
+	}
+	f.reloadCode, f.pauses, f.hasConnected = "", 0, true
+	end.isFirst, end.isReload = true, base.revision == 0
+	f.replica.advance(end)
+	return end.snapshot, nil
+}
+
+// open starts a stream, unless the node belongs to another cluster.
+func (f *follower) open(ctx context.Context, path, clusterID string) (*http.Response, error) {
+	if f.options.Inherit {
+		path += "&inherit=true"
+	}
+	otherCluster := errorf("OTHER_CLUSTER", "The node is not part of cluster %s", clusterID)
+	response, err := f.client.send(ctx, path, "application/x-ndjson", nil)
+	switch {
+	case err != nil && sameCluster(problemOf(err).clusterID, clusterID):
+		return nil, err
+	case err != nil:
+		return nil, otherCluster
+	case !sameCluster(response.Header.Get(clusterHeader), clusterID):
+		response.Body.Close()
+		return nil, otherCluster
+	case f.options.Inherit && response.Header.Get("Changewell-Inherit") != "true":
+		response.Body.Close()
+		return nil, inheritanceUnsupported()
+	}
+	return response, nil
+}
+
+// findOwnRing returns an empty id if the replica must read the parent.
+func (f *follower) findOwnRing(ctx context.Context, query string) (string, error) {
+	// A mistake in the list must show on all hosts, but must not stop those in other rings.
+	for ; len(f.uncheckedRings) > 0; f.uncheckedRings = f.uncheckedRings[1:] {
+		_, err := f.findRing(ctx, f.uncheckedRings[0], query)
+		if hasCode(err, "RING_NOT_FOUND") {
+			f.options.Logger.Warn("changewell: ring not found", "error", err)
+		} else if err != nil && !problemOf(err).isDenial() {
+			return "", err
+		}
+	}
+	if f.replica.ring == "" {
+		return "", nil
+	}
+	id, err := f.findRing(ctx, f.replica.ring, query)
+	if hasCode(err, "RING_NOT_FOUND") && f.replica.Snapshot().hasCopy() {
+		f.options.Logger.Warn("changewell: ring is gone, reading its parent", "ring", f.replica.ring)
+		return "", nil
+	}
+	return id, err
+}
+
+func (f *follower) findRing(ctx context.Context, name, query string) (string, error) {
+	id, isRing, err := f.findTenant(ctx, name, query)
+	format := "The tenant %s is not a ring. Correct the list of rings, or create the tenant again with --ring."
+	if hasCode(err, "TENANT_NOT_FOUND") {
+		format = "The ring %s does not exist. Correct the list of rings, or run: changewell tenants create %[1]s --ring"
+	} else if err != nil || isRing {
+		return id, err
+	}
+	return "", &Error{Code: "RING_NOT_FOUND", Message: fmt.Sprintf(format, name), status: 404}
+}
+
+func (f *follower) findTenant(ctx context.Context, name, query string) (id string, isRing bool, err error) {
+	var tenant struct {
+		ID   string
+		Ring bool
+	}
+	err = f.client.call(ctx, "/tenants/"+url.PathEscape(name)+query, nil, &tenant)
+	if err == nil && tenant.ID == "" {
+		err = errorf("INVALID_RESPONSE", "The response for the tenant %s has no id", name)
+	}
+	return tenant.ID, tenant.Ring, err
+}
+
+// sameCluster compares cluster ids. An unknown id is empty, and matches all clusters.
+func sameCluster(a, b string) bool { return a == b || a == "" || b == "" }
+
+// backoff returns one second, doubled for each failure.
+func backoff(failures int, limit time.Duration) time.Duration {
+	return min(time.Second<<min(failures, 20), limit)
+}
+
+// sleep returns false if the context has ended.
+func sleep(ctx context.Context, duration time.Duration) bool {
+	select {
+	case <-ctx.Done():
+	case <-time.After(duration):
+	}
+	return ctx.Err() == nil
+}

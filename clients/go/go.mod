@@ -1,0 +1,3 @@
+module changewell
+
+go 1.24

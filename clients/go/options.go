@@ -1,0 +1,69 @@
+package changewell
+
+import (
+	"log/slog"
+	"net/http"
+	"time"
+)
+
+// Options configures a [Replica]. URLs and Tenant are required.
+type Options struct {
+	// URLs lists nodes of one cluster. The replica uses a random one until it fails.
+	URLs []string
+	// Tenant is a name or an id. The replica continues to follow a tenant that is renamed.
+	Tenant string
+	// Inherit adds the values that ancestors share. The nearest tenant wins.
+	Inherit bool
+	// Rings lists rings of the tenant with rising percentages, such as "canary=5,early=25".
+	// Consumer.Instance, or else the host name, picks a ring or the tenant. Implies Inherit.
+	Rings string
+
+	// Folder holds the copy on disk, with which the replica opens during an outage.
+	// Several processes and tenants can share it. If empty, the copy is only in memory.
+	Folder string
+	// WaitForCurrent is the time that [Open] waits for a node if there is a copy on disk.
+	WaitForCurrent time.Duration
+	// ClearOnForbidden deletes the copy when a node denies access with status 403.
+	ClearOnForbidden bool
+
+	// Validate checks each new state before the program or the disk sees it. After an error
+	// or a panic, the replica keeps its last state and reports a rejection. Everyone who can
+	// read the tenant sees the message. Calls do not overlap, and no change arrives during one.
+	Validate func(*Snapshot) error
+	// Decrypt returns the plain text of a JSON Web Encryption in the general JSON form.
+	// It must fail if its input was changed, and must be safe for concurrent use.
+	Decrypt func(jwe []byte) ([]byte, error)
+	// Consumer describes the reports from which writers see that a change has arrived.
+	Consumer Consumer
+
+	// Token is a bearer token.
+	Token string
+	// TokenFile replaces Token, and is read before each request. The replica keeps the last
+	// token while the file is missing or empty.
+	TokenFile string
+	// CAFile has the trusted CAs as PEM. The default is the CAs of the system.
+	CAFile string
+	// CertFile and KeyFile have a client certificate. All PEM files are read for each connection.
+	CertFile, KeyFile string
+	// Transport is the template for connections, for example with a proxy or a dialer.
+	Transport *http.Transport
+
+	// Logger receives the choice of a ring, and problems. The default is [slog.Default].
+	Logger *slog.Logger
+}
+
+// Consumer identifies a replica in the list of the consumers of its tenant.
+type Consumer struct {
+	// Name is the name of the service. The default is the file name of the program.
+	Name string
+	// Instance distinguishes the processes of a service.
+	// The default consists of the host name, the process id and a random number.
+	Instance string
+	// Collections lists up to 32 collections that the program uses. Writers to other
+	// collections do not wait for it. The default is all collections.
+	Collections []string
+	// Manual makes a snapshot count as applied only after [Replica.Confirm].
+	Manual bool
+	// Disabled turns the reports off.
+	Disabled bool
+}

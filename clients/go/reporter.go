@@ -1,0 +1,109 @@
+package changewell
+
+import (
+	"context"
+	"encoding/json"
+	"time"
+)
+
+const (
+	reportGap         = 250 * time.Millisecond
+	unsupportedPause  = 10 * time.Minute // a node without the route may be upgraded later
+	stopReportTimeout = 500 * time.Millisecond
+	failReportTimeout = 3 * time.Second // a writer may be waiting for this report
+)
+
+// signal wakes one goroutine, and combines the calls that arrive while it is busy.
+type signal chan struct{}
+
+func (s signal) raise() {
+	select {
+	case s <- struct{}{}:
+	default:
+	}
+}
+
+// wait returns after the signal or the timeout. It returns false if the context has ended.
+func (s signal) wait(ctx context.Context, timeout time.Duration) bool {
+	select {
+	case <-s:
+	case <-ctx.Done():
+	case <-time.After(timeout):
+	}
+	return ctx.Err() == nil
+}
+
+// reporter sends the reports of a consumer, one at a time. Its errors do not affect the replica.
+type reporter struct {
+	client        *client
+	due           signal
+	done          chan struct{}
+	requests      context.Context // outlasts the replica, for the last report
+	abort         context.CancelFunc
+	interval      time.Duration
+	isUnsupported bool
+}
+
+func newReporter(client *client) *reporter {
+	r := &reporter{client: client, due: make(signal, 1), done: make(chan struct{}), interval: 30 * time.Second}
+	r.requests, r.abort = context.WithCancel(context.Background())
+	return r
+}
+
+// run calls next for each report. Its result is nil while no node is connected.
+func (r *reporter) run(ctx context.Context, next func() *report) {
+	defer close(r.done)
+	for failures := 0; r.due.wait(ctx, r.interval); {
+		current := next()
+		if current == nil {
+			continue
+		}
+		pause := reportGap
+		if err := r.send(current); err == nil {
+			failures = 0
+		} else {
+			pause = max(problemOf(err).retryAfter, backoff(failures, min(r.interval, retryMax)))
+			failures++
+			r.due.raise()
+		}
+		if r.isUnsupported {
+			pause = unsupportedPause
+		}
+		sleep(ctx, pause)
+	}
+}
+
+// finish sends the last report after the context of run has ended. It gives up if the node is slow.
+func (r *reporter) finish(last *report, hasFailed bool) {
+	defer r.abort()
+	if last == nil {
+		return
+	}
+	timeout := stopReportTimeout
+	if hasFailed {
+		timeout = failReportTimeout
+	}
+	defer time.AfterFunc(timeout, r.abort).Stop()
+	// An earlier report that arrives later would revive the consumer.
+	<-r.done
+	last.Stopped, last.Failed = true, hasFailed
+	if !r.isUnsupported && r.send(last) != nil && hasFailed {
+		// A node of 0.2.0 refuses this field. It lists the consumer as rejecting instead.
+		last.Failed = false
+		_ = r.send(last)
+	}
+}
+
+func (r *reporter) send(current *report) error {
+	body, err := json.Marshal(current)
+	if err != nil {
+		return err
+	}
+	var answer struct{ ReportSeconds float64 }
+	err = r.client.call(r.requests, "/tenants/"+current.tenantID+"/consumers", body, &answer)
+	r.isUnsupported = err != nil && (hasCode(err, "ROUTE_NOT_FOUND") || problemOf(err).status == 405)
+	if answer.ReportSeconds > 0 {
+		r.interval = time.Duration(min(answer.ReportSeconds, 3600) * float64(time.Second))
+	}
+	return err
+}

@@ -1,0 +1,161 @@
+package changewell
+
+// The transitions of a replica. Only the follower's goroutine replaces the snapshot and held.
+
+import (
+	"context"
+	"fmt"
+	"slices"
+)
+
+// heldState describes the newest state while Options.Validate rejects it.
+type heldState struct {
+	rejection *rejection
+	tenantID  string
+	isReload  bool // the revision of the accepted state may belong to another history
+}
+
+// advance handles a state that a node has confirmed.
+func (r *Replica) advance(next progress) {
+	isNew := next.isEdited || next.isReload
+	if !isNew && !next.isFirst && r.held != nil {
+		return
+	}
+	if next.hasWrite || next.isFirst {
+		defer r.reporter.due.raise()
+	}
+	if isNew {
+		if err := r.validate(next.snapshot); err != nil {
+			r.hold(next, err)
+			return
+		}
+		defer r.saveDue.raise()
+	}
+	r.update(func() {
+		r.publish(next.snapshot)
+		r.state, r.problem, r.held = Current, nil, nil
+	})
+}
+
+func (r *Replica) validate(candidate *Snapshot) (err error) {
+	if r.options.Validate == nil {
+		return nil
+	}
+	defer func() {
+		if cause := recover(); cause != nil {
+			err = fmt.Errorf("panic: %v", cause)
+		}
+	}()
+	return r.options.Validate(candidate)
+}
+
+func (r *Replica) hold(next progress, reason error) {
+	candidate := next.snapshot
+	held := &heldState{
+		rejection: newRejection(candidate.revision, reason.Error()),
+		tenantID:  candidate.origin.tenantID,
+		isReload:  next.isReload || r.held != nil && r.held.isReload,
+	}
+	problem := errorf("REJECTED", "The program rejects revision %d: %w", candidate.revision, reason)
+	r.update(func() { r.setProblem(problem, held) })
+}
+
+// disconnect forgets a rejected state, because the next connection starts from the accepted one.
+func (r *Replica) disconnect(problem *Error) {
+	r.update(func() {
+		if r.options.ClearOnForbidden && problem.isDenial() && problem.status == 403 {
+			r.clear()
+		}
+		r.setProblem(problem, nil)
+	})
+}
+
+func (r *Replica) loseTenant(problem *Error) {
+	r.update(func() {
+		r.clear()
+		r.state = Gone
+		r.setProblem(problem, nil)
+	})
+}
+
+// setProblem, clear and publish require mu.
+func (r *Replica) setProblem(problem *Error, held *heldState) {
+	r.problem, r.held = problem, held
+	if r.state == Current {
+		r.state = Stale
+	}
+}
+
+func (r *Replica) clear() {
+	r.publish(&Snapshot{})
+	r.saveDue.raise()
+}
+
+func (r *Replica) publish(next *Snapshot) {
+	previous := r.snapshot.Swap(next)
+	if r.state == starting {
+		r.consumer.startStep(next.revision)
+		return
+	}
+	changes := next.Changes(previous)
+	if len(changes) > 0 {
+		r.steps++
+	}
+	if slices.ContainsFunc(changes, r.consumer.uses) {
+		r.consumer.startStep(next.revision)
+	}
+}
+
+// nextReport returns nil while no node is connected.
+func (r *Replica) nextReport() *report {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.consumer.Disabled || r.state != Current && r.held == nil {
+		return nil
+	}
+	result := r.consumer.report(r.Snapshot().revision)
+	result.Inherit, result.tenantID = r.options.Inherit, r.Snapshot().origin.tenantID
+	if r.held != nil {
+		result.Rejected, result.tenantID = r.held.rejection, r.held.tenantID
+		if r.held.isReload {
+			result.Revision = 0
+		}
+	}
+	return result
+}
+
+// update runs change with mu unless the replica is closed, and wakes all waiters.
+func (r *Replica) update(change func()) {
+	r.mu.Lock()
+	before := r.problem
+	if r.state != Closed {
+		change()
+		close(r.changed)
+		r.changed = make(chan struct{})
+	}
+	after := r.problem
+	r.mu.Unlock()
+	if after != nil && (before == nil || before.Code != after.Code) {
+		r.options.Logger.Warn("changewell: replica is not current", "code", after.Code, "reason", after.Message)
+	}
+}
+
+// waitUntil calls condition with mu after each update.
+func (r *Replica) waitUntil(ctx context.Context, condition func() bool) error {
+	for {
+		r.mu.Lock()
+		isMet, state, changed := condition(), r.state, r.changed
+		r.mu.Unlock()
+		if isMet {
+			return nil
+		}
+		if state == Closed {
+			return errorf("CLOSED", "The replica was closed")
+		}
+		select {
+		case <-changed:
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+}
