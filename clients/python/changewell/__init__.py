@@ -1,0 +1,9 @@
+"""A copy of a Changewell tenant in memory and on disk. To write, use the HTTP API."""
+
+from ._consumer import Consumer
+from ._error import ChangewellError
+from ._replica import Replica
+from ._snapshot import Change, Snapshot, Value
+from ._state import Status
+
+__all__ = ["Change", "ChangewellError", "Consumer", "Replica", "Snapshot", "Status", "Value"]

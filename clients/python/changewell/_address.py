@@ -1,0 +1,43 @@
+import base64
+import posixpath
+import re
+from dataclasses import dataclass, field
+from urllib.parse import quote, unquote_to_bytes
+
+# All client libraries accept the same URLs. The rules of urlsplit differ between versions of Python.
+_URL = re.compile(
+    r"(?P<scheme>https?):/*(?:(?P<credentials>[^/?#]*)@)?"
+    r"(?:\[(?P<ipv6>[\da-f.]*:[\da-f:.]+(?:%[\w.]+)?)]|(?P<name>[^]\s:/?#@[]+))"
+    r"(?::(?P<port>\d+))?(?P<path>/[^?#]*)?(?:[?#].*)?",
+    re.IGNORECASE,
+)
+
+
+@dataclass(frozen=True)
+class Address:
+    """The parts of the URL of a node."""
+
+    is_secure: bool
+    host: str
+    port: int
+    prefix: str
+    authorization: str | None = field(repr=False)
+
+
+def parse_address(url: str) -> Address:
+    parts = _URL.fullmatch(url.strip())
+    if parts is None or int(parts["port"] or 0) > 65535:
+        without_credentials = url.rpartition("@")[2]
+        raise ValueError(f"Invalid URL: {without_credentials}. Example: https://cw-1.example:9000")
+    authorization = None
+    if parts["credentials"]:
+        user, _, password = parts["credentials"].partition(":")
+        authorization = "Basic " + base64.b64encode(unquote_to_bytes(f"{user}:{password}")).decode()
+    is_secure = parts["scheme"].lower() == "https"
+    return Address(
+        is_secure=is_secure,
+        host=parts["ipv6"] or parts["name"].lower().encode("idna").decode(),
+        port=int(parts["port"] or (443 if is_secure else 80)),
+        prefix=quote(posixpath.normpath(parts["path"] or "/").rstrip("/"), safe="/%:@!$&'()*+,;="),
+        authorization=authorization,
+    )

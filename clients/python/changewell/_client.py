@@ -1,0 +1,146 @@
+import json
+import os
+import random
+import socket
+import ssl
+import threading
+from collections.abc import Iterator, Sequence
+from contextlib import ExitStack, contextmanager, suppress
+from http.client import HTTPConnection, HTTPException, HTTPResponse, HTTPSConnection
+from typing import Any
+
+from ._address import Address, parse_address
+from ._credentials import Certificates, Token
+from ._error import ChangewellError
+
+CLUSTER_HEADER = "Changewell-Cluster-Id"
+
+_CONNECT_SECONDS = 10
+_HEADERS_SECONDS = 20  # A node can wait 10 seconds for the requested revision.
+_HEARTBEAT_SECONDS_DEFAULT = 15
+_HEARTBEAT_GRACE_SECONDS = 10
+_RETRY_AFTER_SECONDS_MAX = 300
+_DOCUMENT_BYTES_MAX = 1 << 20
+
+
+class Client:
+    """Sends all requests to the same node, until the follower moves on. Follows no redirects."""
+
+    def __init__(self, urls: Sequence[str], token: Token, certificates: Certificates) -> None:
+        if not urls:
+            raise ValueError("The option url must contain at least one URL.")
+        # A random order spreads the replicas over the cluster, also if the program seeds `random`.
+        self.nodes = random.SystemRandom().sample([parse_address(url) for url in urls], len(urls))
+        self.token = token
+        self.connecting = threading.Lock()
+        self._certificates = certificates
+        self._sockets: set[socket.socket] = set()
+        self._is_closed = False
+
+    def use_next_node(self) -> None:
+        self.nodes = self.nodes[1:] + self.nodes[:1]
+
+    def call(self, path: str, body: object = None) -> Any:
+        """Return a parsed response. A request with a body is a POST."""
+        with self.send(path, "application/json", body) as response:
+            return json.loads(response.read(_DOCUMENT_BYTES_MAX))
+
+    @contextmanager
+    def send(self, path: str, accept: str, body: object = None) -> Iterator[HTTPResponse]:
+        """Yield a successful response, which fails if the node misses a heartbeat."""
+        node, token = self.nodes[0], self.token.read()
+        headers = {"Accept": accept}
+        if authorization := f"Bearer {token}" if token else node.authorization:
+            headers["Authorization"] = authorization
+        with ExitStack() as stack:
+            try:
+                connection = self._connect(node, stack)
+                channel = connection.sock
+                channel.settimeout(_HEADERS_SECONDS)
+                if body is None:
+                    connection.request("GET", node.prefix + path, headers=headers)
+                else:
+                    headers["Content-Type"] = "application/json"
+                    connection.request("POST", node.prefix + path, json.dumps(body), headers)
+                response = stack.enter_context(connection.getresponse())
+            except (OSError, HTTPException) as error:
+                message = f"The request to {node.host}:{node.port} failed: {error}{_hint_for(error, node)}"
+                raise ChangewellError("UNREACHABLE", message) from None
+            if response.status >= 300:
+                raise _error_of(response)
+            heartbeat = _seconds_in(response, "Changewell-Heartbeat-Seconds") or _HEARTBEAT_SECONDS_DEFAULT
+            channel.settimeout(heartbeat + _HEARTBEAT_GRACE_SECONDS)
+            yield response
+
+    def _connect(self, node: Address, stack: ExitStack) -> HTTPConnection:
+        with self.connecting:
+            connection = HTTPConnection(node.host, node.port, timeout=_CONNECT_SECONDS)
+            if node.is_secure:
+                context = self._certificates.context()
+                connection = HTTPSConnection(node.host, node.port, timeout=_CONNECT_SECONDS, context=context)
+            stack.callback(connection.close)
+            connection.connect()
+            self._sockets.add(connection.sock)
+            stack.callback(self._sockets.discard, connection.sock)
+        if self._is_closed:
+            raise ConnectionAbortedError("the replica was closed")
+        return connection
+
+    def close(self) -> None:
+        """End the requests of all threads."""
+        self._is_closed = True
+        for channel in self._sockets.copy():
+            with suppress(OSError):
+                # The method of SSLSocket would remove the TLS state, which another thread is using.
+                socket.socket.shutdown(channel, socket.SHUT_RDWR)
+
+    def reset_after_fork(self) -> None:
+        """Drop the inherited connections. A shutdown would also end them for the parent."""
+        self.connecting = threading.Lock()
+        while self._sockets:
+            with suppress(OSError):
+                os.close(self._sockets.pop().detach())
+
+
+def from_document(document: Any) -> ChangewellError:
+    """Convert an error of a node (RFC 9457)."""
+    if document["code"] == "INVALID_FIELD" and document.get("field") == "inherit":
+        return inheritance_unsupported()
+    return ChangewellError(document["code"], document["detail"], document["status"])
+
+
+def inheritance_unsupported() -> ChangewellError:
+    message = (
+        "The node does not support inheritance. Upgrade all nodes, or remove the option inherit. "
+        "A proxy must forward the response header Changewell-Inherit."
+    )
+    return ChangewellError("INHERITANCE_UNSUPPORTED", message, 400)
+
+
+def _error_of(response: HTTPResponse) -> ChangewellError:
+    text = response.read(_DOCUMENT_BYTES_MAX).decode(errors="replace")
+    message = f"Unexpected response with status {response.status}: {text[:200]}"
+    problem = ChangewellError("INVALID_RESPONSE", message, response.status)
+    with suppress(KeyError, TypeError, ValueError):
+        document = json.loads(text)
+        # Proxies can send similar documents, but with another type.
+        if str(document["type"]).endswith(f"errors#{document['code']}"):
+            problem = from_document(document)
+            problem.cluster_id = response.getheader(CLUSTER_HEADER, "")
+    problem.retry_after_seconds = min(_seconds_in(response, "Retry-After"), _RETRY_AFTER_SECONDS_MAX)
+    return problem
+
+
+def _seconds_in(response: HTTPResponse, header: str) -> int:
+    text = response.getheader(header, "")
+    return int(text) if text.isdecimal() else 0
+
+
+def _hint_for(error: Exception, node: Address) -> str:
+    if isinstance(error, ssl.SSLCertVerificationError) and "mismatch" not in error.verify_message:
+        return ". Set ca_file to the CA that has signed the certificate of the node, such as ca.pem."
+    if isinstance(error, ssl.SSLError) and "WRONG_VERSION_NUMBER" in str(error):
+        return ". Use http:// instead of https:// in the URL."
+    if isinstance(error, ConnectionResetError | HTTPException) and not node.is_secure:
+        return ". If the node uses TLS, use https:// instead of http:// in the URL."
+    return ""

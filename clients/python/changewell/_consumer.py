@@ -1,0 +1,95 @@
+import os
+import re
+import secrets
+import socket
+import sys
+from collections.abc import Sequence
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any, TypedDict
+
+_LABEL = re.compile(r"[^\x00-\x1f\x7f-\x9f]{1,128}")
+
+
+@dataclass(frozen=True)
+class Consumer:
+    """Identifies a replica in the list of the consumers of its tenant."""
+
+    name: str | None = None
+    """The name of the service. Default: the file name of the program."""
+    instance: str | None = None
+    """Distinguishes the processes of a service. Default: host name, process id and a random number."""
+    collections: Sequence[str] | None = None
+    """Up to 32 collections that the program uses. Writers to others do not wait for it. Default: all."""
+    manual: bool = False
+    """If true, a snapshot counts as applied only after `Replica.confirm`."""
+
+    def __post_init__(self) -> None:
+        if any(text is not None and not _LABEL.fullmatch(text) for text in (self.name, self.instance)):
+            raise ValueError("The name and the instance of a consumer need 1 to 128 printable characters.")
+        names = self.collections or []
+        if isinstance(names, str) or len(names) > 32 or not all(names):
+            raise ValueError("The collections of a consumer must be a list of at most 32 names, or None.")
+
+
+class Rejection(TypedDict):
+    revision: int
+    reason: str
+
+
+def rejection_of(revision: int, reason: object) -> Rejection:
+    return {"revision": revision, "reason": str(reason)[:1000] or "no reason given"}
+
+
+class ConsumerState:
+    """Tracks which revision the program has applied, and which it has rejected."""
+
+    def __init__(self, options: Consumer) -> None:
+        self._options = options
+        program = Path(sys.argv[0])
+        default_name = program.parent.name if program.stem == "__main__" else program.stem
+        self._name = options.name or default_name[:128] or "python"
+        self._instance = options.instance or self._new_instance()
+        self._step = 0  # The revision of the last snapshot that concerns the program.
+        self._confirmed = 0
+        self._rejected: Rejection | None = None
+
+    def reset_after_fork(self) -> None:
+        self._instance = self._new_instance()
+
+    def _new_instance(self) -> str:
+        # Two containers can have the same host name and the same process id.
+        host = self._options.instance or socket.gethostname()
+        return f"{host[:98]}:{os.getpid()}:{secrets.randbelow(10**8):08}"
+
+    def uses(self, collection: str) -> bool:
+        return not self._options.collections or collection in self._options.collections
+
+    def start_step(self, revision: int) -> None:
+        # After a restore, earlier revisions belong to another history.
+        if revision < self._step:
+            self._confirmed = 0
+        if revision < self._step or not self._options.manual:
+            self._rejected = None
+        self._step = revision
+
+    def confirm(self, revision: int) -> None:
+        self._confirmed = max(self._confirmed, revision)
+        if self._rejected is not None and revision >= self._rejected["revision"]:
+            self._rejected = None
+
+    def reject(self, revision: int, reason: str) -> None:
+        self._confirmed = max(0, min(self._confirmed, revision - 1))
+        self._rejected = rejection_of(revision, reason)
+
+    def report(self, revision: int) -> dict[str, Any]:
+        """Return a report for the revision of the copy, which also advances without a step."""
+        if self._options.manual and self._confirmed < self._step:
+            revision = self._confirmed
+        report: dict[str, Any] = {"name": self._name, "instance": self._instance, "revision": revision}
+        if self._options.collections:
+            report["collections"] = list(self._options.collections)
+        if self._rejected is not None:
+            report["revision"] = max(0, min(revision, self._rejected["revision"] - 1))
+            report["rejected"] = self._rejected
+        return report

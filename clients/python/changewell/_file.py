@@ -1,0 +1,134 @@
+import hashlib
+import os
+import threading
+import time
+from collections.abc import Iterable
+from contextlib import suppress
+from io import FileIO
+from pathlib import Path
+
+from ._error import log
+from ._format import HEADER_BYTES, MAGIC, decode_file, encode_step
+from ._snapshot import Snapshot, has_copy
+from ._state import State
+
+_SAVE_SECONDS = 60
+_ABANDONED_SECONDS = 3 * _SAVE_SECONDS
+_UNFINISHED_SECONDS = 3600
+_COMPACT_BYTES_MIN = 1 << 20
+
+
+class CopyFile:
+    """The copy on disk.
+
+    A process appends only to a file that it has created, and replaces other files with a rename.
+    Files have no buffers, because a forked process would write their content a second time.
+    """
+
+    def __init__(self, folder: Path, tenant: str, state: State) -> None:
+        self.problem: str | None = None
+        self._state = state
+        self._copy_name = f"{tenant}\ninherit" if state.inherit else tenant
+        self._path = folder / f"replica-{hashlib.sha256(self._copy_name.encode()).hexdigest()[:16]}"
+        self._lock = threading.Lock()
+        self._saved = Snapshot()
+        self._header: bytes | None = None  # Identifies the file that this process has created.
+        self._size = self._first_size = 0
+
+    def reset_after_fork(self) -> None:
+        self._lock = threading.Lock()
+        self._header = None
+
+    def load(self) -> str | None:
+        """Give the stored copy to the state, or return the reason why an existing file is not used."""
+        try:
+            self._saved = decode_file(self._copy_name, self._path.read_bytes())
+        except FileNotFoundError:
+            return None
+        except OSError as error:
+            return f"The stored copy cannot be read: {error}"
+        if not has_copy(self._saved):
+            return f"The file {self._path} has no intact copy of this tenant."
+        reason = self._state.start_with(self._saved)
+        return reason and f"The program rejects the stored copy: {reason}"
+
+    def keep_saving(self) -> None:
+        state = self._state
+        while not state.closed.is_set():
+            (state.closed if self.problem else state.save_due).wait(_SAVE_SECONDS)
+            state.save_due.clear()
+            if not state.closed.is_set():
+                self.save()
+
+    def save(self) -> None:
+        with self._lock:
+            try:
+                self._write(self._state.snapshot)
+                self.problem = None
+            except Exception as error:
+                # The end of the file may be damaged, so the next attempt creates a new file.
+                self._header = None
+                self.problem = f"The copy in {self._path.parent} is out of date: {error}"
+                log.warning("%s", self.problem)
+
+    def _write(self, snapshot: Snapshot) -> None:
+        if snapshot is self._saved or (self._header is None and self._is_recent_enough(snapshot)):
+            return
+        if not has_copy(snapshot):
+            self._header = None
+            self._path.unlink(missing_ok=True)
+        elif self._header is None or self._size > max(_COMPACT_BYTES_MIN, 2 * self._first_size):
+            self._replace(snapshot)
+        else:
+            self._append(snapshot)
+        self._saved = snapshot
+
+    def _is_recent_enough(self, snapshot: Snapshot) -> bool:
+        saved = self._saved
+        if snapshot.confirmed_at is None or saved.confirmed_at is None:
+            return False
+        is_same_data = snapshot.collections is saved.collections and snapshot._origin == saved._origin
+        return is_same_data and (snapshot.confirmed_at - saved.confirmed_at).total_seconds() < _SAVE_SECONDS
+
+    def _append(self, snapshot: Snapshot) -> None:
+        """Append a step without a sync, because a node still has the changes."""
+        with suppress(FileNotFoundError, PermissionError), FileIO(self._path, "r+") as file:
+            if file.read(HEADER_BYTES) == self._header:
+                file.seek(0, os.SEEK_END)
+                self._size = _write_all(file, encode_step(self._copy_name, self._saved, snapshot))
+                return
+            # Another process has replaced the file, and updates it as long as it runs.
+            if not _is_older(self._path, _ABANDONED_SECONDS):
+                return
+        self._replace(snapshot)
+
+    def _replace(self, snapshot: Snapshot) -> None:
+        folder = self._path.parent
+        folder.mkdir(parents=True, exist_ok=True)
+        for unfinished in folder.glob(f"replica.{'[0-9a-f]' * 8}.new"):
+            with suppress(OSError):
+                if _is_older(unfinished, _UNFINISHED_SECONDS):
+                    unfinished.unlink()
+        path = folder / f"replica.{os.urandom(4).hex()}.new"
+        self._header = MAGIC + os.urandom(8)
+        try:
+            with FileIO(path, "x", opener=lambda name, flags: os.open(name, flags, 0o600)) as file:
+                _write_all(file, [self._header])
+                self._size = _write_all(file, encode_step(self._copy_name, Snapshot(), snapshot))
+                os.fsync(file)
+            self._first_size = self._size
+            path.replace(self._path)
+        finally:
+            path.unlink(missing_ok=True)
+
+
+def _write_all(file: FileIO, blocks: Iterable[bytes]) -> int:
+    """Return the new size of the file."""
+    for block in blocks:
+        while block:
+            block = block[file.write(block) :]
+    return file.tell()
+
+
+def _is_older(path: Path, seconds: int) -> bool:
+    return path.stat().st_mtime < time.time() - seconds

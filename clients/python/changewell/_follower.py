@@ -1,0 +1,143 @@
+import itertools
+import random
+from collections.abc import Iterator
+from contextlib import contextmanager
+from dataclasses import replace
+from http.client import HTTPResponse
+
+from ._client import CLUSTER_HEADER, Client, inheritance_unsupported
+from ._error import ChangewellError, is_denial, problem_of
+from ._feed import read_feed
+from ._snapshot import Origin, Snapshot, has_copy
+from ._state import State
+from ._target import Target
+
+_RELOAD_CODES = ("HISTORY_GONE", "REVISION_LOST", "RIGHTS_CHANGED", "INHERITANCE_CHANGED")
+_RETRY_SECONDS_MAX = 30
+_DENIED_RETRY_SECONDS_MAX = 300  # A denial usually remains until an administrator acts.
+
+
+class Follower:
+    """Reads the feed of a tenant, and reconnects after all errors."""
+
+    def __init__(self, client: Client, target: Target, state: State) -> None:
+        self._client = client
+        self._target = target
+        self._state = state
+        self._reload_code: str | None = None  # The error after which the copy must be replaced.
+        self._pause_seconds_max = 1
+        self._has_connected = False
+
+    def run(self) -> None:
+        is_renewal = False
+        for attempts in itertools.count(1):
+            if self._state.closed.is_set():
+                return
+            token, confirmed_at = self._client.token.peek(), self._state.snapshot.confirmed_at
+            try:
+                self._connect()
+            except Exception as error:
+                problem = problem_of(error)
+            # A stream ends when its token expires. This is a failure only if the next token fails too.
+            has_renewal_failed: bool = is_renewal and self._state.snapshot.confirmed_at == confirmed_at
+            is_renewal = (
+                not has_renewal_failed and problem.status == 401 and self._client.token.peek() != token
+            )
+            if is_renewal:
+                continue
+            if problem.code in _RELOAD_CODES:
+                self._reload_code = problem.code
+            self._state.disconnect(problem)
+            self._client.use_next_node()
+            # The program may wait for the first connection, so the other URLs and a reload follow at once.
+            if self._has_connected or attempts >= len(self._client.nodes) + bool(self._reload_code):
+                self._pause(problem, token)
+
+    def _pause(self, problem: ChangewellError, token: str) -> None:
+        """Wait for a random time, so that replicas do not reconnect together."""
+        limit = _DENIED_RETRY_SECONDS_MAX if is_denial(problem) else _RETRY_SECONDS_MAX
+        limit = min(limit, self._pause_seconds_max)
+        self._pause_seconds_max = 2 * limit
+        seconds = problem.retry_after_seconds + random.SystemRandom().uniform(0, limit)
+        while seconds > 0 and not self._state.closed.wait(min(seconds, 1)):
+            if is_denial(problem) and self._client.token.peek() != token:
+                return
+            seconds -= 1
+
+    def _connect(self) -> None:
+        """Follow the tenant on the current node until an error occurs."""
+        known = self._state.snapshot
+        if has_copy(known):
+            self._resume(known)
+        try:
+            # A tenant that was deleted and created again has a new id.
+            ring_id = self._target.find_ring("", is_required=not has_copy(known))
+            self._follow(Snapshot(_origin=Origin(tenant_id=ring_id or self._target.find_tenant())))
+        except ChangewellError as problem:
+            is_own_cluster = has_copy(known) and _same_cluster(problem.cluster_id, known)
+            if problem.code == "TENANT_NOT_FOUND" and is_own_cluster:
+                self._state.disconnect(problem, is_gone=True)
+            raise
+
+    def _resume(self, known: Snapshot) -> None:
+        """Follow the tenant of the copy. Return if the tenant must be looked up again."""
+        # A ring that was created again replaces the parent. This check must work without a leader.
+        ring_id = self._target.find_ring("?consistency=local", is_required=False)
+        if ring_id not in (None, known._origin.tenant_id):
+            return
+        try:
+            self._follow(Snapshot(_origin=known._origin) if self._reload_code else known)
+        except ChangewellError as problem:
+            if problem.code not in ("TENANT_NOT_FOUND", "OTHER_CLUSTER"):
+                raise
+
+    def _follow(self, base: Snapshot) -> None:
+        base = self._catch_up(base)
+        with self._open(f"/changes?tenant={base._origin.tenant_id}&since={base.revision}", base) as response:
+            for progress in read_feed(response, base):
+                self._state.advance(progress)
+
+    def _catch_up(self, base: Snapshot) -> Snapshot:
+        """Read the feed of the tenant, which is complete even if old history was deleted."""
+        cluster_id, tenant_id = base._origin
+        with self._open(f"/tenants/{tenant_id}/changes?since={base.revision}", base) as response:
+            cluster_id = response.getheader(CLUSTER_HEADER, cluster_id)
+            base = replace(base, _origin=Origin(cluster_id, tenant_id), _decrypt=self._state.decrypt)
+            # Only the end of this feed is a consistent state.
+            end = next(progress for progress in read_feed(response, base) if progress.at_end)
+        # A node that is behind must not replace a newer copy. Only a restore can lower the revision.
+        known, revision = self._state.snapshot, end.snapshot.revision
+        is_same_history = self._reload_code != "REVISION_LOST" and _same_cluster(cluster_id, known)
+        if is_same_history and revision < known.revision:
+            message = f"The node is at revision {revision}, but the copy is at revision {known.revision}"
+            raise ChangewellError("REVISION_AHEAD", message)
+        self._reload_code = None
+        self._pause_seconds_max = 1
+        self._has_connected = True
+        self._state.advance(end._replace(is_first=True, is_reload=base.revision == 0))
+        return end.snapshot
+
+    @contextmanager
+    def _open(self, path: str, base: Snapshot) -> Iterator[HTTPResponse]:
+        """Start a stream, unless the node belongs to another cluster."""
+        if self._state.inherit:
+            path += "&inherit=true"
+        try:
+            with self._client.send(path, "application/x-ndjson") as response:
+                _check_cluster(response.getheader(CLUSTER_HEADER, ""), base)
+                if self._state.inherit and response.getheader("Changewell-Inherit") != "true":
+                    raise inheritance_unsupported()
+                yield response
+        except ChangewellError as problem:
+            _check_cluster(problem.cluster_id, base)
+            raise
+
+
+def _same_cluster(cluster_id: str, snapshot: Snapshot) -> bool:
+    """An unknown id is empty, and matches all clusters."""
+    return cluster_id == "" or snapshot._origin.cluster_id in ("", cluster_id)
+
+
+def _check_cluster(cluster_id: str, base: Snapshot) -> None:
+    if not _same_cluster(cluster_id, base):
+        raise ChangewellError("OTHER_CLUSTER", f"The node is not part of cluster {base._origin.cluster_id}")

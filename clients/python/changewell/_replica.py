@@ -1,0 +1,333 @@
+from __future__ import annotations
+
+import asyncio
+import os
+import socket
+import threading
+from collections.abc import AsyncIterator, Callable, Iterator, Sequence
+from contextlib import ExitStack
+from functools import partial
+from pathlib import Path
+from weakref import WeakSet
+
+from ._client import Client
+from ._consumer import Consumer, ConsumerState
+from ._credentials import Certificates, StrPath, Token
+from ._error import ChangewellError, is_denial
+from ._file import CopyFile
+from ._follower import Follower
+from ._reporter import Reporter
+from ._snapshot import Snapshot
+from ._state import State, Status
+from ._target import Target
+
+_DEFAULT_CONSUMER = Consumer()
+_STOP_REPORT_SECONDS = 0.5
+_FAIL_REPORT_SECONDS = 3  # A writer may be waiting for this report.
+
+
+class Replica:
+    """A local copy of a tenant that follows all changes, also in a forked process.
+
+    Start it with `open`, `with` or `async with`. Threads and tasks can share it. Times are in seconds.
+
+    Args:
+        url: One or several nodes of a cluster. The replica uses a random one until it fails.
+        tenant: A name or an id. The replica continues to follow a tenant that is renamed.
+        inherit: Adds the values that ancestors share. The nearest tenant wins.
+        rings: Rings with rising percentages, such as "canary=5,early=25". The instance of the
+            consumer, or else the host name, picks a ring or the tenant. Implies `inherit`.
+        folder: Holds the copy on disk. Several processes and tenants can share it.
+        wait_for_current: The time that `open` waits for a node if there is a copy on disk.
+        timeout: The time that `open` waits for the first copy.
+        clear_on_forbidden: Deletes the copy when a node denies access with status 403.
+        validate: Checks each new state before the program or the disk sees it. If it raises an
+            exception or returns False, the replica keeps its last state and reports a rejection.
+            Everyone who can read the tenant sees the message. It runs in a thread of the replica.
+        decrypt: Returns the plain text of a JSON Web Encryption, and fails if that was changed.
+        consumer: Describes the reports from which writers see that a change has arrived. None
+            turns them off.
+        token: A bearer token.
+        token_file: Replaces `token`, and is read before each request.
+        ca_file: The trusted CAs as PEM. Default: the CAs of the system.
+        cert_file: A client certificate as PEM.
+        key_file: The private key of the client certificate.
+
+    Raises:
+        ValueError: An option is invalid.
+    """
+
+    def __init__(
+        self,
+        url: str | Sequence[str],
+        tenant: str,
+        *,
+        inherit: bool = False,
+        rings: str | None = None,
+        folder: StrPath | None = None,
+        wait_for_current: float = 0,
+        timeout: float = 30,
+        clear_on_forbidden: bool = False,
+        validate: Callable[[Snapshot], object] | None = None,
+        decrypt: Callable[[str], bytes] | None = None,
+        consumer: Consumer | None = _DEFAULT_CONSUMER,
+        token: str | None = None,
+        token_file: StrPath | None = None,
+        ca_file: StrPath | None = None,
+        cert_file: StrPath | None = None,
+        key_file: StrPath | None = None,
+    ) -> None:
+        urls = [url] if isinstance(url, str) else url
+        identity = consumer or _DEFAULT_CONSUMER
+        self._client = Client(urls, Token(token, token_file), Certificates(ca_file, cert_file, key_file))
+        self._target = Target(self._client, tenant, rings, identity.instance or socket.gethostname())
+        self._state = State(
+            tenant=tenant,
+            inherit=inherit or rings is not None,
+            clear_on_forbidden=clear_on_forbidden,
+            validate=validate,
+            decrypt=decrypt,
+            consumer=ConsumerState(identity),
+        )
+        self._file = CopyFile(Path(folder).absolute(), self.ring or tenant, self._state) if folder else None
+        self._wait_for_current = min(wait_for_current, timeout)
+        self._timeout = timeout
+        self._is_consumer = bool(consumer)
+        self._reporter: threading.Thread | None = None
+        self._is_started = self._has_opened = False
+        self._pid = os.getpid()
+        _replicas.add(self)
+
+    def open(self) -> Replica:
+        """Wait until there is data, and return this replica. A copy on disk suffices.
+
+        Raises:
+            ChangewellError: There is no usable copy on disk, and a node refuses the request,
+                `validate` rejects the first copy, or the time ends.
+        """
+        if self._state.name != "starting" or self._is_started:
+            raise RuntimeError("A replica opens only once. Create a new one.")
+        self._is_started = True
+        try:
+            self._wait_for_data()
+        except BaseException:
+            self._close(has_failed=self._state.held is not None)
+            raise
+        self._has_opened = True
+        if self._file is not None:
+            # A short program can end before a thread has written the file.
+            self._file.save()
+            _start(self._file.keep_saving)
+        return self
+
+    async def aopen(self) -> Replica:
+        """Like `open`, for asyncio. A cancellation closes the replica."""
+        try:
+            return await asyncio.to_thread(self.open)
+        except asyncio.CancelledError:
+            _start(self.close)
+            raise
+
+    def _wait_for_data(self) -> None:
+        state = self._state
+        file_problem = None if self._file is None else self._file.load()
+        first_name = state.name
+        self._connect()
+
+        def is_refused() -> bool:
+            return state.problem is not None and (state.held is not None or is_denial(state.problem))
+
+        with state.lock:
+            timeout = self._timeout if first_name == "starting" else self._wait_for_current
+            state.wait(lambda: state.name != first_name or is_refused(), timeout)
+            self._check_not_closed()
+            if state.name != "starting":
+                return
+            problem = state.problem or ChangewellError("UNREACHABLE", "no node has responded")
+            if is_refused():
+                raise problem
+        message = f"The replica of tenant {state.tenant!r} did not open in time: {problem}"
+        raise ChangewellError(problem.code, f"{message}. {file_problem}" if file_problem else message)
+
+    def _connect(self) -> None:
+        _start(Follower(self._client, self._target, self._state).run)
+        if self._is_consumer:
+            self._reporter = _start(Reporter(self._client, self._state).run)
+
+    @property
+    def snapshot(self) -> Snapshot:
+        """The newest accepted data. Reading it never blocks."""
+        self._check_process()
+        if not self._has_opened:
+            raise ChangewellError("CLOSED", "The replica has no data yet. Call open() first.")
+        return self._state.snapshot
+
+    @property
+    def ring(self) -> str | None:
+        """The full name of the ring that the option `rings` has picked."""
+        return self._target.ring
+
+    @property
+    def status(self) -> Status:
+        self._check_process()
+        state = self._state
+        storage_problem = None if self._file is None else self._file.problem
+        with state.lock:
+            snapshot = state.snapshot
+            return Status(
+                state.name, snapshot.revision, snapshot.confirmed_at, state.problem, storage_problem
+            )
+
+    def watch(self) -> Iterator[Snapshot]:
+        """Yield the current snapshot, and then the newest one whenever a value has changed.
+
+        A slow loop skips snapshots, and delays nothing else. The loop ends when the replica closes.
+        """
+        seen = -1
+        while self._has_step_after(seen):
+            seen, snapshot = self._newest_step()
+            yield snapshot
+            self._state.wait(partial(self._has_step_after, seen))
+
+    async def awatch(self) -> AsyncIterator[Snapshot]:
+        """Like `watch`, for asyncio."""
+        seen = -1
+        while self._has_step_after(seen):
+            seen, snapshot = self._newest_step()
+            yield snapshot
+            await self._state.wait_async(partial(self._has_step_after, seen))
+
+    def _has_step_after(self, seen: int) -> bool:
+        return self._state.steps > seen
+
+    def _newest_step(self) -> tuple[int, Snapshot]:
+        with self._state.lock:
+            return self._state.steps, self.snapshot
+
+    def reached(self, revision: int, timeout: float | None = None) -> Snapshot:
+        """Wait until the copy has all changes up to a revision, for example that of a write.
+
+        Raises:
+            TimeoutError: The time has ended.
+            ChangewellError: The replica was closed.
+        """
+        self._state.wait(lambda: self.snapshot.revision >= revision, timeout)
+        snapshot = self.snapshot
+        if snapshot.revision < revision:
+            self._check_not_closed()
+            raise TimeoutError(f"The copy has not reached revision {revision}.")
+        return snapshot
+
+    async def areached(self, revision: int) -> Snapshot:
+        """Like `reached`, for asyncio. Limit the time with `asyncio.wait_for`."""
+        await self._state.wait_async(lambda: self.snapshot.revision >= revision)
+        return self.reached(revision, 0)
+
+    def confirm(self, revision: int) -> None:
+        """Report that the program has applied a revision, and withdraw a `reject` up to this revision."""
+        with self._state.lock:
+            self._state.consumer.confirm(revision)
+        self._state.report_due.set()
+
+    def reject(self, revision: int, reason: str) -> None:
+        """Report that the program cannot use a revision. Unlike `validate`, this does not affect the copy.
+
+        The rejection lasts until a value changes, or for a manual consumer until `confirm`.
+        """
+        with self._state.lock:
+            self._state.consumer.reject(revision, reason)
+        self._state.report_due.set()
+
+    def fail(self, revision: int, reason: str) -> None:
+        """Like `close`, for a program that ends because of an error. It stays listed as failed."""
+        with self._state.lock:
+            self._state.consumer.reject(revision, reason)
+            self._state.close(has_failed=True)
+        self._close(has_failed=True)
+
+    def close(self) -> None:
+        """Stop following changes, save the copy, and leave the list of consumers. Reads still work."""
+        self._close(has_failed=False)
+
+    async def aclose(self) -> None:
+        """Like `close`, for asyncio."""
+        await asyncio.to_thread(self.close)
+
+    def _close(self, *, has_failed: bool) -> None:
+        self._state.close(has_failed=has_failed)
+        if self._reporter is not None:
+            self._reporter.join(_FAIL_REPORT_SECONDS if has_failed else _STOP_REPORT_SECONDS)
+        self._client.close()
+        if self._file is not None and self._has_opened:
+            self._file.save()
+
+    def _check_not_closed(self) -> None:
+        if self._state.name == "closed":
+            raise ChangewellError("CLOSED", "The replica was closed")
+
+    def __enter__(self) -> Replica:
+        return self if self._has_opened else self.open()
+
+    def __exit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
+        if isinstance(error, Exception) or (isinstance(error, SystemExit) and error.code):
+            # The message of an unexpected error could contain a secret.
+            self.fail(self.snapshot.revision, f"the program has ended with {type(error).__name__}")
+        else:
+            self.close()
+
+    async def __aenter__(self) -> Replica:
+        return self if self._has_opened else await self.aopen()
+
+    async def __aexit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
+        await asyncio.to_thread(self.__exit__, kind, error, traceback)
+
+    def _restart_after_fork(self) -> None:
+        """Start the threads again, because a child has only the thread that has forked."""
+        self._reporter = None
+        for part in (self._state, self._client, self._file):
+            if part is not None:
+                part.reset_after_fork()
+        if self._has_opened and self._state.name != "closed":
+            self._connect()
+            if self._file is not None:
+                _start(self._file.keep_saving)
+        self._pid = os.getpid()
+
+    def _check_process(self) -> None:
+        """Fail instead of serving frozen values if a server has forked without telling Python."""
+        if self._pid != os.getpid():
+            raise RuntimeError(
+                "This process was forked without the fork handlers of Python, so the replica has no threads. "
+                "Create the replica in each worker. In uWSGI, set lazy-apps."
+            )
+
+
+def _start(run: Callable[[], None]) -> threading.Thread:
+    thread = threading.Thread(target=run, name=f"changewell {run.__qualname__}", daemon=True)
+    thread.start()
+    return thread
+
+
+_replicas: WeakSet[Replica] = WeakSet()
+_forking = threading.local()
+
+
+def _before_fork() -> None:
+    """Wait for new connections. A child would inherit their locks in the resolver and in OpenSSL."""
+    _forking.locks = ExitStack()
+    for replica in list(_replicas):
+        if replica._client.connecting.acquire(timeout=1):
+            _forking.locks.callback(replica._client.connecting.release)
+
+
+def _after_fork_in_child() -> None:
+    for replica in list(_replicas):
+        replica._restart_after_fork()
+
+
+if hasattr(os, "register_at_fork"):
+    os.register_at_fork(
+        before=_before_fork,
+        after_in_parent=lambda: _forking.locks.close(),
+        after_in_child=_after_fork_in_child,
+    )

@@ -1,0 +1,54 @@
+from ._client import Client
+from ._error import problem_of
+from ._state import Report, State
+
+_GAP_SECONDS = 0.25
+_RETRY_SECONDS_MAX = 30
+_UNSUPPORTED_SECONDS = 600  # A node without the route may be upgraded later.
+
+
+class Reporter:
+    """Sends the reports of a consumer, one at a time. Its errors do not affect the replica."""
+
+    def __init__(self, client: Client, state: State) -> None:
+        self._client = client
+        self._state = state
+        self._interval_seconds = 30.0
+        self._pause_seconds = _GAP_SECONDS
+        self._is_supported = True
+
+    def run(self) -> None:
+        state = self._state
+        while not state.closed.is_set():
+            state.report_due.wait(self._interval_seconds)
+            state.report_due.clear()
+            report = state.report()
+            if report is None or state.closed.is_set():
+                continue
+            if not self._send(report):
+                state.report_due.set()
+            state.closed.wait(self._pause_seconds if self._is_supported else _UNSUPPORTED_SECONDS)
+        if state.last_report is not None and self._is_supported:
+            self._send_last(state.last_report)
+
+    def _send_last(self, report: Report) -> None:
+        report.body["stopped"] = True
+        if not self._send(report) and "failed" in report.body:
+            # A node of 0.2.0 refuses this field. It lists the consumer as rejecting instead.
+            del report.body["failed"]
+            self._send(report)
+
+    def _send(self, report: Report) -> bool:
+        try:
+            answer = self._client.call(f"/tenants/{report.tenant_id}/consumers", report.body)
+            if answer["reportSeconds"] > 0:
+                self._interval_seconds = min(answer["reportSeconds"], 3600)
+        except Exception as error:
+            problem = problem_of(error)
+            self._is_supported = problem.code != "ROUTE_NOT_FOUND" and problem.status != 405
+            backoff = min(2 * self._pause_seconds, self._interval_seconds, _RETRY_SECONDS_MAX)
+            self._pause_seconds = max(1, backoff, problem.retry_after_seconds)
+            return False
+        self._is_supported = True
+        self._pause_seconds = _GAP_SECONDS
+        return True

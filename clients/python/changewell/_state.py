@@ -1,0 +1,194 @@
+import asyncio
+import threading
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager, suppress
+from dataclasses import dataclass, replace
+from datetime import datetime
+from typing import Any, Literal, NamedTuple
+
+from ._consumer import ConsumerState, Rejection, rejection_of
+from ._error import ChangewellError, is_denial, log
+from ._feed import Progress
+from ._sealed import Decrypt
+from ._snapshot import Snapshot
+
+StateName = Literal["starting", "current", "stale", "gone", "closed"]
+
+
+class Status(NamedTuple):
+    """Describes a replica, for example for a health check."""
+
+    state: StateName
+    """`stale` means that there is no connection, or that the program rejects the newest state."""
+    revision: int
+    confirmed_at: datetime | None
+    problem: ChangewellError | None
+    """The reason why the copy is not current."""
+    storage_problem: str | None
+    """The reason why the copy on disk is out of date."""
+
+
+class Report(NamedTuple):
+    tenant_id: str
+    body: dict[str, Any]
+
+
+class Held(NamedTuple):
+    """Describes the newest state while the program rejects it."""
+
+    rejection: Rejection
+    tenant_id: str
+    is_reload: bool  # The revision of the accepted state may belong to another history.
+
+
+@dataclass(kw_only=True)
+class State:
+    """The data that the threads of a replica share. Only the follower replaces `snapshot` and `held`."""
+
+    tenant: str
+    inherit: bool
+    clear_on_forbidden: bool
+    validate: Callable[[Snapshot], object] | None
+    decrypt: Decrypt | None
+    consumer: ConsumerState
+
+    def __post_init__(self) -> None:
+        self.name: StateName = "starting"
+        self.snapshot = Snapshot()
+        self.steps = 0  # Counts the snapshots with new data.
+        self.problem: ChangewellError | None = None
+        self.held: Held | None = None
+        self.last_report: Report | None = None
+        self._create_locks()
+
+    def _create_locks(self) -> None:
+        self.lock = threading.Condition()
+        self.closed = threading.Event()
+        self.report_due = threading.Event()
+        self.save_due = threading.Event()
+        self._tasks: dict[asyncio.Event, asyncio.AbstractEventLoop] = {}
+
+    def reset_after_fork(self) -> None:
+        """Replace the locks, which threads of the parent may hold."""
+        self._create_locks()
+        self.consumer.reset_after_fork()
+        self.held = None
+        if self.name == "current":
+            self.name = "stale"
+
+    def start_with(self, stored: Snapshot) -> str | None:
+        """Use the copy from the disk, or return the reason why the program rejects it."""
+        stored = replace(stored, _decrypt=self.decrypt)
+        reason = self._reason_against(stored)
+        if reason is None:
+            self._publish(stored, "stale", None)
+        return reason
+
+    def advance(self, progress: Progress) -> None:
+        """Handle a state that a node has confirmed."""
+        is_new = progress.is_edited or progress.is_reload
+        if self.held is not None and not is_new and not progress.is_first:
+            return
+        reason = self._reason_against(progress.snapshot) if is_new else None
+        if reason is None:
+            self._publish(progress.snapshot, "current", None)
+        else:
+            self._hold(progress, reason)
+        if is_new:
+            self.save_due.set()
+        if progress.has_write or progress.is_first:
+            self.report_due.set()
+
+    def disconnect(self, problem: ChangewellError, *, is_gone: bool = False) -> None:
+        """Forget a rejected state, because the next connection starts from the accepted one."""
+        must_clear = is_gone or (self.clear_on_forbidden and is_denial(problem) and problem.status == 403)
+        name = "gone" if is_gone else self._name_with_problem()
+        self._publish(Snapshot() if must_clear else self.snapshot, name, problem)
+        if must_clear:
+            self.save_due.set()
+
+    def close(self, *, has_failed: bool) -> None:
+        with self._update():
+            if self.name == "closed":
+                return
+            self.last_report = self.report()
+            if self.last_report is not None and has_failed:
+                self.last_report.body["failed"] = True
+            self.name = "closed"
+        for event in (self.closed, self.report_due, self.save_due):
+            event.set()
+
+    def report(self) -> Report | None:
+        """Return None while no node is connected."""
+        with self.lock:
+            body = self.consumer.report(self.snapshot.revision) | {"inherit": self.inherit}
+            if self.held is None:
+                return Report(self.snapshot._origin.tenant_id, body) if self.name == "current" else None
+            if self.held.is_reload:
+                body["revision"] = 0
+            return Report(self.held.tenant_id, body | {"rejected": self.held.rejection})
+
+    def wait(self, condition: Callable[[], bool], timeout: float | None = None) -> None:
+        """Wait until the condition is true, the replica closes, or the time ends."""
+        with self.lock:
+            self.lock.wait_for(lambda: condition() or self.name == "closed", timeout)
+
+    async def wait_async(self, condition: Callable[[], bool]) -> None:
+        """Like `wait`, but occupy no thread."""
+        changed = asyncio.Event()
+        self._tasks[changed] = asyncio.get_running_loop()
+        try:
+            while not condition() and self.name != "closed":
+                await changed.wait()
+                changed.clear()
+        finally:
+            self._tasks.pop(changed, None)
+
+    def _reason_against(self, candidate: Snapshot) -> str | None:
+        try:
+            result = None if self.validate is None else self.validate(candidate)
+        except KeyboardInterrupt:
+            raise
+        except BaseException as error:  # SystemExit would end the follower without a message.
+            return str(error) or type(error).__name__
+        if asyncio.iscoroutine(result):
+            result.close()
+            return "validate runs in a thread, so it must not be async"
+        return "validate has returned False" if result is False else None
+
+    def _hold(self, progress: Progress, reason: str) -> None:
+        candidate = progress.snapshot
+        is_reload = progress.is_reload or (self.held is not None and self.held.is_reload)
+        held = Held(rejection_of(candidate.revision, reason), candidate._origin.tenant_id, is_reload)
+        problem = ChangewellError("REJECTED", f"The program rejects revision {candidate.revision}: {reason}")
+        self._publish(self.snapshot, self._name_with_problem(), problem, held)
+
+    def _name_with_problem(self) -> StateName:
+        return "stale" if self.name == "current" else self.name
+
+    def _publish(
+        self, snapshot: Snapshot, name: StateName, problem: ChangewellError | None, held: Held | None = None
+    ) -> None:
+        # The comparison can take milliseconds, and an event loop must not wait for the lock meanwhile.
+        is_first = self.name == "starting"
+        changed = set() if is_first else {change.collection for change in snapshot.changes(self.snapshot)}
+        before = self.problem
+        with self._update():
+            if self.name == "closed":
+                return
+            if is_first or any(map(self.consumer.uses, changed)):
+                self.consumer.start_step(snapshot.revision)
+            self.snapshot, self.name, self.problem, self.held = snapshot, name, problem, held
+            if changed:
+                self.steps += 1
+        if problem is not None and (before is None or before.code != problem.code):
+            log.warning("replica of %s is not current: %s", self.tenant, problem)
+
+    @contextmanager
+    def _update(self) -> Iterator[None]:
+        with self.lock:
+            yield
+            self.lock.notify_all()
+        for changed, loop in self._tasks.copy().items():
+            with suppress(RuntimeError):  # The loop was closed.
+                loop.call_soon_threadsafe(changed.set)

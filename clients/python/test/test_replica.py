@@ -1,0 +1,118 @@
+"""Behaviour that only Python has. library.test.ts starts the node, with the collection acme/settings."""
+
+import asyncio
+import json
+import os
+import socket
+import sys
+import threading
+import unittest
+from typing import Any
+from urllib.request import Request, urlopen
+
+from pydantic import AliasPath, Field
+
+from changewell import ChangewellError, Consumer, Replica, Snapshot
+from changewell.pydantic import ChangewellSettings
+
+URL = os.environ["TEST_NODE_URL"]
+
+
+def call(method: str, path: str, body: object = None) -> Any:
+    data = None if body is None else json.dumps(body).encode()
+    request = Request(f"{URL}/tenants/acme{path}", data, {"Content-Type": "application/json"}, method=method)
+    with urlopen(request) as response:
+        return json.load(response)
+
+
+def put(key: str, data: object) -> int:
+    return int(call("PUT", f"/collections/settings/keys/{key}", {"data": data})["revision"])
+
+
+class AsyncioTest(unittest.IsolatedAsyncioTestCase):
+    async def test_wakes_many_tasks_and_ends_them_at_close(self) -> None:
+        async def last_value() -> object:
+            return [snapshot.get("settings", "n") async for snapshot in replica.awatch()][-1]
+
+        async with Replica(URL, "acme") as replica:
+            # With a thread for each waiting task, the writes below would get none.
+            watchers = [asyncio.create_task(last_value()) for _ in range(100)]
+            never = asyncio.create_task(replica.areached(10**9))
+            for n in range(5):
+                await replica.areached(await asyncio.to_thread(put, "n", n))
+        self.assertEqual(await asyncio.gather(*watchers), [4] * 100)
+        with self.assertRaisesRegex(ChangewellError, "closed"):
+            await never
+
+    async def test_runs_the_loop_while_it_opens_and_disconnects_when_cancelled(self) -> None:
+        loop = asyncio.get_running_loop()
+        with socket.create_server(("127.0.0.1", 0)) as silent:
+            silent.setblocking(False)
+            replica = Replica(f"http://127.0.0.1:{silent.getsockname()[1]}", "acme", timeout=3600)
+            opening = asyncio.create_task(replica.aopen())
+            with (await loop.sock_accept(silent))[0] as connection:
+                opening.cancel()
+                while await loop.sock_recv(connection, 1000):
+                    pass
+        self.assertEqual(replica.status.state, "closed")
+
+
+class ReplicaTest(unittest.TestCase):
+    def test_a_child_follows_without_ending_the_connection_of_its_parent(self) -> None:
+        with Replica(URL, "acme", consumer=None) as replica, self.assertNoLogs("changewell"):
+            revision = replica.reached(put("n", "before"), 60).revision
+            pid = os.fork()
+            if pid == 0:
+                try:
+                    value = replica.reached(revision + 1, 60).get("settings", "n")
+                    replica.close()
+                    os._exit(value != "after")
+                finally:
+                    os._exit(2)
+            put("n", "after")
+            self.assertEqual(os.waitpid(pid, 0)[1], 0)
+            replica.reached(put("n", "last"), 60)
+
+    def test_close_ends_all_threads(self) -> None:
+        with Replica(URL, "acme") as replica:
+            replica.reached(put("n", 1), 60)
+            threads = [thread for thread in threading.enumerate() if thread.name.startswith("changewell")]
+        for thread in threads:
+            thread.join(60)
+        self.assertEqual({thread.is_alive() for thread in threads}, {False})
+
+    def test_is_listed_as_failed_after_an_error_in_its_block(self) -> None:
+        with self.assertRaises(KeyError), Replica(URL, "acme", consumer=Consumer("crash")):
+            raise KeyError("secret")
+        (crash,) = (each for each in call("GET", "/consumers")["consumers"] if each["name"] == "crash")
+        self.assertEqual(crash["state"], "failed")
+        self.assertEqual(crash["rejected"]["reason"], "the program has ended with KeyError")
+
+    def test_rejects_if_the_validator_exits_returns_false_or_is_async(self) -> None:
+        async def never_runs(snapshot: Snapshot) -> None:
+            pass
+
+        validators: dict[str, Any] = {
+            "no": lambda _: sys.exit("no"),
+            "False": lambda _: False,
+            "async": never_runs,
+        }
+        for reason, validate in validators.items():
+            with self.assertRaisesRegex(ChangewellError, f"rejects revision .* {reason}$"):
+                Replica(URL, "acme", validate=validate).open()
+
+    def test_pydantic_reads_aliases_and_prefers_the_environment(self) -> None:
+        class Settings(ChangewellSettings):
+            timeout_ms: int = Field(alias="timeoutMs")
+            db_port: int = Field(validation_alias=AliasPath("db", "port"))
+            pool_size: int
+            test_node_url: str
+
+        values = {"timeoutMs": 1, "db": {"port": 2}, "POOL_SIZE": "3", "test_node_url": "", "other": 4}
+        for key, data in values.items():
+            put(key, data)
+        with Replica(URL, "acme") as replica:
+            settings = Settings.from_snapshot(replica.snapshot, "settings")
+        self.assertEqual(list(settings.model_dump().values()), [1, 2, 3, URL])
+        with self.assertRaisesRegex(ChangewellError, "'typo' does not exist"):
+            Settings.from_snapshot(replica.snapshot, "typo")
