@@ -4,11 +4,14 @@ import { startNode, type TestNode } from '../../test/support/node.ts'
 import { waitFor } from '../../test/support/wait-for.ts'
 import { Adapter } from './adapter.ts'
 import { entriesOf } from './entries.ts'
-import { languages, type Language } from './languages.ts'
+import { languages, writingLanguages, type Language } from './languages.ts'
 import type { Replica } from './replica.ts'
 
 /** The cases run at the same time, because they mostly wait for timeouts of the clients. */
 t.jobs = 8
+
+// A build blocks this process. During a case, it would cause timeouts in the nodes.
+for (const { command, missing } of languages) if (missing === false) command({})
 
 /** The cases of a test file share one process for each language. */
 const adapters = new Map<Language, Adapter>()
@@ -23,11 +26,16 @@ export function startSharedNode (): Promise<TestNode> {
   return startNode(t, { streamHeartbeatSeconds: 1, snapshotsMax: 100 })
 }
 
+type Case = (t: Test, adapter: Adapter, language: Language) => Promise<void>
+
+/** Defines a case for the libraries that also write. */
+export function testWriters (name: string, run: Case): void {
+  testClients(name, run, writingLanguages)
+}
+
 /** Defines a case that each client library must pass. */
-export function testClients (
-  name: string, run: (t: Test, adapter: Adapter, language: Language) => Promise<void>
-): void {
-  for (const language of languages) {
+export function testClients (name: string, run: Case, libraries = languages): void {
+  for (const language of libraries) {
     void t.test(`${language.name}: ${name}`, { skip: language.missing }, async (test) => {
       await run(test, adapterOf(language), language)
     })

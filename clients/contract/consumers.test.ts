@@ -152,11 +152,14 @@ testClients('reports only confirmed steps in manual mode', async (t, adapter) =>
   await t.resolves(reported(tenant, ({ revision }) => revision >= body.revision), 'another collection needs no confirmation')
 })
 
-testClients('refuses a consumer that no node would accept', async (t, adapter) => {
+testClients('refuses a consumer that no node would accept', async (t, adapter, language) => {
   const collections = Array.from({ length: 33 }, (_, at) => `collection-${at}`)
-  for (const consumer of [{ name: '' }, { name: 'x'.repeat(129) }, { name: 'web', instance: 'a\nb' }, { collections }]) {
+  // In Go, an empty name selects the default.
+  const unnamed = language.name === 'Go' ? [] : [{ name: '' }]
+  for (const consumer of [...unnamed, { name: 'x'.repeat(129) }, { name: 'web', instance: 'a\nb' }, { collections }]) {
     const opening = adapter.open(t, { urls: [node.url], tenant: 'acme', consumer })
-    await t.rejects(opening, { code: /^(TypeError|IllegalArgumentException)$/, message: /consumer|32/ })
+    const code = /^(TypeError|IllegalArgumentException|ValueError|INVALID_OPTION)$/
+    await t.rejects(opening, { code, message: /consumer|32/ })
   }
 })
 

@@ -8,7 +8,7 @@ import { Random } from '../../test/support/random.ts'
 import { tempDir } from '../../test/support/temp-dir.ts'
 import { waitFor } from '../../test/support/wait-for.ts'
 import { Adapter } from './adapter.ts'
-import { hasDataOf, startSharedNode, testClients } from './case.ts'
+import { adapterOf, hasDataOf, startSharedNode, testClients } from './case.ts'
 import { entriesOf, type Entry } from './entries.ts'
 import { languages } from './languages.ts'
 import { Tenant } from './tenant.ts'
@@ -119,12 +119,34 @@ testClients('opens the files that other client libraries have written', async (t
     const tenant = await Tenant.create(node)
     const folder = tempDir(t)
     await tenant.put('ключ/ü 🙂', { text: 'ü 🙂 \\ " \n', number: 12 })
-    const writer = await Adapter.start(t, other).open(t, { urls: [node.url], tenant: tenant.name, folder })
+    const writer = await adapterOf(other).open(t, { urls: [node.url], tenant: tenant.name, folder })
     await writer.reached(await tenant.put('large', 'x'.repeat(200_000)))
     await writer.reached(await tenant.put('second', 2))
     await writer.reached(await tenant.delete('first'))
     await writer.close()
     t.strictSame(await openOffline(t, adapter, tenant.name, folder), await entriesOf(node.url, tenant.name), `written by ${other.name}`)
+  }
+})
+
+testClients('stores times, leases and deleted collections for all client libraries', async (t, adapter) => {
+  const tenant = await Tenant.create(node)
+  const path = `/tenants/${tenant.name}/collections`
+  for (const name of ['deleted', 'empty']) await node.post(path, { name })
+  await node.put(`${path}/deleted/keys/key`, { data: 1 })
+  const options = { tenant: tenant.name, folder: tempDir(t) }
+  const writer = await adapter.open(t, { ...options, urls: [node.url] })
+  const lease = (await node.post('/leases', { ttlSeconds: 600 })).body.id
+  await node.delete(`${path}/deleted?recursive=true`)
+  await node.put(`${path}/settings/keys/alive`, { data: 1, lease })
+  await writer.reached((await node.put(`${path}/settings/keys/debug`, { data: 1, ttlSeconds: 600 })).body.revision)
+  await writer.close()
+  const { collections } = await writer.call('dump')
+  const expiresAt = Date.parse((await node.get(`${path}/settings/keys/debug`)).body.expiresAt)
+  t.strictSame(Object.keys(collections).sort(), ['empty', 'settings'])
+  matches(t, collections.settings, { alive: { lease: String(lease) }, debug: { expiresAt } })
+  for (const language of languages.filter(({ missing }) => missing === false)) {
+    const reader = await adapterOf(language).open(t, { ...options, urls: [offline] })
+    t.strictSame((await reader.call('dump')).collections, collections, language.name)
   }
 })
 

@@ -7,8 +7,7 @@ import { matches } from '../../test/support/matches.ts'
 import { Random } from '../../test/support/random.ts'
 import { tempDir } from '../../test/support/temp-dir.ts'
 import { waitFor } from '../../test/support/wait-for.ts'
-import { Adapter } from './adapter.ts'
-import { startSharedNode, testClients } from './case.ts'
+import { adapterOf, startSharedNode, testClients, testWriters } from './case.ts'
 import { entriesOf, type Entry } from './entries.ts'
 import { FaultProxy, hangUp, respond } from './fault-proxy.ts'
 import { languages } from './languages.ts'
@@ -98,7 +97,7 @@ testClients('keeps inherited values and their sources on disk, for all client li
   const expected = await entriesOf(node.url, child.name, true)
   matches(t, expected, [{ from: parent.name }, { from: parent.name }, { from: child.name }])
   for (const language of languages.filter(({ missing }) => missing === false)) {
-    const reader = await Adapter.start(t, language).open(t, { ...options, urls: [offline] })
+    const reader = await adapterOf(language).open(t, { ...options, urls: [offline] })
     t.strictSame(await reader.dump(), expected, `read by ${language.name}`)
     await reader.close()
   }
@@ -122,7 +121,7 @@ testClients('never opens a file with the other setting for inheritance', async (
   }))
 })
 
-testClients('overrides an inherited value only if it is as in the replica', async (t, adapter) => {
+testWriters('overrides an inherited value only if it is as in the replica', async (t, adapter) => {
   const [parent, child] = await createFamily()
   const replica = await adapter.open(t, { urls: [node.url], tenant: child.name, inherit: true })
   const revisionOfFirst = async (): Promise<number> => (await replica.dump())[0]!.revision
@@ -141,7 +140,7 @@ testClients('overrides an inherited value only if it is as in the replica', asyn
   matches(t, await replica.call('transaction', { body }), { succeeded: true }, 'the value is uncovered again')
 })
 
-testClients('patches an inherited value into an override, and reads without a replica', async (t, adapter) => {
+testWriters('patches an inherited value into an override, and reads without a replica', async (t, adapter) => {
   const [parent, child] = await createFamily()
   const fetch = (key: string): Promise<unknown> => adapter.call('fetch', { urls: [node.url], tenant: child.name, collection, key })
   const inherited = await parent.put('http', { retries: 1, timeoutMs: 250 })
@@ -153,7 +152,7 @@ testClients('patches an inherited value into an override, and reads without a re
   t.strictSame(await fetch('http'), { text: '{"retries":5,"timeoutMs":250}', revision, from: child.name })
 })
 
-testClients('refuses data from a server that ignores the request for inherited values', async (t, adapter) => {
+testClients('refuses data from a server that ignores the request for inherited values', async (t, adapter, { onlyReads }) => {
   const [, child] = await createFamily()
   await child.put('own', 2)
   const proxy = await FaultProxy.open(t, node.url)
@@ -163,6 +162,7 @@ testClients('refuses data from a server that ignores the request for inherited v
   }
   const options = { urls: [proxy.url], tenant: child.name }
   await t.rejects(adapter.open(t, { ...options, inherit: true }), { code: 'INHERITANCE_UNSUPPORTED' })
+  if (onlyReads) return
   await t.rejects(adapter.call('fetch', { ...options, collection, key: 'own' }), { code: 'INHERITANCE_UNSUPPORTED' })
 })
 

@@ -1,7 +1,9 @@
+import { execFileSync } from 'node:child_process'
 import { join } from 'node:path'
 import { buildSync } from 'esbuild'
 import { buildOnce, bundleOptions, filesIn } from '../../test/support/build.ts'
 import { project } from '../../test/support/project.ts'
+import { without } from '../../test/support/requirements.ts'
 import { javaClasspath, withoutJdk } from './java-classes.ts'
 
 /** Settings for a whole adapter process. */
@@ -18,13 +20,38 @@ export interface Language {
   command: (network: Network) => string[]
   /** The reason why this machine cannot run the adapter, or false if there is none. */
   missing: string | false
+  /** The library has no writes, leases or locks, and uses only its configured URLs. */
+  onlyReads?: true
 }
 
 /** All client libraries. A new library needs only an entry in this list. */
 export const languages: Language[] = [
   { name: 'Node', command: nodeAdapter, missing: false },
   { name: 'Java', command: javaAdapter, missing: withoutJdk },
+  { name: 'Go', command: goAdapter, missing: without('go', 'gcc'), onlyReads: true },
+  { name: 'Python', command: pythonAdapter, missing: without('python3'), onlyReads: true },
 ]
+
+export const writingLanguages = languages.filter(({ onlyReads }) => !onlyReads)
+
+/** A data race ends the adapter, and so fails the case. The race detector needs a C compiler. */
+function goAdapter (network: Network): string[] {
+  const directory = buildOnce(filesIn('clients/go').filter((path) => path.endsWith('.go')), (output) => {
+    execFileSync('go', ['build', '-race', '-buildvcs=false', '-o', output, './internal/adapter'], {
+      cwd: join(project, 'clients/go'), env: { ...process.env, CGO_ENABLED: '1', CC: 'gcc' },
+    })
+  })
+  return ['env', 'GORACE=halt_on_error=1 atexit_sleep_ms=0', join(directory, 'adapter'), ...optionsOf(network)]
+}
+
+/** With `-S`, Python finds only its standard library. */
+function pythonAdapter (network: Network): string[] {
+  return ['env', 'PYTHONPATH=clients/python', 'python3', '-S', 'clients/python/contract/adapter.py', ...optionsOf(network)]
+}
+
+function optionsOf (network: Network): string[] {
+  return Object.entries(network).map(([name, value]) => `--${name}=${value}`)
+}
 
 /** `clients/java/test/native-image.sh` sets `JAVA_ADAPTER` to the path of a native image. */
 function javaAdapter ({ hosts, proxy }: Network): string[] {
@@ -44,6 +71,5 @@ function nodeAdapter (network: Network): string[] {
   const directory = buildOnce([...filesIn('clients/node/contract'), ...filesIn('clients/node/src')], (outdir) => {
     buildSync({ ...bundleOptions, absWorkingDir: project, entryPoints: ['clients/node/contract/adapter.ts'], outdir })
   })
-  const options = Object.entries(network).map(([name, value]) => `--${name}=${value}`)
-  return [process.execPath, join(directory, 'adapter.js'), ...options]
+  return [process.execPath, join(directory, 'adapter.js'), ...optionsOf(network)]
 }

@@ -8,7 +8,7 @@ import { keysPath, startNode, type TestNode } from '../../test/support/node.ts'
 import { tempDir } from '../../test/support/temp-dir.ts'
 import { waitFor } from '../../test/support/wait-for.ts'
 import type { Adapter } from './adapter.ts'
-import { testClients } from './case.ts'
+import { testWriters } from './case.ts'
 import { FaultProxy, hangUp, problem, respond } from './fault-proxy.ts'
 import { relay } from './relay.ts'
 import type { OpenOptions, Replica } from './replica.ts'
@@ -93,7 +93,7 @@ async function refusesAddress (t: Test, { learnt, replica }: Setup): Promise<voi
 }
 
 for (const credentials of ['token', 'password']) {
-  testClients(`sends no write and no ${credentials} to a learnt address of another cluster`, async (t, adapter) => {
+  testWriters(`sends no write and no ${credentials} to a learnt address of another cluster`, async (t, adapter) => {
     const setup = await moveToLearntAddress(t, adapter, credentials)
     const { node, learnt, replica } = setup
     const foreign = await startCluster(t, 'foreign')
@@ -107,19 +107,19 @@ for (const credentials of ['token', 'password']) {
   })
 }
 
-testClients('sends nothing to a learnt address that reports no cluster id', async (t, adapter) => {
+testWriters('sends nothing to a learnt address that reports no cluster id', async (t, adapter) => {
   const setup = await moveToLearntAddress(t, adapter)
   setup.learnt.fault = respond(200, '{}')
   await refusesAddress(t, setup)
 })
 
-testClients('does not trust a new connection because an earlier one had the right cluster id', async (t, adapter) => {
+testWriters('does not trust a new connection because an earlier one had the right cluster id', async (t, adapter) => {
   const setup = await moveToLearntAddress(t, adapter)
   setup.learnt.fault = problem(404, 'ROUTE_NOT_FOUND', setup.node.app.database.clusterId!, { connection: 'close' })
   await refusesAddress(t, setup)
 })
 
-testClients('follows no redirect, from a configured URL or from a learnt address', async (t, adapter) => {
+testWriters('follows no redirect, from a configured URL or from a learnt address', async (t, adapter) => {
   const setup = await moveToLearntAddress(t, adapter)
   const { configured, learnt, replica } = setup
   const elsewhere = await FaultProxy.open(t, setup.node.url)
@@ -130,7 +130,7 @@ testClients('follows no redirect, from a configured URL or from a learnt address
   t.strictSame(elsewhere.requests, [])
 })
 
-testClients('keeps no learnt address in the copy on disk', async (t, adapter) => {
+testWriters('keeps no learnt address in the copy on disk', async (t, adapter) => {
   const { learnt, options, replica } = await moveToLearntAddress(t, adapter)
   await replica.close()
   learnt.requests.length = 0
@@ -140,7 +140,7 @@ testClients('keeps no learnt address in the copy on disk', async (t, adapter) =>
   t.equal(await ownerIn(reopened), 'own')
 })
 
-testClients('replaces its learnt addresses if the configured URL gets a new cluster id', async (t, adapter) => {
+testWriters('replaces its learnt addresses if the configured URL gets a new cluster id', async (t, adapter) => {
   const { node, configured, learnt, replica } = await moveToLearntAddress(t, adapter)
   const restored = await startCluster(t, 'restored')
   await advertise(restored, restored.port)
@@ -162,7 +162,7 @@ testClients('replaces its learnt addresses if the configured URL gets a new clus
   t.equal(await ownerIn(replica), 'restored')
 })
 
-testClients('forgets the addresses of the old cluster even if the new one reports none', async (t, adapter) => {
+testWriters('forgets the addresses of the old cluster even if the new one reports none', async (t, adapter) => {
   const { node, configured, learnt, replica } = await moveToLearntAddress(t, adapter)
   const restored = await startCluster(t, 'restored')
   configured.target = restored.url
@@ -177,7 +177,7 @@ testClients('forgets the addresses of the old cluster even if the new one report
   t.equal(await ownerIn(replica), 'restored')
 })
 
-testClients('uses a learnt address of a node that requires client certificates', async (t, adapter) => {
+testWriters('uses a learnt address of a node that requires client certificates', async (t, adapter) => {
   const [pem, ca] = [new PemFolder(t), authority()]
   const node = await startCluster(t, 'own', { ...pem.server(leaf(ca)), ...pem.clients([ca], 'required') })
   const [configured, learnt] = await Promise.all([relay(t, node.port), relay(t, node.port)])

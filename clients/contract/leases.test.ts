@@ -4,7 +4,7 @@ import { matches } from '../../test/support/matches.ts'
 import { tempDir } from '../../test/support/temp-dir.ts'
 import { waitFor } from '../../test/support/wait-for.ts'
 import type { Adapter } from './adapter.ts'
-import { adapterOf, startSharedNode, testClients } from './case.ts'
+import { adapterOf, startSharedNode, testWriters } from './case.ts'
 import { FaultProxy, hangUp, loseResponse, respond, silence } from './fault-proxy.ts'
 import { Handle } from './handle.ts'
 import { languages, type Language } from './languages.ts'
@@ -73,7 +73,7 @@ function followedKeys ({ requests, url }: FaultProxy): (string | null)[] {
   return requests.filter((request) => request.url.startsWith('/changes?')).map((request) => new URL(request.url, url).searchParams.get('key'))
 }
 
-testClients('sets, keeps and removes the time of a key', async (t, adapter, language) => {
+testWriters('sets, keeps and removes the time of a key', async (t, adapter, language) => {
   const tenant = await Tenant.create(node)
   const replica = await adapter.open(t, { urls: [node.url], tenant: tenant.name })
   const place = { collection, key: 'debug' }
@@ -94,7 +94,7 @@ testClients('sets, keeps and removes the time of a key', async (t, adapter, lang
   t.equal((await replica.call('dump')).collections.settings.debug.expiresAt, undefined)
 })
 
-testClients('keeps a permanent value, and follows its return', async (t, adapter) => {
+testWriters('keeps a permanent value, and follows its return', async (t, adapter) => {
   const tenant = await Tenant.create(node)
   const replica = await adapter.open(t, { urls: [node.url], tenant: tenant.name })
   const place = { collection, key: 'debug' }
@@ -108,7 +108,7 @@ testClients('keeps a permanent value, and follows its return', async (t, adapter
   t.equal((await changesOf(replica)).at(-1)!.text, permanent)
 })
 
-testClients('reports an expiry, also if an inherited value returns', async (t, adapter, language) => {
+testWriters('reports an expiry, also if an inherited value returns', async (t, adapter, language) => {
   const parent = await Tenant.create(node)
   await node.request('PUT', `/tenants/${parent.name}/collections/settings/sharing`)
   const child = new Tenant(node, `${parent.name}/web`)
@@ -127,7 +127,7 @@ testClients('reports an expiry, also if an inherited value returns', async (t, a
   ])
 })
 
-testClients('stores times and leases in a file that all client libraries read', async (t, adapter) => {
+testWriters('stores times and leases in a file that all client libraries read', async (t, adapter) => {
   const tenant = await Tenant.create(node)
   const options = { tenant: tenant.name, folder: tempDir(t) }
   const lease = await new Handle(t, adapter, tenant).call('lease', { ttlSeconds: 600 })
@@ -144,7 +144,7 @@ testClients('stores times and leases in a file that all client libraries read', 
   }
 })
 
-testClients('renews a lease past a silent node, and deletes its keys when it is revoked', async (t, adapter, language) => {
+testWriters('renews a lease past a silent node, and deletes its keys when it is revoked', async (t, adapter, language) => {
   const tenant = await Tenant.create(node)
   const proxies = [await FaultProxy.open(t, node.url), await FaultProxy.open(t, node.url)]
   const replica = await adapter.open(t, { urls: [node.url], tenant: tenant.name })
@@ -166,7 +166,7 @@ testClients('renews a lease past a silent node, and deletes its keys when it is 
   await t.rejects(replica.call('put', { collection, key: 'alive', text: '1', lease }), { code: 'LEASE_NOT_FOUND' })
 })
 
-testClients('reports a lease that the server has ended, or that only a proxy confirms', async (t, adapter) => {
+testWriters('reports a lease that the server has ended, or that only a proxy confirms', async (t, adapter) => {
   const tenant = await Tenant.create(node)
   const proxy = await FaultProxy.open(t, node.url)
   const [revoked, unconfirmed] = [new Handle(t, adapter, tenant), new Handle(t, adapter, tenant, [proxy.url])]
@@ -177,9 +177,9 @@ testClients('reports a lease that the server has ended, or that only a proxy con
   t.equal(await unconfirmed.call('lost'), 'LEASE_UNCONFIRMED')
 })
 
-testClients('serves waiters of all libraries in order, and wakes only the next one', async (t, adapter) => {
+testWriters('serves waiters of all libraries in order, and wakes only the next one', async (t, adapter) => {
   const tenant = await Tenant.create(node)
-  const adapters = [adapter, ...available.map(adapterOf), adapter]
+  const adapters = [adapter, ...available.filter(({ onlyReads }) => !onlyReads).map(adapterOf), adapter]
   const proxies = await Promise.all(adapters.map(() => FaultProxy.open(t, node.url)))
   const queue: Contender[] = []
   // With this time, there are no renewals during the test.
@@ -205,7 +205,7 @@ testClients('serves waiters of all libraries in order, and wakes only the next o
   t.strictSame(await queueOf(tenant), [])
 })
 
-testClients('keeps waiting if the waiter before it leaves the queue', async (t, adapter) => {
+testWriters('keeps waiting if the waiter before it leaves the queue', async (t, adapter) => {
   const tenant = await Tenant.create(node)
   const proxy = await FaultProxy.open(t, node.url)
   const holder = await contend(t, adapter, tenant)
@@ -221,7 +221,7 @@ testClients('keeps waiting if the waiter before it leaves the queue', async (t, 
   t.equal((await waiter.acquired).key, waiter.key)
 })
 
-testClients('tells a holder that is cut off before the next one gets the lock', async (t, adapter) => {
+testWriters('tells a holder that is cut off before the next one gets the lock', async (t, adapter) => {
   const tenant = await Tenant.create(node)
   const proxy = await FaultProxy.open(t, node.url)
   const replica = await adapter.open(t, { urls: [node.url], tenant: tenant.name })
@@ -241,7 +241,7 @@ testClients('tells a holder that is cut off before the next one gets the lock', 
   t.equal((await read(tenant, 'result')).data, 'next')
 })
 
-testClients('loses a lock whose key is deleted, also while its feed is interrupted', async (t, adapter) => {
+testWriters('loses a lock whose key is deleted, also while its feed is interrupted', async (t, adapter) => {
   const tenant = await Tenant.create(node)
   const proxy = await FaultProxy.open(t, node.url)
   for (const isInterrupted of [false, true]) {
@@ -255,7 +255,7 @@ testClients('loses a lock whose key is deleted, also while its feed is interrupt
   }
 })
 
-testClients('joins the queue again after an outage has ended the lease of a waiter', async (t, adapter) => {
+testWriters('joins the queue again after an outage has ended the lease of a waiter', async (t, adapter) => {
   const tenant = await Tenant.create(node)
   const proxy = await FaultProxy.open(t, node.url)
   const holder = await contend(t, adapter, tenant)
@@ -270,7 +270,7 @@ testClients('joins the queue again after an outage has ended the lease of a wait
   t.strictSame(await queueOf(tenant), [key])
 })
 
-testClients('takes a free lock despite lost responses and keys that are not contenders', async (t, adapter) => {
+testWriters('takes a free lock despite lost responses and keys that are not contenders', async (t, adapter) => {
   const tenant = await Tenant.create(node)
   const proxy = await FaultProxy.open(t, node.url)
   await tenant.put(`${Handle.lock}/0123456789abcdef`, 'without a lease')
@@ -287,7 +287,7 @@ testClients('takes a free lock despite lost responses and keys that are not cont
   await t.rejects(new Handle(t, adapter, tenant).call('lock', { collection: 'missing' }), { code: 'COLLECTION_NOT_FOUND' })
 })
 
-testClients('reads and follows the leader of an election', async (t, adapter) => {
+testWriters('reads and follows the leader of an election', async (t, adapter) => {
   const tenant = await Tenant.create(node)
   const observer = new Handle(t, adapter, tenant)
   const leaders: unknown[] = []

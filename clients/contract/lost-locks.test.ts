@@ -10,7 +10,7 @@ import { startNode } from '../../test/support/node.ts'
 import { tempDir } from '../../test/support/temp-dir.ts'
 import { waitFor } from '../../test/support/wait-for.ts'
 import type { Adapter } from './adapter.ts'
-import { startSharedNode, testClients } from './case.ts'
+import { startSharedNode, testWriters } from './case.ts'
 import { FaultProxy, hangUp } from './fault-proxy.ts'
 import { Handle } from './handle.ts'
 import { Tenant } from './tenant.ts'
@@ -133,14 +133,14 @@ async function isFenced ({ condition }: Holder): Promise<boolean> {
 }
 
 for (const [name, { apply, message, lateMessage = message }] of Object.entries(disturbances)) {
-  testClients(`names ${name} as the cause of a loss`, async (t, adapter) => {
+  testWriters(`names ${name} as the cause of a loss`, async (t, adapter) => {
     const holder = await hold(t, adapter)
     await apply(holder)
     t.equal(await holder.handle.call('lost'), 'LOCK_LOST')
     matches(t, await holder.handle.call('lossMessage'), message)
   })
 
-  testClients(`waits for a holder that is cut off during ${name}`, async (t, adapter) => {
+  testWriters(`waits for a holder that is cut off during ${name}`, async (t, adapter) => {
     const holder = await hold(t, adapter)
     const next = new Handle(t, adapter, holder.tenant)
     cutOff(holder)
@@ -156,7 +156,7 @@ for (const [name, { apply, message, lateMessage = message }] of Object.entries(d
   })
 }
 
-testClients('has one holder after a rename and back that the holder has missed', async (t, adapter) => {
+testWriters('has one holder after a rename and back that the holder has missed', async (t, adapter) => {
   const holder = await hold(t, adapter)
   const { root, tenant } = holder
   cutOff(holder)
@@ -169,14 +169,14 @@ testClients('has one holder after a rename and back that the holder has missed',
   t.equal(await isFenced(holder), false)
 })
 
-testClients('keeps the lock if the tenant gets the name that it has', async (t, adapter) => {
+testWriters('keeps the lock if the tenant gets the name that it has', async (t, adapter) => {
   const { tenant, handle, proxy } = await hold(t, adapter)
   await rename(tenant.name, tenant.name)
   await waitFor(() => proxy.positions.length > 1, 'the next feed')
   t.equal(await handle.call('isHeld'), true)
 })
 
-testClients('names a revoked lease and a lost connection as the cause of a loss', async (t, adapter) => {
+testWriters('names a revoked lease and a lost connection as the cause of a loss', async (t, adapter) => {
   const [revoked, lonely] = [await hold(t, adapter), await hold(t, adapter, { ttlSeconds: 10 })]
   cutOff(lonely)
   await send('DELETE', `/leases/${revoked.key.slice(-16)}`)
@@ -184,7 +184,7 @@ testClients('names a revoked lease and a lost connection as the cause of a loss'
   t.match(await lossOf(lonely.handle), /^LEASE_UNCONFIRMED: .* not renewed in time\. No node has responded\./)
 })
 
-testClients('names a revoked token as the cause of a loss', async (t, adapter, { name }) => {
+testWriters('names a revoked token as the cause of a loss', async (t, adapter, { name }) => {
   const admin = bearer('admin')
   await guarded.post('/tenants', { name }, admin)
   await guarded.post(`/tenants/${name}/collections`, { name: 'settings' }, admin)
@@ -196,14 +196,14 @@ testClients('names a revoked token as the cause of a loss', async (t, adapter, {
   t.match(await lossOf(handle), /^LEASE_UNCONFIRMED: .* The credentials were revoked or have expired\./)
 })
 
-testClients('names a restore as the cause of a loss', async (t, adapter) => {
+testWriters('names a restore as the cause of a loss', async (t, adapter) => {
   const { handle, proxy } = await hold(t, adapter)
   proxy.target = restored.url
   proxy.disconnect()
   t.match(await lossOf(handle), /^LEASE_NOT_FOUND: The cluster was restored or replaced/)
 })
 
-testClients('elects a leader in an inherited collection, apart from the leader of the parent', async (t, adapter) => {
+testWriters('elects a leader in an inherited collection, apart from the leader of the parent', async (t, adapter) => {
   const parent = await Tenant.create(node)
   await send('PUT', `/tenants/${parent.name}/collections/settings/sharing`)
   const child = new Tenant(node, `${parent.name}/web`)

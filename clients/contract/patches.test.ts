@@ -1,11 +1,11 @@
 import { matches } from '../../test/support/matches.ts'
-import { startSharedNode, testClients } from './case.ts'
+import { startSharedNode, testWriters } from './case.ts'
 import { FaultProxy, hangUp, loseResponse } from './fault-proxy.ts'
 import { Tenant } from './tenant.ts'
 
 const node = await startSharedNode()
 
-testClients('applies both formats of patches, and returns the errors of the server', async (t, adapter) => {
+testWriters('applies both formats of patches, and returns the errors of the server', async (t, adapter) => {
   const tenant = await Tenant.create(node)
   const replica = await adapter.open(t, { urls: [node.url], tenant: tenant.name })
   const place = { collection: 'settings', key: 'a/ü +?' }
@@ -22,7 +22,7 @@ testClients('applies both formats of patches, and returns the errors of the serv
   await t.rejects(replica.call('patch', { ...place, text: 'null' }), { message: /must be an object or an array/ })
 })
 
-testClients('applies a patch once if its response is lost', async (t, adapter) => {
+testWriters('applies a patch once if its response is lost', async (t, adapter) => {
   const tenant = await Tenant.create(node)
   const proxy = await FaultProxy.open(t, node.url)
   const replica = await adapter.open(t, { urls: [proxy.url], tenant: tenant.name })

@@ -1,11 +1,11 @@
 import { authority, leaf, PemFolder } from '../../test/support/certificates.ts'
 import { startNodeWithCollection } from '../../test/support/node.ts'
 import { Adapter } from './adapter.ts'
-import { testClients } from './case.ts'
+import { testWriters } from './case.ts'
 import { forwardProxy } from './forward-proxy.ts'
 import { hostsFile } from './hosts.ts'
 
-testClients('reads and writes through a proxy, with and without TLS', async (t, _adapter, language) => {
+testWriters('reads and writes through a proxy, with and without TLS', async (t, _adapter, language) => {
   const [pem, ca] = [new PemFolder(t), authority()]
   const plain = await startNodeWithCollection(t, { allowedHosts: 'config.test' })
   const secure = await startNodeWithCollection(t, pem.server(leaf(ca, { names: ['config.test'] })))

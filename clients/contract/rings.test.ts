@@ -53,14 +53,16 @@ testClients('fails only if its own ring is missing or is a plain child', async (
   matches(t, await other.dump(), [{ key: 'first' }])
 })
 
-testClients('writes to the parent, and never shows the old value after an override', async (t, adapter) => {
+testClients('writes to the parent, and never shows the old value after an override', async (t, adapter, { onlyReads }) => {
   const parent = await Tenant.create(node)
   const ring = await createRing(parent, 'canary')
   const replica = await adapter.open(t, optionsOf(parent))
   await replica.reached(await ring.put('first', 2))
   const place = { collection: 'settings', key: 'first' }
   await node.post('/changes', { changes: [{ type: 'delete', tenant: ring.name, ...place }, { tenant: parent.name, ...place, data: 2 }] })
-  const { revision } = await replica.call('put', { collection: 'settings', key: 'own', text: '3' })
+  const revision = onlyReads
+    ? await parent.put('own', 3)
+    : (await replica.call('put', { collection: 'settings', key: 'own', text: '3' })).revision
   await replica.reached(revision)
   matches(t, await replica.dump(), [{ key: 'first', from: parent.name }, { key: 'own', from: parent.name }])
   t.strictSame([...new Set(await textsOf(replica))], ['2', '3'])

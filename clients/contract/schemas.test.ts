@@ -1,12 +1,12 @@
 import { matches } from '../../test/support/matches.ts'
 import type { ClientError } from './adapter.ts'
-import { startSharedNode, testClients } from './case.ts'
+import { startSharedNode, testWriters } from './case.ts'
 import { FaultProxy } from './fault-proxy.ts'
 import { Tenant } from './tenant.ts'
 
 const node = await startSharedNode()
 
-testClients('lists the violations of a schema, and does not repeat the write', async (t, adapter) => {
+testWriters('lists the violations of a schema, and does not repeat the write', async (t, adapter) => {
   const tenant = await Tenant.create(node)
   const place = { tenant: tenant.name, collection: 'settings', key: 'http' }
   await tenant.put('http', {})

@@ -9,7 +9,7 @@ import { startNode } from '../../test/support/node.ts'
 import { tempDir } from '../../test/support/temp-dir.ts'
 import { waitFor } from '../../test/support/wait-for.ts'
 import type { ClientError } from './adapter.ts'
-import { testClients } from './case.ts'
+import { testClients, testWriters } from './case.ts'
 import { FaultProxy } from './fault-proxy.ts'
 import type { Replica } from './replica.ts'
 
@@ -26,7 +26,7 @@ const write = { collection: 'settings', key: 'key', text: '1' }
 
 /** A replica opens before its stream does. Until then, a lost connection can be repeated with the same token. */
 async function waitForStream (replica: Replica): Promise<void> {
-  await replica.reached((await replica.call('put', write)).revision)
+  await replica.reached((await node.put('/tenants/acme/collections/settings/keys/key', { data: 1 }, admin)).body.revision)
 }
 
 /** Returns a token file that changes like a projected volume of Kubernetes, which replaces a link to a folder. */
@@ -76,7 +76,7 @@ testClients('runs through many token renewals without loading its data again', a
   t.equal(proxy.positions.filter((since) => since === 0).length, 1, 'only the first request loads all data')
 })
 
-testClients('is stale while its token is expired, and resumes with a new one', async (t, adapter) => {
+testClients('is stale while its token is expired, and resumes with a new one', async (t, adapter, { onlyReads }) => {
   const { tokenFile, replace } = projectedFile(t)
   const proxy = await FaultProxy.open(t, node.url)
   replace(await issuer.sign({ sub: 'app' }))
@@ -87,7 +87,7 @@ testClients('is stale while its token is expired, and resumes with a new one', a
   proxy.disconnect()
   await waitFor(async () => (await replica.status()).problem?.code === 'CREDENTIAL_EXPIRED', 'the problem')
   const status = await replica.status()
-  const error: ClientError = await replica.call('put', write).catch((error) => error)
+  const error: ClientError = onlyReads ? status.problem : await replica.call('put', write).catch((error) => error)
   matches(t, [status.state, error.code], ['stale', 'CREDENTIAL_EXPIRED'])
   t.notOk(`${JSON.stringify(status)} ${error.message} ${adapter.log}`.includes(expired.split('.')[2]!))
   replace(await issuer.sign({ sub: 'app' }))
@@ -95,7 +95,7 @@ testClients('is stale while its token is expired, and resumes with a new one', a
   t.equal(proxy.positions.filter((since) => since === 0).length, 1, 'only the first request loads all data')
 })
 
-testClients('repeats a write if the token was renewed during the request', async (t, adapter) => {
+testWriters('repeats a write if the token was renewed during the request', async (t, adapter) => {
   const { tokenFile, replace } = projectedFile(t)
   const proxy = await FaultProxy.open(t, node.url)
   replace(tokenOf('admin'))
@@ -111,13 +111,17 @@ testClients('repeats a write if the token was renewed during the request', async
   }
 })
 
-testClients('keeps the last token while the file is missing or empty', async (t, adapter) => {
+testClients('keeps the last token while the file is missing or empty', async (t, adapter, { onlyReads }) => {
+  const proxy = await FaultProxy.open(t, node.url)
   const tokenFile = join(tempDir(t), 'token')
-  const opening = adapter.open(t, { urls: [node.url], tenant: 'acme', tokenFile })
+  const opening = adapter.open(t, { urls: [proxy.url], tenant: 'acme', tokenFile })
   writeFileSync(tokenFile, `\uFEFF${tokenOf('admin')}\r\n`)
   const replica = await opening
   for (const damage of [() => writeFileSync(tokenFile, ''), () => rmSync(tokenFile)]) {
     damage()
+    proxy.disconnect()
+    await t.resolves(waitForStream(replica))
+    if (onlyReads) continue
     const { revision } = await replica.call('put', write)
     matches(t, await replica.reached(revision), { state: 'current' })
   }

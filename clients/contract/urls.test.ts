@@ -1,12 +1,15 @@
+import { writeFileSync } from 'node:fs'
 import { networkInterfaces } from 'node:os'
 import t from 'tap'
-import { basic } from '../../test/auth/files.ts'
+import { basic, bearer, files } from '../../test/auth/files.ts'
 import { authority, leaf, PemFolder } from '../../test/support/certificates.ts'
-import { startNodeWithCollection } from '../../test/support/node.ts'
+import { startNode, startNodeWithCollection } from '../../test/support/node.ts'
+import { waitFor } from '../../test/support/wait-for.ts'
 import { Adapter } from './adapter.ts'
 import { testClients } from './case.ts'
 import { FaultProxy } from './fault-proxy.ts'
 import { hostsFile } from './hosts.ts'
+import { languages } from './languages.ts'
 import { relay } from './relay.ts'
 
 const loopback6 = Object.entries(networkInterfaces()).find(([, all]) => all?.some(({ address }) => address === '::1'))?.[0]
@@ -85,10 +88,26 @@ testClients('checks the certificate of a host, also if its name has an underscor
   const open = (host: string, caPath: string, timeoutMs: number) => (
     adapter.open(t, { urls: [`https://${host}:${node.port}`], tenant: 'acme', ca: caPath, timeoutMs }))
   const [trusted, other] = [pem.write('ca.pem', ca.certificate), pem.write('other.pem', authority('Other CA').certificate)]
-  for (const host of certified) await t.resolves(open(host, trusted, 30_000), host)
-  const message = /altnames|No subject alternative|not valid for/
+  // In OpenSSL, which Python uses, a wildcard does not match an underscore.
+  const valid = certified.filter((host) => language.name !== 'Python' || host !== 'Stack_CW.cw.test')
+  for (const host of valid) await t.resolves(open(host, trusted, 30_000), host)
+  const message = /altnames|No subject alternative|not valid for|is valid for .*, not /
   await Promise.all([
     ...uncertified.map((host) => t.rejects(open(host, trusted, 5000), { message }, host)),
     t.rejects(open('stack_cw', other, 5000), { message: /\bca\b/ }, 'another CA'),
   ])
 })
+
+testClients('sends a client certificate, and reads its files again for a new connection', async (t, adapter) => {
+  const [pem, ca] = [new PemFolder(t), authority()]
+  const node = await startNode(t, { ...files(t, { tokens: ['ann'] }).config, ...pem.server(leaf(ca)), ...pem.clients([ca], 'required') })
+  await node.post('/tenants', { name: 'acme' }, bearer('ann'))
+  const counter = await relay(t, node.port)
+  const [foreign, own] = [leaf(authority('Other CA')), leaf(ca)]
+  const paths = { ca: pem.write('ca.pem', ca.certificate), cert: pem.write('own.pem', foreign.certificate), key: pem.write('own.key', foreign.key) }
+  const opening = adapter.open(t, { urls: [`https://127.0.0.1:${counter.port}`], tenant: 'acme', ...paths })
+  await waitFor(() => counter.connections >= 2, 'a refused connection', 60)
+  writeFileSync(paths.cert, own.certificate)
+  writeFileSync(paths.key, own.key)
+  t.equal((await (await opening).status()).state, 'current')
+}, languages.filter(({ onlyReads }) => onlyReads))

@@ -1,6 +1,6 @@
 import { matches } from '../../test/support/matches.ts'
 import { waitFor } from '../../test/support/wait-for.ts'
-import { hasDataOf, startSharedNode, testClients } from './case.ts'
+import { hasDataOf, startSharedNode, testWriters } from './case.ts'
 import { FaultProxy, hangUp, loseResponse, problem, respond } from './fault-proxy.ts'
 import { Tenant } from './tenant.ts'
 
@@ -18,7 +18,7 @@ function writesOf ({ name }: Tenant) {
   return { put: { ...place, text: '1' }, transaction: { body: { compare: [], then: [{ tenant: name, ...place, data: 2 }] } } }
 }
 
-testClients('applies each write once if the responses are lost', async (t, adapter) => {
+testWriters('applies each write once if the responses are lost', async (t, adapter) => {
   const tenant = await Tenant.create(node)
   const proxy = await FaultProxy.open(t, node.url)
   const replica = await adapter.open(t, { urls: [proxy.url], tenant: tenant.name })
@@ -43,7 +43,7 @@ testClients('applies each write once if the responses are lost', async (t, adapt
   await hasDataOf(t, replica, node.url, tenant.name)
 })
 
-testClients('sends concurrent writes in shared requests', async (t, adapter) => {
+testWriters('sends concurrent writes in shared requests', async (t, adapter) => {
   const tenant = await Tenant.create(node)
   const proxy = await FaultProxy.open(t, node.url)
   const replica = await adapter.open(t, { urls: [proxy.url], tenant: tenant.name })
@@ -59,7 +59,7 @@ testClients('sends concurrent writes in shared requests', async (t, adapter) => 
   t.ok(writeRequests() < keys.length / 2, `${writeRequests()} requests`)
 })
 
-testClients('reports an unknown outcome if the retry of an applied write is denied', async (t, adapter) => {
+testWriters('reports an unknown outcome if the retry of an applied write is denied', async (t, adapter) => {
   const tenant = await Tenant.create(node)
   const proxy = await FaultProxy.open(t, node.url)
   const replica = await adapter.open(t, { urls: [proxy.url], tenant: tenant.name })
@@ -81,7 +81,7 @@ testClients('reports an unknown outcome if the retry of an applied write is deni
   }
 })
 
-testClients('repeats a write if a proxy responds with status 200', async (t, adapter) => {
+testWriters('repeats a write if a proxy responds with status 200', async (t, adapter) => {
   const tenant = await Tenant.create(node)
   const proxy = await FaultProxy.open(t, node.url)
   const replica = await adapter.open(t, { urls: [proxy.url], tenant: tenant.name })
@@ -98,7 +98,7 @@ testClients('repeats a write if a proxy responds with status 200', async (t, ada
   t.strictSame(await historyOf(tenant, 'key'), [1, 2, 1, 2, 1, 2])
 })
 
-testClients('reports an unknown outcome after the error document of a proxy', async (t, adapter) => {
+testWriters('reports an unknown outcome after the error document of a proxy', async (t, adapter) => {
   const tenant = await Tenant.create(node)
   const proxy = await FaultProxy.open(t, node.url)
   const replica = await adapter.open(t, { urls: [proxy.url], tenant: tenant.name })
@@ -115,7 +115,7 @@ testClients('reports an unknown outcome after the error document of a proxy', as
   }
 })
 
-testClients('writes to its own tenant with an idempotency key after a rename', async (t, adapter) => {
+testWriters('writes to its own tenant with an idempotency key after a rename', async (t, adapter) => {
   const tenant = await Tenant.create(node)
   const replica = await adapter.open(t, { urls: [node.url], tenant: tenant.name })
   const renamed = new Tenant(node, `${tenant.name}-renamed`)
@@ -124,7 +124,7 @@ testClients('writes to its own tenant with an idempotency key after a rename', a
   t.strictSame(await historyOf(renamed, 'key'), [1])
 })
 
-testClients('repeats a write with the same idempotency key after the replica is disconnected', async (t, adapter) => {
+testWriters('repeats a write with the same idempotency key after the replica is disconnected', async (t, adapter) => {
   const tenant = await Tenant.create(node)
   const replica = await adapter.open(t, { urls: [node.url], tenant: tenant.name })
   const write = { collection: 'settings', key: 'key', text: '1', idempotencyKey: tenant.name }
@@ -133,14 +133,14 @@ testClients('repeats a write with the same idempotency key after the replica is 
   t.strictSame(await replica.call('put', write), first)
 })
 
-testClients('keeps unpaired surrogates in a value', async (t, adapter) => {
+testWriters('keeps unpaired surrogates in a value', async (t, adapter) => {
   const tenant = await Tenant.create(node)
   const replica = await adapter.open(t, { urls: [node.url], tenant: tenant.name })
   await replica.call('put', { collection: 'settings', key: 'key', text: '"\ude00😀\ud83d"' })
   t.strictSame(await historyOf(tenant, 'key'), ['\ude00😀\ud83d'])
 })
 
-testClients('adds a message to a change', async (t, adapter) => {
+testWriters('adds a message to a change', async (t, adapter) => {
   const tenant = await Tenant.create(node)
   const replica = await adapter.open(t, { urls: [node.url], tenant: tenant.name })
   const message = 'Größe "1"'
@@ -150,7 +150,7 @@ testClients('adds a message to a change', async (t, adapter) => {
   t.strictSame(body.changes.slice(-2).map((change: { message: string }) => change.message), [message, message])
 })
 
-testClients('reads its own writes, and returns the errors of the server', async (t, adapter) => {
+testWriters('reads its own writes, and returns the errors of the server', async (t, adapter) => {
   const tenant = await Tenant.create(node)
   const replica = await adapter.open(t, { urls: [node.url], tenant: tenant.name })
   const first = { collection: 'settings', key: 'first' }
@@ -163,7 +163,7 @@ testClients('reads its own writes, and returns the errors of the server', async 
   t.strictSame(await replica.dump(), [])
 })
 
-testClients('reports an unknown outcome if no node responds in time', async (t, adapter) => {
+testWriters('reports an unknown outcome if no node responds in time', async (t, adapter) => {
   const tenant = await Tenant.create(node)
   const proxy = await FaultProxy.open(t, node.url)
   const replica = await adapter.open(t, { urls: [proxy.url], tenant: tenant.name })

@@ -1,7 +1,7 @@
 import type { Test } from 'tap'
 import { Adapter } from '../../clients/contract/adapter.ts'
 import { FaultProxy } from '../../clients/contract/fault-proxy.ts'
-import { languages } from '../../clients/contract/languages.ts'
+import { writingLanguages } from '../../clients/contract/languages.ts'
 import { createCollection } from '../support/cluster/clients.ts'
 import { Cluster } from '../support/cluster/cluster.ts'
 import { matches } from '../support/matches.ts'
@@ -11,7 +11,7 @@ import { waitFor } from '../support/wait-for.ts'
 export async function checkNewLibraries (t: Test, program: string): Promise<void> {
   const node = await new Cluster(t, {}, program).add()
   await createCollection(node)
-  for (const language of languages) {
+  for (const language of writingLanguages) {
     await t.test(language.name, { skip: language.missing }, async (t) => {
       const adapter = Adapter.start(t, language)
       const proxy = await FaultProxy.open(t, node.url)

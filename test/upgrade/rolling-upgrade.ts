@@ -1,6 +1,6 @@
 import { cpSync, rmSync } from 'node:fs'
 import type { Test } from 'tap'
-import { languages } from '../../clients/contract/languages.ts'
+import { writingLanguages } from '../../clients/contract/languages.ts'
 import { program } from '../support/build.ts'
 import type { ClusterNode } from '../support/cluster/cluster.ts'
 import { clientsIn, programIn } from '../support/release.ts'
@@ -12,7 +12,7 @@ import { UpgradingCluster } from './upgrading-cluster.ts'
 /** Upgrades three nodes of the previous release, while clients write and the libraries of both releases follow. */
 export async function rollingUpgrade (t: Test, release: string): Promise<void> {
   const [old, current] = [programIn(release), program()]
-  const libraries = [...clientsIn(release, tempDir(t)), ...languages]
+  const libraries = [...clientsIn(release, tempDir(t)), ...writingLanguages]
   const upgrading = await UpgradingCluster.start(t, { old, libraries, settings: accessSettings(t) })
   const { cluster, nodes: [a, b, c] } = upgrading
   await waitForVersion(cluster, 2)
