@@ -7,7 +7,6 @@ import { objectsIn } from '../deploy/objects.ts'
 import { codeOf } from '../docs/code.ts'
 import { program } from '../support/build.ts'
 import { containing, matches } from '../support/matches.ts'
-import { buildGo } from '../support/go.ts'
 import { project } from '../support/project.ts'
 import { without } from '../support/requirements.ts'
 import { waitFor } from '../support/wait-for.ts'
@@ -15,32 +14,21 @@ import { production, Site } from './setup.ts'
 
 const execute = promisify(execFile)
 
-test('the programs in Python and Go apply and confirm changes', { skip: without('python3', 'go') }, async (t) => {
+test('the script with curl applies and confirms changes', { skip: without('curl') }, async (t) => {
   const site = await Site.start(t)
   await site.write({ shared: 'default' }, 'acme')
-  for (const [language, file] of [['python', 'main.py'], ['go', 'main.go']] as const) {
-    const code = await codeOf('docs/start/other-languages.md', language)
-    writeFileSync(join(site.folder, file), code.replace('http://localhost:9000', site.node.url))
-  }
-  await buildGo(site.folder, 'main.go')
-  const outputs = [['python3', 'main.py'], ['./main']].flatMap((command) => [command, command]).map(([file, ...args]) => {
-    const child = spawn(file!, args, { cwd: site.folder })
-    t.teardown(() => child.kill('SIGKILL'))
-    const output = { text: '' }
-    child.stdout.on('data', (chunk) => { output.text += chunk })
-    return output
-  })
-  await waitFor(async () => (await site.consumers()).length === 4, 'two consumers of each program')
+  const script = (await codeOf('docs/start/other-languages.md', 'sh')).replace('http://localhost:9000', site.node.url)
+  const child = spawn('sh', ['-c', script], { cwd: site.folder, detached: true, stdio: 'ignore' })
+  t.teardown(() => process.kill(-child.pid!, 'SIGKILL'))
+  await waitFor(async () => (await site.consumers()).length === 1, 'the consumer', 60)
   for (const { instance, collections } of await site.consumers()) {
     t.match(instance, /:[0-9a-f]{8}$/, 'does not rely on the process id')
     t.strictSame(collections, ['config'])
   }
-  const result = await site.run(['put', 'acme/production/config', 'own', '1', '--wait', '60s'])
-  matches(t, result, { code: 0, stderr: containing('4 of 4 consumers') })
-  t.strictSame([...new Set(outputs.map(({ text }) => text))], [
-    "{'shared': 'default'}\n{'own': 1, 'shared': 'default'}\n",
-    '[{shared "default"}]\n[{own 1} {shared "default"}]\n',
-  ])
+  const result = await site.run(['put', 'acme/production/config', 'own', '{"lastRevision":1}', '--wait', '60s'])
+  matches(t, result, { code: 0, stderr: containing('1 of 1 consumer') })
+  const { keys } = JSON.parse(readFileSync(join(site.folder, 'config.json'), 'utf8'))
+  matches(t, keys, [{ key: 'own', data: { lastRevision: 1 } }, { key: 'shared', data: 'default' }])
   const since = await site.node.revision()
   await site.node.post(`${production}/collections`, { name: 'other' })
   await site.node.put(`${production}/collections/other/keys/k`, { data: 1 })

@@ -1,4 +1,4 @@
-import { execFile, spawnSync } from 'node:child_process'
+import { execFile } from 'node:child_process'
 import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
@@ -6,21 +6,20 @@ import { runInThisContext } from 'node:vm'
 import { generalDecrypt } from 'jose'
 import t, { type Test } from 'tap'
 import { javaClasspath, withoutJdk } from '../../clients/contract/java-classes.ts'
+import { buildProgram } from '../../clients/go/test/build-program.ts'
 import { openReplica, type Replica } from '../../clients/node/src/index.ts'
+import { python, pythonEnv, withoutPythonTools } from '../../clients/python/test/tools.ts'
 import { keyIdOf, seal } from '../../model/sealed/cipher.ts'
 import { codeOf } from '../docs/code.ts'
-import { buildGo } from '../support/go.ts'
 import { dependency, download } from '../support/maven.ts'
 import { startNode } from '../support/node.ts'
-import { skipOutsideCi, without } from '../support/requirements.ts'
+import { without } from '../support/requirements.ts'
 import { tempDir } from '../support/temp-dir.ts'
 import { filesWith, forgeriesOf, newRecipient } from './keys.ts'
 
 /* Each program runs the recipe of the manual, and prints one line for each case: the secret, or `refused`. */
 
 const page = 'docs/start/open-sealed-values.md'
-const python = process.env.JWCRYPTO_PYTHON ?? 'python3'
-const hasJwcrypto = spawnSync(python, ['-c', 'import jwcrypto']).status === 0
 const [billing, offline] = [newRecipient('billing'), newRecipient('offline')]
 const secret = 'hunter2 ü'
 
@@ -51,7 +50,7 @@ for (const { collection, key, json } of cases) {
 async function prepare (t: Test): Promise<string> {
   const cwd = tempDir(t)
   await writeFile(join(cwd, 'billing.key'), JSON.stringify({ ...billing.privateKey, kid: await keyIdOf(billing.publicKey) }))
-  await writeFile(join(cwd, 'cases'), cases.map(({ collection, key, json }) => `${collection} ${key} ${json}`).join('\n'))
+  await writeFile(join(cwd, 'cases'), cases.map(({ collection, key }) => `${collection} ${key}`).join('\n'))
   return cwd
 }
 
@@ -59,9 +58,11 @@ function check (t: Test, lines: string[]): void {
   t.strictSame(cases.map(({ name }, at) => `${name}: ${lines[at]}`), cases.map(({ name, line }) => `${name}: ${line}`))
 }
 
-async function checkProgram (t: Test, cwd: string, program: string, ...args: string[]): Promise<void> {
-  const { stdout } = await promisify(execFile)(program, args, { cwd, env: { ...process.env, PYTHONUTF8: '1' } })
-  check(t, stdout.split('\n'))
+/** Returns the lines that follow those of the cases. */
+async function checkProgram (t: Test, cwd: string, program: string, ...args: string[]): Promise<string[]> {
+  const lines = (await promisify(execFile)(program, args, { cwd, env: pythonEnv })).stdout.trimEnd().split('\n')
+  check(t, lines)
+  return lines.slice(cases.length)
 }
 
 function checkCache (t: Test, cwd: string): void {
@@ -106,34 +107,59 @@ t.test('the Java replica opens values with Nimbus', { skip: withoutJdk || withou
   checkCache(t, cwd)
 })
 
-t.test('jwcrypto opens values', { skip: skipOutsideCi(!hasJwcrypto && 'requires jwcrypto in python3, or in the Python at JWCRYPTO_PYTHON') }, async (t) => {
-  await checkProgram(t, await prepare(t), python, '-c', `${await codeOf(page, 'python')}
+t.test('the Python replica opens values with jwcrypto, also for pydantic', { skip: withoutPythonTools }, async (t) => {
+  const cwd = await prepare(t)
+  const rest = await checkProgram(t, cwd, python, '-c', `url = "${node.url}"
+${await codeOf(page, 'python')}
+from changewell import ChangewellError
+from changewell.pydantic import ChangewellSettings
+from pydantic import AfterValidator
+from typing import Annotated
 for line in open("cases"):
-    collection, key, value = line.split(" ")
     try:
-        print(unseal(json.loads(value), collection, key, "billing.key"))
-    except Exception:
-        print("refused")`)
+        print(replica.snapshot.unseal(*line.split()))
+    except ChangewellError as error:
+        print("refused" if error.code == "UNSEAL_FAILED" else error)
+class Good(ChangewellSettings):
+    db_password: str
+class Bad(ChangewellSettings):
+    db_password: Annotated[str, AfterValidator(lambda text: int(text))]
+print(Good.from_snapshot(replica.snapshot, "env").db_password)
+print(ChangewellSettings.from_snapshot(replica.snapshot, "foreign").model_dump())
+try:
+    Bad.from_snapshot(replica.snapshot, "env")
+except ValueError as error:
+    print(error)`)
+  t.strictSame(rest, [secret, '{}', 'env/db_password: value_error'], 'opens only the keys of fields, and quotes no secret')
+  checkCache(t, cwd)
 })
 
-t.test('go-jose opens values', { skip: without('go') }, async (t) => {
+t.test('the Go replica opens values with go-jose, also for a struct', { skip: without('go') }, async (t) => {
   const cwd = await prepare(t)
-  await writeFile(join(cwd, 'go.mod'), 'module recipe\ngo 1.24\nrequire github.com/go-jose/go-jose/v4 v4.1.9\n')
-  await writeFile(join(cwd, 'main.go'), `package main
-    import ("encoding/json"; "fmt"; "os"; "strings"; "github.com/go-jose/go-jose/v4")
+  const program = await buildProgram(t, 'github.com/go-jose/go-jose/v4 v4.1.9', `package main
+    import ("changewell"; "context"; "fmt"; "os"; "strings"; "time"; "github.com/go-jose/go-jose/v4")
     ${await codeOf(page, 'go')}
     func main() {
-      var privateKey jose.JSONWebKey
-      keyFile, _ := os.ReadFile("billing.key")
-      json.Unmarshal(keyFile, &privateKey)
+      options := changewell.Options{URLs: os.Args[1:], Tenant: "acme", Folder: "cache", Decrypt: decrypt}
+      replica, _ := changewell.Open(context.Background(), options)
+      snapshot := replica.Snapshot()
       cases, _ := os.ReadFile("cases")
       for _, line := range strings.Split(string(cases), "\\n") {
-        words := strings.Split(line, " ")
-        text := "refused"
-        if plain, err := unseal([]byte(words[2]), words[0], words[1], &privateKey); err == nil { json.Unmarshal(plain, &text) }
+        collection, key, _ := strings.Cut(line, " ")
+        var text string
+        err, hasFailed := snapshot.Unseal(collection, key, &text).(*changewell.Error)
+        if hasFailed && err.Code == "UNSEAL_FAILED" { text = "refused" }
         fmt.Println(text)
       }
+      var good struct{ DB_PASSWORD string }
+      type Bad struct{ DB_PASSWORD time.Time }
+      snapshot.Decode("env", &good)
+      fmt.Println(good.DB_PASSWORD)
+      fmt.Println(snapshot.Decode("foreign", &struct{ Port int }{}))
+      fmt.Println(snapshot.Decode("env", &Bad{}))
     }`)
-  await buildGo(cwd, '-mod=mod', '-o', 'recipe', '.')
-  await checkProgram(t, cwd, join(cwd, 'recipe'))
+  t.strictSame(await checkProgram(t, cwd, program, node.url), [
+    secret, '<nil>', 'env does not fit *main.Bad: *time.ParseError (the message could quote a sealed value)',
+  ], 'opens only the keys of fields, and quotes no secret')
+  checkCache(t, cwd)
 })

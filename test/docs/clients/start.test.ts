@@ -1,12 +1,15 @@
 import { execFile, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { writeFile } from 'node:fs/promises'
-import { join } from 'node:path'
+import { cp, writeFile } from 'node:fs/promises'
+import { dirname, join } from 'node:path'
 import { promisify } from 'node:util'
 import { test, type Test } from 'tap'
 import { withoutJdk } from '../../../clients/contract/java-classes.ts'
+import { python, withoutPythonTools } from '../../../clients/python/test/tools.ts'
+import { buildGo } from '../../support/go.ts'
 import { keysPath, startNodeWithCollection } from '../../support/node.ts'
 import { project } from '../../support/project.ts'
+import { without } from '../../support/requirements.ts'
 import { tempDir } from '../../support/temp-dir.ts'
 import { waitFor } from '../../support/wait-for.ts'
 import { blocksOf, codeOf } from '../code.ts'
@@ -31,6 +34,46 @@ test('the program for Java prints the documented output', { skip: withoutJdk }, 
     return ['java', '-cp', folder, 'Settings']
   })
 })
+
+test('the program for Go installs from Git, and prints the documented output', { skip: without('go') }, async (t) => {
+  const [cwd, page] = [tempDir(t), 'docs/start/go.md']
+  const env = { ...await gitServer(t, 'clients/go'), GOMODCACHE: tempDir(t), GOFLAGS: '-modcacherw', GOPROXY: 'off' }
+  await checkOutput(t, page, 'go', async (code) => {
+    await writeFile(join(cwd, 'main.go'), code)
+    const [create, install] = await blocksOf(page, 'sh')
+    // The folder `vendor` lets the build work without the temporary module cache.
+    await promisify(execFile)('sh', ['-ec', `${create}${install}go mod vendor`], { cwd, env })
+    await buildGo(cwd, '.')
+    return [join(cwd, 'settings')]
+  })
+})
+
+test('the program for Python installs from Git, and prints the documented output', { skip: withoutPythonTools }, async (t) => {
+  const [cwd, page] = [tempDir(t), 'docs/start/python.md']
+  const env = { ...await gitServer(t, 'clients/python'), PATH: `${dirname(python)}:${process.env.PATH}` }
+  const command = `${(await codeOf(page, 'sh')).trim()} --target . --no-index --no-build-isolation --disable-pip-version-check`
+  await promisify(execFile)('sh', ['-ec', `${command}; test -f changewell/py.typed`], { cwd, env })
+  await checkOutput(t, page, 'python', async (code) => {
+    await writeFile(join(cwd, 'settings.py'), code)
+    return [python, '-S', join(cwd, 'settings.py')]
+  })
+})
+
+/** Commits a folder to a new repository. Returns variables with which Git uses it for the URL in the manual. */
+async function gitServer (t: Test, folder: string): Promise<NodeJS.ProcessEnv> {
+  const root = tempDir(t)
+  const cwd = join(root, 'changewell.git')
+  await cp(join(project, folder), join(cwd, folder), { recursive: true })
+  await writeFile(join(root, 'config'), `
+    [user] name = test
+    [user] email = test@example.com
+    [protocol] allow = never
+    [protocol "file"] allow = always
+    [url "file://${root}/"] insteadOf = https://git.example.com/`)
+  const env = { ...process.env, GIT_CONFIG_GLOBAL: join(root, 'config') }
+  await promisify(execFile)('sh', ['-ec', 'git init -b main; git add .; git commit -m client'], { cwd, env })
+  return env
+}
 
 /** Follows the steps of a page: starts the program, changes the value, stops the node, and starts the program again. */
 async function checkOutput (
