@@ -5,7 +5,8 @@
 
 /** Folders with slow tests. */
 const folders = [
-  'clients/contract', 'clients/java', 'test/bench', 'test/cluster', 'test/console', 'test/crash', 'test/delivery/model',
+  'clients/contract', 'clients/go', 'clients/java', 'clients/python', 'clients/spring',
+  'test/bench', 'test/cluster', 'test/console', 'test/crash', 'test/delivery/model',
   'test/deploy', 'test/discovery/network', 'test/docs/clients', 'test/formats', 'test/fuzz', 'test/kubernetes',
   'test/proxies', 'test/raft/conformance', 'test/simulation', 'test/stalled-clients', 'test/upgrade',
 ]
@@ -34,6 +35,8 @@ const dependent = {
   'test/delivery': ['demo', 'examples', 'run-signals', 'run-terminal', 'sync-files'],
   'test/docs': ['event-source', 'examples', 'schemathesis'],
   'test/expiry': ['faults'],
+  'test/flags': ['providers'],
+  'test/proposals': ['lost-lock'],
   'test/raft': ['cluster-clock'],
   'test/raft/log': ['full-disk'],
   'test/sealed': ['recipes', 'terminal'],
