@@ -124,6 +124,8 @@ test('a second person reviews and decides', async (t) => {
     await team.until(started, ({ stages }) => stages[0].state === 'confirming')
     t.strictSame([await team.valueOf(`${production}/canary`, 'k'), await team.valueOf(production, 'k')], [3, 2])
 
+    matches(t, await admin(`rollouts defaults ${production} canary:2h`), { code: 0 })
+    matches(t, await ann(`put ${env} other 4 --propose --dry-run`), { code: 0, stderr: 'Stages: canary:2h\n' })
     const id = idOf(await ann(`put ${env} other 4 --propose --stages canary:1h`))
     const approval = bob(`proposals approve ${id} --yes --wait 5m`)
     await team.until(id, ({ stages }) => stages[0].state === 'confirming')
