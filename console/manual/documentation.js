@@ -28,7 +28,7 @@ const index = 'docs/README.md'
 export function buildDocumentation (directory, bundles) {
   const sources = readdirSync(join(project, 'docs'), { recursive: true, encoding: 'utf8' })
     .filter((name) => extname(name) === '.md').map((name) => posix.join('docs', ...name.split(/[\\/]/)))
-  const pages = new Map([...sources.sort(), 'clients/node/README.md', 'clients/java/README.md'].map((source) => {
+  const pages = new Map([...sources.sort(), 'clients/node/README.md', 'clients/java/README.md', 'clients/go/README.md', 'clients/python/README.md'].map((source) => {
     const text = readFileSync(join(project, source), 'utf8')
     const title = /^# (.+)$/m.exec(text)?.[1]?.replaceAll('`', '') ?? source
     return [source, { source, address: addressOf(source), text, title }]
