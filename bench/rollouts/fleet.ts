@@ -1,25 +1,25 @@
 import { EventEmitter, once } from 'node:events'
-import { Agent, request, type IncomingMessage } from 'node:http'
 import type { Socket } from 'node:net'
-import { text } from 'node:stream/consumers'
 import { connect } from '../load-generator/connect.ts'
 import { requestBytes } from '../load-generator/request.ts'
 import { ResponseReader } from '../load-generator/response-reader.ts'
+import { ReportConnection } from './report-connection.ts'
 
 interface Consumer {
   tenant: string
   instance: string
-  port: number
+  connection: ReportConnection
   revision: number
   /** The revision before the last value. */
   previous: number
   rejected?: { revision: number, reason: string } | undefined
-  /** Resolves when the node has all reports so far. */
-  reported: Promise<void>
   timer?: NodeJS.Timeout
 }
 
 const deliveryMsMax = 60_000
+
+/** A second connection for each consumer would exceed the usual limit of open files. */
+const connectionsPerNode = 100
 
 /**
  * The consumers of some tenants. Each one has its own stream, and reports like a replica: after each value, and at
@@ -30,8 +30,7 @@ export class Fleet {
   readonly #consumers: Consumer[] = []
   readonly #streams: Socket[] = []
   readonly #events = new EventEmitter()
-  /** A second connection for each consumer would exceed the usual limit of open files. */
-  readonly #agent = new Agent({ keepAlive: true, maxSockets: 100 })
+  readonly #connections: ReportConnection[] = []
   /** The number of consumers that have received each value since `delivered` was called. */
   readonly #arrivals = new Map<unknown, number>()
   #isClosed = false
@@ -68,23 +67,26 @@ export class Fleet {
     const consumer = this.#consumers[0]!
     consumer.rejected = { revision: consumer.revision, reason: 'bad value' }
     consumer.revision = consumer.previous
-    this.#report(consumer)
+    void this.#report(consumer)
   }
 
   async reported (): Promise<void> {
-    await Promise.all(this.#consumers.map(({ reported }) => reported))
+    await Promise.all(this.#connections.map(({ idle }) => idle))
   }
 
   close (): void {
     this.#isClosed = true
     for (const { timer } of this.#consumers) clearTimeout(timer)
     for (const stream of this.#streams) stream.destroy()
-    this.#agent.destroy()
+    for (const connection of this.#connections) connection.close()
   }
 
   async #open (tenant: string, revision: number): Promise<void> {
     const port = this.#ports[this.size % this.#ports.length]!
-    const consumer = { tenant, instance: `web-${this.size}`, port, revision, previous: revision, reported: Promise.resolve() }
+    // The first consumer has its own connection, because a real rejection would not wait for other consumers.
+    const place = this.size === 0 ? 0 : 1 + (this.size - 1) % (connectionsPerNode * this.#ports.length)
+    const connection = this.#connections[place] ??= new ReportConnection(port)
+    const consumer = { tenant, instance: `web-${this.size}`, connection, revision, previous: revision }
     this.#consumers.push(consumer)
     let rest = ''
     const reader = new ResponseReader({
@@ -102,8 +104,7 @@ export class Fleet {
     stream.on('data', (bytes: Buffer) => reader.push(bytes))
     stream.write(requestBytes('GET', path, { headers: { accept: 'application/x-ndjson' } }))
     await once(stream, 'data')
-    this.#report(consumer)
-    await consumer.reported
+    await this.#report(consumer)
   }
 
   #receive (consumer: Consumer, { revision, data }: { revision: number, data: string }): void {
@@ -111,32 +112,22 @@ export class Fleet {
     consumer.revision = revision
     consumer.rejected = undefined
     if (consumer === this.#consumers[0]) this.#events.emit('first')
-    if (consumer.rejected === undefined) this.#report(consumer)
+    if (consumer.rejected === undefined) void this.#report(consumer)
     const arrivals = (this.#arrivals.get(data) ?? 0) + 1
     this.#arrivals.set(data, arrivals)
     if (arrivals === this.size) this.#events.emit(`all ${data}`)
   }
 
-  #report (consumer: Consumer): void {
-    consumer.reported = consumer.reported.then(async () => {
-      if (this.#isClosed) return
-      // An overloaded node refuses reports. A replica then retries after a second.
-      const seconds = await this.#send(consumer).catch(() => undefined) ?? 1
-      clearTimeout(consumer.timer)
-      consumer.timer = setTimeout(() => this.#report(consumer), seconds * 1000).unref()
-    })
+  async #report (consumer: Consumer): Promise<void> {
+    clearTimeout(consumer.timer)
+    // An overloaded node refuses reports. A replica then retries after a second.
+    const seconds = await consumer.connection.send(() => reportOf(consumer)) ?? 1
+    clearTimeout(consumer.timer)
+    if (!this.#isClosed) consumer.timer = setTimeout(() => this.#report(consumer), seconds * 1000)
   }
+}
 
-  /** Returns the seconds until the next report, if the node has accepted this one. */
-  async #send ({ tenant, instance, port, revision, rejected }: Consumer): Promise<number | undefined> {
-    const outgoing = request(`http://127.0.0.1:${port}/tenants/${encodeURIComponent(tenant)}/consumers`, {
-      method: 'POST',
-      headers: { 'content-type': 'application/json' },
-      // A real consumer would not wait for the connections of the others.
-      agent: rejected === undefined && this.#agent,
-    })
-    outgoing.end(JSON.stringify({ name: 'web', instance, revision, rejected, inherit: true }))
-    const [response] = await once(outgoing, 'response') as [IncomingMessage]
-    return JSON.parse(await text(response)).reportSeconds
-  }
+function reportOf ({ tenant, instance, revision, rejected }: Consumer): Buffer {
+  const body = JSON.stringify({ name: 'web', instance, revision, rejected, inherit: true })
+  return requestBytes('POST', `/tenants/${encodeURIComponent(tenant)}/consumers`, { body })
 }

@@ -26,7 +26,7 @@ const consumersPerRing = 10
 /** Measures how fast a rejected value leaves its ring, and what baking rollouts cost the leader. */
 export function rollouts (options: SuiteOptions): Promise<void> {
   // The leader stores the time of each stage once in 30 seconds.
-  const [consumers, trials, seconds] = options.quick ? [1000, 1, 10] : [10_000, 3, 30]
+  const [consumers, trials, seconds] = options.quick ? [1000, 1, 10] : [10_000, 5, 30]
   return withDataFolder(async (folder) => {
     const aborts = await withCluster(options, join(folder, 'abort'), (cluster) => measureAborts(cluster, consumers, trials))
     const baking = await withCluster(options, join(folder, 'bake'), (cluster) => measureBaking(cluster, seconds))
@@ -36,8 +36,8 @@ export function rollouts (options: SuiteOptions): Promise<void> {
         'simulated: each has its own stream and reports like a replica, but those of a ring share 100 connections to each node for reports.', '',
       '## From a rejection to the restored value', '',
       `The cluster has ${shown(consumers)} consumers. The time starts when one of them sends a rejection to a follower, and ends when ` +
-        `the last consumer of its ring has received the old value. Trials in each row: ${trials}.`, '',
-      '| consumers in the ring | moment of the rejection | median, ms | slowest, ms |', '| --: | :-- | --: | --: |', ...aborts, '',
+        'the last consumer of its ring has received the old value.', '',
+      '| consumers in the ring | moment of the rejection | trials | median, ms | slowest, ms |', '| --: | :-- | --: | --: | --: |', ...aborts, '',
       '## Rollouts that bake', '',
       `Each of ${rolloutCount} tenants has a ring with ${consumersPerRing} consumers. They report to the followers, from which the leader gets the reports.`, '',
       '| rollouts | CPU of the leader, % of a core | added by the rollouts |', '| :-- | --: | --: |', ...baking, '',
@@ -68,10 +68,12 @@ async function measureAborts ({ leader, followers }: Cluster, consumers: number,
     await fleets.canary.add('shop/canary', consumers * 0.05, revision)
     await fleets.rest.add('shop/rest', consumers * 0.95, revision)
     for (const [ring, fleet] of Object.entries(fleets)) {
+      // A trial in the large ring causes two reports from each consumer, and takes many seconds.
+      const count = fleet === fleets.canary ? trials : 1
       for (const moment of ['while the stage bakes', 'while the others confirm'] as const) {
         const times: number[] = []
-        while (times.length < trials) times.push(await abortMs(leader, fleet, { ring, bakes: moment === 'while the stage bakes' }))
-        rows.push(`| ${shown(fleet.size)} | ${moment} | ${shown(median(times))} | ${shown(Math.max(...times))} |`)
+        while (times.length < count) times.push(await abortMs(leader, fleet, { ring, bakes: moment === 'while the stage bakes' }))
+        rows.push(`| ${shown(fleet.size)} | ${moment} | ${count} | ${shown(median(times))} | ${shown(Math.max(...times))} |`)
       }
     }
     return rows
