@@ -91,6 +91,8 @@ const pages: Page[] = [
   { path: 'docs/start/git.md', tokens: [] },
   { path: 'docs/start/locks.md', tokens: [] },
   { path: 'docs/start/many-services.md', tokens: [] },
+  { path: 'docs/start/protect-production.md', tokens: [] },
+  { path: 'docs/concepts/proposals.md', tokens: [] },
   { path: 'docs/start/undo.md', tokens: ['ann', 'bob'] },
 ]
 const policy = { identities: { ann: { read: ['*'], write: ['*'] }, bob: { read: ['acme'], write: ['acme'] } } }
