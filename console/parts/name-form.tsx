@@ -14,20 +14,23 @@ interface Props {
 export function NameForm ({ label, action = 'Create', onCreate }: Props) {
   const [isOpen, setOpen] = useState(false)
   const [error, setError] = useState<Error>()
+  const [isBusy, setBusy] = useState(false)
   if (!isOpen) return <button onClick={() => setOpen(true)}>{label}</button>
   const onSubmit = async (event: SubmitEvent): Promise<void> => {
     event.preventDefault()
+    setBusy(true)
     try {
       await onCreate(String(new FormData(event.currentTarget as HTMLFormElement).get('name')))
       setOpen(false)
     } catch (reason) {
       setError(reason as Error)
     }
+    setBusy(false)
   }
   return (
     <form class='name-form' onSubmit={onSubmit} onKeyDown={({ key }) => { if (key === 'Escape') setOpen(false) }}>
       <input name='name' aria-label={`${label}: name`} placeholder='Name' required ref={takeFocus} spellcheck={false} autocapitalize='off' />
-      <button class='primary'>{action}</button>
+      <button class='primary' disabled={isBusy}>{action}</button>
       <button type='button' onClick={() => setOpen(false)}>Cancel</button>
       <Failure error={error} />
     </form>

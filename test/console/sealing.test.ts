@@ -82,7 +82,7 @@ test('sealing', { skip: without('chromium') }, async (t) => {
     await field.fill('11')
     await click('Preview')
     await click('Save')
-    t.match(await page.locator('.marks .invalid').textContent(), 'must be <= 10')
+    t.match(await page.locator('.marks .invalid').textContent(), 'must be at most 10')
     await click('Cancel')
   })
 
