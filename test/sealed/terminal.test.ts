@@ -31,3 +31,12 @@ t.test('warns about a secret in plain text only on a terminal', async (t) => {
   t.match(await shown(...args), /look like secrets.*API_TOKEN.*\r\nrevision/)
   t.equal((await run(t, args, settings)).stderr, '')
 })
+
+t.test('shows the author and the time of a sealed value', async (t) => {
+  const { data } = (await node.get(`${keysPath}/db`)).body
+  const { secret } = (await node.post('/auth/enable', {})).body
+  await node.put(`${keysPath}/db`, { data }, { authorization: `Bearer ${secret}` })
+  Object.assign(settings, { CHANGEWELL_TOKEN: secret })
+  t.match(await shown('get', 'acme/settings', 'db'), /^sealed for billing \(by token:admin, \d{4}-.*\)/)
+  t.match(await shown('ls', 'acme/settings'), / token:admin +sealed for billing/)
+})

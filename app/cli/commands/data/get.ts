@@ -15,6 +15,8 @@ import { endText, isTemporary, returnText } from '../../terminal/expiry.ts'
 import { isSealed, shownValue } from '../../../../model/sealed/format.ts'
 import { RawJson } from '../../../../model/json/raw-json.ts'
 import { Opener, unsealOption, type UnsealOptions } from '../../sealing/opener.ts'
+import { sealedBy } from '../../sealing/sealed-by.ts'
+import { timeText } from '../../terminal/time.ts'
 
 interface Options extends UnsealOptions {
   url: string
@@ -60,7 +62,11 @@ async function run (target: Target, key: string, options: Options): Promise<void
   if (stdout.isTTY && !json && at === undefined && isTemporary(answer)) stderr.write(`This value expires ${endText(answer)}.${returnText(answer)}\n`)
   if (opener.hasKeys) answer.data = new RawJson(await opener.openBytes(key, answer.data.bytes))
   const stored = answer.data.bytes
-  if (stdout.isTTY && !json && !raw) return void stdout.write(`${shownValue(stored.toString())}\n`)
+  if (stdout.isTTY && !json && !raw && isSealed(stored)) {
+    const author = (await sealedBy(send, [answer])).get(answer.revision)
+    const notes = [...author === undefined ? [] : [`by ${author}`], timeText(answer.timestamp)]
+    return void stdout.write(`${shownValue(stored.toString())} (${notes.join(', ')})\n`)
+  }
   if (raw && isSealed(stored)) throw new ExplainedError('the value is sealed. To open it, add --unseal with the file of a private key.')
   const value = json ? Buffer.from(toJsonText((await originFilter(send, target.tenant))(answer))) : stored
   if (!raw) return void stdout.write(Buffer.concat([value, Buffer.from('\n')]))

@@ -15,6 +15,7 @@ import type { Moment } from '../../api/place.ts'
 import { collectionPath } from '../../api/paths.ts'
 import { endText, isTemporary } from '../../terminal/expiry.ts'
 import { shownValue } from '../../../../model/sealed/format.ts'
+import { sealedBy } from '../../sealing/sealed-by.ts'
 
 interface Options {
   url: string
@@ -52,14 +53,18 @@ async function run (target: Target, { url, prefix, at, own, json }: Options): Pr
   if (json) {
     stdout.write(`{"keys":[${keys.map(toJsonText).join()}]}\n`)
   } else if (stdout.isTTY) {
+    const authors = await sealedBy(send, keys)
     const hasSources = keys.some(({ from }) => from !== undefined)
     const hasEnds = keys.some(isTemporary)
     const endOf = (value: Key): string => (
       at === undefined || value.expiresAt === undefined ? endText(value) : timeText(value.expiresAt))
-    printRows(['KEY', 'REVISION', 'CHANGED', ...hasEnds ? ['EXPIRES'] : [], ...hasSources ? ['SOURCE'] : [], 'VALUE'], keys.map((value) => [
+    const optional = [...hasEnds ? ['EXPIRES'] : [], ...hasSources ? ['SOURCE'] : [], ...authors.size > 0 ? ['SEALED BY'] : []]
+    printRows(['KEY', 'REVISION', 'CHANGED', ...optional, 'VALUE'], keys.map((value) => [
       value.key, String(value.revision), timeText(value.timestamp),
       ...hasEnds ? [endOf(value)] : [],
-      ...hasSources ? [sourceOf(value)] : [], shownValue(value.data!.bytes.toString()),
+      ...hasSources ? [sourceOf(value)] : [],
+      ...authors.size > 0 ? [authors.get(value.revision) ?? ''] : [],
+      shownValue(value.data!.bytes.toString()),
     ]))
   } else {
     for (const { key } of keys) stdout.write(`${key}\n`)
