@@ -65,6 +65,12 @@ t.test('imports secrets again without a surprise', async (t) => {
   t.equal(await opened('API_TOKEN'), 'hunter3')
 })
 
+t.test('warns about a secret that the patterns have missed', async (t) => {
+  const env = file('mixed.env', 'A_PASSWORD=a\nb_password=b\n')
+  const { stderr } = await run(['import', env, config, '--seal', '*_PASSWORD', '--dry-run'])
+  t.match(stderr, /match no --seal, and stay plain text: b_password\./)
+})
+
 t.test('exports opened values to a private file', async (t) => {
   await run(['export', config, at('opened.json'), ...billing])
   matches(t, JSON.parse(readFileSync(at('opened.json'), 'utf8')), { DB_PASSWORD: 'hunter2', PORT: '80' })
@@ -114,7 +120,7 @@ t.test('reads key files as editors save them, and quotes no damaged one', async 
     [createPublicKey(key).export({ type: 'spki', format: 'pem' }), /contains a public key/],
     [key.export({ type: 'pkcs8', format: 'pem', cipher: 'aes-256-cbc', passphrase: 'word' }), /has a passphrase/],
     [generateKeyPairSync('ed25519').privateKey.export({ type: 'pkcs8', format: 'pem' }), /not on the curve P-256/],
-    ['', /contains no valid key/],
+    ['', /is empty/], ['text', /contains no valid key/],
   ]
   for (const [content, error] of faults) await t.rejects(readPrivateKey(file('key', content)), error)
   const list = { recipients: [{ name: 'billing', publicKey }] }

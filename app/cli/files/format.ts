@@ -14,6 +14,8 @@ export interface ParseOptions {
   documents?: Selection | undefined
   /** Receives each warning. The default is `printWarning`. */
   warn?: (warning: string) => void
+  /** True if no error or warning may quote the content. */
+  hasSecrets?: boolean
 }
 
 /**
@@ -37,7 +39,7 @@ export function toMembers (
 }
 
 async function parse<Result> (
-  content: Buffer, format: Format, path: string, { documents, warn = printWarning }: ParseOptions,
+  content: Buffer, format: Format, path: string, { documents, warn = printWarning, hasSecrets }: ParseOptions,
   scan: (json: Buffer) => Result
 ): Promise<Result> {
   if (format === 'json') {
@@ -49,14 +51,27 @@ async function parse<Result> (
       if (!(error instanceof Problem) || content.length > bytesMax.json) throw explained(error, content, format, path)
     }
   }
-  const { json, warnings } = await convert(content, format, path, documents)
-  for (const warning of warnings) warn(warning)
+  // The messages for the other formats contain only names.
+  const hides = hasSecrets === true && format !== 'env' && format !== 'properties'
+  const { json, warnings } = await convert(content, format, path, documents).catch((error: Error) => {
+    throw hides ? new ExplainedError(withoutContent(error.message, path, `invalid ${format.toUpperCase()}`)) : error
+  })
+  for (const warning of warnings) warn(hides ? withoutContent(warning, path, 'ambiguous text') : warning)
   const bytes = Buffer.from(json)
   try {
     return scan(bytes)
   } catch (error) {
     throw explained(error, bytes, format, path)
   }
+}
+
+/** Keeps only the position of a message, unless it is about the whole file or its encoding. */
+function withoutContent (message: string, path: string, fact: string): string {
+  const rest = message.slice(path.length)
+  if (/^( |:\d+: the (file has|character in column) |: \d+ more warnings)/.test(rest)) return message
+  const line = /(?:^:| at line )(\d+)/.exec(rest)?.[1]
+  return `${path}${line === undefined ? '' : `:${line}`}: ${fact}. Check the syntax, and write the value in quotes. ` +
+    'The details are hidden, because they can contain a secret.'
 }
 
 /** Adds the file and the line to an error of the JSON scanner. */

@@ -17,6 +17,8 @@ export interface FileOptions {
   allFiles?: true
   documents?: Selection
   flatten?: true
+  /** The patterns of secret keys. With them, no message quotes a file. */
+  seal?: string[]
 }
 
 export interface Files {
@@ -51,7 +53,9 @@ function parseSelection (text: string): Selection {
  */
 export async function openFiles (path: string, target: Target, options: FileOptions = {}): Promise<Files> {
   const warnings: string[] = []
-  const parsing = { documents: options.documents, warn: (warning: string) => { warnings.push(warning) } }
+  const { documents, seal } = options
+  const warn = (warning: string): void => { warnings.push(warning) }
+  const parsing = { documents, warn, hasSecrets: seal !== undefined }
   const items: Item[] = [{ place: path, ...target }]
   const files: Files = { async * source () { yield * items }, warnings, hidden: [], others: [] }
   if (!(await stat(path)).isDirectory()) {

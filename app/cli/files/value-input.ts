@@ -23,18 +23,19 @@ export interface ValueInput {
  *
  * @param noun what the JSON is, for errors
  */
-export async function readJson ({ argument, file }: ValueInput, noun: 'value' | 'patch' | 'schema'): Promise<Buffer> {
-  if (argument === '-' || file === '-') return toJson(await buffer(stdin), 'json', 'standard input')
+export async function readJson ({ argument, file }: ValueInput, noun: 'value' | 'patch' | 'schema' | 'secret'): Promise<Buffer> {
+  const options = { hasSecrets: noun === 'secret' }
+  if (argument === '-' || file === '-') return toJson(await buffer(stdin), 'json', 'standard input', options)
   if (file === undefined && formatOf(argument!) !== null && existsSync(argument!)) {
     throw new ExplainedError(`the ${noun} must be JSON. To read it from the file ${argument}, add --file.`, 2)
   }
   if (file === undefined) return parseArgument(await checked(argument!), noun)
   const format = formatOf(file)
   if (format === null) {
-    const alternative = noun === 'value' ? ' To store the file as a text, add --text.' : ''
+    const alternative = noun === 'value' || noun === 'secret' ? ' To store the file as a text, add --text.' : ''
     throw new ExplainedError(`${file} has an unknown format. Choose a ${extensions} file.${alternative}`, 2)
   }
-  return toJson(await read(file), format, file)
+  return toJson(await read(file), format, file, options)
 }
 
 /** Returns the JSON string with exactly the bytes of the input. */

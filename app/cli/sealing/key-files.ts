@@ -53,6 +53,7 @@ export function publicPartOf ({ kty, crv, x, y }: PublicKey): PublicKey {
 async function readContent (path: string): Promise<object | string> {
   const bytes = await readFile(path).catch((error: unknown) => { throw explainPathFailure(error, path) })
   const text = decodeText(bytes, path)
+  if (text.trim() === '') throw new ExplainedError(`${path} is empty. Check the command or the secret that provides it.`, 2)
   // Editors and YAML files add indentation, which OpenSSL rejects.
   if (!text.trimStart().startsWith('{')) return text.split(/[\r\n]+/).map((line) => line.trim()).join('\n')
   try {

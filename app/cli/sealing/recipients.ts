@@ -7,6 +7,7 @@ import type { Recipient } from '../../../model/sealed/recipient.ts'
 import { callOnce } from '../api/call.ts'
 import { explainOldNode } from '../api/old-node.ts'
 import { tenantPath } from '../api/paths.ts'
+import { unlessMissing } from '../api/place.ts'
 import { shellWord } from '../terminal/shell-word.ts'
 import { readRecipientsFile } from './key-files.ts'
 
@@ -28,6 +29,13 @@ export async function listRecipients (url: string, tenant: string): Promise<Regi
   return list.recipients
 }
 
+/** Like `listRecipients`. A tenant that a write creates gets the recipients of its parent. */
+export async function futureRecipients (url: string, tenant: string): Promise<RegisteredRecipient[]> {
+  const recipients = await unlessMissing(listRecipients(url, tenant))
+  if (recipients !== null) return recipients
+  return tenant.includes('/') ? await futureRecipients(url, tenant.slice(0, tenant.lastIndexOf('/'))) : []
+}
+
 /**
  * Returns the recipients of new values.
  *
@@ -36,7 +44,7 @@ export async function listRecipients (url: string, tenant: string): Promise<Regi
 export async function recipientsFor (tenant: string, options: RecipientOptions): Promise<Recipient[]> {
   const { url, recipients: paths } = options
   const recipients = paths === undefined
-    ? await listRecipients(url, tenant)
+    ? await futureRecipients(url, tenant)
     : (await Promise.all(paths.map(readRecipientsFile))).flat()
   if (recipients.length > 0) return recipients
   throw new ExplainedError(`the tenant ${tenant} has no recipients, so no key could open the value. Nothing was written. ` +

@@ -35,10 +35,13 @@ export async function sealInput (
 async function readSecret (key: string, { file, text }: SecretOptions): Promise<string> {
   if (file !== undefined) {
     const input = { argument: undefined, file }
-    return (text ? await readText(input) : await readJson(input, 'value')).toString()
+    return (text ? await readText(input) : await readJson(input, 'secret')).toString()
   }
   if (stdin.isTTY) return JSON.stringify(await ask(`Value of ${key} (hidden, one line): `, true))
   const json = (await readText({ argument: '-', file })).toString()
+  if (text) return json
+  // Windows programs can start their output with a byte order mark.
+  const secret = (JSON.parse(json) as string).replace(/^\ufeff/, '')
   // `echo` and most password tools end their output with a line break. A text of several lines keeps it.
-  return text ? json : JSON.stringify((JSON.parse(json) as string).replace(/^([^\r\n]*)\r?\n$/, '$1'))
+  return JSON.stringify(secret.replace(/^([^\r\n]*)\r?\n$/, '$1'))
 }

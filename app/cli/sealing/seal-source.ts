@@ -5,10 +5,12 @@ import { ExplainedError } from '../../../model/explained-error.ts'
 import { matchesPattern } from '../../../model/key-pattern.ts'
 import { seal } from '../../../model/sealed/cipher.ts'
 import { isSealed, readEnvelope } from '../../../model/sealed/format.ts'
+import { looksSecret } from '../../../model/sealed/looks-secret.ts'
 import { openStreamCall } from '../api/call.ts'
 import { nameOf, type Item, type Source, type Value } from '../api/item.ts'
 import { readPlace, unlessMissing } from '../api/place.ts'
 import type { Target } from '../api/target.ts'
+import { printWarning } from '../terminal/print-warning.ts'
 import { Opener, unsealOption, type UnsealOptions } from './opener.ts'
 import { hasRecipients, recipientsFor, recipientsOption, type RecipientOptions } from './recipients.ts'
 
@@ -56,11 +58,18 @@ export async function sealSource (source: Source, target: Target, options: SealO
     const { value } = item
     if (value !== undefined && isSecret(value)) item.value = { ...value, data: await sealedOf(value) }
   }
+  // A terminal gets such a warning from each write.
+  if (!stderr.isTTY) warnAboutPlainSecrets(items)
   if (uncompared.length > 0) {
     stderr.write(`changewell: these keys count as changed, because only a private key can compare them: ${shortList(uncompared)}. ` +
       'To leave unchanged secrets alone, add --unseal with the key of a recipient.\n')
   }
   return async function * () { yield * items }
+}
+
+function warnAboutPlainSecrets (items: Item[]): void {
+  const keys = items.flatMap(({ value }) => value && looksSecret(value.key, value.data.toString()) ? [value.key] : [])
+  if (keys.length > 0) printWarning(`these keys look like secrets, but match no --seal, and stay plain text: ${shortList(keys)}.`)
 }
 
 /** A misspelled pattern would store a secret in plain text. */

@@ -4,11 +4,10 @@ import { escapeLine } from '../../../model/escape-controls.ts'
 import { ExplainedError } from '../../../model/explained-error.ts'
 import { isSealed, isSealedFor, readEnvelope } from '../../../model/sealed/format.ts'
 import { looksSecret } from '../../../model/sealed/looks-secret.ts'
-import { RejectedError } from '../api/call.ts'
 import type { Change } from '../api/change.ts'
 import { nameOf } from '../api/item.ts'
 import { printWarning } from '../terminal/print-warning.ts'
-import { listRecipients } from './recipients.ts'
+import { futureRecipients } from './recipients.ts'
 
 type Put = Pick<Change, 'tenant' | 'collection' | 'key' | 'data'>
 
@@ -45,14 +44,13 @@ export async function warnAboutValues (url: string, puts: Iterable<Put> | AsyncI
   for (const [fault, names] of found) printWarning(texts[fault].replace('%', () => escapeLine(shortList(names))))
 }
 
-/** Returns null if the node does not tell. A tenant that the write creates gets the recipients of its parent. */
+/** Returns null if the node does not tell. */
 async function readKeyIds (url: string, tenant: string): Promise<string[] | null> {
   try {
-    return (await listRecipients(url, tenant)).map(({ keyId }) => keyId)
+    return (await futureRecipients(url, tenant)).map(({ keyId }) => keyId)
   } catch (error) {
     if (!(error instanceof ExplainedError)) throw error
-    if (!(error instanceof RejectedError) || error.code !== 'TENANT_NOT_FOUND') return null
-    return tenant.includes('/') ? await readKeyIds(url, tenant.slice(0, tenant.lastIndexOf('/'))) : []
+    return null
   }
 }
 
