@@ -102,7 +102,7 @@ test('reverts a whole write from a change inside it, and announces the deletions
   await page.getByText('This deletes 2 keys.').waitFor()
   t.strictSame(await valuesOf(url), { a: 5, b: 7, checkout: 6 })
   await page.getByRole('button', { name: 'Revert to revision 3' }).click()
-  await page.getByRole('list', { name: 'Keys' }).waitFor()
+  await page.getByRole('table', { name: 'Keys' }).waitFor()
   t.strictSame(await valuesOf(url), { checkout: { retries: 3 } })
 
   await send(url, 'PUT', 'tenants/acme', { name: 'globex' })
