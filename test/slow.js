@@ -61,6 +61,7 @@ const long = {
   'test/docs': ['identity-providers', 'openapi', 'single-sign-on'],
   'test/feeds': ['concurrent', 'copies', 'cut', 'deleted-tenant', 'history', 'many', 'progress', 'shutdown', 'slow'],
   'test/json': ['patch'],
+  'test/proposals': ['audit', 'notifications'],
   'test/queue': ['kill'],
   'test/raft/log': ['damage', 'kill'],
   'test/raft/snapshots': ['files'],
