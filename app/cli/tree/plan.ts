@@ -120,13 +120,18 @@ function * deletionsOf (wanted: Tree, current: Tree): Generator<PlannedChange> {
     for (const [collection, content] of collections) {
       const remaining = wanted.get(tenant)?.get(collection)
       yield * deletionsIn({ tenant, collection }, remaining ?? emptyCollection(), content)
-      if (remaining !== undefined) continue
+      // Each stage of a rollout leaves an empty collection in its ring.
+      if (remaining !== undefined || (wanted.rings.has(tenant) && isEmpty(content))) continue
       if ([...content.values.values()].some(isTemporary)) occupied.add(tenant)
       else yield { type: 'collection-delete', tenant, collection }
     }
     if (occupied.has(tenant)) occupied.add(parentOf(tenant))
     else if (!wanted.has(tenant)) yield { type: 'tenant-delete', tenant }
   }
+}
+
+function isEmpty ({ values, schemas, shared }: Collection): boolean {
+  return values.size === 0 && schemas.size === 0 && !shared
 }
 
 function * deletionsIn (place: Place, wanted: Collection, current: Collection): Generator<PlannedChange> {

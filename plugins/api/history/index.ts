@@ -17,6 +17,7 @@ import {
 } from '../../http/route-schemas.ts'
 import { sendJson } from '../../http/send-json.ts'
 import { isSubmission, submit } from '../../proposals/submit.ts'
+import { deletesLeftover } from '../../rollouts/leftovers.ts'
 import { assertReadable, pastQuery, pastRevisionOf } from '../past-revision.ts'
 import {
   messageOf, operationsOf, plannedChange, planNotes, renderPlan, renderWithChanges, shouldPlanAgain, writePlan,
@@ -156,7 +157,9 @@ async function historyRoutes (instance: FastifyInstance): Promise<void> {
       await app.raft.readBarrier()
       const from = (await pastRevisionOf(database, request.body, tenant))!
       const target = { tenant, descendants, collection, key, assertVisible }
-      const { changes, compare, notes, tenant: id } = await planRevert(database, target, from)
+      const { changes: all, compare, notes, tenant: id } = await planRevert(database, target, from)
+      // A rollout cannot change its own rings, and a proposal can get default stages.
+      const changes = isSubmission(request.body) ? all.filter((change) => !deletesLeftover(database, change)) : all
       assertReadable(database, from, id)
       const { revision: current } = database
       const plan = await renderPlan(changes)
