@@ -137,7 +137,7 @@ export function tokenRoutes (instance: FastifyInstance): void {
     schema: {
       operationId: 'createToken',
       summary: 'Create a token',
-      description: 'Creates a token with at least one right. Requires `admin`, or `write` on a tenant. Returns 403 unless the caller has these rights. ' +
+      description: 'Creates a token with at least one right. Requires `admin`, or `write`, `propose` or `approve` on a tenant. Returns 403 unless the caller has these rights. ' +
         'The caller must have them for the whole lifetime. Returns 409 if the name is in use, or if authentication is off.',
       tags,
       body: Type.Object({

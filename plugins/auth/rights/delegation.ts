@@ -138,7 +138,9 @@ export class Delegation {
   /** @param generations the length of the longest chain of tokens that the caller gets */
   #assertCanOwn (generations: number): void {
     if (this.#caller.identity === null) throw refused('anonymous callers cannot create tokens')
-    if (!this.#rights.admin && !this.#rights.has('write')) throw refused('creating a token requires the admin role, or the write role on a tenant')
+    if (!this.#rights.admin && !this.#rights.has('propose') && !this.#rights.has('approve')) {
+      throw refused('creating a token requires the admin role, or the write, propose or approve role on a tenant')
+    }
     if (this.#line.length + generations > generationsMax) {
       throw refused(`at most ${generationsMax} tokens can have created each other in a chain; use a token that is earlier in the chain`)
     }
