@@ -5,7 +5,7 @@ import {
   approvalOf, proposalLimits, type NewEvent, type ProposalContent, type ProposalRecord, type ProposalState,
 } from '../../model/proposal-record.ts'
 import type { AccessCheck, WriteProposal } from '../../model/types.ts'
-import { findProposalConflict } from '../../storage/read/proposal-conflict.ts'
+import { findInheritedConflict, findProposalConflict } from '../../storage/read/proposal-conflict.ts'
 import { readProposalContent } from '../../storage/read/proposals.ts'
 import { assertNoOtherRollout, finishedRollout } from '../rollouts/stages.ts'
 import { authorRefusal } from './author.ts'
@@ -108,6 +108,8 @@ async function applyingWrite (
   if (isLow) throw new Problem('DISK_FULL', { freeBytes, neededBytes })
   const transition = { ...decided, access: checkedRecords(app, request, record) }
   const content = await readProposalContent(database.store, id)
+  // The leader may not have noticed this yet.
+  if (await findInheritedConflict(database, content) !== null) throw new Problem('PLAN_OUTDATED', { revision: database.revision })
   if (rollout === undefined) return finalWrite(record, content, transition)
   if (record.state !== 'open') return finalWrite(record, content, { ...transition, rollout: finishedRollout(rollout) })
   await assertCanStart(app, request, record, content, transition)

@@ -19,16 +19,51 @@ export async function findProposalConflict (
   if (renamed !== undefined) return `the tenant ${renamed.name} was ${catalog.tenant(renamed.id) === null ? 'deleted' : 'renamed'}`
   const changed = content.expectedCollections.find((expected) => !isAsExpected(catalog, expected))
   if (changed !== undefined) return `the sharing or the schemas of ${changed.tenant}/${changed.collection} have changed`
+  const conflict = await findFirst(content.compare, (each) => keyConflict(database, each)) ??
+    await findInheritedConflict(database, content)
+  if (conflict !== null) return conflict
+  const lost = findPutWithoutCollection(database.catalog, content.changes)
+  if (lost !== undefined) return `the collection ${pathOf(lost)} no longer exists`
+  const created = firstCreations(content.changes).find((change) => exists(database.catalog, change))
+  return created === undefined ? null : `another write has created ${pathOf(created)}`
+}
+
+/**
+ * Finds a deletion that would uncover, or a new key that would hide, another inherited value than the proposal shows.
+ * The conditions of its write do not cover these values.
+ */
+export function findInheritedConflict (database: CachedDatabase, { changes }: ProposalContent): Promise<string | null> {
+  const shown = changes.filter(({ type, before }) => type === 'delete' || (type === 'put' && before === undefined))
+  return findFirst(shown, async (change) => {
+    const tenant = database.catalog.tenantByName(change.tenant)
+    if (tenant === null) return null
+    const above = sourcesOf(database.catalog, tenant, change.collection!).filter((source) => source.tenant !== tenant)
+    const inherited = await readNewestEffectiveValue(database, above, change.key!)
+    if (inherited?.data.toString() === change.inherited) return null
+    return `the inherited value of the key ${JSON.stringify(change.key)} in ${pathOf(change)} has changed`
+  })
+}
+
+async function findFirst<Item> (
+  items: Item[], conflictOf: (item: Item) => Promise<string | null>
+): Promise<string | null> {
   const slices = new Slices()
-  for (let at = 0; at < content.compare.length; at += chunkSize) {
+  for (let at = 0; at < items.length; at += chunkSize) {
     if (slices.isOver) await slices.next()
-    const found = await Promise.all(content.compare.slice(at, at + chunkSize).map((each) => (
-      keyConflict(database, each))))
+    const found = await Promise.all(items.slice(at, at + chunkSize).map(conflictOf))
     const conflict = found.find((each) => each !== null)
     if (conflict !== undefined) return conflict
   }
-  const created = firstCreations(content.changes).find((change) => exists(database.catalog, change))
-  return created === undefined ? null : `another write has created ${pathOf(created)}`
+  return null
+}
+
+/** Ignores the names of the collections that the proposal itself can create or share. */
+function findPutWithoutCollection (catalog: Catalog, changes: ProposedChange[]): ProposedChange | undefined {
+  const changed = new Set(changes.filter(({ key }) => key === undefined).map(({ collection }) => collection))
+  return changes.find(({ type, tenant, collection }) => {
+    const node = type === 'put' && !changed.has(collection) ? catalog.tenantByName(tenant) : null
+    return node !== null && sourcesOf(catalog, node, collection!).length === 0
+  })
 }
 
 /** Like the state machine, a comparison with 0 ignores inherited values. */

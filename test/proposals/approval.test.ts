@@ -92,3 +92,26 @@ t.test('shows a proposal and its events only to those who can read all its tenan
     { type: 'proposed', proposal: { id } }, { type: 'rejected', identity: 'token:bob', reason: 'Too early' },
   ])
 })
+
+t.test('lets a caller without write create tokens, which count as this person', async (t) => {
+  const rights = { read: ['acme'], propose: ['acme'], approve: ['acme'] }
+  const person = await create('no-writer', rights)
+  const id = await propose([put('JOB', 1)], {}, await create('first-job', rights, person))
+  for (const caller of [person, await create('second-job', rights, person)]) t.match((await approve(id, caller)).text, 'your own proposal')
+  t.equal((await node.post('/tokens', { name: 'more', write: ['acme'] }, person)).body.code, 'GRANT_REFUSED')
+  t.equal((await node.post('/tokens/bob/rotate', {}, person)).status, 404)
+})
+
+t.test('refuses a proposal that would hide or uncover another inherited value', async (t) => {
+  const defaults = { tenant: 'acme', collection: 'env' }
+  await write({ type: 'collection-create', ...defaults }, { type: 'collection-update', ...defaults, shared: true })
+  await write(put('UNCOVERED', 'shown', 'acme'), put('UNCOVERED', 'own'), put('REPLACED', 'own'))
+  const deletion = await propose([{ type: 'delete', tenant: production, collection: 'env', key: 'UNCOVERED' }])
+  const [addition, replacement] = [await propose([put('HIDDEN', 1)]), await propose([put('REPLACED', 1)])]
+  await write(...['UNCOVERED', 'HIDDEN', 'REPLACED'].map((key) => put(key, 'unseen', 'acme')))
+  matches(t, (await approve(deletion)).body, { code: 'PROPOSAL_OUTDATED', reason: /inherited value of the key "UNCOVERED"/ })
+  t.match((await until(addition, 'outdated')).reason, '"HIDDEN"')
+  t.equal((await approve(replacement)).status, 200)
+  await approve((await node.post(`/proposals/${deletion}/renew`, {}, ann)).body.id)
+  t.equal(await valueOf(production, 'UNCOVERED'), 'unseen')
+})

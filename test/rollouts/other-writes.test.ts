@@ -181,3 +181,12 @@ t.test('adds one write to the history of the collection, which one undo takes ba
   await service.post(`/changes/${added[0].revision}/undo`)
   t.strictSame(await service.values(), { parent: 'old' })
 })
+
+t.test('aborts if the collection of a new key is deleted', async () => {
+  const service = await Service.create(node)
+  await node.delete(`${pathOf(service.tenant)}/collections/env/keys/MODE`)
+  await service.start()
+  await service.confirm('canary')
+  await remove(service.tenant, '/collections/env')
+  await assertAborted(service, '/env no longer exists', {})
+})
