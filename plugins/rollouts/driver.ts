@@ -1,11 +1,16 @@
-import { isRolling } from '../../model/proposal-record.ts'
+import { isRolling, type ProposalRecord } from '../../model/proposal-record.ts'
 import { Rounds } from '../proposals/rounds.ts'
 import { RolloutRun, type RolloutContext } from './run.ts'
+import { currentStageOf } from './stages.ts'
 
 /** The state of the leader in one term. */
 interface Term {
   term: number
   rounds: Rounds
+  /** For blocked rollouts. Each of their attempts can wait for a hook, which must not delay the other rollouts. */
+  retries: Rounds
+  /** The ids of the rollouts with a look in progress. */
+  busy: Set<number>
   /** By the id of the rollout. */
   runs: Map<number, RolloutRun>
 }
@@ -35,16 +40,28 @@ export class RolloutDriver {
       this.#term = null
       return
     }
-    if (this.#term?.term !== term) this.#term = { term, rounds: new Rounds(this.#context), runs: new Map() }
-    const { rounds, runs } = this.#term
+    if (this.#term?.term !== term) {
+      const [rounds, retries] = [new Rounds(this.#context), new Rounds(this.#context)]
+      this.#term = { term, rounds, retries, busy: new Set(), runs: new Map() }
+    }
+    const { rounds, retries, busy, runs } = this.#term
     for (const id of runs.keys()) if (!active.has(id)) runs.delete(id)
     const due = [...active.values()].filter((record) => (
       isRolling(record) && runs.get(record.id)?.isDue(record) !== false))
-    await rounds.run(due, async ({ id }) => {
+    const look = async ({ id }: ProposalRecord): Promise<void> => {
       const record = await database.betweenBatches(() => database.proposals.active.get(id))
-      if (record === undefined || !isRolling(record) || leaderTerm() !== term) return
+      if (record === undefined || !isRolling(record) || leaderTerm() !== term || busy.has(id)) return
       if (!runs.has(id)) runs.set(id, new RolloutRun(this.#context, term, record))
-      await runs.get(id)!.look(record)
-    })
+      busy.add(id)
+      await runs.get(id)!.look(record).finally(() => busy.delete(id))
+    }
+    await Promise.all([
+      rounds.run(due.filter((record) => !isBlocked(record)), look), retries.run(due.filter(isBlocked), look),
+    ])
   }
+}
+
+/** Returns true if a rollout has paused before its next write. */
+function isBlocked ({ state, rollout }: ProposalRecord): boolean {
+  return state === 'paused' && currentStageOf(rollout!) === undefined
 }

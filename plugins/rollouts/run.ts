@@ -12,8 +12,9 @@ import {
   abortWrite, assertApplied, conditionalWrite, conflictCodes, finalWrite, stepWrite, type Transition,
 } from '../proposals/step-writes.ts'
 import { Bake, progressStoreMs, type BakeContext } from './bake.ts'
-import { finishedRollout, planOverrides, type Overrides } from './stages.ts'
-import { consumersOfRings, isRunning, judge, silentBeforeOf, stageWriteOf, type Verdict } from './verdict.ts'
+import { coverageOf } from './coverage.ts'
+import { currentStageOf, finishedRollout, planOverrides, type Overrides } from './stages.ts'
+import { consumersOfRings, judge, silentBeforeOf, stageWriteOf, type Verdict } from './verdict.ts'
 
 export interface RolloutContext extends LeaderContext, BakeContext {
   listConsumers: (owner: string, query: ConsumerQuery) => Promise<ConsumerList>
@@ -34,9 +35,7 @@ const finalCodes: readonly ProblemCode[] = [
 ]
 
 /** After these errors, the next look shows what has happened. */
-const uncertainCodes: readonly ProblemCode[] = [
-  'PROPOSAL_CHANGED', 'NO_LEADER', 'DRAINING', 'WRITE_TIMEOUT', 'WRITE_EXPIRED', 'OUTCOME_UNKNOWN',
-]
+const uncertainCodes: readonly ProblemCode[] = ['PROPOSAL_CHANGED', 'NO_LEADER', 'DRAINING', 'WRITE_EXPIRED', 'OUTCOME_UNKNOWN']
 
 type Judged = Verdict & { stage: Stage, gaps: string[] }
 
@@ -67,7 +66,7 @@ export class RolloutRun {
     if (record.version !== this.#record.version) this.#bake?.interrupt()
     this.#record = record
     this.#lookAgainIn(pausedLookMs)
-    const stage = this.#rollout.stages.find(({ state }) => state === 'confirming' || state === 'baking')
+    const stage = currentStageOf(this.#rollout)
     const bake = stage?.state === 'baking' ? this.#bakeOf(stage) : null
     bake?.checkHealth()
     const verdicts = await this.#judgeStages()
@@ -171,6 +170,8 @@ export class RolloutRun {
       await this.#send(write)
     } catch (error) {
       if (!(error instanceof Problem) || uncertainCodes.includes(error.code)) throw error
+      // The write can still commit, but only one of the two steps finds its version of the record.
+      if (error.code === 'WRITE_TIMEOUT') return await this.#pause('the next write has timed out. Check the validation hooks')
       const reason = await findProposalConflict(database, content) ?? this.#context.describe(error, this.#record)
       await (finalCodes.includes(error.code) ? this.#send(abortWrite(this.#record, reason)) : this.#pause(reason))
     }
@@ -185,19 +186,23 @@ export class RolloutRun {
       const overrides = await planOverrides(database, content, stage, lease)
       const list = await this.#list(stage)
       if (gapsOf(list).length > 0) return incomplete(gapsOf(list))
-      if (!hasReader(list.consumers, overrides)) continue
+      const { hasReader, gap } = coverageOf(list.consumers, overrides)
+      if (!hasReader) continue
       const started: Stage = { ...stage, state: 'confirming', silentBefore: silentBeforeOf(list.consumers, time()) }
       const earlier = stages.slice(0, at).map((each): Stage => each.state === 'pending' ? { ...each, state: 'skipped' } : each)
-      return this.#stageWrite(content, overrides, stage.ring, [...earlier, started, ...stages.slice(at + 1)])
+      const event: NewEvent = { type: 'stage-started', ring: stage.ring, ...gap !== undefined && { reason: gap } }
+      return this.#stageWrite(content, overrides, event, [...earlier, started, ...stages.slice(at + 1)])
     }
     if (!stages.some(hasStarted)) return 'no ring has a consumer that would get the values, so nothing can be tested'
     const rollout = finishedRollout(this.#rollout)
     return finalWrite(this.#record, content, { state: 'applied', event: { type: 'finished' }, rollout, term: this.#term })
   }
 
-  #stageWrite (content: ProposalContent, { compare, then }: Overrides, ring: string, stages: Stage[]): WriteProposal {
-    const { id, message = `Stage ${ring} of rollout ${id}` } = this.#record
-    const transition = this.#transition({ type: 'stage-started', ring }, { ...this.#rollout, stages })
+  #stageWrite (
+    content: ProposalContent, { compare, then }: Overrides, event: NewEvent, stages: Stage[]
+  ): WriteProposal {
+    const { id, message = `Stage ${event.ring} of rollout ${id}` } = this.#record
+    const transition = this.#transition(event, { ...this.#rollout, stages })
     const operations = then.map((operation) => ({ ...operation, message }))
     const write = conditionalWrite(this.#record, content, transition, operations)
     // The values fit the schemas as they are after the last write.
@@ -242,18 +247,6 @@ export class RolloutRun {
   #lookAgainIn (ms: number): void {
     this.#lookAt = this.#context.now() + ms
   }
-}
-
-function hasReader (consumers: Consumer[], { compare }: Overrides): boolean {
-  const written = new Map<string, Set<string>>()
-  for (const { tenant, collection } of compare) {
-    written.set(tenant, (written.get(tenant) ?? new Set<string>()).add(collection))
-  }
-  return consumers.some((consumer) => {
-    const collections = written.get(consumer.tenant)
-    if (collections === undefined || !consumer.inherit || !isRunning(consumer)) return false
-    return consumer.collections?.some((name) => collections.has(name)) ?? true
-  })
 }
 
 /** The first words of a reason name the cause of a pause. An event for each new detail would fill the record. */

@@ -69,6 +69,8 @@ export function stagedChanges (content: ProposalContent, stages: readonly Stage[
 export interface Overrides {
   compare: Compare[]
   then: Operation[]
+  /** The keys that keep an earlier override. */
+  pinned: Array<Omit<Compare, 'revision'>>
 }
 
 /**
@@ -80,7 +82,7 @@ export async function planOverrides (
   database: Database, content: ProposalContent, { rings }: Stage, lease: string
 ): Promise<Overrides> {
   const puts = lastPuts(content)
-  const plan: Overrides = { compare: [], then: [] }
+  const plan: Overrides = { compare: [], then: [], pinned: [] }
   const slices = new Slices()
   for (const { id, name: tenant } of rings) {
     const created = new Set<string>()
@@ -93,7 +95,10 @@ export async function planOverrides (
       const override = own === undefined ? null : await readValue(database.cache, id, own.id, key)
       const other = database.leases.byId.get(override?.lease ?? '')?.rollout
       if (other !== undefined) throw new Problem('ROLLOUT_CONFLICT', { id: other, tenant: parentOf(tenant), collection, key })
-      if (override !== null) continue
+      if (override !== null) {
+        plan.pinned.push({ tenant, collection, key })
+        continue
+      }
       if (isNew) plan.then.push({ type: 'collection-create', tenant, collection })
       created.add(collection)
       plan.compare.push({ tenant, collection, key, revision: 0 })
@@ -108,6 +113,11 @@ export async function assertNoOtherRollout (
   database: Database, content: ProposalContent, { stages, lease }: Rollout
 ): Promise<void> {
   for (const stage of stages) await planOverrides(database, content, stage, lease)
+}
+
+/** Returns undefined before, between and after the stages. */
+export function currentStageOf ({ stages }: Rollout): Stage | undefined {
+  return stages.find(({ state }) => state === 'confirming' || state === 'baking')
 }
 
 /** Returns a rollout in which the last write has replaced the stages that have not passed. */

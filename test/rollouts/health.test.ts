@@ -146,3 +146,15 @@ t.test('finishes and aborts after the history of a stage was trimmed', async (t)
   await bad.event('aborted', 'invalid')
   t.strictSame([await good.values(), await bad.values()], [{ parent: 'new' }, { parent: 'old' }])
 })
+
+t.test('says which values a stage does not test', async (t) => {
+  const [service, other] = [await Service.create(node), await Service.create(node)]
+  await service.put(service.canary, 'pinned')
+  await other.report(other.canary, { collections: ['flags'] })
+  for (const [{ tenant, canary }, cause] of [[service, 'has its own value for "MODE"'], [other, 'has no consumer']] as const) {
+    const change = { tenant, collection: 'env', key: 'MODE', data: 'new' }
+    const changes = [change, { ...change, tenant: service.tenant, key: tenant }]
+    service.id = (await service.post('/imports', { changes, stages: [{ ring: 'canary', seconds: 0 }] })).id
+    t.equal((await service.event('stage-started')).reason, `1 value not tested: ${canary}/env ${cause}`)
+  }
+})
