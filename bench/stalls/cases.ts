@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from 'node:timers/promises'
 import { filled, list, raw, request, type Send } from './requests.ts'
 
 export interface Case {
@@ -129,8 +130,9 @@ export const groups: Record<string, Case[]> = {
   'Atomic writes of many rows': [
     { title: 'dry run of a revert of 20,000 keys', status: 200, prepare: fill('a', 20_000), send: post('/tenants/bench/revert', () => ({ revision: 3, dryRun: true })) },
     { title: 'revert of 20,000 keys', status: 200, send: post('/tenants/bench/revert', () => ({ revision: 3 })) },
-    { title: 'deletion of a collection with 10,000 keys', status: 200, prepare: fill('b', 10_000), send: request('DELETE', '/tenants/bench/collections/b?recursive=true') },
+    { title: 'deletion of a collection with 1,000 keys', status: 200, prepare: fill('b', 1000), send: request('DELETE', '/tenants/bench/collections/b?recursive=true') },
     { title: 'deletion of a collection with 100,000 keys', status: 200, prepare: fill('c', 100_000), send: request('DELETE', '/tenants/bench/collections/c?recursive=true') },
+    { title: 'removal of its leftovers in the background', status: 200, send: () => sleep(10_000, 200) },
     { title: 'deletion of a tenant with 100,000 keys', status: 200, prepare: fill('d', 100_000), send: request('DELETE', '/tenants/bench?recursive=true') },
     { title: 'rename of a tenant with 10,000 child tenants', status: 200, prepare: family('old', 10_000), send: request('PUT', '/tenants/old', () => ({ name: 'newer' })) },
     { title: 'deletion of a tenant with 10,000 child tenants', status: 200, send: request('DELETE', '/tenants/newer?recursive=true') },

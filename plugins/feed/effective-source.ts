@@ -193,7 +193,7 @@ export class EffectiveSource implements Source {
     const filter = { ...allChanges, isVisible }
     const query = { ...size, since, until: this.#query.startedAt, scanMax: this.#limits.pageScanMax, filter }
     const tenants = new Set([this.#tenant, ...inherited.values()])
-    const pages = await Promise.all([...tenants].map((tenant) => readTenantFeed(this.#database.store, tenant, query)))
+    const pages = await Promise.all([...tenants].map((tenant) => readTenantFeed(this.#database, tenant, query)))
     const lastRevision = Math.min(...pages.map((page) => page.lastRevision))
     const changes = pages.flatMap((page) => page.changes).filter(({ revision }) => revision <= lastRevision)
     return { changes: changes.sort((a, b) => a.revision - b.revision), lastRevision }

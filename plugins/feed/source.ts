@@ -96,7 +96,7 @@ export function tenantSource (
     assertNoGap,
     async read (since, limit, bytesMax = limits.pageBytesMax) {
       assertNoGap(since)
-      const page = await readTenantFeed(database.store, tenant, {
+      const page = await readTenantFeed(database, tenant, {
         since, until: tail.lastRevision, limit, bytesMax, scanMax: limits.pageScanMax,
       })
       const problem = findDeleted()

@@ -6,6 +6,7 @@ import { openRocksStore } from '../../storage/engine/rocksdb.ts'
 import { clusterIdHeader } from './cluster-id.ts'
 import { DatabaseSize } from './database-size.ts'
 import { DiskSpace } from './disk-space.ts'
+import { startLeftoverRemoval } from './leftovers.ts'
 import { registerMetrics } from './metrics.ts'
 
 declare module 'fastify' {
@@ -62,6 +63,7 @@ async function storage (app: FastifyInstance): Promise<void> {
   let indexing = prepareIndexes(app, database, closing.signal)
   // The new data can come from a node that has not built the indexes.
   database.onRestore(() => { indexing = prepareIndexes(app, database, closing.signal) })
+  const stopLeftoverRemoval = startLeftoverRemoval(database, app.log)
   app.readiness.register('disk', () => diskSpace.isLow ? `disk almost full (${diskSpace.freeBytes} bytes free)` : null)
   app.addHook('onSend', (_request, reply, _payload, done) => {
     // Long reads set this header to the revision at which they started. A client that continues from this revision
@@ -73,7 +75,7 @@ async function storage (app: FastifyInstance): Promise<void> {
   app.addHook('onClose', async () => {
     clearInterval(valuesTimer)
     closing.abort()
-    await indexing
+    await Promise.all([indexing, stopLeftoverRemoval()])
     diskSpace.close()
     databaseSize.close()
     if (database.catalog.tenantCount < cachedTenantsMin) return

@@ -3,6 +3,7 @@ import {
   isAsExpected, rowOf, updatedCollection, type Catalog, type CollectionRow, type TenantNode,
 } from '../rows/catalog.ts'
 import { previousBytesOf } from '../rows/expiry.ts'
+import { leftoverMarkerKey } from '../rows/leftovers.ts'
 import { nearestValue, sourcesOf } from '../rows/sources.ts'
 import { valueRevision, headerBytes } from '../rows/value.ts'
 import {
@@ -19,6 +20,9 @@ import type { CachedKey } from '../engine/row-cache.ts'
 import { timestampText } from '../../model/json/raw-json.ts'
 import type { Authored, Compare, Expiry, Operation, WriteCommand, OperationResult } from '../../model/types.ts'
 import { noUsage } from '../rows/usage.ts'
+
+/** Number of rows that the deleted collections of one write remove from the tenant feeds at once. */
+const feedRowsMax = 1000
 
 /**
  * Executes a write against the staged state. The result depends only on the state and the command, which contains the
@@ -149,6 +153,8 @@ export class Writer {
   readonly #end: number
   /** Total size of the previous values that the puts have kept. */
   #previousBytes = 0
+  /** Number of rows that the deletions of collections have read. */
+  #feedRows = 0
 
   constructor (staging: Staging, timestamp: string, caller: Authored, end: number) {
     this.#staging = staging
@@ -318,22 +324,35 @@ export class Writer {
     this.#staging.put('catalog', collectionRowKey(row.tenant, row.id), json(row))
   }
 
-  /** The changes of a collection are not contiguous in the tenant feed, so they are removed one by one. */
   #deleteCollection (operation: Operation): void {
     const tenant = this.#tenant(operation)
     const collection = this.#collection(operation, tenant)
-    const range = collectionRange(tenant.id, collection.id)
     if (operation.recursive !== true && this.#staging.usage.collection(tenant.id, collection.id).keys > 0) {
       throw new Problem('COLLECTION_NOT_EMPTY', { tenant: tenant.name, collection: collection.name })
     }
-    const rows = this.#staging.range('entries', range, headerBytes)
+    this.#removeKeysFromFeed(collection)
     const before = this.#staging.savepoint()
     this.#append({ type: operation.type, ...notesOf(operation) }, tenant, collection, false)
-    for (const { value } of rows) this.#staging.delete('tenant_changes', tenantChangeKey(tenant.id, valueRevision(value)))
     this.#staging.delete('tenant_changes', tenantChangeKey(tenant.id, collection.revision))
-    this.#staging.deleteRange('entries', range)
+    this.#staging.deleteRange('entries', collectionRange(tenant.id, collection.id))
     this.#dropCollection(tenant, collection)
     this.#recordUndo(before)
+  }
+
+  /**
+   * The changes of a collection are not contiguous in the tenant feed, so each needs a deletion. If they are many,
+   * they stay as leftovers. Nodes can decide differently, because pending values have no rows.
+   */
+  #removeKeysFromFeed ({ tenant, id }: CollectionRow): void {
+    const staging = this.#staging
+    // An earlier release would show leftovers to its readers.
+    const canLeave = staging.clusterVersion >= 3
+    const isTooMany = (): boolean => canLeave && this.#feedRows > feedRowsMax
+    const limits = canLeave ? { limit: feedRowsMax + 1 } : {}
+    const rows = isTooMany() ? [] : staging.range('entries', collectionRange(tenant, id), headerBytes, limits)
+    this.#feedRows += rows.length
+    if (isTooMany()) return staging.put('history', leftoverMarkerKey(tenant, id), Buffer.alloc(0))
+    for (const { value } of rows) staging.delete('tenant_changes', tenantChangeKey(tenant, valueRevision(value)))
   }
 
   #dropCollection (tenant: TenantNode, collection: CollectionRow): void {

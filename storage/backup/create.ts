@@ -12,6 +12,7 @@ import {
   allKeys, changeRange, metaKeys, requestKeyName, requestRows, tenantChangeRange, tenantRange, tenantRowKey,
 } from '../rows/keys.ts'
 import type { HistoryGap } from '../rows/history-gap.ts'
+import { isLeftover } from '../rows/leftovers.ts'
 import { decodeLostRanges, decodePosition, readClusterVersion } from '../rows/meta.ts'
 import { decodePackedRequest } from '../rows/outcomes.ts'
 import { decodeTenantList, tenantListRange } from '../rows/tenant-lists.ts'
@@ -182,7 +183,8 @@ async function * allLines (
     parents.includes(tenant) ? tenantChangeRange(tenant.id, 0, tenant.revision + 1) : tenantRange(tenant.id))
   for (const range of top === null ? [allKeys] : tenants.map(rangeOf)) {
     for await (const rows of view.scanChunks('tenant_changes', range)) {
-      const changes = rows.map(({ key, value }) => decodeChange(readU64(key, 8), value)).filter(isIncluded)
+      const changes = rows.map(({ key, value }) => decodeChange(readU64(key, 8), value))
+        .filter((change) => isIncluded(change) && !isLeftover(catalog, change))
       for (const { revision } of changes) current.add(revision)
       yield changeLines(changes, true)
     }

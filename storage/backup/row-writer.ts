@@ -86,7 +86,7 @@ export class RowWriter {
       gaps: () => this.#gaps,
       step: (run) => run(),
       onProgress: () => {},
-      isRestore: true,
+      catalog: null,
     })
     return this.#header.statesSince ?? since
   }

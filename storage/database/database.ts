@@ -11,6 +11,7 @@ import { WriteBehind } from './write-behind.ts'
 import { readState, incompleteState, type DatabaseState } from './state.ts'
 import { GatedStore } from '../engine/gated-store.ts'
 import { buildHistoryIndex } from './history-indexing.ts'
+import { removeLeftovers } from './leftover-removal.ts'
 import { changeRange, metaKeys } from '../rows/keys.ts'
 import type { NodeRecord } from '../apply/nodes.ts'
 import type { HistoryGap } from '../rows/history-gap.ts'
@@ -59,7 +60,8 @@ const notReadyReason = 'a snapshot is being installed'
 
 /**
  * The replicated state machine: applies committed commands in log order. It is deterministic. Timestamps, ids and
- * random values are part of the commands, so nodes that applied the same log hold the same bytes.
+ * random values are part of the commands, so nodes that applied the same log hold the same bytes, apart from
+ * the rows that `removeLeftovers` has yet to remove.
  *
  * Readers see every applied command through `revision`, `catalog` and `store`, even before the store has written it.
  * Commands execute on a second catalog, which can be ahead of `catalog` within a batch.
@@ -356,6 +358,7 @@ export class Database {
       store: this.store,
       position: () => this.#position,
       gaps: () => this.gaps,
+      catalog: () => this.catalog,
       step: (task) => {
         signal?.throwIfAborted()
         return this.#runExclusively(task)
@@ -371,6 +374,27 @@ export class Database {
       const batch = this.store.batch()
       batch.put('meta', metaKeys.applied, encodePosition(this.#position))
       await batch.write()
+    })
+  }
+
+  /**
+   * Removes the rows that deleted collections have left in tenant feeds. Entries can be applied at the same time.
+   *
+   * @param pause called before each step. If it rejects, the removal ends.
+   * @throws Problem NOT_READY if a restore starts
+   */
+  async removeLeftovers (pause: () => Promise<void>): Promise<void> {
+    const content = this.catalog
+    await removeLeftovers(this, async (family, keys) => {
+      await pause()
+      if (keys.length === 0) return
+      await this.#runExclusively(async () => {
+        // A restore replaces the catalog, and can bring back leftovers that the scan has passed.
+        if (this.catalog !== content) throw new Problem('NOT_READY', { reason: notReadyReason })
+        const batch = this.store.batch()
+        for (const key of keys) batch.delete(family, key)
+        await batch.write()
+      })
     })
   }
 

@@ -7,6 +7,7 @@ import { dataOf, decodeChange, ringFlagOf, type Change } from '../rows/change.ts
 import { putChange } from '../rows/change-rows.ts'
 import { allKeys, catalogRevisionKey, changeRange, revisionOfKey, versionKey } from '../rows/keys.ts'
 import type { HistoryGap } from '../rows/history-gap.ts'
+import { isLeftover } from '../rows/leftovers.ts'
 import { readChanges } from '../read/history.ts'
 import type { Position } from '../rows/meta.ts'
 import { firstListed, lastListed, TenantLists } from '../rows/tenant-lists.ts'
@@ -19,8 +20,8 @@ interface Options {
   /** Runs a step while no entries are applied. */
   step: (task: () => Promise<void>) => Promise<void>
   onProgress: (changes: number) => void
-  /** A restore has already written the versions, and no writes wait for its steps. */
-  isRestore?: boolean
+  /** Null for a restore. It has already written the versions, and no writes wait for its steps. */
+  catalog: (() => Catalog) | null
 }
 
 /** Limits of each step. New writes wait for the end of a step. */
@@ -36,8 +37,9 @@ const progressMs = 5000
  * unknown, so this is the revision at the end of the build.
  */
 export async function buildHistoryIndex (
-  { store, position, gaps, step, onProgress, isRestore = false }: Options
+  { store, position, gaps, step, onProgress, catalog }: Options
 ): Promise<number> {
+  const isRestore = catalog === null
   const stepRows = stepRowsMax[isRestore ? 'restore' : 'node']
   const isTrimmed = (): boolean => position().firstRevision > 1 || gaps().size > 0
   let read = 0
@@ -78,7 +80,9 @@ export async function buildHistoryIndex (
       for (const { key, value } of rows) {
         const [tenant, revision] = [readU64(key, 0), readU64(key, 8)]
         const isInHistory = revision >= position().firstRevision && revision > (gaps().get(tenant)?.until ?? 0)
-        if (!isInHistory) addTrimmed(batch, decodeChange(revision, value), value)
+        if (isInHistory) continue
+        const change = decodeChange(revision, value)
+        if (!isLeftover(catalog(), change)) addTrimmed(batch, change, value)
       }
     })
   }

@@ -3,8 +3,10 @@ import { decodeChange, type Change } from '../rows/change.ts'
 import {
   changeKey, changeRange, renameTag, revisionOfKey, tagRange, tenantChangeRange, versionRange,
 } from '../rows/keys.ts'
+import { isLeftover } from '../rows/leftovers.ts'
 import { decodeTenantList, lastListed, tenantListRange, type ListedChange } from '../rows/tenant-lists.ts'
 import type { Family, Range, Row, Store, View } from '../rows/store.ts'
+import type { ReadableDatabase } from './readable-database.ts'
 
 /** Selects changes of the global feed. Contains the ids of tenants and collections, so a rename has no effect. */
 export interface Filter {
@@ -106,11 +108,25 @@ export function readHistory (store: Store, query: PageQuery): Promise<Page> {
 type TenantFeedQuery = Omit<PageQuery, 'filter'> & { filter?: Filter }
 
 /** Reads a page of the feed of a tenant. This feed contains only the newest change of each key. */
-export function readTenantFeed (store: Store, tenant: number, query: TenantFeedQuery): Promise<Page> {
+export function readTenantFeed (database: ReadableDatabase, tenant: number, query: TenantFeedQuery): Promise<Page> {
   const { since, until, filter = allChanges } = query
   const limit = matchesAll(filter) ? query.limit : Infinity
-  const rows = scanBySize(store, 'tenant_changes', (from) => tenantChangeRange(tenant, from, until + 1), { since, limit, revisionAt: 8 })
-  return collect(rows, { ...query, filter })
+  const rows = scanTenantFeed(database.store, tenant, { since, until, limit })
+  return collect(withoutLeftovers(database, rows), { ...query, filter })
+}
+
+/** Returns the stored feed of a tenant, including leftovers. For `limit`, see `ScanSize`. */
+export function scanTenantFeed (
+  store: Store, tenant: number, { since, until, limit }: Pick<PageQuery, 'since' | 'until' | 'limit'>
+): AsyncGenerator<Change[]> {
+  return scanBySize(store, 'tenant_changes', (from) => tenantChangeRange(tenant, from, until + 1), { since, limit, revisionAt: 8 })
+}
+
+/** Leftovers do not count for `scanMax`, so a page is the same before and after their removal. */
+async function * withoutLeftovers (
+  database: ReadableDatabase, source: AsyncIterable<Change[]>
+): AsyncGenerator<Change[]> {
+  for await (const changes of source) yield changes.filter((change) => !isLeftover(database.catalog, change))
 }
 
 /** Returns one change, or null if it is not in the history. */
@@ -141,7 +157,7 @@ const targetBytes = 256 * 1024
 
 interface ScanSize {
   since: number
-  /** Maximum number of rows. */
+  /** Number of rows that the caller expects to need. The scan continues if the caller asks for more. */
   limit: number
   /** Offset of the revision in the key of a row. */
   revisionAt: number
@@ -151,6 +167,7 @@ interface ScanSize {
 async function * scanBySize (
   store: Store, family: Family, rangeFrom: (revision: number) => Range, { since, limit, revisionAt }: ScanSize
 ): AsyncGenerator<Change[]> {
+  if (limit === 0) return
   let rows = Math.min(firstRows, limit)
   let revision = since
   let [left, count, bytes] = [limit, 0, 0]
@@ -164,7 +181,8 @@ async function * scanBySize (
     }
     count += found
     left -= found
-    if (found < rows || left === 0) return
+    if (found < rows) return
+    if (left === 0) left = Infinity
     rows = Math.min(left, Math.max(1, Math.floor(targetBytes / (bytes / count))))
   }
 }

@@ -80,6 +80,7 @@ export class Catalog {
   readonly #root = nodeOf({ id: 0, parent: 0, segment: '', revision: 0, trimmedRevision: 0 })
   readonly #byId = new Map<number, TenantNode>([[0, this.#root]])
   readonly #byName = new Map<string, TenantNode>()
+  #collectionIds = new Set<number>()
 
   /** Finds a tenant by id or name. A name never consists of digits only, so it cannot be confused with an id. */
   tenant (reference: string): TenantNode | null {
@@ -112,6 +113,10 @@ export class Catalog {
     return tenant.collections.get(name) ?? null
   }
 
+  hasCollection (id: number): boolean {
+    return this.#collectionIds.has(id)
+  }
+
   /**
    * All tenants, or one tenant with its descendants. Parents come before their children, and siblings are sorted by
    * name.
@@ -137,6 +142,7 @@ export class Catalog {
   copy (): Catalog {
     const copy = new Catalog()
     copy.#copyChildren(this.#root, copy.#root)
+    copy.#collectionIds = new Set(this.#collectionIds)
     return copy
   }
 
@@ -202,6 +208,8 @@ export class Catalog {
     const before = node.collections.get(name) ?? null
     if (row === null) removeItem(node.collections, name)
     else node.collections = withItem(node.collections, name, row)
+    if (before !== null) this.#collectionIds.delete(before.id)
+    if (row !== null) this.#collectionIds.add(row.id)
     const collectionCount = Number(row !== null) - Number(before !== null)
     this.#grow(node, { tenantCount: 0, collectionCount, schemaBytes: schemaBytesOf(row) - schemaBytesOf(before) }, 1)
     return { kind: 'collection', tenant, name, row: before }

@@ -70,7 +70,7 @@ export function chainChecksum (operations: readonly RowOperation[], before: numb
 
 /**
  * Computes a checksum over all stored rows, including `meta`. Nodes that applied the same entries have the same
- * checksum. Reads the whole database. The caller must release the view.
+ * checksum once they have no leftovers. Reads the whole database. The caller must release the view.
  *
  * @returns the position of the database, and the checksum as 8 hex digits
  */

@@ -240,7 +240,7 @@ async function assertSame (database: Database, model: Model): Promise<void> {
           .map(([key, value]) => [key, value.revision, JSON.stringify(value.data), value.previousJson]))
     }
     const whole = { since: 0, until: revision, limit: 1e6, bytesMax: 1e9, scanMax: 1e9 }
-    const feed = await readTenantFeed(store, node.id, whole)
+    const feed = await readTenantFeed(database, node.id, whole)
     same(feed.changes.map((change) => change.revision), model.tenantFeed(node.id))
   }
   const history = await pages(store, allChanges, revision)

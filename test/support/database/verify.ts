@@ -2,6 +2,7 @@ import { cpSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { BinaryReader } from '../../../model/binary.ts'
+import { removeLeftovers } from '../../../storage/database/leftover-removal.ts'
 import { recoverValues } from '../../../storage/engine/pending-values.ts'
 import { auditRows } from '../../../storage/rows/access.ts'
 import { decodeChange } from '../../../storage/rows/change.ts'
@@ -53,6 +54,11 @@ export async function verifyDataDir (dataDir: string, known: readonly string[] =
     const store = await openRocksStore(copy)
     try {
       await recoverValues(store, await readCatalog(store))
+      await removeLeftovers({ store, ...await positionOf(store) }, async (family, keys) => {
+        const batch = store.batch()
+        for (const key of keys) batch.delete(family, key)
+        await batch.write()
+      })
       return await verifyStore(store, known)
     } finally {
       await store.close()
