@@ -6,9 +6,10 @@ import { nextTurn, Slices } from '../../model/slices.ts'
 import type { SchemaRow } from '../../storage/rows/catalog.ts'
 import type { BoundValue } from './bindings.ts'
 import { CodeCache } from './code-cache.ts'
-import type { JobResult } from './job.ts'
+import { jobBytesMax, linesOf, type JobResult } from './job.ts'
 import { Lane } from './lane.ts'
 import { requiresSealing, sealingViolation } from './sealing.ts'
+import { SharedJobs } from './shared-jobs.ts'
 import { parseExactly } from './validator/exact-json.ts'
 import { loadValidator, type Validator } from './validator/runtime.ts'
 
@@ -56,9 +57,6 @@ const slowLaneMsPerByte = 1000 / (1024 * 1024)
 /** After a timeout in the quick lane, the jobs of a schema go to the slow lane for this time. */
 const slowForMs = 60_000
 
-/** A job takes no more values once it has this size. */
-const jobBytesMax = 256 * 1024
-
 /** Limits the memory for many small values with many schemas. */
 const batchedValuesMax = 100_000
 
@@ -69,6 +67,7 @@ const batchedValuesMax = 100_000
 export class SchemaChecker {
   readonly #options: CheckerOptions
   readonly #lanes: { quick: Lane, slow: Lane }
+  readonly #shared: SharedJobs
   readonly #validators = new CodeCache<InlineValidator>(16 * 1024 * 1024)
   readonly #slowUntil = new WeakMap<SchemaRow, number>()
   /** Time of the checks on the main thread in this turn of the event loop. */
@@ -77,6 +76,7 @@ export class SchemaChecker {
   constructor (options: CheckerOptions) {
     this.#options = options
     this.#lanes = { quick: new Lane(options.heapMegabytesMax), slow: new Lane(options.heapMegabytesMax) }
+    this.#shared = new SharedJobs(this.#lanes.quick, quickLaneMs)
   }
 
   /** Number of running and waiting jobs. */
@@ -172,20 +172,26 @@ export class SchemaChecker {
     { schema, values, bytes }: Batch, path: readonly number[], isWanted: () => boolean, reader?: string
   ): Promise<JobResult> {
     const { text } = schema
-    const runIn = (lane: Lane, limitMs: number): Promise<JobResult | null> => {
-      const deadline = performance.now() + this.#options.waitSeconds * 1000
-      return lane.run(reader === undefined ? path : ['readers', reader], () => {
-        if (!isWanted() || performance.now() > deadline) return null
-        const wantsCode = reader === undefined && text.length <= inline.schemaLengthMax &&
-          this.#validators.get(text) === undefined
-        const lines = Buffer.concat(values.flatMap(({ value }) => [lineEnd, value.data]).slice(1))
-        return { schema: text, values: lines, limitMs, wantsCode }
-      })
-    }
+    const data = values.map(({ value }) => value.data)
+    const wantsCode = (): boolean => (
+      reader === undefined && text.length <= inline.schemaLengthMax && this.#validators.get(text) === undefined)
+    const waitMs = this.#options.waitSeconds * 1000
+    let deadline = performance.now() + waitMs
+    const canStart = (): boolean => isWanted() && performance.now() <= deadline
+    const runIn = (lane: Lane, limitMs: number): Promise<JobResult | null> => (
+      lane.run(reader === undefined ? path : ['readers', reader], () => (
+        canStart() ? { schema: text, values: linesOf(data), limitMs, wantsCode: wantsCode() } : null)))
     const isSlow = performance.now() < (this.#slowUntil.get(schema) ?? 0)
+    const canShare = this.#shared.isUseful && !isSlow && reader === undefined && data.length > 0 && !wantsCode()
+    if (canShare && await this.#shared.accepts(schema, path, { values: data, bytes, isWanted: canStart })) {
+      return { result: 'checked', faults: [], isTruncated: false, code: null }
+    }
     let result = isSlow ? null : await runIn(this.#lanes.quick, quickLaneMs)
     if (result?.result === 'too-slow' && reader === undefined) this.#slowUntil.set(schema, performance.now() + slowForMs)
-    if (isSlow || result?.result === 'too-slow') result = await runIn(this.#lanes.slow, slowLaneMs + bytes * slowLaneMsPerByte)
+    if (isSlow || result?.result === 'too-slow') {
+      deadline = performance.now() + waitMs
+      result = await runIn(this.#lanes.slow, slowLaneMs + bytes * slowLaneMsPerByte)
+    }
     if (result === null) throw new Problem('SCHEMA_CHECKS_BUSY', { waitSeconds: this.#options.waitSeconds })
     if (result.result === 'checked' && result.code !== null) {
       const { code } = result
@@ -204,8 +210,6 @@ function storedSchemaProblem (name: { from: string, collection: string, pattern:
       'Nothing was written. Replace or delete the schema',
   })
 }
-
-const lineEnd = Buffer.from('\n')
 
 /** @param found gets the values that lack a required seal. They skip all schemas, whose faults would quote them. */
 async function * batchesOf (values: readonly BoundValue[], found: Found[]): AsyncGenerator<Batch> {

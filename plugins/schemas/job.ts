@@ -16,3 +16,13 @@ export type JobResult =
   { result: 'checked', faults: Array<{ line: number, fault: Fault }>, isTruncated: boolean, code: string | null } |
   { result: 'invalid-schema', reason: string } |
   { result: 'too-slow' }
+
+/** A job takes no more values once it has this size. */
+export const jobBytesMax = 256 * 1024
+
+const lineEnd = Buffer.from('\n')
+
+/** Returns `Job.values`. */
+export function linesOf (values: Buffer[]): Buffer {
+  return Buffer.concat(values.flatMap((value) => [lineEnd, value]).slice(1))
+}

@@ -57,3 +57,12 @@ test('lets writes continue after a new schema has failed on an existing value', 
   t.equal((await node.put(`${configOf('slow')}/schemas/stored`, { schema: { $ref: '#' } })).body.code, 'SCHEMA_TOO_SLOW')
   t.equal((await put('slow', 'stored', 2)).status, 200)
 })
+
+test('gives each of many concurrent writes its own result from a worker', async (t) => {
+  await setSchema(node, 'slow', 'many-*', slowSchema)
+  for (const [round, [odd, code]] of [['aa', undefined], ['b', 'SCHEMA_VIOLATED'], [slowValue, 'SCHEMA_TOO_SLOW']].entries()) {
+    const values = Array.from({ length: 30 }, (_, at) => at === 20 ? odd : 'a')
+    const responses = await Promise.all(values.map((data, at) => put('slow', `many-${round}-${at}`, data)))
+    t.strictSame(responses.map(({ body }) => body.code), values.map((data) => data === odd ? code : undefined))
+  }
+})

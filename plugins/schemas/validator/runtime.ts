@@ -20,6 +20,9 @@ export class TooMuchWork extends Error {
   override readonly message = 'too much work'
 }
 
+/** A new error for each value would capture a stack trace, which costs more than the check. */
+const tooMuchWork = new TooMuchWork()
+
 /** Bounds the memory of the errors of all alternatives that Ajv has tried, and that of `runtime.evaluated`. */
 const entriesMax = 200_000
 
@@ -40,7 +43,7 @@ function spend (count: number): void {
   steps += count
   if (steps < stepsPerClockRead) return
   steps = 0
-  if (deadline !== Infinity && performance.now() > deadline) throw new TooMuchWork()
+  if (deadline !== Infinity && performance.now() > deadline) throw tooMuchWork
 }
 
 function compare (number: number, limit: string): number {
@@ -58,7 +61,7 @@ function canonical (value: unknown): string {
 const runtime = {
   /** Called before each keyword. */
   step (errors: number): void {
-    if (errors > entriesMax || evaluated.length > entriesMax) throw new TooMuchWork()
+    if (errors > entriesMax || evaluated.length > entriesMax) throw tooMuchWork
     spend(1)
   },
   /** @param double the limit, or null if a double cannot hold it */
@@ -89,7 +92,7 @@ const runtime = {
       test (text) {
         if (deadline !== Infinity) {
           const cost = (costOf ??= matchCostOf(source))(text.length)
-          if (cost > matchStepsMax) throw new TooMuchWork()
+          if (cost > matchStepsMax) throw tooMuchWork
           spend(expression === undefined ? stepsPerClockRead : 1 + cost / 1000)
         }
         return (expression ??= expressionOf(source)).test(text)
@@ -103,7 +106,7 @@ const runtime = {
     }
     if (typeof value !== 'string') return true
     const isQuick = value.length <= quickFormatLengthMax && quickFormats.has(format)
-    if (deadline !== Infinity && !isQuick) throw new TooMuchWork()
+    if (deadline !== Infinity && !isQuick) throw tooMuchWork
     spend(value.length / 8)
     return textFormats.get(format)!(value)
   },
