@@ -41,6 +41,11 @@ export function isSealed (json: string | Uint8Array): boolean {
   return json[2] === start.charCodeAt(2) && String.fromCharCode(...json.subarray(0, start.length)) === start
 }
 
+/** Returns true if a sealed value is a part of another value, where no reader opens it. Strings escape their quotes. */
+export function hasSealedPart (json: string): boolean {
+  return !isSealed(json) && json.includes(`${start}{`) && json.includes('"ciphertext":"')
+}
+
 /** Returns null unless the value is a complete envelope without other members. */
 export function readEnvelope (json: string): Envelope | null {
   if (!isSealed(json)) return null

@@ -88,6 +88,24 @@ t.test('keeps sealed values in the folder of apply, and warns about those that c
   t.match(stderr, /no recipient of their tenant can open.*FOREIGN.*\n.*sealed for another collection or key.*MOVED/)
 })
 
+t.test('refuses files with plain text for a sealed key or a field that matches --seal', async (t) => {
+  file('tree/production/config.yaml', 'DB_PASSWORD: hunter2\n')
+  matches(t, await run(['apply', at('tree'), 'acme']), { code: 1, stdout: '', stderr: /would replace sealed values: \S+DB_PASSWORD/ })
+  await node.post('/tenants', { name: 'acme/production/canary', ring: true })
+  matches(t, await run(['import', at('opened.json'), 'acme/production/canary/config']), { code: 1, stderr: /DB_PASSWORD.*are inherited/ })
+  const nested = file('nested.yaml', 'password: hunter2\ndb: [{ password: hunter2 }]\n')
+  matches(t, await run(['import', nested, config, '--seal', '*password']), { code: 2, stderr: /matches a field inside "db"/ })
+})
+
+t.test('does not deliver the ciphertext of a sealed value inside another value', async (t) => {
+  t.match((await run(['put', config, 'db', `{"password":${await stored('DB_PASSWORD')}}`])).stderr, /which no reader opens/)
+  const refusal = { code: 1, stderr: /"db": only a part of its value is sealed/ }
+  matches(t, await run(['get', config, 'db', ...billing]), refusal)
+  matches(t, await run(['sync', config, at('nested.json'), '--once', ...billing]), refusal)
+  matches(t, await run(['run', config, '--once', ...billing, '--', 'sh', '-c', ':']), refusal)
+  await site.write({ db: undefined })
+})
+
 t.test('seals values again for the current recipients, all or none', async (t) => {
   const pair = generateKeyPairSync('ec', { namedCurve: 'P-256' })
   const offline = ['--unseal', file('offline.pem', pair.privateKey.export({ type: 'sec1', format: 'pem' }))]

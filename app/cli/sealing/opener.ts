@@ -1,8 +1,9 @@
 import { stat } from 'node:fs/promises'
 import { Option } from 'commander'
+import { ExplainedError } from '../../../model/explained-error.ts'
 import { compactJson } from '../../../model/json/envelope.ts'
 import { unseal } from '../../../model/sealed/cipher.ts'
-import { isSealed } from '../../../model/sealed/format.ts'
+import { hasSealedPart, isSealed } from '../../../model/sealed/format.ts'
 import type { PrivateKey } from '../../../model/sealed/recipient.ts'
 import { printWarning } from '../terminal/print-warning.ts'
 import { readPrivateKey } from './key-files.ts'
@@ -51,6 +52,7 @@ export class Opener {
    * @throws ExplainedError
    */
   async openBytes (key: string, data: Buffer): Promise<Buffer> {
+    this.assertNoSealedParts([{ key, data: data.toString() }])
     if (!isSealed(data)) return data
     const json = await unseal(data.toString(), { collection: this.#collection, key }, this.#keys)
     this.hasOpened = true
@@ -59,9 +61,18 @@ export class Opener {
 
   /** Like `openBytes`. Without keys, sealed values stay sealed, with one warning for each. */
   async openAll (values: KeyValue[]): Promise<KeyValue[]> {
+    this.assertNoSealedParts(values)
     const opened: KeyValue[] = []
     for (const value of values) opened.push(isSealed(value.data) ? await this.#openOrWarn(value) : value)
     return opened
+  }
+
+  /** The program would get ciphertext, although the user has asked to open the values. */
+  assertNoSealedParts (values: KeyValue[]): void {
+    const found = this.hasKeys ? values.find(({ data }) => hasSealedPart(data)) : undefined
+    if (found === undefined) return
+    throw new ExplainedError(`cannot open the key ${JSON.stringify(found.key)}: only a part of its value is sealed. ` +
+      'Give the secret its own key, or seal the whole value.')
   }
 
   async #openOrWarn ({ key, data }: KeyValue): Promise<KeyValue> {

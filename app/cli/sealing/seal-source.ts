@@ -7,7 +7,7 @@ import { seal } from '../../../model/sealed/cipher.ts'
 import { isSealed, readEnvelope } from '../../../model/sealed/format.ts'
 import { looksSecret } from '../../../model/sealed/looks-secret.ts'
 import { openStreamCall } from '../api/call.ts'
-import { nameOf, type Item, type Source, type Value } from '../api/item.ts'
+import type { Item, Source, Value } from '../api/item.ts'
 import { readPlace, unlessMissing } from '../api/place.ts'
 import type { Target } from '../api/target.ts'
 import { printWarning } from '../terminal/print-warning.ts'
@@ -42,6 +42,7 @@ export async function sealSource (source: Source, target: Target, options: SealO
   const stored = await unlessMissing(readSealed(options.url, target)) ?? new Map<string, Buffer>()
   const isSecret = ({ key, data }: Value): boolean => (
     !isSealed(data) && patterns.some((each) => matchesPattern(each, key)))
+  assertNoMemberMatches(patterns, items.flatMap(({ value }) => value && !isSecret(value) ? [value] : []))
   const uncompared: string[] = []
 
   async function sealedOf ({ key, data }: Value): Promise<Buffer> {
@@ -79,27 +80,25 @@ function assertMatches (pattern: string, items: Item[]): void {
     'Enclose the pattern in single quotes, and check upper and lower case.', 2)
 }
 
+/** Only whole values are sealed, so `password` in `db: { password: … }` would stay plain text. */
+function assertNoMemberMatches (patterns: string[], values: Value[]): void {
+  function hasMatch (value: unknown): boolean {
+    if (typeof value !== 'object' || value === null) return false
+    const names = Array.isArray(value) ? [] : Object.keys(value)
+    const matches = (name: string): boolean => patterns.some((pattern) => matchesPattern(pattern, name))
+    return names.some(matches) || Object.values(value).some(hasMatch)
+  }
+  const found = values.filter(({ data }) => !isSealed(data) && hasMatch(JSON.parse(data.toString())))
+  if (found.length === 0) return
+  const keys = shortList(found.map(({ key }) => JSON.stringify(key)))
+  throw new ExplainedError(`--seal matches a field inside ${keys}, but seals only whole keys. Nothing was written. ` +
+    'Add --seal for these keys, or use --flatten with a pattern for the dotted keys.', 2)
+}
+
 async function readSealed (url: string, target: Target): Promise<Map<string, Buffer>> {
   const sealed = new Map<string, Buffer>()
   for await (const { value } of readPlace(await openStreamCall(url), target)) {
     if (value !== undefined && isSealed(value.data)) sealed.set(value.key, Buffer.from(value.data))
   }
   return sealed
-}
-
-/**
- * Rejects a source that would replace sealed values with plain text. The cause is usually a forgotten `--seal`.
- *
- * @param sealed the full names of the keys that are sealed in the cluster
- */
-export async function assertStaysSealed (source: Source, sealed: ReadonlySet<string>): Promise<void> {
-  if (sealed.size === 0) return
-  const keys: string[] = []
-  for await (const { tenant, collection, value } of source()) {
-    if (value === undefined || isSealed(value.data)) continue
-    if (sealed.has(nameOf(tenant, collection, value.key))) keys.push(value.key)
-  }
-  if (keys.length === 0) return
-  throw new ExplainedError(`nothing was written, because plain text would replace sealed values: ${shortList(keys)}. ` +
-    'Add --seal for these keys. If they are not secret, delete them first.')
 }

@@ -2,7 +2,7 @@ import { stderr } from 'node:process'
 import { shortList } from '../../../model/api/amounts.ts'
 import { escapeLine } from '../../../model/escape-controls.ts'
 import { ExplainedError } from '../../../model/explained-error.ts'
-import { isSealed, isSealedFor, readEnvelope } from '../../../model/sealed/format.ts'
+import { hasSealedPart, isSealed, isSealedFor, readEnvelope } from '../../../model/sealed/format.ts'
 import { looksSecret } from '../../../model/sealed/looks-secret.ts'
 import type { Change } from '../api/change.ts'
 import { nameOf } from '../api/item.ts'
@@ -11,10 +11,11 @@ import { futureRecipients } from './recipients.ts'
 
 type Put = Pick<Change, 'tenant' | 'collection' | 'key' | 'data'>
 
-type Fault = 'plain' | 'damaged' | 'moved' | 'foreign'
+type Fault = 'plain' | 'nested' | 'damaged' | 'moved' | 'foreign'
 
 const texts: Record<Fault, string> = {
   plain: 'these values look like secrets, and stay in the history as plain text: %. To encrypt a value, use put --seal or import --seal.',
+  nested: 'these values contain a sealed value, which no reader opens: %. Give the secret its own key, or seal the whole value.',
   damaged: 'these sealed values are damaged, and cannot be opened: %. Seal them again.',
   moved: 'these values were sealed for another collection or key, and cannot be opened: %. Seal them again.',
   foreign: 'no recipient of their tenant can open these sealed values: %. Add the recipient, or run: changewell reseal',
@@ -26,6 +27,7 @@ export async function warnAboutValues (url: string, puts: Iterable<Put> | AsyncI
   const found = new Map<Fault, string[]>()
 
   async function faultOf (tenant: string, collection: string, key: string, data: Buffer): Promise<Fault | null> {
+    if (hasSealedPart(data.toString())) return 'nested'
     if (!isSealed(data)) return stderr.isTTY && looksSecret(key, data.toString()) ? 'plain' : null
     const envelope = readEnvelope(data.toString())
     if (envelope === null) return 'damaged'

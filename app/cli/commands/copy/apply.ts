@@ -10,6 +10,7 @@ import { findTenant, throwMissing, unlessMissing } from '../../api/place.ts'
 import { explainPathFailure } from '../../failures/path-failure.ts'
 import { messageOption } from '../../options/arguments.ts'
 import { addNodeOptions } from '../../options/node-options.ts'
+import { assertPlanStaysSealed } from '../../sealing/stays-sealed.ts'
 import { warnAboutValues } from '../../sealing/warnings.ts'
 import { confirm } from '../../terminal/confirm.ts'
 import { isTemporary } from '../../terminal/expiry.ts'
@@ -85,6 +86,7 @@ async function run (path: string, tenant: string, options: Options): Promise<voi
     throw explainPathFailure(error, error.path ?? path)
   })
   const { folder, plan } = prepared
+  assertPlanStaysSealed(plan.changes)
   await warnAboutValues(options.url, plan.changes)
   const post = async (dryRun: boolean): Promise<Import | Submitted | null> => (
     plan.changes.length === 0 ? null : await sendPlan(send, plan.changes, { ...options, folder, dryRun, message }))

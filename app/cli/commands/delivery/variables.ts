@@ -53,7 +53,9 @@ export function variablesOf (values: KeyValue[], allowed: readonly string[]): Va
  * @throws ExplainedError if a value cannot be opened, or cannot be a variable
  */
 export async function openVariables (variables: Variables, opener: Opener): Promise<Variables> {
-  const sealed = [...variables].filter(([, text]) => isSealed(text)).map(([key, data]) => ({ key, data }))
+  const all = [...variables].map(([key, data]) => ({ key, data }))
+  opener.assertNoSealedParts(all)
+  const sealed = all.filter(({ data }) => isSealed(data))
   const checkedNames = sealed.map(({ key }) => key)
   return new Map([...variables, ...variablesOf(await opener.openAll(sealed), checkedNames)])
 }
