@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 )
 
@@ -21,7 +22,7 @@ func (s *Snapshot) Provider(collection, delimiter string) Provider {
 	return Provider{s, collection, delimiter}
 }
 
-// Read returns the collection as a new map. Integers have the type int64, so they keep all digits.
+// Read returns the collection as a new map. Integers are int64 or uint64, so they keep all digits.
 func (p Provider) Read() (map[string]any, error) {
 	var texts map[string]json.RawMessage
 	if err := p.snapshot.Decode(p.collection, &texts); err != nil {
@@ -69,6 +70,9 @@ func withNumbers(value any) any {
 	switch value := value.(type) {
 	case json.Number:
 		if integer, err := value.Int64(); err == nil {
+			return integer
+		}
+		if integer, err := strconv.ParseUint(value.String(), 10, 64); err == nil {
 			return integer
 		}
 		if float, err := value.Float64(); err == nil {
