@@ -13,10 +13,12 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Supplier;
+import org.slf4j.LoggerFactory;
 import org.springframework.beans.factory.annotation.Autowired;
 import org.springframework.beans.factory.annotation.Value;
 import org.springframework.boot.SpringApplication;
 import org.springframework.boot.autoconfigure.SpringBootApplication;
+import org.springframework.boot.autoconfigure.condition.ConditionalOnProperty;
 import org.springframework.boot.context.properties.ConfigurationProperties;
 import org.springframework.boot.context.properties.ConfigurationPropertiesBinding;
 import org.springframework.boot.context.properties.EnableConfigurationProperties;
@@ -67,6 +69,12 @@ public class Main {
         return () -> text;
     }
 
+    @Bean
+    @ConditionalOnProperty("night-mode")
+    Object nightMode() {
+        return new Object();
+    }
+
     @EventListener
     void record(EnvironmentChangeEvent event) {
         timeouts.add(environment.getProperty("checkout.timeout"));
@@ -85,6 +93,7 @@ public class Main {
         server.createContext("/", exchange -> {
             Object result = switch (exchange.getRequestURI().getPath()) {
                 case "/refresh" -> context.getBean(ContextRefresher.class).refresh();
+                case "/debug" -> LoggerFactory.getLogger(Main.class).isDebugEnabled();
                 case "/timeouts" -> timeouts;
                 default -> List.of(context.getBean(Checkout.class).timeout(), context.getBean(Shop.class).getWorkers(),
                     context.getBean(Shop.class).getCurrencies(), context.getBean(Pool.class).maxSize(),

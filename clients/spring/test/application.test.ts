@@ -5,9 +5,12 @@ import t from 'tap'
 import { keyIdOf, seal } from '../../../model/sealed/cipher.ts'
 import type { PrivateKey } from '../../../model/sealed/recipient.ts'
 import { start, type RunningCommand } from '../../../test/app/command.ts'
+import { files, tokenOf } from '../../../test/auth/files.ts'
 import { Site } from '../../../test/delivery/setup.ts'
 import { blocksOf, codeOf } from '../../../test/docs/code.ts'
+import { authority, leaf, PemFolder } from '../../../test/support/certificates.ts'
 import { matches } from '../../../test/support/matches.ts'
+import { startNode } from '../../../test/support/node.ts'
 import { project } from '../../../test/support/project.ts'
 import { without } from '../../../test/support/requirements.ts'
 import { tempDir } from '../../../test/support/temp-dir.ts'
@@ -15,9 +18,12 @@ import { waitFor } from '../../../test/support/wait-for.ts'
 import { FaultProxy, hangUp } from '../../contract/fault-proxy.ts'
 import { buildApplication, javaOptions, page } from './build.ts'
 
+const placeholder = (name: string): string => `\${${name}}`
+
 t.test('a Spring Boot application', { skip: without('mvn') }, async (t) => {
   const site = await Site.start(t)
-  const classPath = await buildApplication(tempDir(t))
+  const built = tempDir(t)
+  const classPath = await buildApplication(built)
   const proxy = await FaultProxy.open(t, site.node.url)
   const cwd = site.folder
   await writeFile(join(cwd, 'application.properties'), (await codeOf(page, 'properties')).replace('http://localhost:9000', proxy.url))
@@ -29,7 +35,7 @@ t.test('a Spring Boot application', { skip: without('mvn') }, async (t) => {
   const settings = { CHANGEWELL_WAIT_FOR_CURRENT: '30s', CHANGEWELL_CACHE: 'cache', CHANGEWELL_INSTANCE: 'shop-1' }
   const launch = (...args: string[]): RunningCommand => (
     start(t, args, settings, { program: ['java', ...javaOptions, '-cp', classPath, 'example.Main'], cwd }))
-  let shop = launch()
+  let shop = launch('--changewell.allow-expressions=mail.region')
 
   /** The empty path returns the timeout, the workers, the currencies, the size of the pool and the greeting. */
   async function get (path = ''): Promise<string> {
@@ -69,6 +75,11 @@ t.test('a Spring Boot application', { skip: without('mvn') }, async (t) => {
       ['pool.maxSize', 'many', /^Cannot bind pool.max-size$/],
       ['mail.region', 'e', /^Cannot bind mail.region$/],
       ['logging.level.example', 'loud', /^Cannot bind logging.level.example$/],
+      ['greeting', '#{1 + 1}', /^Spring would evaluate .* in the key "greeting"/],
+      ['shop.currencies', [placeholder('pool.maxSize')], /^Spring would evaluate .* in the key "shop.currencies"/],
+      ['mail.region', placeholder('missing:e'), /^Cannot bind mail.region$/],
+      ['spring', { config: { import: 'file:missing.yaml' } }, /^The key "spring" would change the import/],
+      ['changewell.rings', 'canary=5', /^The key "changewell.rings" would change the import/],
     ]
     for (const [key, value, reason] of cases) {
       matches(t, await write({ 'checkout.timeout': '99s', [key]: value }), reason)
@@ -88,6 +99,19 @@ t.test('a Spring Boot application', { skip: without('mvn') }, async (t) => {
     t.equal(await write({ 'shop.workers': 8 }), 'current')
     const main = await readFile(join(project, 'clients/spring/test/Main.java'), 'utf8')
     t.ok(main.includes((await blocksOf(page, 'java'))[1]!), 'the application has the line of the guide')
+  })
+
+  await t.test('resets a log level that is deleted', async (t) => {
+    t.strictSame([await write({ 'logging.level.example': 'debug' }), await get('debug')], ['current', 'true'])
+    t.strictSame([await write({ 'logging.level.example': undefined }), await get('debug')], ['current', 'false'])
+  })
+
+  await t.test('does not confirm a value that Spring reads only at the start', async (t) => {
+    const revision = await site.write({ 'server.port': 8081, nightMode: true, unread: 1 })
+    t.ok((await site.settled(await site.write({ 'checkout.timeout': 'soon' }))).revision < revision)
+    await site.write({ 'checkout.timeout': '6s' })
+    await shop.waitForOutput(/Restart the application to use the new values of \[nightMode, server.port]/)
+    t.equal(await write({ 'server.port': undefined, nightMode: undefined }), 'current')
   })
 
   await t.test('does not confirm a value that needs a restart', async (t) => {
@@ -147,5 +171,31 @@ t.test('a Spring Boot application', { skip: without('mvn') }, async (t) => {
     const { code, stdout, stderr } = await launch('--spring.profiles.active=late').ended
     t.equal(code, 1)
     t.match(stdout + stderr, 'Set them in the file that has spring.config.import')
+  })
+
+  await t.test('gets an optional import after its start, as an executable jar with TLS, a token and a ring', async (t) => {
+    const [pems, ca] = [new PemFolder(t), authority()]
+    const policy = { identities: { admin: { read: ['*'], write: ['*'], admin: true }, shop: { read: ['acme'] } } }
+    const { url } = await startNode(t, { ...pems.server(leaf(ca)), ...files(t, { tokens: ['admin', 'shop'], policy }).config })
+    const secure = { CHANGEWELL_URL: url, CHANGEWELL_CA: pems.write('ca.pem', ca.certificate) }
+    const asAdmin = { CHANGEWELL_URL: url, CHANGEWELL_CALL_CA: secure.CHANGEWELL_CA, CHANGEWELL_TOKEN: tokenOf('admin') }
+    const admin = async (line: string): Promise<string> => {
+      const { code, stdout, stderr } = await site.run(line.split(' '), asAdmin)
+      if (code !== 0) throw new Error(stderr)
+      return stdout
+    }
+    await admin('tenants create acme')
+    await admin('tenants create acme/canary --ring')
+    pems.write('application.properties', ['spring.config.import=optional:changewell:acme/config', 'checkout.timeout=1s',
+      'changewell.rings=canary=100', `changewell.token-file=${pems.write('token', tokenOf('shop'))}`].join('\n'))
+    shop = start(t, ['-jar', join(built, 'shop/target/shop-1.jar')], { ...settings, ...secure }, { program: ['java', ...javaOptions], cwd: pems.directory })
+    t.equal(await get(), '[PT1S, 1, [], 0, hello]')
+    t.match(shop.output.stdout, /Cannot import .*"config" does not exist/)
+
+    await admin('collections create acme/canary/config')
+    await admin('put acme/canary/config shop.workers 2')
+    await shop.waitForOutput(/Applied revision/)
+    t.equal(await get(), '[PT1S, 2, [], 0, hello]')
+    await waitFor(async () => (await admin('consumers acme/canary')).includes('current'), 'the confirmation', 90)
   })
 }).catch(t.threw)

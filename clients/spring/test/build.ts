@@ -11,7 +11,10 @@ export const page = 'docs/clients/spring-boot.md'
 /** These options reduce the CPU time of a short process. */
 export const javaOptions = ['-XX:TieredStopAtLevel=1', '-XX:+UseSerialGC']
 
-/** Builds both artifacts and the application of the guide in an empty folder, and returns the class path. */
+/**
+ * Builds both artifacts and the application of the guide in an empty folder, and returns the class path.
+ * The executable jar is `shop/target/shop-1.jar`.
+ */
 export async function buildApplication (folder: string): Promise<string> {
   for (const path of ['java/pom.xml', 'java/src/main', 'spring/pom.xml', 'spring/src']) {
     await cp(join(project, 'clients', path), join(folder, path), { recursive: true })
@@ -21,11 +24,12 @@ export async function buildApplication (folder: string): Promise<string> {
   await writeFile(join(sources, 'Beans.java'), await codeOf(page, 'java'))
   const nimbus = dependency('dependency', 'com.nimbusds', 'nimbus-jose-jwt', '<version>10.10</version>')
   const dependencies = `<dependencies>${await codeOf(page, 'xml')}${nimbus}</dependencies>`
-  await writeFile(join(folder, 'shop/pom.xml'), pomOf('shop', springBootParent.replace('</parent>', '<relativePath/>$&') + dependencies))
+  const build = `<build><plugins>${dependency('plugin', 'org.springframework.boot', 'spring-boot-maven-plugin', '')}</plugins></build>`
+  await writeFile(join(folder, 'shop/pom.xml'), pomOf('shop', springBootParent.replace('</parent>', '<relativePath/>$&') + dependencies + build))
   const modules = '<modules><module>java</module><module>spring</module><module>shop</module></modules>'
   await writeFile(join(folder, 'pom.xml'), pomOf('all', `<packaging>pom</packaging>${modules}`))
 
-  const goals = ['compile', 'jar:jar', 'org.apache.maven.plugins:maven-dependency-plugin:3.9.0:build-classpath']
+  const goals = ['-Dmaven.test.skip', 'package', 'org.apache.maven.plugins:maven-dependency-plugin:3.9.0:build-classpath']
   const options = { cwd: folder, env: { ...process.env, MAVEN_OPTS: [process.env.MAVEN_OPTS, ...javaOptions].join(' ') } }
   await promisify(execFile)('mvn', ['-B', '-q', '-pl', 'java,spring,shop', '-Dmdep.outputFile=jars', ...goals], options)
     .catch((error: Error & { stdout: string }) => { throw new Error(error.message + error.stdout) })

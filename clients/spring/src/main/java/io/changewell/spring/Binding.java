@@ -7,6 +7,7 @@ import java.lang.reflect.Parameter;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Consumer;
+import javax.sql.DataSource;
 import org.springframework.aop.framework.AopProxyUtils;
 import org.springframework.aop.scope.ScopedProxyUtils;
 import org.springframework.beans.factory.annotation.Autowired;
@@ -40,7 +41,9 @@ record Binding(boolean isFixed, Consumer<Trial> action) {
             boolean hasProperties = beans.findAnnotationOnBean(name, ConfigurationProperties.class, false) != null;
             boolean isImmutable = definition.getAttribute(BindMethod.class.getName()) == BindMethod.VALUE_OBJECT;
             boolean hasSetters = hasProperties && !isImmutable;
-            boolean isFixed = definition.isSingleton() && !hasSetters;
+            // A pool keeps its connections.
+            boolean isRebound = hasSetters && !DataSource.class.isAssignableFrom(type);
+            boolean isFixed = definition.isSingleton() && !isRebound;
             if (isImmutable) all.add(new Binding(isFixed, trial -> trial.bindConstructor(name, type)));
             if (hasSetters) all.add(new Binding(isFixed, trial -> trial.bindSetters(name, type, definition)));
             for (DependencyDescriptor point : valuesOf(type, definition.getResolvedFactoryMethod())) {

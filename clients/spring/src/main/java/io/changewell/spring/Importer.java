@@ -2,7 +2,6 @@ package io.changewell.spring;
 
 import io.changewell.client.Decrypter;
 import java.util.List;
-import java.util.concurrent.CompletionException;
 import org.apache.commons.logging.Log;
 import org.springframework.boot.context.config.ConfigData;
 import org.springframework.boot.context.config.ConfigDataLoader;
@@ -45,13 +44,6 @@ final class Importer implements ConfigDataLocationResolver<Location>, ConfigData
         // `/actuator/refresh` repeats all imports. It keeps the existing source, which is up to date.
         if (lifecycle.hasImported) return ConfigData.EMPTY;
         Decrypter decrypter = context.getBootstrapContext().getOrElse(Decrypter.class, null);
-        try {
-            return new ConfigData(List.of(lifecycle.subscribe(location, decrypter).source()));
-        } catch (CompletionException error) {
-            String message = "Cannot import " + location + ". " + error.getCause().getMessage();
-            if (!location.isOptional) throw new IllegalStateException(message, error.getCause());
-            log.warn(message);
-            return ConfigData.EMPTY;
-        }
+        return new ConfigData(List.of(lifecycle.subscribe(location, decrypter, log)));
     }
 }

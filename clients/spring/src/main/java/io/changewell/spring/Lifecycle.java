@@ -2,6 +2,7 @@ package io.changewell.spring;
 
 import io.changewell.client.Decrypter;
 import java.time.Duration;
+import org.apache.commons.logging.Log;
 import org.springframework.boot.SpringApplicationRunListener;
 import org.springframework.boot.bootstrap.ConfigurableBootstrapContext;
 import org.springframework.boot.context.properties.bind.Binder;
@@ -16,14 +17,14 @@ final class Lifecycle implements SpringApplicationRunListener {
     /** True after Spring has processed the imports of the start. */
     volatile boolean hasImported;
 
-    /** Returns the state to start with. Throws CompletionException if there is none. */
-    State subscribe(Location location, Decrypter decrypter) {
+    /** Returns the properties to start with. */
+    ObservedSource subscribe(Location location, Decrypter decrypter, Log earlyLog) {
         if (subscription != null) {
             throw new IllegalStateException("An application can import only one collection. Remove " + location
                 + " from spring.config.import, and share common values from a parent tenant.");
         }
-        Subscription opening = new Subscription(location);
-        State first = opening.open(decrypter);
+        Subscription opening = new Subscription(location, decrypter);
+        ObservedSource first = opening.open(earlyLog);
         subscription = opening;
         return first;
     }

@@ -37,6 +37,10 @@ final class Location extends ConfigDataResource {
         return settings.builder(application).tenant(tenant).inherit().consumerCollections(collection).folder(folder());
     }
 
+    boolean allowsExpressions(String key) {
+        return settings.allowExpressions().contains(key);
+    }
+
     /** Spring loads the files of profiles after the imports of the main file, which could then read the wrong data. */
     void checkSettings(Binder complete) {
         Settings last = complete.bindOrCreate("changewell", Settings.class);

@@ -7,6 +7,9 @@ import java.util.Set;
 import org.apache.commons.logging.Log;
 import org.apache.commons.logging.LogFactory;
 import org.springframework.beans.factory.config.BeanDefinition;
+import org.springframework.boot.context.properties.source.ConfigurationPropertyName;
+import org.springframework.boot.logging.LogLevel;
+import org.springframework.boot.logging.LoggingSystem;
 import org.springframework.cloud.context.environment.EnvironmentChangeEvent;
 import org.springframework.cloud.context.scope.refresh.RefreshScope;
 import org.springframework.context.ConfigurableApplicationContext;
@@ -14,20 +17,22 @@ import org.springframework.context.ConfigurableApplicationContext;
 /** Brings new states into a running application. Calls must not overlap. */
 final class Refresher {
     private static final Log LOG = LogFactory.getLog(Refresher.class);
+    private static final String LEVEL_PREFIX = "logging.level.";
 
     private final ConfigurableApplicationContext context;
     private final State first;
     private State current;
     /** Null until the first change, so that the search does not delay the start. */
     private List<Binding> bindings;
-    /** The properties that a bean reads only at the start. */
-    private final Set<String> fixedAtStart = new HashSet<>();
+    /** The properties that the application has read at its start. The first change removes those that refresh. */
+    private final Set<ConfigurationPropertyName> fixedAtStart;
     private boolean needsRestart;
 
-    Refresher(ConfigurableApplicationContext context, State first) {
+    Refresher(ConfigurableApplicationContext context, State first, Set<ConfigurationPropertyName> readAtStart) {
         this.context = context;
         this.first = first;
         current = first;
+        fixedAtStart = new HashSet<>(readAtStart);
     }
 
     /** Returns false if a bean gets its new value only at a restart. After an exception, the earlier state remains. */
@@ -36,9 +41,9 @@ final class Refresher {
         // The thread of the replica may not see the classes of the application.
         Thread.currentThread().setContextClassLoader(context.getClassLoader());
         Set<String> unused = next.differences(first);
-        Set<String> fixed = check(next);
+        Set<ConfigurationPropertyName> fixed = check(next);
         if (canRefresh()) {
-            unused.retainAll(fixed);
+            unused.removeIf(name -> !fixed.contains(Names.of(name)) && !Names.configuresFramework(name));
             refreshOrRestore(next);
         }
         current = next;
@@ -54,21 +59,26 @@ final class Refresher {
     }
 
     /** Throws if the state does not bind. Returns the properties that a bean reads only at the start. */
-    private Set<String> check(State state) {
+    private Set<ConfigurationPropertyName> check(State state) {
         if (bindings == null) bindings = findBindings();
-        Set<String> fixed = new HashSet<>(fixedAtStart);
+        Set<ConfigurationPropertyName> fixed = new HashSet<>(fixedAtStart);
         try (Trial trial = new Trial(context, state)) {
-            for (Binding binding : bindings) fixed.addAll(trial.run(binding));
+            for (Binding binding : bindings) {
+                Set<ConfigurationPropertyName> read = trial.run(binding);
+                if (binding.isFixed()) fixed.addAll(read);
+            }
         }
         return fixed;
     }
 
     private List<Binding> findBindings() {
         List<Binding> found = new ArrayList<>();
+        Set<ConfigurationPropertyName> fixed = new HashSet<>();
         try (Trial trial = new Trial(context, first)) {
             for (Binding binding : Binding.allOf(context.getBeanFactory())) {
                 try {
-                    fixedAtStart.addAll(trial.run(binding));
+                    if (binding.isFixed()) fixed.addAll(trial.run(binding));
+                    else fixedAtStart.removeAll(trial.run(binding));
                     found.add(binding);
                 } catch (RuntimeException error) {
                     // The application runs with this state, so the bean is unused or cannot be copied.
@@ -76,6 +86,7 @@ final class Refresher {
                 }
             }
         }
+        fixedAtStart.addAll(fixed);
         return found;
     }
 
@@ -91,6 +102,7 @@ final class Refresher {
 
     private void refresh(State state, Set<String> changed) {
         context.getEnvironment().getPropertySources().replace(state.source().getName(), state.source());
+        changed.forEach(this::resetDeletedLevel);
         context.publishEvent(new EnvironmentChangeEvent(context, changed));
         context.getBean(RefreshScope.class).refreshAll();
         // Otherwise, a bean would fail at its next use, after the confirmation.
@@ -98,5 +110,14 @@ final class Refresher {
             BeanDefinition definition = context.getBeanFactory().getBeanDefinition(name);
             if ("refresh".equals(definition.getScope()) && !definition.isLazyInit()) context.getBean(name);
         }
+    }
+
+    /** Spring Cloud only sets levels, so an undo would leave a logger at {@code debug}. */
+    private void resetDeletedLevel(String property) {
+        if (!property.startsWith(LEVEL_PREFIX) || context.getEnvironment().containsProperty(property)) return;
+        String logger = property.substring(LEVEL_PREFIX.length());
+        LoggingSystem logging = context.getBean(LoggingSystem.class);
+        if (logger.equalsIgnoreCase(LoggingSystem.ROOT_LOGGER_NAME)) logging.setLogLevel(null, LogLevel.INFO);
+        else logging.setLogLevel(logger, null);
     }
 }

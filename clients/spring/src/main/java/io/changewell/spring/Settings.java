@@ -13,7 +13,7 @@ import org.springframework.boot.context.properties.bind.DefaultValue;
 record Settings(
         @DefaultValue("http://localhost:9000") List<String> url, String token, String tokenFile,
         String ca, String cert, String key, String rings, String instance, String cache,
-        @DefaultValue("3s") Duration waitForCurrent) {
+        @DefaultValue("3s") Duration waitForCurrent, @DefaultValue List<String> allowExpressions) {
 
     ReplicaBuilder builder(String application) {
         ReplicaBuilder builder = Replica.at(url.toArray(String[]::new)).waitForCurrent(waitForCurrent);

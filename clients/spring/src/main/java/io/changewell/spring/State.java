@@ -18,7 +18,11 @@ import org.springframework.core.env.MapPropertySource;
  * @param digest identifies the values, and reveals nothing about sealed ones
  */
 record State(long revision, String digest, MapPropertySource source) {
-    /** Throws if the collection does not exist, or if a sealed value cannot be opened. */
+    static State empty(Location location) {
+        return new State(0, "empty", new MapPropertySource(location.toString(), Map.of()));
+    }
+
+    /** Throws if the collection does not exist, if a sealed value cannot be opened, or if a key is not allowed. */
     static State of(View view, Location location) {
         String collection = location.collection;
         if (!view.collections().contains(collection)) {
@@ -27,9 +31,30 @@ record State(long revision, String digest, MapPropertySource source) {
         Map<String, String> texts = view.collection(collection);
         Map<String, Object> properties = new LinkedHashMap<>();
         // The keys are sorted, so the key `shop.port` replaces the member `port` of the key `shop`.
-        for (String key : texts.keySet()) flatten(key, Json.read(view.unseal(collection, key)), properties);
+        for (String key : texts.keySet()) {
+            Map<String, Object> parts = new LinkedHashMap<>();
+            flatten(key, Json.read(view.unseal(collection, key)), parts);
+            check(key, parts, location);
+            properties.putAll(parts);
+        }
         String digest = UUID.nameUUIDFromBytes(texts.toString().getBytes(StandardCharsets.UTF_8)).toString();
         return new State(view.revision(), digest, new MapPropertySource(location.toString(), properties));
+    }
+
+    private static void check(String key, Map<String, Object> parts, Location location) {
+        if (parts.keySet().stream().anyMatch(Names::controlsImport)) {
+            throw new IllegalStateException("The key \"" + key + "\" would change the import or the profiles. "
+                + "Delete it, and set the property in the application.");
+        }
+        if (parts.values().stream().anyMatch(State::hasExpression) && !location.allowsExpressions(key)) {
+            throw new IllegalStateException("Spring would evaluate ${...} or #{...} in the key \"" + key + "\". "
+                + "Change the value, or add the key to changewell.allow-expressions.");
+        }
+    }
+
+    /** An expression can run code, or copy an opened secret into a property that the application displays. */
+    private static boolean hasExpression(Object text) {
+        return text.toString().contains("${") || text.toString().contains("#{");
     }
 
     /** Uses the names that Spring Boot gives to the parts of a YAML file. */

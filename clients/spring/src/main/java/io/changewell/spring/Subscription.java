@@ -7,6 +7,7 @@ import io.changewell.client.Validator;
 import io.changewell.client.View;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import org.apache.commons.logging.Log;
@@ -21,34 +22,52 @@ final class Subscription implements Validator {
     private static final Log LOG = LogFactory.getLog(Subscription.class);
     private static final Duration OPEN_TIMEOUT = Duration.ofSeconds(30);
     private static final long REJECTION_SECONDS_MAX = 3;
+    private static final long REOPEN_SECONDS = 5;
 
     final Location location;
+    private final Decrypter decrypter;
     private final LastFailure lastFailure;
     /** Completes if a node has a newer state than {@link #stored}. */
     private final CompletableFuture<State> newer = new CompletableFuture<>();
     /** Completes when the application has started, and fails if it cannot start. */
     private final CompletableFuture<Refresher> refresher = new CompletableFuture<>();
-    private CompletableFuture<Replica> opened;
+    private volatile CompletableFuture<Replica> opened;
+    private boolean isClosed;
     /** The state with which the replica has opened. */
     private volatile State stored;
     /** The state with which the application starts. */
     private State first;
+    private ObservedSource firstSource;
     /** The revision to confirm, or 0 while the application needs a restart. */
     private volatile long usedRevision;
 
-    Subscription(Location location) {
+    Subscription(Location location, Decrypter decrypter) {
         this.location = location;
+        this.decrypter = decrypter;
         lastFailure = new LastFailure(location.folder().resolve("last-failure"));
     }
 
-    /** Returns the state to start with. Throws CompletionException if there is none. */
-    State open(Decrypter decrypter) {
-        opened = location.builder().decrypter(decrypter).validator(this).confirmManually().openAsync(OPEN_TIMEOUT);
-        CompletableFuture.anyOf(opened, newer).join();
+    /** Returns the properties to start with. Throws if there are none, unless the import is optional. */
+    ObservedSource open(Log earlyLog) {
+        opened = openReplica();
+        try {
+            CompletableFuture.anyOf(opened, newer).join();
+        } catch (CompletionException error) {
+            String message = "Cannot import " + location + ". " + error.getCause().getMessage();
+            if (!location.isOptional) throw new IllegalStateException(message, error.getCause());
+            earlyLog.warn(message);
+            stored = State.empty(location);
+        }
         State newest = newer.getNow(stored);
         first = lastFailure.is(newest) ? stored : newest;
         usedRevision = first.revision();
-        return first;
+        firstSource = new ObservedSource(first);
+        firstSource.startRecording();
+        return firstSource;
+    }
+
+    private CompletableFuture<Replica> openReplica() {
+        return location.builder().decrypter(decrypter).validator(this).confirmManually().openAsync(OPEN_TIMEOUT);
     }
 
     @Override
@@ -79,8 +98,16 @@ final class Subscription implements Validator {
 
     void started(ConfigurableApplicationContext context) {
         LOG.info("Started with revision " + first.revision() + " of " + location);
-        refresher.complete(new Refresher(context, first));
-        opened.thenAccept(replica -> {
+        refresher.complete(new Refresher(context, first, firstSource.stopRecording()));
+        follow();
+    }
+
+    private void follow() {
+        opened.whenComplete((replica, error) -> {
+            if (error != null) {
+                CompletableFuture.delayedExecutor(REOPEN_SECONDS, TimeUnit.SECONDS).execute(this::reopen);
+                return;
+            }
             replica.onStatus(this::logProblems);
             logProblems(replica.status());
             replica.onChange(step -> replica.confirm(usedRevision));
@@ -88,7 +115,20 @@ final class Subscription implements Validator {
         });
     }
 
+    /** An application that has started without its optional import must still get the values. */
+    private synchronized void reopen() {
+        if (isClosed) return;
+        opened = openReplica();
+        follow();
+    }
+
     void failed(Throwable error) {
+        // An optional import may have no replica.
+        if (first.revision() == 0) {
+            opened.thenAccept(replica -> replica.fail(replica.status().revision(), Refusal.of(error).getMessage()));
+            close();
+            return;
+        }
         lastFailure.set(first);
         // If the validator is waiting, the replica can report only after it has got the result.
         CompletableFuture<Object> rejected = new CompletableFuture<>();
@@ -100,8 +140,10 @@ final class Subscription implements Validator {
         opened.join().fail(first.revision(), Refusal.of(error).getMessage());
     }
 
-    void close() {
-        opened.join().close();
+    synchronized void close() {
+        isClosed = true;
+        opened.cancel(false);
+        opened.thenAccept(Replica::close);
     }
 
     private void logProblems(Status status) {

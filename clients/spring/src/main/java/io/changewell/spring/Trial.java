@@ -1,6 +1,5 @@
 package io.changewell.spring;
 
-import java.util.HashSet;
 import java.util.Set;
 import org.springframework.beans.BeanUtils;
 import org.springframework.beans.factory.annotation.QualifierAnnotationAutowireCandidateResolver;
@@ -11,13 +10,13 @@ import org.springframework.boot.context.properties.ConfigurationPropertiesBindin
 import org.springframework.boot.context.properties.ConstructorBound;
 import org.springframework.boot.context.properties.bind.Bindable;
 import org.springframework.boot.context.properties.bind.Binder;
+import org.springframework.boot.context.properties.source.ConfigurationPropertyName;
 import org.springframework.boot.context.properties.source.ConfigurationPropertySources;
 import org.springframework.boot.logging.LogLevel;
 import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.context.support.GenericApplicationContext;
 import org.springframework.core.env.AbstractEnvironment;
 import org.springframework.core.env.ConfigurableEnvironment;
-import org.springframework.core.env.MapPropertySource;
 import org.springframework.core.env.MutablePropertySources;
 import org.springframework.core.env.PropertySource;
 
@@ -29,15 +28,15 @@ final class Trial implements AutoCloseable {
     private final ConfigurableEnvironment environment = new AbstractEnvironment() {};
     private final DefaultListableBeanFactory beans;
     private final GenericApplicationContext context;
-    /** The properties that the running binding has requested from the state. */
-    private final Set<String> requested = new HashSet<>();
+    private final ObservedSource observed;
 
     Trial(ConfigurableApplicationContext application, State state) {
         MutablePropertySources sources = environment.getPropertySources();
         for (PropertySource<?> source : application.getEnvironment().getPropertySources()) {
             if (!ConfigurationPropertySources.isAttachedConfigurationPropertySource(source)) sources.addLast(source);
         }
-        sources.replace(state.source().getName(), observed(state.source()));
+        observed = new ObservedSource(state);
+        sources.replace(observed.getName(), observed);
         ConfigurationPropertySources.attach(environment);
 
         // A parent context would also get the events of this one.
@@ -51,21 +50,11 @@ final class Trial implements AutoCloseable {
         context.refresh();
     }
 
-    private MapPropertySource observed(MapPropertySource source) {
-        return new MapPropertySource(source.getName(), source.getSource()) {
-            @Override
-            public Object getProperty(String property) {
-                requested.add(property);
-                return super.getProperty(property);
-            }
-        };
-    }
-
-    /** Throws if the binding fails. For a fixed binding, returns the properties that it has read. */
-    Set<String> run(Binding binding) {
-        requested.clear();
+    /** Throws if the binding fails. Returns the properties that it has read. */
+    Set<ConfigurationPropertyName> run(Binding binding) {
+        observed.startRecording();
         binding.action().accept(this);
-        return binding.isFixed() ? Set.copyOf(requested) : Set.of();
+        return observed.stopRecording();
     }
 
     void bindConstructor(String name, Class<?> type) {
