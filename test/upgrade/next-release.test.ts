@@ -13,14 +13,15 @@ import { compactLog, makeLeader, restartWith, smallLog, waitForLine, waitForVers
 /** Returns a copy of this program that supports one more cluster version. Its new feature is the key `feature`. */
 function nextRelease (): string {
   const edits = new Map([
-    [`supportedClusterVersion = ${version};`, `supportedClusterVersion = ${version + 1};`],
-    ['function versionFor(proposal) {', `$& if (proposal.then?.some(({ key }) => key === 'feature')) return ${version + 1};`],
+    [new RegExp(`supportedClusterVersion = ${version};`), `supportedClusterVersion = ${version + 1};`],
+    // The bundler can rename the parameter.
+    [/function versionFor\((\w+)\) \{/, `$& if ($1.then?.some(({ key }) => key === 'feature')) return ${version + 1};`],
   ])
   return join(buildOnce([relative(project, program()), 'test/upgrade/next-release.test.ts'], (directory) => {
     cpSync(dirname(dirname(program())), directory, { recursive: true, filter: (path) => !basename(path).includes('.cache') })
     const file = join(directory, 'app/program.cjs')
     for (const [find, replacement] of edits) {
-      assert(readFileSync(file, 'utf8').includes(find), `the program does not contain: ${find}`)
+      assert(find.test(readFileSync(file, 'utf8')), `the program does not contain: ${find}`)
       writeFileSync(file, readFileSync(file, 'utf8').replace(find, replacement))
     }
   }), 'app/main.cjs')
