@@ -37,3 +37,12 @@ t.test('rolls out with each command, also after earlier rollouts in the ring', a
     t.strictSame(await service.values(), { parent })
   }
 })
+
+t.test('shows an applied rollout as one write, whose revision undoes it', async (t) => {
+  const { stdout } = await changewell(`history ${tenant} --limit 2`)
+  t.strictSame(stdout.match(/rollout \d+/g), ['rollout 5', 'rollout 4'])
+  t.notMatch(stdout, /canary/)
+  t.match((await changewell(`history ${canary} --inherit`)).stdout, 'Stage canary of rollout 1')
+  matches(t, await changewell(`undo ${stdout.split(' ')[1]}`), { code: 0 })
+  t.strictSame(await service.values(), { parent: 'file' })
+})

@@ -48,7 +48,8 @@ export async function printLog (name: string, options: Options): Promise<void> {
     let count = 0
     const rollouts = new Set<number>()
     if (json) stdout.write('{"writes":[')
-    for await (const changes of writesOf(readPage, first)) {
+    const writes = writesOf(readPage, first)
+    for await (const changes of json ? writes : withoutAppliedStages(writes)) {
       if (count > 0) stdout.write(json ? ',' : '\n')
       stdout.write(json ? jsonOf(changes) : describe(changes, place))
       const { rollout } = signedChange(changes)
@@ -103,6 +104,21 @@ async function * writesOf (readPage: PageReader, first: Page): AsyncGenerator<Ch
   }
 }
 
+/** Reduces an applied rollout to its last write. The history of a ring has no such write, and keeps the stages. */
+async function * withoutAppliedStages (writes: AsyncIterable<Change[]>): AsyncGenerator<Change[]> {
+  const applied = new Set<number | undefined>()
+  for await (const changes of writes) {
+    const { rollout } = signedChange(changes)
+    if (!applied.has(rollout)) yield changes
+    if (appliesRollout(changes)) applied.add(rollout)
+  }
+}
+
+function appliesRollout (changes: Change[]): boolean {
+  return changes.some(({ type, from, rollout, lease }) => (
+    type === 'put' && from === undefined && rollout !== undefined && lease === undefined))
+}
+
 function jsonOf (changes: Change[]): string {
   const { revision, previous, timestamp } = changes.at(-1)!
   const signed = signedChange(changes)
@@ -123,7 +139,8 @@ function describe (changes: Change[], place: PlaceName): string {
   const head = [`revision ${revision}`, timeText(timestamp), author, reviewText(signed), origin, undo]
     .filter((part) => part !== undefined).join('  ')
   const messages = new Set(changes.flatMap(({ message }) => message === undefined ? [] : [`"${inLine(message)}"\n`]))
-  return `${styled('bold', inLine(head))}\n${[...messages, ...changes.map(describeWithSource)].join('')}`
+  const listed = appliesRollout(changes) ? changes.filter(({ lease }) => lease === undefined) : changes
+  return `${styled('bold', inLine(head))}\n${[...messages, ...listed.map(describeWithSource)].join('')}`
 }
 
 /** A pause changes no data, so only the record has its reason. The record can be hidden, deleted or unavailable. */
