@@ -32,6 +32,8 @@ export interface Consumer extends ConsumerReport {
   /** ISO 8601. */
   reportedAt: string
   ageSeconds?: number
+  /** Time since the consumer has fallen silent. Absent with `revoked`. */
+  silentSeconds?: number
   /** The consumer is silent because its credentials can no longer read the tenant. */
   revoked?: true
   /** Only in the list for one write: this write has caused the rejection or the failure. */

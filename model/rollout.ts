@@ -17,7 +17,7 @@ export interface Stage extends StageRequest {
   state: typeof stageStates[number]
   /** The time for which a leader has seen the stage healthy, as of the last step. */
   bakedMs: number
-  /** Consumers whose last report is older than this time were already silent at the start of the stage. */
+  /** Consumers that fell silent before this time were already silent at the start of the stage. */
   silentBefore?: number
 }
 

@@ -4,6 +4,7 @@ import type { Consumer, ConsumerList } from '../../model/consumer.ts'
 import { FairSemaphore } from '../shares/fair-semaphore.ts'
 import { consumerMetrics } from './metrics.ts'
 import { Reports, type AgedReport, type Gap, type Report } from './reports.ts'
+import { markLost, Streams, type StreamList } from './streams.ts'
 import { surveyConsumers } from './survey.ts'
 import type { SurveyRange } from './tenant-survey.ts'
 
@@ -12,6 +13,7 @@ declare module 'fastify' {
     consumers: {
       /** The reports that this node has received. They are not replicated. */
       reports: Reports
+      streams: Streams
       /** Asks all nodes for their reports, in a turn of the owner. */
       list: (owner: string, query: ConsumerQuery) => Promise<ConsumerList>
       /** Determines the states of the consumers that have just sent these reports, newest first. */
@@ -37,19 +39,22 @@ interface NodeAnswer {
   reports: AgedReport[]
   /** The rest of `restartMs`. */
   incompleteMs: number
-  /** Nodes of 0.2.0 omit this field. */
+  /** Nodes of 0.2.0 omit this field and the next. */
   gaps?: Gap[]
+  streams?: StreamList
 }
 
 /** Knows which programs have applied which revision. */
 async function consumers (app: FastifyInstance): Promise<void> {
   const { config, database, feed: { tail }, raft } = app
   const reports = new Reports(config.consumersMax)
+  const streams = new Streams(config.consumersMax)
   const completeAt = database.revision === 0 ? 0 : performance.now() + restartMs
   const answer = (tenant: number): NodeAnswer => ({
     reports: reports.list(tenant),
     incompleteMs: Math.max(0, completeAt - performance.now()),
     gaps: reports.gaps(tenant),
+    streams: streams.list(tenant),
   })
   raft.leaderQueries.handleOnNode('consumers', (tenant) => answer(tenant as number))
 
@@ -68,6 +73,9 @@ async function consumers (app: FastifyInstance): Promise<void> {
       nodes.filter((node) => test(node.answer)).map(({ name }) => name).sort())
     const answers = nodes.flatMap((node) => node.answer ?? [])
     const found = answers.flatMap((each) => each.reports).filter(({ tenants }) => includes(tenants.at(-1)!))
+    // A consumer may have moved to a node that cannot tell.
+    const knowsAllStreams = nodes.every((node) => node.answer?.streams !== undefined && node.answer.incompleteMs === 0)
+    if (knowsAllStreams) markLost(found, answers.map((each) => each.streams!))
     const fullMs = (each: NodeAnswer | null): number => (each?.gaps ?? [])
       .reduce((longest, gap) => includes(gap.tenant) ? Math.max(longest, gap.remainingMs) : longest, 0)
     const incompleteMs = Math.max(0, ...answers.flatMap((each) => [each.incompleteMs, fullMs(each)]))
@@ -86,6 +94,7 @@ async function consumers (app: FastifyInstance): Promise<void> {
   })
   app.decorate('consumers', {
     reports,
+    streams,
     list: (owner, query) => turns.run(owner, () => list(query)),
     async survey (received, range) {
       const aged = received.map((report, at) => ({ ...report, ageMs: at }))

@@ -7,6 +7,8 @@ export interface Report extends ConsumerReport {
   identity?: string
   /** Absent unless the caller has a token with an id. */
   tokenId?: string
+  /** Identifies the streams of the consumer, on any node. */
+  streamKey?: string
   /** The consumer has ended. The report stays, because it replaces earlier reports on other nodes. */
   stopped?: true
   /** The consumer has ended because of an error. `rejected` has the reason. */
@@ -22,6 +24,8 @@ export interface AgedReport extends Report {
   ageMs: number
   /** The credentials of the report can no longer read the tenant. */
   revoked?: true
+  /** The consumer has lost its stream. The time to open another one has ended this long ago. */
+  lostMs?: number
 }
 
 /** A tenant that lacks a report, and the time until its consumer has reported again. */
@@ -57,15 +61,22 @@ const silentMs = 15 * 60_000
 /** A consumer that has failed or lost its access is listed for this time. */
 const brokenMs = 60 * 60_000
 
+/** While there is room and no caller asks for a list, old reports are removed at this interval. */
+const pruneMs = 60_000
+
 /** A report needs one place for each started block of this size. */
 const placeBytes = 2048
 
 /** The client libraries repeat a refused report within half of this time. */
 const refusedMs = 65_000
 
-/** Returns true if the consumer has stopped reporting. */
-export function isSilent ({ ageMs, intervalSeconds, revoked }: AgedReport): boolean {
-  return revoked === true || ageMs > missedReportsMax * intervalSeconds * 1000
+/** Returns the time since the consumer has missed too many reports or has lost its stream, or else 0. */
+export function silenceMsOf ({ ageMs, intervalSeconds, lostMs = 0 }: AgedReport): number {
+  return Math.max(lostMs, ageMs - missedReportsMax * intervalSeconds * 1000)
+}
+
+export function isSilent (report: AgedReport): boolean {
+  return report.revoked === true || silenceMsOf(report) > 0
 }
 
 /** The identity and the token are part of the key, so that a caller cannot replace the reports of another one. */
@@ -110,7 +121,7 @@ export class Reports {
     const places = Math.ceil(Buffer.byteLength(JSON.stringify(report)) / placeBytes)
     const growth = (): number => places - (this.#shares.get(owner)?.entries.get(key)?.places ?? 0)
     const isFull = (): boolean => this.#places + growth() > this.#placesMax
-    this.#prune(isFull())
+    if (isFull() || this.#now() - this.#prunedAt > pruneMs) this.#prune(isFull())
     while (isFull()) {
       if (this.#displace((this.#shares.get(owner)?.places ?? 0) + growth())) continue
       this.#markIncomplete(report, refusedMs)
@@ -135,7 +146,10 @@ export class Reports {
     for (const { entries } of this.#shares.values()) {
       for (const { report, receivedAt, isAuthorized } of entries.values()) {
         if (tenant !== 0 && !report.tenants.includes(tenant)) continue
-        found.push({ ...report, ageMs: Math.round(now - receivedAt), ...(!isAuthorized() && { revoked: true }) })
+        // With the spread first, V8 would create a hidden class for each copy.
+        const aged: AgedReport = { ageMs: Math.round(now - receivedAt), ...report }
+        if (!isAuthorized()) aged.revoked = true
+        found.push(aged)
       }
     }
     return found
@@ -179,7 +193,7 @@ export class Reports {
     this.#places -= places
   }
 
-  /** Forgets consumers that no longer report after some time, or at once if room is needed. Runs once a second. */
+  /** Forgets consumers that no longer report after some time, or at once if room is needed. At most once a second. */
   #prune (needsRoom: boolean): void {
     const now = this.#now()
     if (now - this.#prunedAt < 1000) return

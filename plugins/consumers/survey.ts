@@ -4,7 +4,7 @@ import type { TenantNode } from '../../storage/rows/catalog.ts'
 import { lagMax } from './backlog.ts'
 import { ReadBudget } from './read-budget.ts'
 import type { ReadingContext } from './reading.ts'
-import { isSilent, keyOf, type AgedReport } from './reports.ts'
+import { isSilent, keyOf, silenceMsOf, type AgedReport } from './reports.ts'
 import { TenantSurvey, type Progress, type SurveyRange } from './tenant-survey.ts'
 
 /** Consumers that are further behind have their own budget, so that they cannot use up that of the others. */
@@ -65,18 +65,20 @@ function stateOf (report: AgedReport, { lag, rejects }: Progress): ConsumerState
 function consumerOf (report: AgedReport, tenant: TenantNode, progress: Progress, now: number): Consumer {
   const { name, instance, identity, revision, collections, inherit, rejected, revoked, ageMs } = report
   const { lag, marks } = progress
+  const state = stateOf(report, progress)
   return {
     tenant: tenant.name,
     tenantId: String(tenant.id),
     name,
     instance,
     ...(identity !== undefined && { identity }),
-    state: stateOf(report, progress),
+    state,
     revision,
     lag: Math.min(lag.count, lagMax),
     lagSeconds: Math.max(0, Math.floor((now - (lag.first?.timestamp ?? now)) / 1000)),
     reportedAt: new Date(now - ageMs).toISOString(),
     ageSeconds: ageMs / 1000,
+    ...(state === 'silent' && !revoked && { silentSeconds: silenceMsOf(report) / 1000 }),
     ...(collections !== undefined && { collections }),
     inherit,
     ...(revoked ? { revoked } : rejected !== undefined && { rejected }),

@@ -140,7 +140,11 @@ export class Feed {
    * Starts a stream on a response whose headers were sent. Call it in the same turn of the event loop as
    * `assertStreamAllowed`.
    */
-  openStream (owner: string, options: Pick<StreamOptions, 'response' | 'source' | 'view' | 'framing' | 'since' | 'hold'>): void {
+  openStream (
+    owner: string,
+    options: Pick<StreamOptions, 'response' | 'source' | 'view' | 'framing' | 'since' | 'hold'>,
+    onEnd?: (reason: EndReason) => void
+  ): void {
     const stream = new FeedStream({
       ...options,
       tail: this.tail,
@@ -152,6 +156,7 @@ export class Feed {
         this.#streams.delete(ended)
         this.#streamPlaces.remove(owner)
         this.ended[reason]++
+        onEnd?.(reason)
       },
     })
     this.#streams.add(stream)

@@ -195,6 +195,14 @@ export const knownRightsHeader = {
   })),
 }
 
+export const consumerHeader = {
+  'changewell-consumer': Type.Optional(Type.String({
+    pattern: '^[A-Za-z0-9_-]{16,64}$',
+    description: 'A random id that a consumer sends with its reports and with the streams of its tenant. If the client closes its stream of `GET /changes` and opens no other, the consumer is silent after eight seconds.',
+    examples: ['9f2c41d07be35a68c1d4e7f0a3b69c52'],
+  })),
+}
+
 export const problem = Type.Object({
   type: Type.String(),
   title: Type.String(),

@@ -55,7 +55,7 @@ export function judge (
   const programs = new Set(running.map(programOf))
   const silent = consumers.filter((consumer) => {
     if (consumer.state !== 'silent' || programs.has(programOf(consumer))) return false
-    return consumer.revision >= until || (consumer.revoked !== true && reportTimeOf(consumer, time) > silentBefore)
+    return consumer.revision >= until || (consumer.revoked !== true && silentSince(consumer, time) > silentBefore)
   })
   const late = running.filter((consumer) => lacksValues(consumer) || consumer.rejected !== undefined)
   return { rejection: describe(rejecting), silence: describe(silent), delay: describe(late), running }
@@ -64,15 +64,15 @@ export function judge (
 /** Returns `Stage.silentBefore` for a stage that starts now. The margin covers the clock of another leader. */
 export function silentBeforeOf (consumers: Consumer[], time: number): number {
   const silent = consumers.filter(({ state, revoked }) => state === 'silent' && revoked !== true)
-  return silent.reduce((newest, consumer) => Math.max(newest, Math.ceil(reportTimeOf(consumer, time)) + 1000), 0)
+  return silent.reduce((newest, consumer) => Math.max(newest, Math.ceil(silentSince(consumer, time)) + 1000), 0)
 }
 
 export function isRunning ({ state }: Consumer): boolean {
   return state !== 'silent' && state !== 'failed'
 }
 
-function reportTimeOf ({ ageSeconds = 0 }: Consumer, time: number): number {
-  return time - ageSeconds * 1000
+function silentSince ({ silentSeconds = 0 }: Consumer, time: number): number {
+  return time - silentSeconds * 1000
 }
 
 function programOf ({ tenantId, name, instance }: Consumer): string {

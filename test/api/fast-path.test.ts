@@ -225,6 +225,28 @@ test('counts the requests on the fast path', async (t) => {
   t.equal(await count(), before + 1)
 })
 
+test('both paths treat the reports of consumers alike', async (t) => {
+  const identities = { admin: { read: ['*'], write: ['*'] }, ann: { read: ['acme'] } }
+  const { config, write } = files(t, { tokens: ['admin', 'ann'], policy: { identities } })
+  const node = await startCounting(t, config)
+  for (const name of ['acme', 'other']) await node.post('/tenants', { name }, bearer('admin'))
+  const headers = { ...json, ...bearer('ann'), 'changewell-consumer': '0123456789abcdef' }
+  const report = (fields: object, tenant = 1): Request => (
+    { method: 'POST', path: `/tenants/${tenant}/consumers`, headers, body: JSON.stringify({ name: 'web', revision: 1, ...fields }) })
+  t.equal(await compare(t, node, report({}), 'a valid report'), true)
+  await send(node, report({ name: 'fast' }))
+  const [normal, fast] = node.app.consumers.reports.list(0).map(({ name, ageMs, ...rest }) => rest)
+  t.strictSame(fast, normal)
+  t.equal((await send(node, report({}, 2))).status, 403)
+  for (const request of [report({ name: '' }), report({ other: 1 }), report({ failed: true })]) {
+    t.equal(await compare(t, node, request, `${request.path} ${request.body}`), false)
+  }
+  t.match((await send(node, report({ revision: 99 }))).text, 'REVISION_AHEAD')
+  write('tokens', `${tokenOf('admin')} admin\n`)
+  await node.app.access.reload()
+  t.equal((await send(node, report({}))).status, 401)
+})
+
 test('rejects a revoked token on a connection that uses the fast path', async (t) => {
   const { config, write } = files(t, { tokens: ['ann'] })
   const node = await startCounting(t, config)

@@ -9,12 +9,13 @@ import { clusterIdHeader } from '../../storage/cluster-id.ts'
 import { feedCookie } from '../../http/feed-cookie.ts'
 import { pageLimits, revisionPattern, type Limits } from '../../http/limits.ts'
 import { referenceTo } from '../../http/references.ts'
-import { change, changePage, clusterId, knownRightsHeader, nextPage, problems, rightsHeader, tenantParams, withHeaders } from '../../http/route-schemas.ts'
+import { change, changePage, clusterId, consumerHeader, knownRightsHeader, nextPage, problems, rightsHeader, tenantParams, withHeaders } from '../../http/route-schemas.ts'
 import { sendJson } from '../../http/send-json.ts'
 import { endAtAccessChange, newestOfEachKey, renderPage } from '../../feed/page.ts'
 import type { View } from '../../auth/visibility/feed-view.ts'
 import { confirmInherit, inheritHeader } from '../inherit.ts'
 import { deletedProblem, effectiveQueryOf, filterOf, framingOf, sinceOf, waitSecondsOf, type FilterQuery } from './query.ts'
+import { trackConsumer } from './track-consumer.ts'
 import { EffectiveSource, type EffectiveQuery } from '../../feed/effective-source.ts'
 import { historySource, tenantSource, type Source } from '../../feed/source.ts'
 import { sourceInTurns } from '../../feed/source-in-turns.ts'
@@ -66,6 +67,7 @@ const tenantQuery = Type.Object({
 const feedHeaders = Type.Object({
   'last-event-id': Type.Optional(Type.String({ description: 'Revision to resume after. It overrides `since`. Browsers send this header when they reconnect.', examples: ['1041'], limits: sinceLimits })),
   prefer: Type.Optional(Type.String({ description: 'Alternative to `block`: `wait=30` waits up to 30 seconds for a change.', examples: ['wait=30'] })),
+  ...consumerHeader,
 })
 
 const feedResponseHeaders = {
@@ -260,7 +262,7 @@ async function readRoutes (instance: FastifyInstance): Promise<void> {
     reply.raw.flushHeaders()
     const hold = (bytes: number): () => void => app.responses.hold(owner, bytes)
     if (request.method === 'HEAD') reply.raw.end()
-    else feed.openStream(owner, { response: reply.raw, source, view, framing, since, hold })
+    else feed.openStream(owner, { response: reply.raw, source, view, framing, since, hold }, trackConsumer(request))
     return reply
   }
 
@@ -327,4 +329,4 @@ function firstOf (header: string | string[] | undefined): string | undefined {
   return Array.isArray(header) ? header[0] : header
 }
 
-export default fp(readRoutes, { name: 'api/read-changes', fastify: '5.x', encapsulate: true, dependencies: ['storage', 'raft', 'feed', 'auth', 'metrics', 'shares'] })
+export default fp(readRoutes, { name: 'api/read-changes', fastify: '5.x', encapsulate: true, dependencies: ['storage', 'raft', 'feed', 'auth', 'metrics', 'shares', 'consumers'] })

@@ -12,7 +12,7 @@ import { findProposal } from '../../proposals/act.ts'
 import { checksOf, detailOf } from '../../proposals/checks.ts'
 import { Permitted } from '../../proposals/permitted.ts'
 import { finalWrite } from '../../proposals/step-writes.ts'
-import { list } from '../consumers.ts'
+import { list } from '../consumers/index.ts'
 import { gaps, idParams } from './schemas.ts'
 
 const listedMax = 100

@@ -1,14 +1,15 @@
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
 import fp from 'fastify-plugin'
 import type { TypeBoxTypeProvider } from '@fastify/type-provider-typebox'
-import { consumerStates, type ConsumerList } from '../../model/consumer.ts'
-import { collectionBytesMax } from '../../model/names.ts'
-import { Problem } from '../../model/problem.ts'
-import { Type } from '../../model/schema-type.ts'
-import type { TenantNode } from '../../storage/rows/catalog.ts'
-import { anonymous, type Principal } from '../auth/credentials/principal.ts'
-import { lagMax } from '../consumers/backlog.ts'
-import { problems, tenantParams } from '../http/route-schemas.ts'
+import { consumerStates, type ConsumerList } from '../../../model/consumer.ts'
+import { collectionBytesMax } from '../../../model/names.ts'
+import { Problem } from '../../../model/problem.ts'
+import { Type } from '../../../model/schema-type.ts'
+import type { TenantNode } from '../../../storage/rows/catalog.ts'
+import { lagMax } from '../../consumers/backlog.ts'
+import { consumerHeader, problems, tenantParams } from '../../http/route-schemas.ts'
+import { acceptReport, newestRevisionIn } from './accept-report.ts'
+import { fastReports } from './fast-reports.ts'
 
 const revision = (description: string) => Type.Integer({
   minimum: 0, maximum: Number.MAX_SAFE_INTEGER, description, examples: [3],
@@ -60,11 +61,12 @@ export const list = Type.Object({
     tenantId: Type.Optional(Type.String({ description: 'Id of the tenant.' })),
     ...reported,
     identity: Type.Optional(Type.String({ description: 'Identity of the consumer. Absent for anonymous callers.' })),
-    state: Type.Enum([...consumerStates], { description: '`late` if the lag is above 0, `silent` if the consumer has stopped reporting, and `failed` if it has ended because of an error. With `since`, `rejected` means that the selected changes caused the rejection.' }),
+    state: Type.Enum([...consumerStates], { description: '`late` if the lag is above 0, `silent` if the consumer has missed three reports or has lost its stream, and `failed` if it has ended because of an error. With `since`, `rejected` means that the selected changes caused the rejection.' }),
     lag: Type.Integer({ description: `Number of changes that concern the consumer, and that it has not applied. At most ${lagMax}.` }),
     lagSeconds: Type.Integer({ description: 'Age of the oldest of these changes.' }),
     reportedAt: Type.String({ format: 'date-time', description: 'Time of the last report.' }),
     ageSeconds: Type.Optional(Type.Number({ description: 'Age of the last report.' })),
+    silentSeconds: Type.Optional(Type.Number({ description: 'Time since the consumer has fallen silent. Absent with `revoked`.' })),
     revoked: Type.Optional(Type.Boolean({ description: 'True if the consumer is silent because its credentials can no longer read the tenant.' })),
     causedByWrite: Type.Optional(Type.Boolean({ description: 'Only with `since`: true if the selected changes caused the rejection or the failure.' })),
     replaced: Type.Optional(Type.Boolean({ description: 'Only with `since`: true if the consumer has applied later changes, and a value of the selected changes has been replaced. It may never have used this value.' })),
@@ -96,9 +98,6 @@ export const list = Type.Object({
 /** A report can name a revision that the consumer has read from another node. */
 const catchUpSeconds = 1
 
-/** A report stays valid for this time after its token has expired. */
-const renewalMs = 60_000
-
 async function consumerRoutes (instance: FastifyInstance): Promise<void> {
   const app = instance.withTypeProvider<TypeBoxTypeProvider>()
   const { config, consumers, database, feed } = app
@@ -112,29 +111,15 @@ async function consumerRoutes (instance: FastifyInstance): Promise<void> {
       description: 'Records which revision a program has applied or rejected. The node keeps the report in memory, so the request needs no leader and creates no revision. A revision that does not exist is refused.',
       tags: ['changes'],
       params: tenantParams(),
+      headers: Type.Object(consumerHeader),
       body: report,
       response: { 200: accepted, ...problems },
     },
   }, async (request, reply) => {
-    const { instance: process = '', inherit = false, stopped, failed, intervalSeconds, ...fields } = request.body
-    if (failed === true && fields.rejected === undefined) throw new Problem('INVALID_FIELD', { field: '/rejected', reason: 'is required with `failed`' })
     // The report would confirm or reject writes in advance.
-    await reach(Math.max(fields.revision, fields.rejected?.revision ?? 0), catchUpSeconds, reply)
-    const { identity, authored } = app.access.of(request)
-    const tokenId = authored.attribution?.tokenId
-    const tenant = find(request.params.tenant)
-    const reportSeconds = intervalSeconds ?? consumers.reports.intervalSeconds
-    consumers.reports.add({
-      ...fields,
-      tenants: tenant.path,
-      instance: process,
-      inherit,
-      intervalSeconds: reportSeconds,
-      ...(identity !== null && { identity }),
-      ...(tokenId ? { tokenId } : {}),
-      ...((stopped === true || failed === true) && { stopped: true }),
-      ...(failed === true && { failed }),
-    }, readCheck(request.caller?.principal ?? anonymous, tenant.id), identity === null ? undefined : request.owner)
+    await reach(newestRevisionIn(request.body), catchUpSeconds, reply)
+    const reportSeconds = acceptReport(app, request, find(request.params.tenant))
+    app.allowFastPath(request, fastReports, { headers: ['changewell-consumer'] })
     return { reportSeconds }
   })
 
@@ -188,22 +173,6 @@ async function consumerRoutes (instance: FastifyInstance): Promise<void> {
     if (wanted <= feed.tail.lastRevision) return
     if (!await feed.reach(wanted, seconds, reply)) throw new Problem('REVISION_AHEAD', { since: wanted, revision: database.revision })
     app.access.recheck(reply.request)
-  }
-
-  /**
-   * Returns a function that checks whether the caller can still read a tenant. A closure in the handler would keep the
-   * whole request in memory.
-   */
-  function readCheck (principal: Principal, tenant: number): () => boolean {
-    const { access } = app
-    return () => {
-      if (!access.isOn) return true
-      const name = database.catalog.tenantById(tenant)?.name
-      const standing = access.permissions.standingOf(principal)
-      // A program replaces a token that expires, and reports with the new one a few seconds later.
-      const hasExpired = standing !== null && standing.expiresAt + renewalMs < Date.now()
-      return name !== undefined && standing?.rights.covers('read', name) === true && !hasExpired
-    }
   }
 
   function find (reference: string): TenantNode {

@@ -1,0 +1,69 @@
+import type { FastifyInstance, FastifyRequest } from 'fastify'
+import type { ConsumerReport } from '../../../model/consumer.ts'
+import { Problem } from '../../../model/problem.ts'
+import type { TenantNode } from '../../../storage/rows/catalog.ts'
+import { anonymous, type Principal } from '../../auth/credentials/principal.ts'
+import type { Report } from '../../consumers/reports.ts'
+import { streamKey } from '../../consumers/streams.ts'
+import { ownerOf } from '../../shares/owner.ts'
+
+export interface ReportBody extends Partial<ConsumerReport> {
+  name: string
+  revision: number
+  intervalSeconds?: number
+  stopped?: boolean
+  failed?: boolean
+}
+
+interface ReportRequest extends Pick<FastifyRequest, 'caller'> {
+  headers: { 'changewell-consumer'?: string | undefined }
+  body: ReportBody
+}
+
+/** A report stays valid for this time after its token has expired. */
+const renewalMs = 60_000
+
+export function newestRevisionIn ({ revision, rejected }: ReportBody): number {
+  return Math.max(revision, rejected?.revision ?? 0)
+}
+
+/**
+ * Records a report whose revisions this node has. Returns the seconds until the next report.
+ *
+ * @throws Problem INVALID_FIELD, TOO_MANY_READERS
+ */
+export function acceptReport (app: FastifyInstance, request: ReportRequest, tenant: TenantNode): number {
+  const { name, instance = '', revision, collections, inherit = false, rejected, stopped, failed } = request.body
+  if (failed === true && rejected === undefined) throw new Problem('INVALID_FIELD', { field: '/rejected', reason: 'is required with `failed`' })
+  const { reports } = app.consumers
+  const { identity, authored } = app.access.of(request)
+  const tokenId = authored.attribution?.tokenId
+  const consumerId = request.headers['changewell-consumer']
+  const intervalSeconds = request.body.intervalSeconds ?? reports.intervalSeconds
+  const report: Report = { name, instance, revision, inherit, intervalSeconds, tenants: tenant.path }
+  if (collections !== undefined) report.collections = collections
+  if (rejected !== undefined) report.rejected = rejected
+  if (identity !== null) report.identity = identity
+  if (tokenId) report.tokenId = tokenId
+  if (consumerId !== undefined) report.streamKey = streamKey(tenant.id, identity, consumerId)
+  if (stopped === true || failed === true) report.stopped = true
+  if (failed === true) report.failed = true
+  const isAuthorized = readCheck(app, request.caller?.principal ?? anonymous, tenant.id)
+  reports.add(report, isAuthorized, identity === null ? undefined : ownerOf(app.database, identity))
+  return intervalSeconds
+}
+
+/**
+ * Returns a function that checks whether the caller can still read a tenant. A closure in the handler would keep the
+ * whole request in memory.
+ */
+function readCheck ({ access, database }: FastifyInstance, principal: Principal, tenant: number): () => boolean {
+  return () => {
+    if (!access.isOn) return true
+    const name = database.catalog.tenantById(tenant)?.name
+    const standing = access.permissions.standingOf(principal)
+    // A program replaces a token that expires, and reports with the new one a few seconds later.
+    const hasExpired = standing !== null && standing.expiresAt + renewalMs < Date.now()
+    return name !== undefined && standing?.rights.covers('read', name) === true && !hasExpired
+  }
+}
