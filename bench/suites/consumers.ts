@@ -1,58 +1,106 @@
-import { Agent, request } from 'node:http'
-import { join } from 'node:path'
-import { text } from 'node:stream/consumers'
+import { execFileSync, type ChildProcess } from 'node:child_process'
+import { join, resolve } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
+import type { ConsumerList } from '../../model/consumer.ts'
+import { runProgram, startChild } from '../children.ts'
 import { cpuSeconds } from '../measure/cpu-time.ts'
 import { describeMachine } from '../measure/machine.ts'
+import { median } from '../measure/quantile.ts'
 import { shown } from '../report/numbers.ts'
 import { publish } from '../report/publish.ts'
-import { sendRequest } from '../servers/bench-server.ts'
+import { sendRequest, type BenchServer } from '../servers/bench-server.ts'
 import { startChangewell } from '../servers/changewell.ts'
 import { withDataFolder, type SuiteOptions } from './setup.ts'
 
-const path = '/tenants/bench/consumers'
+type Counts = ConsumerList['counts']
 
-/** Measures the CPU time that a node needs for the periodic reports of many consumers, and for a list of them. */
+/** The rate of periodic reports on a node. Replicas that start at this rate do not report all at once. */
+const replicasPerSecond = 200
+const trials = 3
+
+/** Measures what idle replicas cost a node, how fast they confirm a write, and how fast a killed one is noticed. */
 export function consumers (options: SuiteOptions): Promise<void> {
-  const count = options.quick ? 1000 : 10_000
+  // Each replica has two connections, and a node accepts 20,000 by default.
+  const count = options.quick ? 1000 : 9900
   return withDataFolder(async (folder) => {
-    const node = await startChangewell({ dist: options.dist, dataDir: join(folder, 'node') })
-    const agents = Array.from({ length: count }, () => new Agent({ keepAlive: true, maxSockets: 1 }))
-    const report = (at: number): Promise<number> => new Promise((resolve, reject) => {
-      const body = { name: 'checkout', instance: `checkout-6d4cf56db6-${at}:1`, revision: 2, inherit: true }
-      const headers = { 'content-type': 'application/json', 'x-request-id': crypto.randomUUID() }
-      request({ port: node.port, host: '127.0.0.1', method: 'POST', path, headers, agent: agents[at] }, (response) => {
-        text(response).then((answer) => JSON.parse(answer).reportSeconds).then(resolve, reject)
-      }).on('error', reject).end(JSON.stringify(body))
+    const program = resolve(folder, 'fleet')
+    execFileSync('go', ['build', '-C', 'clients/go', '-buildvcs=false', '-o', program, './internal/fleet'])
+    const env = { CHANGEWELL_STREAMS_MAX: '20000' }
+    const node = await startChangewell({ dist: options.dist, dataDir: join(folder, 'node'), env })
+    const url = `http://127.0.0.1:${node.port}`
+    const empty = await percentOfCore(node, 5)
+    await startReplicas(program, url, count - 1)
+    const victim = await startReplicas(program, url, 1)
+    await untilCounts(node, ({ current }) => current === count)
+    const idle = await percentOfCore(node, Math.max(15, count / replicasPerSecond))
+
+    const confirmation = await timesOf(node, trials, async () => {
+      const { revision } = JSON.parse(await sendRequest(node, 'PUT', '/tenants/bench/collections/values/keys/key', { data: Date.now() }))
+      await untilCounts(node, ({ current }) => current === count, `&since=${revision - 1}&until=${revision}`)
     })
-    const percentOfCore = async (run: () => Promise<unknown>): Promise<number> => {
-      const [cpu, start] = [await cpuSeconds(node.pid), performance.now()]
-      await run()
-      return (await cpuSeconds(node.pid) - cpu) / (performance.now() - start) * 1e5
-    }
-    try {
-      const idle = await percentOfCore(() => sleep(5000))
-      for (let at = 0; at < count; at++) await report(at)
-      const seconds = await report(0)
-      const reporting = await percentOfCore(() => Promise.all(agents.map(async (_, at) => {
-        await sleep(at / count * seconds * 1000)
-        await report(at)
-      })))
-      const before = await cpuSeconds(node.pid)
-      for (let left = 10; left > 0; left--) await sendRequest(node, 'GET', path)
-      const listMs = (await cpuSeconds(node.pid) - before) * 100
-      await publish('consumers', [
-        '# Consumers', '',
-        `Measured with \`npm run bench -- consumers\`. Each of ${count.toLocaleString('en')} consumers has its own connection ` +
-          `without TLS, and reports at the interval that the node sets: ${seconds} seconds.`, '',
-        '| load | CPU of the node |', '| :-- | --: |',
-        `| none | ${shown(idle)} % of a core |`,
-        `| periodic reports | ${shown(reporting)} % of a core |`,
-        `| one list of all consumers | ${shown(listMs)} ms |`, '',
-        'Machine:', '', ...(await describeMachine(folder)).map((line) => `- ${line}`), '',
-      ].join('\n'), options)
-    } finally {
-      for (const agent of agents) agent.destroy()
-    }
+    const command = await timesOf(node, trials, () => runProgram([
+      process.execPath, resolve(options.dist, 'app/main.js'), 'put', 'bench/values', 'key', String(Date.now()),
+      '--url', url, '--wait', '60s', '--min-consumers', String(count),
+    ]))
+    const list = await timesOf(node, trials, () => sendRequest(node, 'GET', '/tenants/bench/consumers'))
+    const death = await timesOf(node, 1, async () => {
+      victim.kill('SIGKILL')
+      await untilCounts(node, ({ silent, current }) => silent === 1 && current === count - 1)
+    })
+    await publish('consumers', [
+      '# Consumers', '',
+      `Measured with \`npm run bench -- consumers\`, which needs Go. ${count.toLocaleString('en')} replicas of the Go library read one node ` +
+        'with inheritance and without TLS, and share the cores with it. Each has one connection for its stream and one for its reports.', '',
+      '| load | CPU of the node, % of a core |', '| :-- | --: |',
+      `| none | ${shown(empty)} |`,
+      `| idle replicas: reports and heartbeats | ${shown(idle)} |`, '',
+      `The first three rows are medians of ${trials} trials. The CPU time includes the lists that wait for the result.`, '',
+      '| event | time, ms | CPU of the node, ms |', '| :-- | --: | --: |',
+      `| from a write to a list in which all have confirmed it | ${confirmation} |`,
+      `| \`changewell put --wait\`, from start to exit | ${command} |`,
+      `| one list of the consumers | ${list} |`,
+      `| from SIGKILL to a list in which this consumer is silent | ${death} |`, '',
+      'Machine:', '', ...(await describeMachine(folder)).map((line) => `- ${line}`), '',
+    ].join('\n'), options)
   })
+}
+
+function startReplicas (program: string, url: string, count: number): Promise<ChildProcess> {
+  const args = ['-url', url, '-count', String(count), '-gap', `${1000 / replicasPerSecond}ms`]
+  const child = startChild(program, args, { stdio: ['ignore', 'pipe', 'inherit'] })
+  return new Promise((resolve, reject) => {
+    child.stdout!.once('data', () => resolve(child))
+    child.once('exit', () => reject(new Error('the replicas did not open')))
+  })
+}
+
+async function untilCounts (node: BenchServer, condition: (counts: Counts) => boolean, query = ''): Promise<void> {
+  const deadline = performance.now() + 30_000
+  for (;;) {
+    await sleep(200)
+    const { counts } = JSON.parse(await sendRequest(node, 'GET', `/tenants/bench/consumers?limit=0${query}`)) as ConsumerList
+    if (condition(counts)) return
+    if (performance.now() > deadline) throw new Error(`unexpected states of the consumers: ${JSON.stringify(counts)}`)
+  }
+}
+
+async function percentOfCore ({ pid }: BenchServer, seconds: number): Promise<number> {
+  const before = await cpuSeconds(pid)
+  await sleep(seconds * 1000)
+  return (await cpuSeconds(pid) - before) / seconds * 100
+}
+
+/** Returns two cells of a table: the median duration, and the median CPU time of the node. */
+async function timesOf ({ pid }: BenchServer, count: number, run: () => Promise<unknown>): Promise<string> {
+  const elapsedMs: number[] = []
+  const cpuMs: number[] = []
+  while (elapsedMs.length < count) {
+    // A replica pauses after each report.
+    await sleep(500)
+    const [cpu, start] = [await cpuSeconds(pid), performance.now()]
+    await run()
+    elapsedMs.push(performance.now() - start)
+    cpuMs.push((await cpuSeconds(pid) - cpu) * 1000)
+  }
+  return `${shown(median(elapsedMs))} | ${shown(median(cpuMs))}`
 }
