@@ -1,3 +1,4 @@
+import type { Socket } from 'node:net'
 import { hostname } from 'node:os'
 import { json } from 'node:stream/consumers'
 import type { Test } from 'tap'
@@ -57,6 +58,45 @@ testClients('is listed as a consumer by default, until it closes', async (t, ada
   t.match(consumer.instance, new RegExp(`^${hostname()}:${adapter.process.pid}:\\d{8}$`))
   await replicas[1]!.close()
   await waitFor(async () => (await consumersOf(tenant)).length === 0, 'the last report')
+})
+
+testClients('falls silent when it is killed, but not when a proxy cuts its stream', async (t, adapter, language) => {
+  const tenant = await Tenant.create(node)
+  // With this interval, only the streams can show the difference.
+  const proxy = await interceptReports(t, async (exchange) => {
+    const { url, headers } = exchange.request
+    const report = { ...await json(exchange.request) as object, intervalSeconds: 3600 }
+    const { text } = await node.post(url!, report, { 'changewell-consumer': String(headers['changewell-consumer']) })
+    respond(200, text)(exchange)
+  })
+  const options = { urls: [proxy.url], tenant: tenant.name }
+  const cut = await adapter.open(t, { ...options, consumer: { name: 'cut' } })
+  await cut.reached(await tenant.put('key', 1))
+  await reported(tenant, ({ state }) => state === 'current')
+  proxy.disconnect()
+  const doomed = Adapter.start(t, language)
+  await doomed.open(t, { ...options, consumer: { name: 'killed' } })
+  await tenant.put('key', 2)
+  const states = async () => (await consumersOf(tenant)).map(({ name, state }) => `${name} ${state}`).join(', ')
+  await waitFor(async () => await states() === 'cut current, killed current', 'both reports')
+  await doomed.kill()
+  await waitFor(async () => (await states()).includes('silent'), 'a silent consumer')
+  t.equal(await states(), 'killed silent, cut current')
+})
+
+testClients('keeps a connection for its reports, and replaces it when it closes', async (t, adapter) => {
+  const tenant = await Tenant.create(node)
+  const sockets: Socket[] = []
+  const proxy = await interceptReports(t, async (exchange) => {
+    const { socket } = exchange.request
+    await json(exchange.request)
+    respond(200, '{"reportSeconds":1}')(exchange)
+    sockets.push(socket)
+  })
+  await adapter.open(t, { urls: [proxy.url], tenant: tenant.name })
+  await waitFor(() => new Set(sockets).size < sockets.length, 'two reports on one connection')
+  const closed = sockets.at(-1)!.end()
+  await t.resolves(waitFor(() => sockets.at(-1) !== closed, 'a report on another connection'))
 })
 
 testClients('reports after each write and each reconnection, but combines frequent writes', async (t, adapter) => {

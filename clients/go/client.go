@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	secure "crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/json"
@@ -33,6 +34,11 @@ type client struct {
 	token    tokenSource
 	nodes    []address
 	position atomic.Uint64
+	// consumerID links the streams to the reports, so that nodes notice when the process ends.
+	consumerID string
+	// reports keeps a connection, because all replicas report at once after a write.
+	// Only the reporter uses it.
+	reports *http.Transport
 }
 
 func newClient(options *Options) (*client, error) {
@@ -45,6 +51,9 @@ func newClient(options *Options) (*client, error) {
 		return nil, errorf("INVALID_OPTION", "Set both options CertFile and KeyFile, or neither.")
 	}
 	c := &client{options: options}
+	if !options.Consumer.Disabled {
+		c.consumerID = secure.Text()
+	}
 	c.token.path, c.token.last = options.TokenFile, strings.TrimSpace(options.Token)
 	for _, text := range options.URLs {
 		node, err := parseAddress(text)
@@ -84,6 +93,9 @@ func (c *client) send(ctx context.Context, path, accept string, body []byte) (*h
 		return nil, err
 	}
 	request.Header.Set("Accept", accept)
+	if c.consumerID != "" {
+		request.Header.Set("Changewell-Consumer", c.consumerID)
+	}
 	if body != nil {
 		request.Method = http.MethodPost
 		request.Header.Set("Content-Type", "application/json")
@@ -106,7 +118,7 @@ func (c *client) send(ctx context.Context, path, accept string, body []byte) (*h
 
 // exchange ends a request whenever its node is silent for too long.
 func (c *client) exchange(request *http.Request) (*http.Response, error) {
-	transport, err := newTransport(c.options)
+	transport, err := c.transportFor(request)
 	if err != nil {
 		return nil, err
 	}
@@ -121,6 +133,29 @@ func (c *client) exchange(request *http.Request) (*http.Response, error) {
 	heartbeat := cmp.Or(secondsIn(response, "Changewell-Heartbeat-Seconds"), heartbeatDefault)
 	response.Body = &watchedBody{response.Body, timer, heartbeat + heartbeatGrace, cancel}
 	return response, nil
+}
+
+func (c *client) transportFor(request *http.Request) (*http.Transport, error) {
+	if request.Method != http.MethodPost {
+		return newTransport(c.options)
+	}
+	if c.reports == nil {
+		transport, err := newTransport(c.options)
+		if err != nil {
+			return nil, err
+		}
+		transport.DisableKeepAlives = false
+		c.reports = transport
+	}
+	return c.reports, nil
+}
+
+// closeReports makes the next report read the PEM files and connect again.
+func (c *client) closeReports() {
+	if c.reports != nil {
+		c.reports.CloseIdleConnections()
+		c.reports = nil
+	}
 }
 
 type watchedBody struct {

@@ -53,7 +53,8 @@ func newReporter(client *client) *reporter {
 // run calls next for each report. Its result is nil while no node is connected.
 func (r *reporter) run(ctx context.Context, next func() *report) {
 	defer close(r.done)
-	for failures := 0; r.due.wait(ctx, r.interval); {
+	defer r.client.closeReports()
+	for failures := 0; r.due.wait(ctx, r.untilPeriodic()); {
 		current := next()
 		if current == nil {
 			continue
@@ -86,6 +87,7 @@ func (r *reporter) finish(last *report, hasFailed bool) {
 	defer time.AfterFunc(timeout, r.abort).Stop()
 	// An earlier report that arrives later would revive the consumer.
 	<-r.done
+	defer r.client.closeReports()
 	last.Stopped, last.Failed = true, hasFailed
 	if !r.isUnsupported && r.send(last) != nil && hasFailed {
 		// A node of 0.2.0 refuses this field. It lists the consumer as rejecting instead.
@@ -101,9 +103,17 @@ func (r *reporter) send(current *report) error {
 	}
 	var answer struct{ ReportSeconds float64 }
 	err = r.client.call(r.requests, "/tenants/"+current.tenantID+"/consumers", body, &answer)
+	if err != nil {
+		r.client.closeReports()
+	}
 	r.isUnsupported = err != nil && (hasCode(err, "ROUTE_NOT_FOUND") || problemOf(err).status == 405)
 	if answer.ReportSeconds > 0 {
 		r.interval = time.Duration(min(answer.ReportSeconds, 3600) * float64(time.Second))
 	}
 	return err
+}
+
+// untilPeriodic ends at a full second, because reports that arrive together cost a node less.
+func (r *reporter) untilPeriodic() time.Duration {
+	return r.interval - time.Duration(time.Now().Nanosecond())
 }

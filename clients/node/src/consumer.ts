@@ -1,4 +1,4 @@
-import { randomInt } from 'node:crypto'
+import { randomInt, randomUUID } from 'node:crypto'
 import { hostname } from 'node:os'
 import { parse } from 'node:path'
 import { assertName } from './checks.ts'
@@ -41,6 +41,8 @@ export function newInstance (): string {
 
 /** Tracks which revision the program has applied, and which it has rejected. */
 export class Consumer {
+  /** Links the streams to the reports, so that nodes notice when the process ends. */
+  readonly headers = { 'changewell-consumer': randomUUID() }
   readonly #identity: Omit<Report, 'revision' | 'rejected'>
   readonly #isManual: boolean
   /** Revision of the last step that concerns the program. */

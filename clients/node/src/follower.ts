@@ -11,6 +11,8 @@ import { warn } from './warn.ts'
 
 export interface FollowerOptions {
   http: Http
+  /** Additional headers of the streams. */
+  headers: Record<string, string>
   copy: Copy
   /** Name or id of the tenant. */
   tenant: string
@@ -151,9 +153,9 @@ export class Follower {
 
   /** Opens a stream. Fails if the node belongs to another cluster. An empty id matches all clusters. */
   async #open (node: Node, path: string, clusterId: string): Promise<IncomingMessage> {
-    const { http, inherit, signal } = this.#options
+    const { http, headers, inherit, signal } = this.#options
     try {
-      const response = await http.send(node, path, { headers: { accept: 'application/x-ndjson' }, inherit, signal })
+      const response = await http.send(node, path, { headers: { ...headers, accept: 'application/x-ndjson' }, inherit, signal })
       if (isSame(clusterOf(response), clusterId)) return response
       response.destroy()
     } catch (error) {

@@ -111,7 +111,8 @@ export class Replica extends EventEmitter<Events> {
     const copyName = copyNameOf(this.ring ?? options.tenant, inherit)
     this.#options = options
     this.#consumer = options.consumer === false ? null : new Consumer(options.consumer ?? {}, inherit)
-    this.#reporter = new Reporter(http, () => this.#nextReport())
+    const headers = this.#consumer?.headers ?? {}
+    this.#reporter = new Reporter(http, headers, () => this.#nextReport())
     const { validate, decrypt } = options
     this.#validation = validate === undefined ? null : new Validation(this.#copy, validate, decrypt)
     this.#file = options.folder === undefined
@@ -126,6 +127,7 @@ export class Replica extends EventEmitter<Events> {
     }, inherit)
     this.#follower = new Follower({
       http,
+      headers,
       copy: this.#copy,
       tenant: options.tenant,
       rings,

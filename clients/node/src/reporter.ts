@@ -16,6 +16,7 @@ const failMsMax = 3000
 /** Sends the reports of a consumer, one at a time. Ignores all errors, and does not keep the process running. */
 export class Reporter {
   readonly #http: Http
+  readonly #headers: Record<string, string>
   readonly #next: () => { tenantId: string, report: Report } | null
   readonly #closed = new AbortController()
   #timer: NodeJS.Timeout | undefined
@@ -29,8 +30,9 @@ export class Reporter {
   #notBefore = 0
 
   /** @param next returns the current report, or null while no node confirms the copy */
-  constructor (http: Http, next: () => { tenantId: string, report: Report } | null) {
+  constructor (http: Http, headers: Record<string, string>, next: () => { tenantId: string, report: Report } | null) {
     this.#http = http
+    this.#headers = { ...headers, 'content-type': 'application/json' }
     this.#next = next
   }
 
@@ -67,7 +69,9 @@ export class Reporter {
   #schedule (): void {
     if (this.#isClosing) return
     clearTimeout(this.#timer)
-    const delayMs = Math.max(this.#isDue ? 0 : this.#intervalMs, this.#notBefore - performance.now())
+    // Reports that arrive together, at a full second, cost a node less.
+    const periodicMs = this.#intervalMs - Date.now() % 1000
+    const delayMs = Math.max(this.#isDue ? 0 : periodicMs, this.#notBefore - performance.now())
     this.#timer = setTimeout(() => this.#report(), delayMs).unref()
   }
 
@@ -86,7 +90,7 @@ export class Reporter {
   async #send (tenantId: string, report: Report & { stopped?: true, failed?: true }): Promise<boolean> {
     try {
       const response = await this.#http.send(this.#http.nodes.current, `/tenants/${tenantId}/consumers`, {
-        method: 'POST', headers: { 'content-type': 'application/json' }, body: JSON.stringify(report), signal: this.#closed.signal,
+        method: 'POST', headers: this.#headers, body: JSON.stringify(report), signal: this.#closed.signal,
       })
       const { reportSeconds } = JSON.parse(await bodyOf(response))
       if (reportSeconds > 0) this.#intervalMs = Math.min(intervalMsMax, reportSeconds * 1000)

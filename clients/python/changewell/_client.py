@@ -1,6 +1,8 @@
 import json
 import os
 import random
+import secrets
+import selectors
 import socket
 import ssl
 import threading
@@ -36,6 +38,10 @@ class Client:
         self._certificates = certificates
         self._sockets: set[socket.socket] = set()
         self._is_closed = False
+        # Links the streams to the reports, so that nodes notice when the process ends.
+        self._consumer_id = secrets.token_hex(16)
+        # The reporter keeps its connection, because all replicas report at once after a write.
+        self._kept: tuple[Address, HTTPConnection] | None = None
 
     def use_next_node(self) -> None:
         self.nodes = self.nodes[1:] + self.nodes[:1]
@@ -49,13 +55,17 @@ class Client:
     def send(self, path: str, accept: str, body: object = None) -> Iterator[HTTPResponse]:
         """Yield a successful response, which fails if the node misses a heartbeat."""
         node, token = self.nodes[0], self.token.read()
-        headers = {"Accept": accept}
+        headers = {"Accept": accept, "Changewell-Consumer": self._consumer_id}
         if authorization := f"Bearer {token}" if token else node.authorization:
             headers["Authorization"] = authorization
-        with ExitStack() as stack:
+        with ExitStack() as closing, ExitStack() as stack:
             try:
-                connection = self._connect(node, stack)
+                connection = self._connect(node) if body is None else self._reuse(node)
                 channel = connection.sock
+                closing.callback(connection.close)
+                closing.callback(self._sockets.discard, channel)
+                if self._is_closed:
+                    raise ConnectionAbortedError("the replica was closed")
                 channel.settimeout(_HEADERS_SECONDS)
                 if body is None:
                     connection.request("GET", node.prefix + path, headers=headers)
@@ -71,9 +81,29 @@ class Client:
             heartbeat = _seconds_in(response, "Changewell-Heartbeat-Seconds") or _HEARTBEAT_SECONDS_DEFAULT
             channel.settimeout(heartbeat + _HEARTBEAT_GRACE_SECONDS)
             yield response
+            if body is not None and response.isclosed() and not response.will_close:
+                self._kept = (node, connection)
+                closing.pop_all()
 
-    def _connect(self, node: Address, stack: ExitStack) -> HTTPConnection:
-        with self.connecting:
+    def _reuse(self, node: Address) -> HTTPConnection:
+        """Return the connection of the last report if it is still usable, or else a new one."""
+        if self._kept is not None:
+            kept_node, connection = self._kept
+            if kept_node == node and not _has_ended(connection):
+                self._kept = None
+                return connection
+        self.close_kept()
+        return self._connect(node)
+
+    def close_kept(self) -> None:
+        if self._kept is not None:
+            _, connection = self._kept
+            self._kept = None
+            self._sockets.discard(connection.sock)
+            connection.close()
+
+    def _connect(self, node: Address) -> HTTPConnection:
+        with self.connecting, ExitStack() as stack:
             connection = HTTPConnection(node.host, node.port, timeout=_CONNECT_SECONDS)
             if node.is_secure:
                 context = self._certificates.context()
@@ -81,9 +111,7 @@ class Client:
             stack.callback(connection.close)
             connection.connect()
             self._sockets.add(connection.sock)
-            stack.callback(self._sockets.discard, connection.sock)
-        if self._is_closed:
-            raise ConnectionAbortedError("the replica was closed")
+            stack.pop_all()
         return connection
 
     def close(self) -> None:
@@ -97,6 +125,8 @@ class Client:
     def reset_after_fork(self) -> None:
         """Drop the inherited connections. A shutdown would also end them for the parent."""
         self.connecting = threading.Lock()
+        self._consumer_id = secrets.token_hex(16)
+        self._kept = None
         while self._sockets:
             with suppress(OSError):
                 os.close(self._sockets.pop().detach())
@@ -115,6 +145,13 @@ def inheritance_unsupported() -> ChangewellError:
         "A proxy must forward the response header Changewell-Inherit."
     )
     return ChangewellError("INHERITANCE_UNSUPPORTED", message, 400)
+
+
+def _has_ended(idle: HTTPConnection) -> bool:
+    """An idle connection becomes readable when the other side closes it."""
+    with selectors.DefaultSelector() as selector:
+        selector.register(idle.sock, selectors.EVENT_READ)
+        return bool(selector.select(0))
 
 
 def _error_of(response: HTTPResponse) -> ChangewellError:

@@ -1,3 +1,5 @@
+import time
+
 from ._client import Client
 from ._error import problem_of
 from ._state import Report, State
@@ -20,7 +22,8 @@ class Reporter:
     def run(self) -> None:
         state = self._state
         while not state.closed.is_set():
-            state.report_due.wait(self._interval_seconds)
+            # Reports that arrive together, at a full second, cost a node less.
+            state.report_due.wait(self._interval_seconds - time.time() % 1)
             state.report_due.clear()
             report = state.report()
             if report is None or state.closed.is_set():
@@ -30,6 +33,7 @@ class Reporter:
             state.closed.wait(self._pause_seconds if self._is_supported else _UNSUPPORTED_SECONDS)
         if state.last_report is not None and self._is_supported:
             self._send_last(state.last_report)
+        self._client.close_kept()
 
     def _send_last(self, report: Report) -> None:
         report.body["stopped"] = True

@@ -4,10 +4,12 @@ import java.net.InetAddress;
 import java.net.UnknownHostException;
 import java.security.SecureRandom;
 import java.util.List;
+import java.util.UUID;
 import java.util.stream.Collectors;
 
 /** Tracks which revision the program has applied, and which it has rejected. */
 final class ConsumerState {
+    static final String ID_HEADER = "Changewell-Consumer";
     static final int NAME_LENGTH_MAX = 128;
     static final int COLLECTIONS_MAX = 32;
     private static final int REASON_LENGTH_MAX = 1000;
@@ -38,6 +40,8 @@ final class ConsumerState {
         }
     }
 
+    /** Links the streams to the reports, so that nodes notice when the process ends. */
+    final String id = UUID.randomUUID().toString();
     /** Two containers can have the same host name and the same process id. */
     private final int number = 10_000_000 + new SecureRandom().nextInt(90_000_000);
     private final String name;

@@ -210,7 +210,9 @@ final class Follower implements Runnable {
     }
 
     private Response get(Node node, String path) throws InterruptedException {
-        return http.send(node, http.request(node, path).header("Accept", "application/x-ndjson, application/json"));
+        var request = http.request(node, path).header("Accept", "application/x-ndjson, application/json");
+        if (live.consumer != null) request.header(ConsumerState.ID_HEADER, live.consumer.id);
+        return http.send(node, request);
     }
 
     private Edit.Identity findTenant(Node node) throws InterruptedException {

@@ -88,7 +88,9 @@ final class Reporter {
     private void schedule() {
         if (isClosing) return;
         timer.cancel(false);
-        long delayMs = Math.max(isDue ? 0 : intervalMs, notBeforeMs - nowMs());
+        // Reports that arrive together, at a full second, cost a node less.
+        long periodicMs = intervalMs - System.currentTimeMillis() % 1000;
+        long delayMs = Math.max(isDue ? 0 : periodicMs, notBeforeMs - nowMs());
         timer = TIMERS.schedule(this::report, delayMs, TimeUnit.MILLISECONDS);
     }
 
@@ -109,6 +111,7 @@ final class Reporter {
         String path = "/tenants/" + Http.escape(subject.copy.identity.tenantId()) + "/consumers";
         byte[] body = Json.encode(live.consumer.report(subject.copy.revision, subject.rejection, ending));
         try (Response response = http.sendShort(node, http.request(node, path)
+                .header(ConsumerState.ID_HEADER, live.consumer.id)
                 .header("Content-Type", "application/json").POST(BodyPublishers.ofByteArray(body)))) {
             if (response.status >= 300) throw response.problem();
             succeeded(Json.readObject(response.text()).get("reportSeconds") instanceof Number seconds
