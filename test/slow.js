@@ -65,7 +65,7 @@ const long = {
   'test/queue': ['kill'],
   'test/raft/log': ['damage', 'kill'],
   'test/raft/snapshots': ['files'],
-  'test/rollouts': ['faults', 'health', 'other-writes'],
+  'test/rollouts': ['commands', 'faults', 'health', 'hooks', 'other-writes'],
   'test/schemas': ['commands', 'races', 'slow-schemas'],
   'test/shares': ['greedy'],
   'test/snapshot': ['snapshot'],
