@@ -1,5 +1,4 @@
 import type { FastifyInstance, FastifyRequest } from 'fastify'
-import type { Problem } from '../../model/problem.ts'
 import type { WriteProposal } from '../../model/types.ts'
 import { boundValuesOf } from '../schemas/bindings.ts'
 import { inputFor } from '../webhooks/payload.ts'
@@ -35,9 +34,4 @@ export function checksOf (app: FastifyInstance, request: FastifyRequest, write: 
       if (!outcome.ok) throw app.rejectionOf(request, { then: [] }, outcome)
     },
   }]
-}
-
-/** Returns the text that the API shows for a problem. */
-export function detailOf (app: FastifyInstance, problem: Problem): string {
-  return (JSON.parse(app.renderProblem(problem).body) as { detail: string }).detail
 }

@@ -6,7 +6,7 @@ import { RolloutDriver } from '../rollouts/driver.ts'
 import { callHealthCheck } from '../rollouts/health-check.ts'
 import { redactParams } from '../auth/visibility/redaction.ts'
 import { authorRefusal } from './author.ts'
-import { detailOf } from './checks.ts'
+import { detailOf } from './problem-detail.ts'
 import { ProposalKeeper, type LeaderContext } from './keeper.ts'
 import { proposalMetrics } from './metrics.ts'
 
