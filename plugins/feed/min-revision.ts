@@ -20,6 +20,8 @@ async function minRevision (app: FastifyInstance): Promise<void> {
 
   async function waitFor (wanted: number, reply: FastifyReply): Promise<void> {
     database.assertNotLost(wanted)
+    // A read makes the leader send the entries that it has deferred for a read-only replica.
+    if (database.revision < wanted) app.raft.readBarrier().catch(() => {})
     if (await feed.reach(wanted, timeoutSeconds, reply)) return
     throw new Problem('REVISION_TIMEOUT', { wanted, revision: database.revision, timeoutSeconds })
   }
@@ -36,4 +38,4 @@ function revisionOf (header: FastifyRequest['headers'][string]): number {
   throw new Problem('INVALID_FIELD', { field: 'changewell-min-revision', reason: 'must be a revision (an integer from 0)' })
 }
 
-export default fp(minRevision, { name: 'min-revision', fastify: '5.x', dependencies: ['auth', 'feed', 'storage'] })
+export default fp(minRevision, { name: 'min-revision', fastify: '5.x', dependencies: ['auth', 'feed', 'raft', 'storage'] })

@@ -5,11 +5,12 @@ import {
   startTransfer, stepLeader, tickLeader,
 } from './leader.ts'
 import type { ProposalRefusal, ProposalResult } from './leader.ts'
+import { markBusy } from './learner-batching.ts'
 import { totalBytes } from './log.ts'
 import type { Message, MessageType } from './messages.ts'
 import { resolveOptions } from './options.ts'
 import type { CoreOptions } from './options.ts'
-import { releaseUncommitted, sendEntries } from './replication.ts'
+import { releaseUncommitted, sendDeferred, sendEntries } from './replication.ts'
 import { RaftState } from './state.ts'
 import type {
   Configuration, Entry, EntryId, HardState, MemberStatus, NodeId, ProposedEntry, ReadState, Snapshot, SoftState, Status,
@@ -171,6 +172,14 @@ export class Core {
   reportUnreachable (id: NodeId): void {
     const progress = this.#raft.membership.progress.get(id)
     if (this.#raft.isLeader && progress !== undefined) handleUnreachable(this.#raft, id, progress)
+  }
+
+  /** Reports that a caller of the member waits for a write, so that the leader defers no appends for the member. */
+  reportBusy (id: NodeId): void {
+    const progress = this.#raft.membership.progress.get(id)
+    if (!this.#raft.isLeader || progress === undefined) return
+    markBusy(this.#raft, progress)
+    sendDeferred(this.#raft, id, progress)
   }
 
   /** Reports whether a snapshot transfer to the member succeeded. */

@@ -1,10 +1,12 @@
 import { changeConfiguration, decodeChange, isJoint, isVoter } from './configuration.ts'
+import { canDefer, recordRead } from './learner-batching.ts'
 import type { AppendResponse, HeartbeatResponse, Message } from './messages.ts'
 import { applyChange } from './progress.ts'
 import type { Progress } from './progress.ts'
 import { voteResult } from './quorum.ts'
 import {
-  advanceCommit, appendProposals, broadcastAppend, broadcastEntries, broadcastHeartbeat, sendAppend, sendEntries,
+  advanceCommit, appendProposals, broadcastAppend, broadcastEntries, broadcastHeartbeat, broadcastProposal,
+  requestConfirmation, sendAppend, sendDeferred, sendEntries,
 } from './replication.ts'
 import type { RaftState, ReadRequest } from './state.ts'
 import { entryTypes } from './types.ts'
@@ -105,7 +107,7 @@ function proposeAsLeader (raft: RaftState, entries: readonly ProposedEntry[]): P
     raft.pendingChangeIndex = pendingChangeIndex
     return refused('too-much-uncommitted')
   }
-  broadcastAppend(raft)
+  broadcastProposal(raft)
   return { result: 'appended', term: raft.term, index }
 }
 
@@ -141,13 +143,14 @@ function handleAppendResponse (raft: RaftState, message: AppendResponse, progres
     raft.traceProgress(from, progress)
   }
 
+  const sendsMore = from !== raft.id && !canDefer(raft, progress)
   if (advanceCommit(raft)) {
     startPostponedReads(raft)
     broadcastAppend(raft)
-  } else if (from !== raft.id && progress.needsCommit(raft.log.committed)) {
+  } else if (sendsMore && progress.needsCommit(raft.log.committed)) {
     sendAppend(raft, from, progress)
   }
-  if (from !== raft.id) {
+  if (sendsMore) {
     while (sendEntries(raft, from, progress));
   }
   if (from === raft.transferee && progress.match === raft.log.lastIndex) sendTimeoutNow(raft, from)
@@ -327,6 +330,11 @@ function recheckReads (raft: RaftState): void {
 
 function startRead (raft: RaftState, { from, context }: ReadRequest): void {
   const { committed: index } = raft.log
+  const reader = raft.membership.progress.get(from)
+  if (reader !== undefined && from !== raft.id) {
+    recordRead(raft, reader)
+    sendDeferred(raft, from, reader)
+  }
   const ownAck = new Map([[raft.id, true]])
   const isQuorum = voteResult(raft.membership.configuration, ownAck) === 'won'
   const hasLease = raft.options.leaseReads && raft.ticks < raft.leaseUntil && !raft.leaseRevoked
@@ -334,7 +342,7 @@ function startRead (raft: RaftState, { from, context }: ReadRequest): void {
     respond(raft, { from, context }, index)
   } else if (!raft.pendingReads.some((read) => read.context === context)) {
     raft.pendingReads.push({ from, context, index, startedAt: raft.ticks, acks: ownAck })
-    broadcastHeartbeat(raft, context)
+    requestConfirmation(raft, context)
   }
 }
 

@@ -47,6 +47,11 @@ export interface CoreSettings {
   /** Limits for appends that one follower has not acknowledged. */
   inflightMessagesMax: number
   inflightBytesMax: number
+  /**
+   * After about this many appends to all learners together, further ones wait for the next heartbeat. With Infinity,
+   * learners get the same messages as voters.
+   */
+  learnerAppendsMax: number
   /** Limit for proposed data that is not applied yet. Further proposals are refused. */
   uncommittedBytesMax: number
   /** Maximum size of the entries that are being applied. */
@@ -89,6 +94,7 @@ const defaults: CoreSettings = {
   appendBytesMax: 1024 * 1024,
   inflightMessagesMax: 256,
   inflightBytesMax: 16 * 1024 * 1024,
+  learnerAppendsMax: Infinity,
   uncommittedBytesMax: Infinity,
   applyingBytesMax: 16 * 1024 * 1024,
 }

@@ -28,6 +28,12 @@ export class Progress {
   paused = false
   /** In state 'snapshot': index of the snapshot in transfer. */
   pendingSnapshot = 0
+  /** True until an append reaches the end of the leader's log. */
+  isCatchingUp = true
+  /** Tick of the last read request from the member. */
+  readAt = -Infinity
+  /** The leader defers no appends for the member up to this tick. */
+  busyUntil = -Infinity
   readonly inflights: Inflights
   /** The highest commit index sent to the member. This value decreases when messages may have been lost. */
   #sentCommit = 0
@@ -114,6 +120,7 @@ export class Progress {
     this.state = state
     this.next = next
     this.paused = false
+    this.isCatchingUp = true
     this.pendingSnapshot = 0
     this.inflights.clear()
   }

@@ -1,4 +1,5 @@
 import { allMembers } from './configuration.ts'
+import { canDefer, isBatched } from './learner-batching.ts'
 import { dataBytes, totalBytes } from './log.ts'
 import type { Progress } from './progress.ts'
 import { committedIndex } from './quorum.ts'
@@ -43,9 +44,27 @@ export function advanceCommit (raft: RaftState): boolean {
 
 /** Sends an append to each follower, even without new entries, to distribute the commit index. */
 export function broadcastAppend (raft: RaftState): void {
+  broadcast(raft, raft.learnerAppends < raft.options.learnerAppendsMax)
+}
+
+/** Sends proposed entries. If the limit allows only one append for each learner, it is saved for the commit. */
+export function broadcastProposal (raft: RaftState): void {
+  const { learners } = raft.membership.configuration
+  broadcast(raft, raft.learnerAppends + learners.length < raft.options.learnerAppendsMax)
+}
+
+function broadcast (raft: RaftState, includesAll: boolean): void {
   for (const [id, progress] of raft.membership.progress) {
-    if (id !== raft.id) sendAppend(raft, id, progress)
+    if (id === raft.id) continue
+    if (!canDefer(raft, progress)) sendAppend(raft, id, progress)
+    else if (includesAll && sendAppend(raft, id, progress)) raft.learnerAppends++
   }
+}
+
+/** Sends the entries and the commit index that a learner still lacks. Returns false if nothing was sent. */
+export function sendDeferred (raft: RaftState, to: NodeId, progress: Progress): boolean {
+  if (!isBatched(raft, progress) || progress.state !== 'replicate') return false
+  return send(raft, to, progress, progress.needsCommit(raft.log.committed))
 }
 
 /** Sends new entries to each follower that needs them. */
@@ -78,6 +97,7 @@ function send (raft: RaftState, to: NodeId, progress: Progress, allowEmpty: bool
   raft.send({ type: 'append', to, index, logTerm, commit: log.committed, entries })
   progress.sent(entries.length, totalBytes(entries))
   progress.sentCommit(log.committed)
+  progress.isCatchingUp = progress.paused || progress.next <= log.lastIndex
   return true
 }
 
@@ -94,16 +114,26 @@ function sendSnapshot (raft: RaftState, to: NodeId, progress: Progress): boolean
   return true
 }
 
-/**
- * Sends a heartbeat to each follower. The responses to a heartbeat with a read context confirm that this node still
- * leads.
- */
+/** Sends a heartbeat to each follower. A deferred append takes the place of the heartbeat. */
 export function broadcastHeartbeat (raft: RaftState, context: string | null): void {
+  raft.learnerAppends = 0
   for (const [to, progress] of raft.membership.progress) {
     if (to === raft.id) continue
-    // Beyond `match`, the follower's log may differ from the leader's.
-    const commit = Math.min(progress.match, raft.log.committed)
-    raft.send({ type: 'heartbeat', to, commit, context })
-    progress.sentCommit(commit)
+    if (sendDeferred(raft, to, progress)) raft.learnerAppends++
+    else sendHeartbeat(raft, to, progress, context)
   }
+}
+
+/** Sends heartbeats whose responses confirm that this node still leads. The responses of learners would not count. */
+export function requestConfirmation (raft: RaftState, context: string): void {
+  for (const [to, progress] of raft.membership.progress) {
+    if (to !== raft.id && !isBatched(raft, progress)) sendHeartbeat(raft, to, progress, context)
+  }
+}
+
+function sendHeartbeat (raft: RaftState, to: NodeId, progress: Progress, context: string | null): void {
+  // Beyond `match`, the follower's log may differ from the leader's.
+  const commit = Math.min(progress.match, raft.log.committed)
+  raft.send({ type: 'heartbeat', to, commit, context })
+  progress.sentCommit(commit)
 }

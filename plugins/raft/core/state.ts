@@ -63,6 +63,8 @@ export class RaftState {
   pendingChangeIndex = 0
   /** Size of the proposed data that is not applied yet. */
   uncommittedBytes = 0
+  /** Number of appends since the last heartbeat that count towards `learnerAppendsMax`. */
+  learnerAppends = 0
   /** Reads that wait for a quorum to confirm this leader, oldest first (Raft thesis, section 6.4). */
   pendingReads: PendingRead[] = []
   /** Reads that arrived before this leader committed an entry of its own term. */

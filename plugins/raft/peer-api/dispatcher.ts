@@ -13,7 +13,7 @@ import type { Transport } from '../transport/index.ts'
 
 export interface PeerDispatcherOptions {
   /** Null while this node does not participate in a cluster. */
-  replica: () => Pick<Replica, 'leader' | 'step' | 'flushNow' | 'reportSnapshot'> | null
+  replica: () => Pick<Replica, 'leader' | 'step' | 'flushNow' | 'reportBusy' | 'reportSnapshot'> | null
   appliedIndex: () => number
   router: Pick<Router, 'answer'>
   admission: Pick<Admission, 'answer'> & { reachability: Pick<Admission['reachability'], 'answer'> }
@@ -96,6 +96,7 @@ export class PeerDispatcher {
       case methods.propose: {
         const forwarded = decodeForwarded(body)
         log.debug({ from, ...forwarded.origin }, 'received forwarded proposal')
+        this.#options.replica()?.reportBusy(from)
         const result = encodeResult(await router.answer(forwarded))
         // Send delayed messages now. The peer needs the commit index to apply the write and respond to its client.
         this.#options.replica()?.flushNow(from)

@@ -60,6 +60,9 @@ export interface ReplicaOptions {
   onFailure: (error: Error) => void
 }
 
+/** With the default heartbeat, two read-only replicas get about 80 writes per second without batching. */
+const learnerAppendsMax = 32
+
 /**
  * Runs the Raft core with a clock, the log, the database and the network. Work that arrives in one turn of the event
  * loop is batched: one log append, one message per peer, one database batch.
@@ -128,6 +131,7 @@ export class Replica {
       applied: database.applied.index,
       electionTicks: electionTicks(heartbeatMs, electionMs),
       uncommittedBytesMax: options.uncommittedBytesMax,
+      learnerAppendsMax,
       random: (limit) => Math.floor(Math.random() * limit),
       incarnation: randomBytes(4).toString('hex'),
       trace: options.onTrace,
@@ -163,7 +167,7 @@ export class Replica {
       database,
       onApplied: options.onApplied,
       onBatchDone: () => {
-        this.#compactor.compactIfDue(!this.#isOnlyVoter)
+        this.#compactor.compactIfDue(!this.#isOnlyVoter || this.#configuration.learners.length > 0)
         wakeIfNeeded()
       },
       onFailure,
@@ -351,8 +355,15 @@ export class Replica {
     this.#scheduleTurn()
   }
 
-  /** Sends the commit index to a peer without delay. */
+  /** Reports that a caller of the peer waits for a write. The peer then gets new entries without batching. */
+  reportBusy (id: NodeId): void {
+    this.#core.reportBusy(id)
+    if (this.#core.hasReady) this.#scheduleTurn()
+  }
+
+  /** Sends deferred entries and the commit index to a peer without delay. */
   flushNow (id: NodeId): void {
+    this.reportBusy(id)
     this.#coalescer.flushNow(id)
   }
 

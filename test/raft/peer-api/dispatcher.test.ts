@@ -15,7 +15,11 @@ function build (more: Partial<PeerDispatcherOptions>): { dispatcher: PeerDispatc
   const reports: [string, boolean][] = []
   const dispatcher = new PeerDispatcher({
     replica: () => ({
-      leader: a, step: () => {}, flushNow: () => {}, reportSnapshot: (id, arrived) => { reports.push([id, arrived]) },
+      leader: a,
+      step: () => {},
+      flushNow: () => {},
+      reportBusy: () => {},
+      reportSnapshot: (id, arrived) => { reports.push([id, arrived]) },
     }),
     appliedIndex: () => 7,
     router: { answer: async () => ({ result: 'not-leader' }) },
@@ -33,7 +37,13 @@ t.test('reports an installed snapshot to the next leader if the first request fa
   const requested: string[] = []
   const leaders = [a, null, b]
   const { dispatcher } = build({
-    replica: () => ({ leader: leaders.shift() ?? null, step: () => {}, flushNow: () => {}, reportSnapshot: () => {} }),
+    replica: () => ({
+      leader: leaders.shift() ?? null,
+      step: () => {},
+      flushNow: () => {},
+      reportBusy: () => {},
+      reportSnapshot: () => {},
+    }),
     transport: {
       request: async (to, method) => {
         requested.push(to)

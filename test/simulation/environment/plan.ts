@@ -26,6 +26,7 @@ export interface Plan {
   appendBytesMax: number
   inflightMessagesMax: number
   inflightBytesMax: number
+  learnerAppendsMax: number
   uncommittedBytesMax: number
   applyingBytesMax: number
   /** Delay between an event and the driver turn that processes it. 0 for no delay. */
@@ -90,11 +91,18 @@ export function usesRollouts (seed: number): boolean {
   return seed % 18 === 10
 }
 
+/** A quarter of the seeds batch the appends for learners. */
+function learnerAppendsMaxOf (seed: number): number {
+  const limits: Record<number, number> = { 9: 0, 11: 3, 12: 32, 15: 0 }
+  return limits[seed % 16] ?? Infinity
+}
+
 export function planOf (random: Random, seed: number): Plan {
   const plan = {
     ...anyPlan(random),
     receipts: seed % receiptsEvery === 0,
     pendingValuesMax: seed % 4 === 3 ? 3 : 0,
+    learnerAppendsMax: learnerAppendsMaxOf(seed),
     changesAccess: seed % 20 === 7,
     expires: usesExpiry(seed),
     rollsOut: usesRollouts(seed),
@@ -120,7 +128,7 @@ function leaderAttackPlan (plan: Plan, random: Random): Plan {
   }
 }
 
-function anyPlan (random: Random): Omit<Plan, 'receipts' | 'pendingValuesMax' | 'changesAccess' | 'expires' | 'rollsOut'> {
+function anyPlan (random: Random): Omit<Plan, 'receipts' | 'pendingValuesMax' | 'learnerAppendsMax' | 'changesAccess' | 'expires' | 'rollsOut'> {
   const limit = (small: number): number => random.weighted([[2, 1_000_000], [1, small], [1, 1]])
   const weight = (): number => random.weighted([[1, 0], [2, 1], [1, 4]])
   const electionTicks = random.between(4, 10)

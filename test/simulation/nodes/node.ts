@@ -181,6 +181,7 @@ export class SimNode implements DriverIo<Outcome | null>, DiskOwner {
       appendBytesMax: plan.appendBytesMax,
       inflightMessagesMax: plan.inflightMessagesMax,
       inflightBytesMax: plan.inflightBytesMax,
+      learnerAppendsMax: plan.learnerAppendsMax,
       uncommittedBytesMax: plan.uncommittedBytesMax,
       applyingBytesMax: plan.applyingBytesMax,
       random: (limit) => random.below(limit),
