@@ -13,6 +13,7 @@ const suites: Record<string, () => Promise<(options: SuiteOptions) => Promise<vo
   lifecycle: async () => (await import('./suites/lifecycle.ts')).lifecycle,
   clients: async () => (await import('./suites/clients.ts')).clients,
   production: async () => (await import('./suites/production.ts')).production,
+  delivery: async () => (await import('./suites/delivery.ts')).delivery,
   'fan-out': async () => (await import('./suites/fan-out.ts')).fanOut,
   readers: async () => (await import('./suites/readers.ts')).readers,
   consumers: async () => (await import('./suites/consumers.ts')).consumers,

@@ -18,6 +18,12 @@ export interface GoJob {
   hasRequestId?: boolean
 }
 
+/** Opens streams, sends changes to all of them, or closes them. `filter` is the query of a stream in Changewell. */
+export type ReadersJob =
+  { operation: 'connect', readers: number, callers: number, filter: string } |
+  { operation: 'deliver', changes: number } |
+  { operation: 'disconnect' }
+
 /** The load client in Go, which runs in its own process and does one job at a time. */
 export class GoClient {
   readonly #child: ChildProcess
@@ -35,7 +41,7 @@ export class GoClient {
   }
 
   /** @throws Error when a request fails; the program has then printed the reason */
-  async load (job: GoJob): Promise<LoadResult> {
+  async load (job: GoJob | (ReadersJob & Pick<GoJob, 'server'>)): Promise<LoadResult> {
     this.#child.stdin!.write(JSON.stringify(job))
     const { done, value } = await this.#results.next()
     if (done === true) throw new Error('the Go client exited')

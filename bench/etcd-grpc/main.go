@@ -18,12 +18,15 @@ import (
 
 type job struct {
 	Server        string  `json:"server"`    // "changewell" or "etcd"
-	Operation     string  `json:"operation"` // a name in operations
+	Operation     string  `json:"operation"` // a name in operations, or a method of readers
 	HasNewKeys    bool    `json:"hasNewKeys"`
 	Callers       int     `json:"callers"`
 	HasRequestID  bool    `json:"hasRequestId"`
 	WarmupSeconds float64 `json:"warmupSeconds"`
 	Seconds       float64 `json:"seconds"`
+	Readers       int     `json:"readers"`
+	Filter        string  `json:"filter"`
+	Changes       int     `json:"changes"`
 }
 
 type result struct {
@@ -46,6 +49,10 @@ func main() {
 			server["batch"](n)
 		}
 	}
+	streams := map[string]*readers{
+		"changewell": {watch: watchChangewell(port), put: servers["changewell"]["put"]},
+		"etcd":       {watch: watchEtcd(etcdPort), put: servers["etcd"]["put"]},
+	}
 	jobs, results := json.NewDecoder(os.Stdin), json.NewEncoder(os.Stdout)
 	for {
 		var next job
@@ -53,9 +60,22 @@ func main() {
 			return
 		}
 		hasNewKeys, hasRequestID = next.HasNewKeys, next.HasRequestID
-		if err := results.Encode(run(next, servers[next.Server][next.Operation])); err != nil {
+		if err := results.Encode(dispatch(next, servers[next.Server], streams[next.Server])); err != nil {
 			log.Fatal(err)
 		}
+	}
+}
+
+func dispatch(job job, server operations, streams *readers) result {
+	switch job.Operation {
+	case "connect":
+		return streams.connect(job)
+	case "deliver":
+		return streams.deliver(job)
+	case "disconnect":
+		return streams.disconnect()
+	default:
+		return run(job, server[job.Operation])
 	}
 }
 

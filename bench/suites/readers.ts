@@ -14,6 +14,7 @@ import { publish } from '../report/publish.ts'
 import { sendRequest, type BenchServer } from '../servers/bench-server.ts'
 import { makeCertificates } from '../servers/certificates.ts'
 import { peerSettings, startBuiltNode, startChangewell, type NodeProcess } from '../servers/changewell.ts'
+import { manyReplicas } from './many-replicas.ts'
 import { keys, value, withDataFolder, type SuiteOptions } from './setup.ts'
 
 interface Cluster {
@@ -46,7 +47,7 @@ export function readers (options: SuiteOptions): Promise<void> {
     await client.send(leader, readKeys.map((key) => leader.put(key, value)))
     const replicas: NodeProcess[] = []
     const columns: Array<Record<string, number>> = []
-    const counts = quick ? [0, 1] : [0, 1, 2, 4]
+    const counts = quick ? [0, 1] : [0, 1, 4, 8]
     for (const count of counts) {
       while (replicas.length < count) replicas.push(await addReplica(leader, { dist, dataDir: join(folder, `replica-${replicas.length}`), env }))
       const cluster = { leader, replicas, servers: count === 0 ? [leader] : replicas, ca }
@@ -56,14 +57,18 @@ export function readers (options: SuiteOptions): Promise<void> {
         ...await measureStreams(cluster, streams),
       })
     }
+    for (const node of [...replicas, leader]) await node.stop()
     const rows = Object.keys(columns.at(-1)!).map((name) => [name, ...columns.map((column) => name in column ? shown(column[name]!) : '')])
     await publish('readers', `${[
       '# Readers and read-only replicas',
-      'Measured with `npm run bench -- readers`. One voter has up to four read-only replicas, with TLS for clients and peers. The replicas serve ' +
+      'Measured with `npm run bench -- readers`. One voter has up to eight read-only replicas, with TLS for clients and peers. The replicas serve ' +
         `all readers, or the leader if there are none. Each serving node has ${streams.toLocaleString('en')} streams. Reads come from 64 callers, ` +
         'on one node at a time. All processes share the cores, so the table shows CPU time and no rates. The last row ' +
         'includes the heartbeats of the leader while the replicas send the change, which takes longer with each replica.',
       renderTable([['read-only replicas', ...counts.map(String)], ...rows]),
+      'Simulated replicas use the peer protocol without TLS, but store nothing. The next table shows the leader of three real voters. ' +
+        'One caller writes without a pause. The time of a write includes the heartbeats.',
+      await manyReplicas(join(folder, 'voter'), options),
       (await describeMachine(folder)).map((line) => `- ${line}`).join('\n'),
     ].join('\n\n')}\n`, options)
   })

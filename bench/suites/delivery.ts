@@ -1,0 +1,86 @@
+import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { buildPrograms } from '../etcd-grpc/build.ts'
+import { GoClient, type ReadersJob } from '../etcd-grpc/go-client.ts'
+import type { Figure } from '../measure/figure.ts'
+import { cpuTime, loadFigure, p99, rate, withCpuTime, type Aspect } from '../measure/load-section.ts'
+import { describeMachine } from '../measure/machine.ts'
+import { inRounds } from '../measure/rounds.ts'
+import { renderMarkdown } from '../report/markdown.ts'
+import { publish } from '../report/publish.ts'
+import { sendRequest } from '../servers/bench-server.ts'
+import { makeCertificates } from '../servers/certificates.ts'
+import { startChangewell } from '../servers/changewell.ts'
+import { startEtcd } from '../servers/etcd.ts'
+import { value, withDataFolder, type SuiteOptions } from './setup.ts'
+
+const own = 'tenant=bench'
+const inherited = 'tenant=bench/production&inherit=true'
+const loads = [{ count: 2000, filter: own }, { count: 2000, filter: inherited }, { count: 9000, filter: inherited }]
+
+/** Number of readers that connect at the same time. */
+const callers = 32
+
+/** Time for a server to close the connections of the previous load. */
+const closingMs = 1000
+
+const cpuPerReader: Aspect = { ...cpuTime, unit: 'CPU µs per reader' }
+
+/** Compares Changewell with etcd when thousands of readers connect, and when a change goes to all of them. */
+export async function delivery (options: SuiteOptions): Promise<void> {
+  const { dist, quick, print } = options
+  const rounds = quick ? 2 : 5
+  print('building etcd and its Go client ...')
+  const programs = buildPrograms()
+  await withDataFolder(async (folder) => {
+    const mutualTls = await makeCertificates(dist, join(folder, 'certs'))
+    const env = { CHANGEWELL_STREAMS_MAX: '20000' }
+    const changewell = await startChangewell({ dist, dataDir: join(folder, 'node'), mutualTls, env })
+    await sendRequest(changewell, 'POST', '/tenants', { name: 'bench/production' })
+    await sendRequest(changewell, 'PUT', '/tenants/bench/collections/values/sharing')
+    const etcd = (await startEtcd(join(folder, 'etcd'), programs.etcd, mutualTls))!
+    const client = new GoClient(programs.client, changewell.port, etcd.port, value, join(folder, 'certs'))
+    const servers = [['changewell', changewell], ['etcd', etcd]] as const
+    const run = (job: ReadersJob, times = 1) => inRounds(servers.map(([server, processes]) => ({
+      name: processes.name,
+      measure: () => withCpuTime(processes, () => client.load({ server, ...job })),
+    })), times)
+
+    // The client writes its keys before the first job, which must therefore not be measured.
+    await run({ operation: 'connect', readers: quick ? 50 : 500, callers, filter: own })
+    const changes: Figure[] = []
+    const connections: Figure[] = []
+    for (const { count, filter } of loads) {
+      await run({ operation: 'disconnect' })
+      await sleep(closingMs)
+      const readers = quick ? count / 20 : count
+      const title = `${readers.toLocaleString('en')} readers${filter === inherited ? ' with `inherit=true`' : ''}`
+      print(`${title} ...`)
+      const connected = await run({ operation: 'connect', readers, callers, filter })
+      connections.push(...[cpuPerReader, p99, rate('per second')].map((aspect) => loadFigure(title, connected, aspect)))
+      const deliver = { operation: 'deliver', changes: Math.round(30_000 / count) } as const
+      await run(deliver)
+      const delivered = await run(deliver, rounds)
+      changes.push(...[cpuPerReader, p99].map((aspect) => loadFigure(title, delivered, aspect)))
+    }
+    await run({ operation: 'disconnect' })
+    await publish('delivery', renderMarkdown({
+      title: 'Delivery, compared with etcd',
+      introduction: [
+        'Measured with `npm run bench -- delivery` ([how to read the results](../../docs/operating/benchmarks.md)). Each reader has its ' +
+        'own connection with mutual TLS. A Go program reads etcd 3.7 with the official client, and Changewell over HTTP/1.1. etcd has ' +
+        'no inheritance, so its readers always watch a prefix. Above 1×, Changewell is better. CPU time is the time of the server.',
+      ],
+      machine: await describeMachine(folder),
+      sections: [{
+        title: 'A change to all readers',
+        about: `Latency is the time from the start of a put until a reader has its value of 200 bytes. Medians of ${rounds} rounds.`,
+        figures: changes,
+      }, {
+        title: 'New readers',
+        about: `${callers} readers connect at a time, each with a full handshake, as after a restart. Each row is a single measurement.`,
+        figures: connections,
+      }],
+    }), options)
+  })
+}
