@@ -68,5 +68,5 @@ export async function unseal (json: string, place: SealedPlace, keys: readonly P
     }
   }
   throw refusal(`it is sealed for ${envelope.names.join(', ')}, but not for this private key. ` +
-    'Use another key file, or run: changewell reseal')
+    'Use the key of one of these recipients. With that key, changewell reseal adds newer recipients.')
 }

@@ -32,6 +32,17 @@ t.test('warns about a secret in plain text only on a terminal', async (t) => {
   t.equal((await run(t, args, settings)).stderr, '')
 })
 
+t.test('asks before plain text replaces a sealed value', async (t) => {
+  const stored = async () => (await node.get(`${keysPath}/db`)).body.data
+  const put = (answer: string) => runInTerminal(t, ['put', 'acme/settings', 'db', '--text', 'abc'], [['[y/N] ', answer]], settings)
+  const data = await stored()
+  t.equal((await put('\r')).code, 1)
+  t.strictSame(await stored(), data)
+  await put('y\r')
+  t.equal(await stored(), 'abc')
+  await node.put(`${keysPath}/db`, { data })
+})
+
 t.test('shows the author and the time of a sealed value', async (t) => {
   const { data } = (await node.get(`${keysPath}/db`)).body
   const { secret } = (await node.post('/auth/enable', {})).body

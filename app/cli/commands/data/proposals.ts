@@ -17,6 +17,7 @@ import { addNodeCommand, type NodeOptions } from '../../options/node-options.ts'
 import { confirm } from '../../terminal/confirm.ts'
 import { printJson } from '../../terminal/print-json.ts'
 import { printRows } from '../../terminal/print-rows.ts'
+import { printWarning } from '../../terminal/print-warning.ts'
 import { describeProposal, stateText } from '../../writes/describe-proposal.ts'
 import { parseWithChanges, undoHint } from '../../writes/listed-changes.ts'
 import { explainSubmission, type SubmitOptions } from '../../api/post-write.ts'
@@ -71,7 +72,9 @@ Examples:
     add(decision, description)
       .option('-m, --message <text>', 'Give the reason')
       .action(async (id: number, { url, json, message }: DecisionOptions) => {
-        printState(await request<ProposalSummary>(url, 'POST', `/proposals/${id}/${decision}`, { reason: message }), json)
+        const closed = await request<ProposalSummary>(url, 'POST', `/proposals/${id}/${decision}`, { reason: message })
+        printState(closed, json)
+        if (message && closed.reason !== message) printWarning('this reason was not stored, because the proposal was already closed.')
       })
   }
   add('renew', 'Propose the same values again, such as those of an outdated proposal, and print the new id. Nothing is merged.')

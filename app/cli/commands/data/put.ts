@@ -12,6 +12,7 @@ import { hintAtSimilarKey } from '../../writes/similar-key-hint.ts'
 import { readJson, readText } from '../../files/value-input.ts'
 import { recipientsOption, type RecipientOptions } from '../../sealing/recipients.ts'
 import { sealInput } from '../../sealing/seal-input.ts'
+import { confirmPlainText } from '../../sealing/confirm-plain.ts'
 import { warnAboutValues } from '../../sealing/warnings.ts'
 import { isSubmission } from '../../api/post-write.ts'
 import { addSubmitOptions } from '../../writes/submission.ts'
@@ -65,6 +66,7 @@ async function run (
   const data = options.seal
     ? await sealInput(target, key, argument, options)
     : await readPlain(argument, options, command)
+  await confirmPlainText(options.url, target, key, data)
   await warnAboutValues(options.url, [{ ...target, key, data }])
   await hintAtSimilarKey(target, key, options)
   if (options.dryRun ?? isSubmission(options)) await warnAboutTemporaryValue(target, key, options)
