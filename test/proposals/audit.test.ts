@@ -1,5 +1,6 @@
 import t from 'tap'
 import { run } from '../app/command.ts'
+import { runInTerminal } from '../app/terminal.ts'
 import type { Credentials } from '../auth/secured.ts'
 import { codeOf } from '../docs/code.ts'
 import { matches } from '../support/matches.ts'
@@ -89,6 +90,13 @@ t.test('says in the history why a rollout has paused or ended', async (t) => {
     const { stdout } = await command(auditor, 'history', production, '--limit', '1')
     t.match(stdout, new RegExp(`token:bob, rollout ${id}\n.*\nRollout ${id} is ${state}: slow pages\n$`, 's'))
   }
+})
+
+t.test('uses several lines for a change if the table is wider than the terminal', async (t) => {
+  await node.post('/imports', { changes: [put('WIDE', 1)], message: 'm'.repeat(300) }, admin)
+  const settings = { CHANGEWELL_URL: node.url, CHANGEWELL_TOKEN: auditor.authorization.split(' ')[1]! }
+  const { output } = await runInTerminal(t, ['audit', production], [], settings)
+  t.match(output, /NOT APPROVED\r\n {4}"m{300}"\r\n {4}\+ \S+WIDE: 1\r\n/)
 })
 
 t.test('fails exactly if the history has lost a part of the period', async (t) => {

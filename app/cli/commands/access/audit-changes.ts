@@ -94,8 +94,18 @@ function approvalOf ({ approver, expired, from, author }: Change): Approval {
 function printChanges (changes: Change[], isFirst: boolean): void {
   if (changes.length === 0) return
   const rows = changes.map((change) => rowOf(change).map(escapeLine))
+  if (!stdout.isTTY) return void stdout.write(rows.map((row) => `${row.join('\t')}\n`).join(''))
   const headings = isFirst ? [['REVISION', 'TIME', 'AUTHOR', 'APPROVAL', 'MESSAGE', 'CHANGE']] : []
-  stdout.write(stdout.isTTY ? table([...headings, ...rows]) : rows.map((row) => `${row.join('\t')}\n`).join(''))
+  const text = table([...headings, ...rows])
+  const fits = text.split('\n').every((line) => line.length <= stdout.columns)
+  stdout.write(fits ? text : rows.map(blockOf).join(''))
+}
+
+/** Puts the message and the change on lines of their own. */
+function blockOf (row: string[]): string {
+  const [message, change] = row.slice(-2)
+  const lines = [row.slice(0, -2).join('  '), ...message === '' ? [] : [`"${message}"`], change]
+  return `${lines.join('\n    ')}\n`
 }
 
 function rowOf (change: Change): string[] {
