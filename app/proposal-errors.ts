@@ -22,8 +22,9 @@ export const proposalErrors = {
     detail: ({ id, state, action }) => {
       const pausesByItself = action === 'resume' && state === 'paused'
       const reason = pausesByItself ? 'it continues by itself when the cause of its pause has ended' : `it is ${state}`
-      return `Cannot ${action} proposal ${id}, because ${reason}. This request has changed nothing. To see its events, run ` +
-        `\`changewell proposals show ${id}\`.`
+      const kind = ['pause', 'resume', 'abort', 'finish'].includes(action) ? 'rollout' : 'proposal'
+      return `Cannot ${action} ${kind} ${id}, because ${reason}. This request has changed nothing. To see its events, run ` +
+        `\`changewell ${kind}s show ${id}\`.`
     },
     example: { id: 17, state: 'rejected', action: 'approve' },
   },

@@ -81,6 +81,7 @@ function unknownResult (id: number, cause: string): ExplainedError {
 
 /** Prints only what is new, so that the log of a pipeline stays short. */
 class Progress {
+  readonly #skipped = new Set<string>()
   #eventCount = 0
   #status = ''
   #isFailing = false
@@ -89,6 +90,7 @@ class Progress {
     this.#isFailing = false
     for (const event of events.slice(this.#eventCount)) stderr.write(`${eventText(event)}\n`)
     this.#eventCount = events.length
+    for (const { ring } of stages.filter((stage) => stage.state === 'skipped')) this.#showSkipped(ring)
     if (state === 'open') return this.#showStatus(state, 'waiting for an approval')
     const stage = currentStage(stages)
     if (state !== 'running' || stage === undefined) return
@@ -99,6 +101,12 @@ class Progress {
   showFailure ({ message }: Error): void {
     if (!this.#isFailing) printWarning(`${message} Retrying.`)
     this.#isFailing = true
+  }
+
+  #showSkipped (ring: string): void {
+    if (this.#skipped.has(ring)) return
+    this.#skipped.add(ring)
+    printWarning(`the stage ${escapeLine(ring)} was skipped: no consumer there would get the values, or a person has finished the rollout.`)
   }
 
   /** @param status the line is omitted while this text stays the same */

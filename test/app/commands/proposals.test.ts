@@ -114,7 +114,8 @@ test('a second person reviews and decides', async (t) => {
     const renewed = idOf(await ann(`proposals renew ${id}`))
     const declined = await runInTerminal(t, [`proposals approve ${renewed}`], [['[y/N] ', 'n\r']], settingsOf(team.bob))
     matches(t, declined, { code: 1, output: /2 → 1.*Apply 1 change\?/s })
-    matches(t, await bob(`proposals reject ${renewed} -m late`), { code: 0, stdout: `proposal ${renewed}: rejected (late)\n` })
+    matches(t, await bob(`proposals reject ${renewed} -m late`), { code: 0, stdout: `proposal ${renewed}: rejected (late)\n`, stderr: '' })
+    matches(t, await bob(`proposals reject ${renewed} -m other`), { code: 0, stderr: /reason was not stored/ })
     matches(t, JSON.parse((await ann(`proposals show ${renewed} --json`)).stdout), { reason: 'late', changes: [{ before: 2 }] })
   })
 

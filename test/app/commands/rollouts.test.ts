@@ -51,7 +51,7 @@ t.test('lists, pauses, shows, resumes and aborts a rollout', async (t) => {
   t.equal(await valueOf(canary, 'A'), undefined)
   t.match(await metrics(), /^changewell_rollouts_recently_aborted 0$/m)
   t.equal((await rollouts('--all')).stdout, `${id}\taborted\t${production}\tcanary (1/2)\t\t\tToo slow\n`)
-  matches(t, await rollouts('finish', id), { code: 1, stdout: '', stderr: /aborted/ })
+  matches(t, await rollouts('finish', id), { code: 1, stdout: '', stderr: /finish rollout.*aborted.*rollouts show/ })
 })
 
 t.test('finishes a rollout, which can then no longer be aborted', async (t) => {
@@ -69,7 +69,8 @@ t.test('waits for the approval and the stages, and exits with 0 until an undo', 
   await waitFor(() => waiting.output.stderr.includes('canary: confirming, consumers: 1 late'), 'the stage')
   await report()
   const { revision } = await until(id, 'applied')
-  matches(t, await waiting.ended, { code: 0, stdout: `revision ${revision}\n`, stderr: /stage-passed canary\nfinished\n$/ })
+  const stderr = /stage-passed canary\nfinished\nchangewell: warning: the stage early was skipped.*\n$/
+  matches(t, await waiting.ended, { code: 0, stdout: `revision ${revision}\n`, stderr })
   await node.post(`/changes/${revision}/undo`, {}, admin)
   matches(t, await rollouts('wait', id), { code: 4, stdout: '', stderr: /was undone/ })
 })
