@@ -32,6 +32,8 @@ export function consumers (options: SuiteOptions): Promise<void> {
     await startReplicas(program, url, count - 1)
     const victim = await startReplicas(program, url, 1)
     await untilCounts(node, ({ current }) => current === count)
+    // The node compiles code and collects garbage for some time after the connections have opened.
+    await sleep(20_000)
     const idle = await percentOfCore(node, Math.max(15, count / replicasPerSecond))
 
     const confirmation = await timesOf(node, trials, async () => {
