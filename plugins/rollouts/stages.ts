@@ -46,7 +46,7 @@ function ringsFor ({ catalog, settings }: Database, tenants: string[], requests:
   const rings = children.filter((child) => child.ring === true).map(({ id, name }) => ({ id, name }))
   if (rings.length > 0) return rings
   if (children.length > 0) throw invalid(`/${at}/ring`, `names the tenant ${children[0]!.name}, which was not created with --ring`)
-  throw invalid(`/${at}/ring`, `names no ring of a changed tenant. Create it with: changewell tenants create ${tenants[0]}/${ring} --ring`)
+  throw invalid(`/${at}/ring`, `names no ring of a changed tenant. To create it, run \`changewell tenants create ${tenants[0]}/${ring} --ring\``)
 }
 
 /** @throws Problem INVALID_FIELD if the changed tenants have different default stages */
