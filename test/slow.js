@@ -26,7 +26,7 @@ const dependent = {
     'blocked-output', 'certs', 'closed-terminal', 'confirm', 'main', 'one-file', 'package', 'progress', 'serve', 'terminal-output',
   ],
   'test/app/commands': [
-    'completion', 'control-characters', 'edit', 'expiry', 'inheritance', 'login', 'past', 'patch', 'promote',
+    'completion', 'control-characters', 'edit', 'expiry', 'inheritance', 'login', 'past', 'patch', 'promote', 'proposals',
     'revert-question', 'slow', 'standard-output', 'tenants', 'text-differences', 'undo',
   ],
   'test/auth': ['allowed-origins', 'attribution', 'web-pages'],
