@@ -171,6 +171,10 @@ export class Feed {
     this.#closed = true
     clearInterval(this.#heartbeatTimer)
     this.waiters.close()
-    for (const stream of this.#streams) stream.end('shutdown')
+    for (const stream of this.#streams) {
+      // The delivery of the last write may not have reached this stream yet.
+      stream.pump()
+      stream.end('shutdown')
+    }
   }
 }
