@@ -64,7 +64,9 @@ export function judge (
 /** Returns `Stage.silentBefore` for a stage that starts now. The margin covers the clock of another leader. */
 export function silentBeforeOf (consumers: Consumer[], time: number): number {
   const silent = consumers.filter(({ state, revoked }) => state === 'silent' && revoked !== true)
-  return silent.reduce((newest, consumer) => Math.max(newest, Math.ceil(silentSince(consumer, time)) + 1000), 0)
+  if (silent.length === 0) return 0
+  // The start of a silence moves forward if a node forgets a lost stream, so each time before the stage must count.
+  return Math.ceil(silent.reduce((newest, consumer) => Math.max(newest, silentSince(consumer, time) + 1000), time))
 }
 
 export function isRunning ({ state }: Consumer): boolean {

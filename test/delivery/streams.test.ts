@@ -2,8 +2,10 @@ import { once } from 'node:events'
 import { get, type IncomingMessage } from 'node:http'
 import t from 'tap'
 import type { Consumer } from '../../model/consumer.ts'
+import type { Stage } from '../../model/rollout.ts'
 import { isSilent, type AgedReport } from '../../plugins/consumers/reports.ts'
 import { markLost, Streams } from '../../plugins/consumers/streams.ts'
+import { judge, silentBeforeOf } from '../../plugins/rollouts/verdict.ts'
 import { bearer, files } from '../auth/files.ts'
 import { pathOf, Service } from '../rollouts/service.ts'
 import { Cluster } from '../support/cluster/cluster.ts'
@@ -105,4 +107,14 @@ t.test('gives more time after many cuts, and limits the ended streams of each ow
   t.strictSame(silentAt(160_000, keys), ['alone', 'web-0', 'other'])
   now = 3_600_000
   t.strictSame(streams.list(0), { open: [], ended: [] })
+})
+
+t.test('does not blame a stage for an earlier death when the nodes forget the lost stream', async (t) => {
+  const deadFor = (silentSeconds: number) => [{ name: 'web', tenant: 'acme', state: 'silent', revision: 1, silentSeconds } as Consumer]
+  const start = 1_000_000
+  const stage = { silentBefore: silentBeforeOf(deadFor(300), start) } as Stage
+  const silenceAfterMinute = (seconds: number) => (
+    judge(deadFor(seconds), stage, { since: 1, until: 2 }, start + 60_000).silence)
+  t.equal(silenceAfterMinute(353), null, 'three missed reports take seven seconds longer than a lost stream')
+  t.match(silenceAfterMinute(52), /stopped reporting/, 'a death at the start of the stage counts')
 })
