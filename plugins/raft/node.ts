@@ -393,6 +393,7 @@ export class RaftNode implements Consensus {
     this.#closing.abort()
     if (this.#active?.replica.isLeader === true) await this.transferLeadership(null)
     await this.#router.drain(this.#options.writeTimeoutSeconds * 1000)
+    await this.#active?.replica.flushLearners()
     this.#active?.stopMembership()
     this.#snapshots.fetcher.close()
     this.#router.close()

@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto'
 import { addTimestamp, encodeOwnCommand } from '../../../model/command.ts'
 import { Problem } from '../../../model/problem.ts'
+import { nextTurn } from '../../../model/slices.ts'
 import type { Proposal } from '../../../model/types.ts'
 import type { Database } from '../../../storage/database/database.ts'
 import {
@@ -365,6 +366,17 @@ export class Replica {
   flushNow (id: NodeId): void {
     this.reportBusy(id)
     this.#coalescer.flushNow(id)
+  }
+
+  /** Sends all deferred entries before a shutdown, because the only voter has no successor that would send them. */
+  async flushLearners (): Promise<void> {
+    const { learners } = this.#configuration
+    if (!this.isLeader || learners.length === 0) return
+    for (const id of learners) this.reportBusy(id)
+    await nextTurn()
+    for (const id of learners) this.#coalescer.flushNow(id)
+    // The transport writes at the end of a turn.
+    await nextTurn()
   }
 
   transferLeadership (to: NodeId): void {
