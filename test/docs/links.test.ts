@@ -54,7 +54,7 @@ test('names only existing error codes', async (t) => {
     // The token of GitHub's command line.
     'GH_TOKEN',
     // Sealed values: the code of the clients, keys in examples, and the start of a constant of go-jose.
-    'UNSEAL_FAILED', 'DB_PASSWORD', 'SMTP_PASSWORD', 'API_TOKEN', 'ECDH_ES_A',
+    'UNSEAL_FAILED', 'DB_PASSWORD', 'SMTP_PASSWORD', 'LDAP_PASSWORD', 'API_TOKEN', 'ECDH_ES_A',
     // The code of a state that a validator refuses, a mark of the auditor's list, and variables in examples.
     'REJECTED', 'UNKNOWN', 'TIME_ZONE', 'CHAT_WEBHOOK_URL', 'TIMEOUT_MS',
   ])
