@@ -222,7 +222,8 @@ test('hides existing data from callers without the read role, also in receipts',
   const rejected = await client.put(above, longer, writer)
   matches(t, rejected, { status: 409, body: { code: 'TENANT_NAME_TOO_LONG', limitBytes: 512 } })
   t.match(rejected.body.detail, /^The rename would make the name of a child tenant too long\. /)
-  t.notMatch(rejected.text, /y{9}|513/)
+  // The random request id can contain the number.
+  t.notMatch(rejected.text.replace(rejected.body.instance, ''), /y{9}|513/)
   matches(t, await client.put(above, longer, all), { status: 409, body: { tenant: long, bytes: 513 } })
 })
 
