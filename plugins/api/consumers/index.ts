@@ -183,5 +183,5 @@ async function consumerRoutes (instance: FastifyInstance): Promise<void> {
 }
 
 export default fp(consumerRoutes, {
-  name: 'api/consumers', fastify: '5.x', encapsulate: true, dependencies: ['storage', 'feed', 'auth', 'consumers', 'shares'],
+  name: 'api/consumers', fastify: '5.x', encapsulate: true, dependencies: ['storage', 'feed', 'auth', 'consumers', 'shares', 'fast-path', 'tls', 'metrics'],
 })
