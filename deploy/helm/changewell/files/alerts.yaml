@@ -197,8 +197,6 @@ groups:
           summary: '{{ $value }} consumers are in the state {{ $labels.state }}'
           description: These programs may be down, or run with old values. Run "changewell consumers" to see their names and reasons.
 
-  - name: changewell-rollouts
-    rules:
       # All nodes report these metrics, but a node without a leader can have old values.
       - alert: ChangewellRolloutStuck
         expr: |
