@@ -48,7 +48,7 @@ inexpressible = re.compile("|".join([
     # A pattern for all IPv6 addresses would be unreadable.
     "must be host:port",
     # JSON Schema cannot compare two fields.
-    "inside the value that is moved",
+    "inside the value that is moved", "must not be before since",
     # Rights and subjects have rules that their descriptions state.
     "must name a tenant, unless", "only as a whole segment", "without control characters",
     # JSON Schema cannot check keys and certificates, and these fields depend on each other.
