@@ -28,7 +28,10 @@ for (const [name, inside] of [['out/folder', 'K'], ['out/a.env', '']] as const) 
     const { mode } = statSync(file)
     let runs = 1
     async function assertRepairs (damage: () => void, what: string): Promise<void> {
+      // Otherwise, a repair can fill a folder while the test deletes it.
+      command.child.kill('SIGSTOP')
       damage()
+      command.child.kill('SIGCONT')
       runs++
       await waitFor(() => read(log) === 'good\n'.repeat(runs), `the script after ${what}`)
       t.equal(statSync(file).mode, mode, what)
