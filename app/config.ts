@@ -136,7 +136,7 @@ const schemas = {
   keyBytesMax: bytes(1 * KiB, 1, 4 * KiB, 'Maximum length of a key'),
   tagsMax: count('tags', 32, 0, 1000, 'Maximum number of tags on a change'),
   tagBytesMax: bytes(256, 1, 4 * KiB, 'Maximum length of a tag'),
-  connectionsMax: count('connections', 40_000, 1, 1_000_000, 'Maximum number of open connections'),
+  connectionsMax: count('connections', 20_000, 1, 1_000_000, 'Maximum number of open connections'),
   requestTimeoutSeconds: seconds(60, 1, 3600, 'Timeout for receiving a complete request'),
   shutdownSeconds: seconds(30, 1, 3600, 'Timeout for open requests during shutdown'),
   eventLoopDelayMsMax: integer({

@@ -20,6 +20,7 @@ const trials = 3
 
 /** Measures what idle replicas cost a node, how fast they confirm a write, and how fast a killed one is noticed. */
 export function consumers (options: SuiteOptions): Promise<void> {
+  // Each replica has two connections, and a node accepts 20,000 by default.
   const count = options.quick ? 1000 : 9900
   return withDataFolder(async (folder) => {
     const program = resolve(folder, 'fleet')

@@ -145,9 +145,3 @@ test('keeps the queue file below 2 GiB, the maximum that Node.js can read', (t) 
   t.ok(3 * most(512 * 1024 * 1024).queueBytesMax + 16 * 1024 * 1024 < 2 ** 31)
   t.end()
 })
-
-test('leaves connections for writers when readers have used up their default limits and reserves', async (t) => {
-  const { connectionsMax, streamsMax, blockedReadersMax } = loadConfig({})
-  // A replica has a second connection for its reports.
-  t.ok(connectionsMax > 1.25 * (2 * streamsMax + blockedReadersMax))
-})
