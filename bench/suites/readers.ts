@@ -37,7 +37,7 @@ const readKeys = keys.slice(0, 1000)
 /** Measures what readers cost the leader and its read-only replicas, as the number of replicas grows. */
 export function readers (options: SuiteOptions): Promise<void> {
   const { dist, quick } = options
-  const [streams, seconds] = quick ? [100, 0.3] : [2000, 2]
+  const [streams, seconds] = quick ? [100, 0.3] : [500, 2]
   return withDataFolder(async (folder) => {
     const certificates = await makeCertificates(dist, join(folder, 'certs'))
     const { ca, server } = certificates
@@ -64,7 +64,8 @@ export function readers (options: SuiteOptions): Promise<void> {
       'Measured with `npm run bench -- readers`. One voter has up to eight read-only replicas, with TLS for clients and peers. The replicas serve ' +
         `all readers, or the leader if there are none. Each serving node has ${streams.toLocaleString('en')} streams. Reads come from 64 callers, ` +
         'on one node at a time. All processes share the cores, so the table shows CPU time and no rates. The last row ' +
-        'includes the heartbeats of the leader while the replicas send the change, which takes longer with each replica.',
+        'includes the heartbeats of the leader while the replicas send the change, which takes longer with each replica. ' +
+        'The memory of a stream is the growth of the process, which a garbage collection can make negative.',
       renderTable([['read-only replicas', ...counts.map(String)], ...rows]),
       'Simulated replicas use the peer protocol without TLS, but store nothing. The next table shows the leader of three real voters. ' +
         'One caller writes without a pause. The time of a write includes the heartbeats.',
