@@ -46,15 +46,15 @@ const runningReads = new WeakMap<Tail, Map<string, Promise<Page>>>()
  * when they are read, so a write does no work for descendants (docs/decisions/0098).
  */
 export class EffectiveSource implements Source {
-  readonly isUnfiltered = false
+  readonly selection: string
   readonly isDerived = true
   readonly #database: CachedDatabase
   readonly #tail: Tail
   readonly #query: EffectiveQuery
   readonly #limits: ReadLimits
   readonly #tenant: number
-  /** Equal for sources that select the same changes. */
-  readonly #selection: string
+  /** The part of the selection that does not depend on the start of the reader. */
+  readonly #filter: string
   /** The lineage since `Tail.catalogRevision`. */
   #newest: { version: string, catalog: Catalog, inherited: Inherited } | null = null
 
@@ -65,11 +65,12 @@ export class EffectiveSource implements Source {
     this.#limits = limits
     this.#tenant = query.path.at(-1)!
     const { collection, key, tags, author } = query
-    this.#selection = JSON.stringify([this.#tenant, collection, key, tags, author, limits.pageScanMax])
+    this.#filter = JSON.stringify([this.#tenant, collection, key, tags, author, limits.pageScanMax])
+    this.selection = `effective ${query.startedAt} ${this.#filter}`
     if (!runningReads.has(tail)) runningReads.set(tail, new Map())
   }
 
-  get firstRevision (): number {
+  firstRevision (): number {
     return this.#query.startedAt > 0 ? 1 : this.#firstRevisionOf(this.#tenant)
   }
 
@@ -106,7 +107,7 @@ export class EffectiveSource implements Source {
     const { lastRevision, restarts } = this.#tail
     // `startedAt` has no effect on a reader that has passed it.
     const base = Math.max(since, this.#query.startedAt)
-    const id = `${since} ${base} ${lastRevision} ${restarts} ${limit} ${bytesMax} ${this.#selection}`
+    const id = `${since} ${base} ${lastRevision} ${restarts} ${limit} ${bytesMax} ${this.#filter}`
     const running = runningReads.get(this.#tail)!
     let page = running.get(id)
     if (page === undefined) {

@@ -3,7 +3,8 @@ import type { Change, StoredChange } from '../../storage/rows/change.ts'
 import { Problem } from '../../model/problem.ts'
 import { nextTurn } from '../../model/slices.ts'
 import { SharedLimit } from '../shares/shared-limit.ts'
-import { ChunkCache, FeedStream, type EndReason, type StreamOptions } from './stream.ts'
+import { SharedChunks } from './chunks.ts'
+import { FeedStream, type EndReason, type StreamOptions } from './stream.ts'
 import { Tail } from './tail.ts'
 import { Waiters } from './waiters.ts'
 
@@ -32,7 +33,6 @@ export class Feed {
   readonly #options: FeedOptions
   readonly #streams = new Set<FeedStream>()
   readonly #streamPlaces: SharedLimit
-  readonly #chunks = new ChunkCache()
   readonly #heartbeatTimer: NodeJS.Timeout
   /** Published changes whose delivery has not started yet. */
   #undelivered: Change[] = []
@@ -45,7 +45,7 @@ export class Feed {
     this.waiters = new Waiters(options.blockedReadersMax)
     this.#streamPlaces = new SharedLimit(options.streamsMax)
     this.#heartbeatTimer = setInterval(() => {
-      for (const stream of this.#streams) stream.sendHeartbeat()
+      void this.#inTurns((stream) => stream.sendHeartbeat())
     }, options.streamHeartbeatSeconds * 1000)
     this.#heartbeatTimer.unref()
   }
@@ -84,13 +84,21 @@ export class Feed {
     let revision: number
     do {
       revision = this.tail.lastRevision
-      let count = 0
-      for (const stream of [...this.#streams]) {
-        if (++count % streamsPerTurn === 0) await nextTurn()
-        stream.pump()
-      }
+      let shared = new SharedChunks(this.tail)
+      await this.#inTurns((stream) => {
+        if (shared.isOutdated) shared = new SharedChunks(this.tail)
+        stream.pump(shared)
+      })
     } while (revision !== this.tail.lastRevision)
     this.#isPumping = false
+  }
+
+  async #inTurns (visit: (stream: FeedStream) => void): Promise<void> {
+    let count = 0
+    for (const stream of [...this.#streams]) {
+      if (++count % streamsPerTurn === 0) await nextTurn()
+      visit(stream)
+    }
   }
 
   /**
@@ -99,7 +107,6 @@ export class Feed {
    */
   restart (lastRevision: number): void {
     this.tail.restart(lastRevision)
-    this.#chunks.clear()
     this.#undelivered = []
     if (this.#options.isGuarded) this.recheckAccess()
     for (const stream of this.#streams) stream.pump()
@@ -146,9 +153,7 @@ export class Feed {
     onEnd?: (reason: EndReason) => void
   ): void {
     const stream = new FeedStream({
-      ...options,
       tail: this.tail,
-      chunks: this.#chunks,
       bufferBytesMax: this.#options.streamBufferBytesMax,
       stallSeconds: this.#options.streamStallSeconds,
       renderProblem: this.#options.renderProblem,
@@ -158,6 +163,8 @@ export class Feed {
         this.ended[reason]++
         onEnd?.(reason)
       },
+      // With the spread first, V8 would create a hidden class for each stream.
+      ...options,
     })
     this.#streams.add(stream)
     this.#streamPlaces.add(owner)

@@ -9,13 +9,13 @@ export function sourceInTurns (source: Source, request: FastifyRequest): Source 
   const { feed: { tail }, responses } = request.server
   // A derived source reads the history of the catalog if this has changed.
   const isCheap = (since: number): boolean => (
-    tail.isNearEnd(since) && (source.isDerived !== true || since >= tail.catalogRevision))
+    tail.isNearEnd(since) && (!source.isDerived || since >= tail.catalogRevision))
   return {
-    isUnfiltered: source.isUnfiltered,
-    ...(source.isDerived && { isDerived: true }),
+    selection: source.selection,
+    isDerived: source.isDerived,
     matches: source.matches,
     deletedProblem: () => source.deletedProblem(),
-    get firstRevision () { return source.firstRevision },
+    firstRevision: () => source.firstRevision(),
     assertNoGap: (since) => source.assertNoGap(since),
     read: (since, limit, bytesMax) => isCheap(since)
       ? source.read(since, limit, bytesMax)

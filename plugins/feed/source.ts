@@ -1,24 +1,25 @@
 import type { Change } from '../../storage/rows/change.ts'
 import type { Database } from '../../storage/database/database.ts'
 import { firstRevisionOf } from '../../storage/read/history-gaps.ts'
-import { matchesAll, matches, readHistory, readTenantFeed, type Filter, type Page } from '../../storage/read/history.ts'
+import { matches, readHistory, readTenantFeed, type Filter, type Page } from '../../storage/read/history.ts'
 import { Problem } from '../../model/problem.ts'
 import { Slices } from '../../model/slices.ts'
 import type { Tail } from './tail.ts'
 
 /** The changes that a request reads: the global history with a filter, or the feed of one tenant. */
 export interface Source {
-  isUnfiltered: boolean
+  /** Equal for sources that select the same changes. Null if the selection depends on the caller. */
+  selection: string | null
   /** True if readers get other changes than the stored ones. `matches` then selects all that can affect them. */
-  isDerived?: true
+  isDerived: boolean
   matches: (change: Change) => boolean
   /**
    * Returns a problem if the tenant or collection of the request was deleted, and null otherwise. Also returns null
    * while some applied changes are not published yet: the reader must first get the change that reports the deletion.
    */
   deletedProblem: () => Problem | null
-  /** The oldest revision that the source can contain. */
-  readonly firstRevision: number
+  /** Returns the oldest revision that the source can contain. */
+  firstRevision: () => number
   /** @throws Problem HISTORY_GONE if changes after `since` were trimmed, because the reader would miss them */
   assertNoGap: (since: number) => void
   /**
@@ -44,11 +45,14 @@ export function historySource (
     const firstRevision = firstRevisionOf(database, filter)
     if (since + 1 < firstRevision) throw new Problem('HISTORY_GONE', { firstRevision })
   }
+  const { tenant, descendants, collection, key, tags, author, isVisible, isAccessChange } = filter
+  const isPersonal = isVisible !== null || isAccessChange !== null
   return {
-    isUnfiltered: matchesAll(filter),
+    selection: isPersonal ? null : JSON.stringify(['history', tenant, descendants, collection, key, tags, author]),
+    isDerived: false,
     matches: isMatch,
     deletedProblem: () => filter.tenant !== 0 && tail.lastRevision === database.revision ? findDeleted() : null,
-    get firstRevision () { return firstRevisionOf(database, filter) },
+    firstRevision: () => firstRevisionOf(database, filter),
     assertNoGap,
     async read (since, limit, bytesMax = limits.pageBytesMax) {
       assertNoGap(since)
@@ -88,11 +92,12 @@ export function tenantSource (
   const findDeleted = (): Problem | null => (
     database.catalog.tenantById(tenant) === null ? new Problem('TENANT_NOT_FOUND', { tenant: reference }) : null)
   return {
-    isUnfiltered: false,
+    selection: `tenant ${tenant}`,
+    isDerived: false,
     matches: ({ scope }) => scope.tenants.at(-1) === tenant,
     deletedProblem: () => tail.lastRevision === database.revision ? findDeleted() : null,
     // The id of a tenant is the revision that created it.
-    firstRevision: tenant,
+    firstRevision: () => tenant,
     assertNoGap,
     async read (since, limit, bytesMax = limits.pageBytesMax) {
       assertNoGap(since)

@@ -2,24 +2,16 @@ import type { ServerResponse } from 'node:http'
 import { Problem } from '../../model/problem.ts'
 import type { Page } from '../../storage/read/history.ts'
 import { onStalled } from '../http/stalled-clients/index.ts'
-import type { View } from '../auth/visibility/feed-view.ts'
+import { buildChunk, chunkBytes, type Chunk, type Reader, type SharedChunks } from './chunks.ts'
 import { endAtAccessChange } from './page.ts'
 import { SharedSlices } from './shared-slices.ts'
-import type { Source } from './source.ts'
-import { encodeChanges, encodeProgress, type Framing, type Tail } from './tail.ts'
+import { encodeChanges, encodeProgress, type Framing } from './tail.ts'
 
-export interface StreamOptions {
+export interface StreamOptions extends Reader {
   response: ServerResponse
-  source: Source
-  /** The caller's read permissions; null if they never hide a change. */
-  view: Pick<View, 'revokedProblem' | 'isAccessChange' | 'accessChangeProblem'> | null
-  framing: Framing
   since: number
-  tail: Tail
   bufferBytesMax: number
   stallSeconds: number
-  /** Shared by all streams. */
-  chunks: ChunkCache
   /** Counts bytes that only this stream keeps for a slow client. Returns the function that releases them. */
   hold: (bytes: number) => () => void
   onEnd: (stream: FeedStream, reason: EndReason) => void
@@ -28,9 +20,6 @@ export interface StreamOptions {
 }
 
 export type EndReason = 'client' | 'stalled' | 'shutdown' | 'problem'
-
-/** Approximate size of the chunks that a stream sends. */
-const chunkBytes = 64 * 1024
 
 /** Maximum size of the chunks from disk. They can be larger, because each read from disk also has a fixed cost. */
 const diskChunkBytesMax = 256 * 1024
@@ -82,24 +71,19 @@ export class FeedStream {
   }
 
   /** Sends new changes until the buffer is full. Call this function when there may be new changes. */
-  pump (): void {
+  pump (shared?: SharedChunks): void {
     const { tail, source } = this.#options
     while (this.#isReady() && this.#cursor < tail.lastRevision) {
-      if (!tail.covers(this.#cursor) || (source.isDerived && source.matches(tail.frame(this.#cursor + 1).change))) {
-        void this.#readPage()
-        return
-      }
-      if (source.isDerived) {
-        this.#cursor++
-        continue
-      }
-      const chunk = this.#options.chunks.get(this.#cursor, this.#options)
-      this.#cursor = chunk.lastRevision
-      if (chunk.bytes !== null) {
-        this.#write(chunk.bytes)
-        this.#isEndReported = chunk.isEndReported
-      }
-      if (chunk.problem !== null) return this.end('problem', chunk.problem)
+      const since = this.#cursor
+      if (!tail.covers(since)) return void this.#readPage()
+      const known = shared?.get(since, this.#options) ?? null
+      if (known !== null) this.#send(known)
+      else if (!source.isDerived) {
+        const chunk = buildChunk(since, this.#options)
+        if (chunk.bytes !== null) shared?.add(since, this.#options, chunk)
+        this.#send(chunk)
+      } else if (source.matches(tail.frame(since + 1).change)) return void this.#readPage(shared)
+      else this.#cursor++
     }
     // The client must get all earlier changes before it gets an error.
     if (!this.#isReady()) return
@@ -137,6 +121,15 @@ export class FeedStream {
     this.#options.onEnd(this, reason)
   }
 
+  #send ({ bytes, lastRevision, isEndReported, problem }: Chunk): void {
+    this.#cursor = lastRevision
+    if (bytes !== null) {
+      this.#write(bytes)
+      this.#isEndReported = isEndReported
+    }
+    if (problem !== null) this.end('problem', problem)
+  }
+
   #releasePage (): void {
     this.#release?.()
     this.#release = null
@@ -167,7 +160,7 @@ export class FeedStream {
     return Math.min(Math.max(bufferBytesMax - response.writableLength, chunkBytes), diskChunkBytesMax)
   }
 
-  async #readPage (): Promise<void> {
+  async #readPage (shared?: SharedChunks): Promise<void> {
     const { tail, framing } = this.#options
     const { restarts } = tail
     this.#isReading = true
@@ -178,15 +171,14 @@ export class FeedStream {
       const { changes, lastRevision, atEnd = false } = page
       this.#isReading = false
       if (this.#ended) return
-      this.#cursor = lastRevision
-      if (changes.length > 0 || (atEnd && !this.#isEndReported)) {
-        // During constant writes, each read ends behind the newest revision. The reader could never apply its changes.
-        const bytes = encodePage(page, framing)
-        this.#write(bytes)
-        this.#isEndReported = atEnd
-        // The limit for streams bounds the memory for pages of the usual size.
-        if (this.#isBlocked && bytes.length > 2 * diskChunkBytesMax) this.#release ??= this.#options.hold(bytes.length)
-      }
+      // During constant writes, each read ends behind the newest revision. The reader could never apply its changes.
+      const bytes = changes.length > 0 || (atEnd && !this.#isEndReported) ? encodePage(page, framing) : null
+      const chunk = { changes, bytes, lastRevision, isEndReported: atEnd, problem: null }
+      const size = bytes?.length ?? 0
+      if (size <= chunkBytes) shared?.add(this.#cursor, this.#options, chunk)
+      this.#send(chunk)
+      // The limit for streams bounds the memory for pages of the usual size.
+      if (this.#isBlocked && size > 2 * diskChunkBytesMax) this.#release ??= this.#options.hold(size)
       this.pump()
     } catch (error) {
       this.#isReading = false
@@ -248,63 +240,4 @@ function writeDirectly (response: ServerResponse, bytes: Buffer): boolean {
 function asProblem (error: unknown): Problem {
   if (error instanceof Problem) return error
   return new Problem('STORAGE_FAILED', { reason: error instanceof Error ? error.message : String(error) }, { cause: error })
-}
-
-interface Chunk {
-  /** Null if no change up to `lastRevision` matches the filter. */
-  bytes: Buffer | null
-  lastRevision: number
-  /** True if the chunk ends with a progress message in which `atEnd` is true. */
-  isEndReported: boolean
-  /** The error that ends the stream after this chunk, or null. */
-  problem: Problem | null
-}
-
-type ChunkOptions = Pick<StreamOptions, 'tail' | 'source' | 'framing' | 'view'>
-
-/** Keeps the newest chunk of each format, because most unfiltered streams need the same chunk at the same time. */
-export class ChunkCache {
-  readonly #newest = new Map<Framing, { since: number, until: number, chunk: Chunk }>()
-
-  clear (): void {
-    this.#newest.clear()
-  }
-
-  /** Returns the next chunk after the revision `since`. */
-  get (since: number, options: ChunkOptions): Chunk {
-    const { tail, source, framing } = options
-    if (!source.isUnfiltered) return buildChunk(since, options)
-    const newest = this.#newest.get(framing)
-    if (newest !== undefined && newest.since === since && newest.until === tail.lastRevision) return newest.chunk
-    const chunk = buildChunk(since, options)
-    this.#newest.set(framing, { since, until: tail.lastRevision, chunk })
-    return chunk
-  }
-}
-
-function buildChunk (since: number, { tail, source, framing, view }: ChunkOptions): Chunk {
-  const parts: Buffer[] = []
-  let problem: Problem | null = null
-  let bytes = 0
-  let revision = since
-  while (revision < tail.lastRevision && bytes < chunkBytes) {
-    const frame = tail.frame(++revision)
-    if (!source.matches(frame.change)) continue
-    if (view?.isAccessChange?.(frame.change) === true) {
-      problem = view.accessChangeProblem(revision--)
-      break
-    }
-    const part = frame.encode(framing)
-    // All streams share the bytes of a large change. A copy for each slow client could take gigabytes.
-    if (part.length > chunkBytes) {
-      if (parts.length === 0) return { bytes: part, lastRevision: revision, isEndReported: false, problem }
-      revision--
-      break
-    }
-    parts.push(part)
-    bytes += part.length
-  }
-  const isEndReported = parts.length > 0 && revision === tail.lastRevision
-  if (isEndReported) parts.push(encodeProgress(framing, revision, true))
-  return { bytes: parts.length === 0 ? null : Buffer.concat(parts), lastRevision: revision, isEndReported, problem }
 }

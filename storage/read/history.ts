@@ -71,7 +71,7 @@ function hasAnyTag (tags: string[], wanted: string[]): boolean {
 }
 
 /** Returns true if the filter matches every change. */
-export function matchesAll ({ tenant, tags, author, isVisible }: Filter): boolean {
+function matchesAll ({ tenant, tags, author, isVisible }: Filter): boolean {
   return tenant === 0 && tags.length === 0 && author === null && isVisible === null
 }
 

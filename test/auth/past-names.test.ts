@@ -88,7 +88,11 @@ test('returns the whole past of a tenant that was renamed to a readable name', a
 test('ends a feed if one batch hides, changes and deletes its tenant', async (t) => {
   const node = await start(t)
   await create(node, 'a', 'own')
-  const readers = await Promise.all(['/changes?tenant=1', '/tenants/1/changes'].map((path) => (
+  const paths = ['/changes?tenant=1', '/tenants/1/changes']
+  // These streams come first, and have the same selections.
+  const permitted = await Promise.all(paths.map((path) => (
+    StreamReader.open(t, node.url + path, { framing: 'ndjson', since: 3, ...admin }))))
+  const readers = await Promise.all(paths.map((path) => (
     StreamReader.open(t, node.url + path, { framing: 'ndjson', since: 3, ...ann }))))
   const poll = node.get('/changes?tenant=1&since=3&block=60', ann)
   await waitFor(() => node.app.feed.waiters.size === 1, 'the long poll')
@@ -108,6 +112,10 @@ test('ends a feed if one batch hides, changes and deletes its tenant', async (t)
     matches(t, reader.problem, { code: 'RIGHTS_CHANGED', revision: 4 })
   }
   matches(t, await poll, { status: 409, body: { code: 'RIGHTS_CHANGED', revision: 4 } })
+  for (const reader of permitted) {
+    await reader.ended
+    t.equal(reader.changes[1]!.data, 'secret')
+  }
 })
 
 test('does not name a tenant that is hidden during the read barrier', async (t) => {

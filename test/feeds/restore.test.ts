@@ -174,10 +174,11 @@ t.test('continues a stream even if a read fails after the snapshot was installed
   const reads: number[] = []
   let fail = (_error: Error): void => {}
   const source: Source = {
-    isUnfiltered: true,
+    selection: null,
+    isDerived: false,
     matches: () => true,
     deletedProblem: () => null,
-    firstRevision: 1,
+    firstRevision: () => 1,
     assertNoGap: () => {},
     read: (since) => {
       reads.push(since)

@@ -295,7 +295,7 @@ async function readRoutes (instance: FastifyInstance): Promise<void> {
     return sendJson(reply, renderPage({
       changes,
       lastRevision: found.lastRevision,
-      atStart: since < source.firstRevision,
+      atStart: since < source.firstRevision(),
       atEnd: found.atEnd === true || found.lastRevision >= feed.tail.lastRevision,
     }))
   }
