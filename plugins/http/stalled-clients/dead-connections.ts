@@ -12,6 +12,9 @@ declare module 'fastify' {
 const idleMs = 15_000
 const checkMs = 10_000
 
+/** A check reads a line for each connection. With this pause, the checks need about a thousandth of a core. */
+const pauseMsPerConnection = 10
+
 /**
  * Closes the connections of clients that disappeared without closing them, for example after a power failure. Without
  * this check, the system keeps such a connection for about 15 minutes, and the connection counts towards the limit for
@@ -34,8 +37,10 @@ export function closeDeadConnections (app: FastifyInstance): void {
   watch(app.server)
   app.decorate('closeDeadConnectionsOf', watch)
 
+  let checkedAt = performance.now()
   async function check (): Promise<void> {
-    if (sockets.size === 0) return
+    if (sockets.size === 0 || performance.now() - checkedAt < sockets.size * pauseMsPerConnection) return
+    checkedAt = performance.now()
     const tables = await Promise.all(['tcp', 'tcp6'].map((name) => readFile(`/proc/self/net/${name}`, 'latin1').catch(() => '')))
     const dead = new Set(tables.flatMap(unacknowledged))
     if (dead.size === 0) return
