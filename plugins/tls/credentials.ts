@@ -15,8 +15,10 @@ export interface CredentialsOptions {
 
 export type LoadResult = { result: 'unchanged' | 'loaded' } | { result: 'refused', faults: string[] }
 
-/** Limits for handshakes with clients and peers. */
-const handshakeLimits = { max: 256, timeoutMs: 10_000 }
+const handshakeTimeoutMs = 10_000
+
+/** Every listener allows this many concurrent handshakes. */
+const handshakesMin = 256
 
 /** Time for which a session can be resumed after a full handshake. Resumed sessions skip certificate verification. */
 const sessionTimeoutSeconds = 300
@@ -102,11 +104,11 @@ export class Credentials {
    * Updates the credentials of the server after each reload. Also limits the handshakes of the server, and counts the
    * failed ones.
    */
-  attach (server: Server): void {
+  attach (server: Server, handshakesMax = handshakesMin): void {
     this.#servers.add(server)
     server.once('close', () => this.#servers.delete(server))
     server.on('tlsClientError', () => { this.failedHandshakes++ })
-    limitHandshakes(server, handshakeLimits)
+    limitHandshakes(server, { max: Math.max(handshakesMin, handshakesMax), timeoutMs: handshakeTimeoutMs })
   }
 
   /** Calls the listener after each change of the credentials. */

@@ -30,7 +30,8 @@ async function tlsPlugin (app: FastifyInstance, { tls }: TlsPluginOptions): Prom
   app.decorate('tls', tls)
   if (tls.clients !== null) {
     const server = app.server as unknown as Server
-    tls.clients.attach(server)
+    // After an outage, thousands of busy clients connect at once. An aborted handshake must start again.
+    tls.clients.attach(server, app.config.connectionsMax / 10)
     logFailedHandshakes(server, app.log)
     keepDataOfPausedSockets(server)
   }

@@ -172,7 +172,7 @@ test('refuses to start with an invalid TLS configuration and reports all faults'
 })
 
 test('serves clients while 1000 connections never finish their handshake', async (t) => {
-  const { port } = await startNode(t, new PemFolder(t).server(leaf(ca)))
+  const { port } = await startNode(t, { ...new PemFolder(t).server(leaf(ca)), connectionsMax: 1000 })
   const sockets = Array.from({ length: 1000 }, () => connect(port, '127.0.0.1').on('error', () => {}))
   t.teardown(() => { for (const socket of sockets) socket.destroy() })
   let closed = 0
