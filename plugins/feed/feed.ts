@@ -149,7 +149,7 @@ export class Feed {
    */
   openStream (
     owner: string,
-    options: Pick<StreamOptions, 'response' | 'source' | 'view' | 'framing' | 'since' | 'hold'>,
+    options: Pick<StreamOptions, 'response' | 'source' | 'view' | 'framing' | 'since' | 'isFinite' | 'hold'>,
     onEnd?: (reason: EndReason) => void
   ): void {
     const stream = new FeedStream({

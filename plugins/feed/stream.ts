@@ -1,5 +1,6 @@
 import type { ServerResponse } from 'node:http'
 import { Problem } from '../../model/problem.ts'
+import { TurnQueue } from '../../model/turn-queue.ts'
 import type { Page } from '../../storage/read/history.ts'
 import { onStalled } from '../http/stalled-clients/index.ts'
 import { buildChunk, chunkBytes, type Chunk, type Reader, type SharedChunks } from './chunks.ts'
@@ -10,6 +11,8 @@ import { encodeChanges, encodeProgress, type Framing } from './tail.ts'
 export interface StreamOptions extends Reader {
   response: ServerResponse
   since: number
+  /** True ends the response after the first progress message with `atEnd`. */
+  isFinite: boolean
   bufferBytesMax: number
   stallSeconds: number
   /** Counts bytes that only this stream keeps for a slow client. Returns the function that releases them. */
@@ -35,6 +38,9 @@ const retryMs = 1000
 /** One read can end the wait of thousands of streams. */
 const slices = new SharedSlices()
 
+/** The end of one token can end thousands of streams. */
+const endings = new TurnQueue(128)
+
 /**
  * One open stream. It sends the changes after its cursor, from memory if possible and otherwise from disk. While the
  * client is slow, the stream pauses with a bounded buffer and does not delay other streams. The stream resumes at its
@@ -49,6 +55,8 @@ export class FeedStream {
   #isReading = false
   /** True if the client knows that it has received all changes up to the newest revision. */
   #isEndReported = false
+  /** True after the last write. A finite stream keeps its place until the client has received its data. */
+  #isWritten = false
   #ended = false
   /** Releases the bytes of a very large page. */
   #release: (() => void) | null = null
@@ -97,7 +105,7 @@ export class FeedStream {
    * resumes at this position and not at the last matching change.
    */
   sendHeartbeat (): void {
-    if (!this.#ended && !this.#isBlocked) this.#sendProgress()
+    if (!this.#isWritten && !this.#isBlocked) this.#sendProgress()
   }
 
   /** Ends the stream if the caller has lost access. */
@@ -110,23 +118,24 @@ export class FeedStream {
     if (this.#ended) return
     this.#ended = true
     this.#releasePage()
-    const { response, framing } = this.#options
-    if (problem !== undefined) response.write(this.#options.renderProblem(problem, framing))
+    this.#isWritten = true
+    endings.run(() => this.#close(reason, problem))
+    this.#options.onEnd(this, reason)
+  }
+
+  #close (reason: EndReason, problem?: Problem): void {
+    const { response, framing, renderProblem } = this.#options
+    if (problem !== undefined && !response.writableEnded) response.write(renderProblem(problem, framing))
     if (reason === 'stalled' || this.#isBlocked) response.destroy()
     else response.end()
-    if (!response.closed) {
-      const grace = setTimeout(() => response.destroy(), endGraceMs).unref()
-      response.once('close', () => clearTimeout(grace))
-    }
-    this.#options.onEnd(this, reason)
+    if (response.closed) return
+    const grace = setTimeout(() => response.destroy(), endGraceMs).unref()
+    response.once('close', () => clearTimeout(grace))
   }
 
   #send ({ bytes, lastRevision, isEndReported, problem }: Chunk): void {
     this.#cursor = lastRevision
-    if (bytes !== null) {
-      this.#write(bytes)
-      this.#isEndReported = isEndReported
-    }
+    if (bytes !== null) this.#write(bytes, isEndReported)
     if (problem !== null) this.end('problem', problem)
   }
 
@@ -137,12 +146,12 @@ export class FeedStream {
 
   #sendProgress (): void {
     const { framing, tail } = this.#options
-    this.#isEndReported = this.#cursor === tail.lastRevision
-    this.#write(encodeProgress(framing, this.#cursor, this.#isEndReported))
+    const atEnd = this.#cursor === tail.lastRevision
+    this.#write(encodeProgress(framing, this.#cursor, atEnd), atEnd)
   }
 
   #isReady (): boolean {
-    return !this.#ended && !this.#isReading && !this.#isBlocked
+    return !this.#isWritten && !this.#isReading && !this.#isBlocked
   }
 
   /**
@@ -170,7 +179,7 @@ export class FeedStream {
       const page = endAtAccessChange(found, this.#options.view)
       const { changes, lastRevision, atEnd = false } = page
       this.#isReading = false
-      if (this.#ended) return
+      if (this.#isWritten) return
       // During constant writes, each read ends behind the newest revision. The reader could never apply its changes.
       const bytes = changes.length > 0 || (atEnd && !this.#isEndReported) ? encodePage(page, framing) : null
       const chunk = { changes, bytes, lastRevision, isEndReported: atEnd, problem: null }
@@ -178,7 +187,8 @@ export class FeedStream {
       if (size <= chunkBytes) shared?.add(this.#cursor, this.#options, chunk)
       this.#send(chunk)
       // The limit for streams bounds the memory for pages of the usual size.
-      if (this.#isBlocked && size > 2 * diskChunkBytesMax) this.#release ??= this.#options.hold(size)
+      const isHeld = this.#isBlocked || this.#isWritten
+      if (isHeld && size > 2 * diskChunkBytesMax) this.#release ??= this.#options.hold(size)
       this.pump()
     } catch (error) {
       this.#isReading = false
@@ -192,8 +202,13 @@ export class FeedStream {
     }
   }
 
-  #write (bytes: Buffer): void {
-    const { response, bufferBytesMax } = this.#options
+  #write (bytes: Buffer, reportsEnd: boolean): void {
+    const { response, bufferBytesMax, isFinite } = this.#options
+    this.#isEndReported = reportsEnd
+    if (isFinite && reportsEnd) {
+      this.#isWritten = true
+      return void response.end(bytes)
+    }
     if (writeDirectly(response, bytes)) return
     // Node.js emits `drain` only after `write` has returned false.
     const isFull = !response.write(bytes)

@@ -1,6 +1,7 @@
 import type { FastifyReply } from 'fastify'
 import type { Change } from '../../storage/rows/change.ts'
 import { Problem } from '../../model/problem.ts'
+import { TurnQueue } from '../../model/turn-queue.ts'
 import { SharedLimit } from '../shares/shared-limit.ts'
 
 interface Waiter {
@@ -10,10 +11,13 @@ interface Waiter {
   wake: () => void
 }
 
+const wakeupsPerTurn = 128
+
 /** Requests that wait for a matching change. */
 export class Waiters {
   readonly #waiters = new Set<Waiter>()
   readonly #places: SharedLimit
+  readonly #wakeups = new TurnQueue(wakeupsPerTurn)
   #closed = false
 
   constructor (max: number) {
@@ -43,7 +47,7 @@ export class Waiters {
         clearTimeout(timer)
         response.off('close', wake)
         if (this.#waiters.delete(waiter)) this.#places.remove(owner)
-        resolve(waiter.checkedRevision)
+        this.#wakeups.run(() => resolve(waiter.checkedRevision))
       }
       const waiter: Waiter = { matches, checkedRevision: since, wake }
       const timer = setTimeout(wake, seconds * 1000)

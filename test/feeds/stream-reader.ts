@@ -23,6 +23,7 @@ export interface StreamOptions {
   lastEventId?: string
   /** Authorization headers. */
   authorization?: string
+  prefer?: string
   /** Called for each change. */
   onChange?: (change: HistoryChange) => void
 }
@@ -58,12 +59,13 @@ export class StreamReader {
 
   /** Opens a stream, and closes it at the end of the test. Rejects if the node responds with a problem. */
   static async open (t: Test, url: string, options: StreamOptions): Promise<StreamReader> {
-    const { framing, since, lastEventId, authorization } = options
+    const { framing, since, lastEventId, authorization, prefer } = options
     const target = new URL(url)
     if (since !== undefined) target.searchParams.set('since', String(since))
     const headers = {
       accept: mediaTypes[framing],
       ...(lastEventId === undefined ? {} : { 'last-event-id': lastEventId }),
+      ...(prefer === undefined ? {} : { prefer }),
       ...(authorization === undefined ? {} : { authorization }),
     }
     const response = await new Promise<IncomingMessage>((resolve, reject) => {

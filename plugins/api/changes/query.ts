@@ -118,6 +118,10 @@ export function waitSecondsOf (block: number | undefined, prefer: string | undef
   return block ?? 0
 }
 
+export function prefersUntilEnd (prefer = ''): boolean {
+  return /(?:^|,)\s*until-end\s*(?:$|[,;])/i.test(prefer)
+}
+
 /**
  * Selects a page or a stream format from the `Accept` header (RFC 9110, section 12.5.1). For each format, the most
  * specific range applies, and q=0 excludes the format. The format with the highest q wins. If several formats have the

@@ -14,7 +14,7 @@ import { sendJson } from '../../http/send-json.ts'
 import { endAtAccessChange, newestOfEachKey, renderPage } from '../../feed/page.ts'
 import type { View } from '../../auth/visibility/feed-view.ts'
 import { confirmInherit, inheritHeader } from '../inherit.ts'
-import { deletedProblem, effectiveQueryOf, filterOf, framingOf, sinceOf, waitSecondsOf, type FilterQuery } from './query.ts'
+import { deletedProblem, effectiveQueryOf, filterOf, framingOf, prefersUntilEnd, sinceOf, waitSecondsOf, type FilterQuery } from './query.ts'
 import { trackConsumer } from './track-consumer.ts'
 import { EffectiveSource, type EffectiveQuery } from '../../feed/effective-source.ts'
 import { historySource, tenantSource, type Source } from '../../feed/source.ts'
@@ -66,7 +66,7 @@ const tenantQuery = Type.Object({
 
 const feedHeaders = Type.Object({
   'last-event-id': Type.Optional(Type.String({ description: 'Revision to resume after. It overrides `since`. Browsers send this header when they reconnect.', examples: ['1041'], limits: sinceLimits })),
-  prefer: Type.Optional(Type.String({ description: 'Alternative to `block`: `wait=30` waits up to 30 seconds for a change.', examples: ['wait=30'] })),
+  prefer: Type.Optional(Type.String({ description: '`wait=30` is an alternative to `block`. `until-end` ends a stream after the first progress message with `atEnd`.', examples: ['wait=30'] })),
   ...consumerHeader,
 })
 
@@ -78,6 +78,7 @@ const feedResponseHeaders = {
     description: 'Only for streams: maximum time between two messages. If you receive nothing for much longer, the connection is dead.',
     examples: [15],
   }),
+  'Preference-Applied': Type.String({ description: 'Only for streams that end because of `Prefer: until-end`.', examples: ['until-end'] }),
 }
 
 const historyHeaders = Type.Object({ ...feedHeaders.properties, ...knownRightsHeader })
@@ -256,13 +257,16 @@ async function readRoutes (instance: FastifyInstance): Promise<void> {
     reply.header('changewell-heartbeat-seconds', config.streamHeartbeatSeconds)
     if (rightsHash !== null) reply.header('changewell-rights', rightsHash)
     reply.header('changewell-revision', database.revision)
+    const isFinite = prefersUntilEnd(firstOf(request.headers.prefer))
+    if (isFinite) reply.header('preference-applied', 'until-end')
     request.blocked = true
     reply.hijack()
     reply.raw.writeHead(200, reply.getHeaders() as Record<string, string>)
     reply.raw.flushHeaders()
     const hold = (bytes: number): () => void => app.responses.hold(owner, bytes)
+    const stream = { response: reply.raw, source, view, framing, since, isFinite, hold }
     if (request.method === 'HEAD') reply.raw.end()
-    else feed.openStream(owner, { response: reply.raw, source, view, framing, since, hold }, trackConsumer(request))
+    else feed.openStream(owner, stream, trackConsumer(request, isFinite))
     return reply
   }
 

@@ -3,7 +3,7 @@ import { streamKey } from '../../consumers/streams.ts'
 import type { EndReason } from '../../feed/stream.ts'
 
 /** Records that a consumer opens a stream, and returns the function for its end. Ignores other readers. */
-export function trackConsumer (request: FastifyRequest): ((reason: EndReason) => void) | undefined {
+export function trackConsumer (request: FastifyRequest, isFinite: boolean): ((reason: EndReason) => void) | undefined {
   const { access, consumers, database } = request.server
   const { params, query } = request as Record<'params' | 'query', { tenant?: string }>
   const consumerId = request.headers['changewell-consumer']
@@ -14,6 +14,6 @@ export function trackConsumer (request: FastifyRequest): ((reason: EndReason) =>
   const key = streamKey(tenant.id, access.of(request).identity, consumerId)
   const end = consumers.streams.add(key, tenant.path, request.owner)
   // A replica closes the feed of its tenant when its copy is complete, and may then validate the copy for long.
-  const buildsCopy = params.tenant !== undefined
+  const buildsCopy = isFinite || params.tenant !== undefined
   return (reason) => end(reason === 'client' && !buildsCopy)
 }
