@@ -4,6 +4,7 @@ import Fastify, {
   type FastifyServerOptions,
 } from 'fastify'
 import { LazyLogger } from '../plugins/http/lazy-logger.ts'
+import { paceClosing } from '../plugins/http/paced-closing.ts'
 import { clientErrorHandler, connectHandler, frameworkErrors, type RawResponseHooks } from '../plugins/http/problems/index.ts'
 import { setRequestId } from '../plugins/http/trace.ts'
 import { clusterIdHeader } from '../plugins/storage/cluster-id.ts'
@@ -38,6 +39,7 @@ export function createHttpServer (
     clientErrorHandler: clientErrorHandler(errors, rawResponseHooks),
   }) as unknown as FastifyInstance
   app.server.on('connect', connectHandler(errors, app, rawResponseHooks))
+  paceClosing(app.server)
   app.server.maxConnections = config.connectionsMax
   // By default Node.js silently drops headers after the first 1000, which could remove a precondition. The limit for
   // the total size of the headers is sufficient.

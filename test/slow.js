@@ -50,7 +50,7 @@ const dependent = {
 /** Files with faults, large data or many processes. */
 const long = {
   'clients/node/test': ['outages', 'writes'],
-  'test/api': ['list-cache', 'retry-receipts', 'stalls'],
+  'test/api': ['crowds', 'list-cache', 'retry-receipts', 'stalls'],
   'test/app': ['build', 'call', 'cluster', 'loaded-modules', 'native-modules', 'plugins'],
   'test/app/commands': ['lock', 'outages', 'status', 'watch-gaps', 'watch-signals', 'watch-trimmed'],
   'test/auth': ['reloads', 'rights-changes', 'visibility'],

@@ -2,6 +2,7 @@ import { createServer, type IncomingMessage, type RequestListener, type Server, 
 import type { AddressInfo } from 'node:net'
 import type { FastifyInstance } from 'fastify'
 import fp from 'fastify-plugin'
+import { paceClosing } from './paced-closing.ts'
 import { paceInput } from './paced-input.ts'
 
 declare module 'fastify' {
@@ -33,6 +34,7 @@ async function listeners (app: FastifyInstance): Promise<void> {
     server.on('checkContinue', app.continuing(handle))
     for (const event of ['connect', 'clientError']) server.on(event, (...values) => app.server.emit(event, ...values))
     paceInput(server)
+    paceClosing(server)
     app.connections.watch(server)
     app.closeDeadConnectionsOf(server)
     await new Promise<void>((resolve, reject) => {

@@ -1,33 +1,12 @@
 import { setImmediate as nextTurn } from 'node:timers/promises'
-import { test, type Test } from 'tap'
+import { test } from 'tap'
 import { stallDisk } from '../support/disks/stalled-disk.ts'
 import { matches } from '../support/matches.ts'
 import { buildNode, keysPath, startNodeWithCollection, TestNode } from '../support/node.ts'
 import { sendRaw } from '../support/raw-http.ts'
+import { assertAtMost, largestStep, sampleTurns } from '../support/turns.ts'
 import { waitFor } from '../support/wait-for.ts'
 import { upload } from '../uploads/upload-client.ts'
-
-/** Runs a task, and calls `sample` in each turn of the event loop. Returns the result of the task and all samples. */
-async function sampleTurns<Result> (
-  task: () => Promise<Result>, sample: () => number | Promise<number> = () => 0
-): Promise<{ result: Result, samples: number[] }> {
-  const samples = [await sample()]
-  const state = { isRunning: true }
-  const running = task().finally(() => { state.isRunning = false })
-  while (state.isRunning) {
-    await nextTurn()
-    samples.push(await sample())
-  }
-  return { result: await running, samples }
-}
-
-function largestStep (samples: number[]): number {
-  return samples.reduce((largest, value, at) => Math.max(largest, value - (samples[at - 1] ?? value)), 0)
-}
-
-function assertAtMost (t: Test, value: number, max: number, what: string): void {
-  t.ok(value > 0 && value <= max, `${value} ${what}, at most ${max}`)
-}
 
 function list<Item> (length: number, item: (at: number) => Item): Item[] {
   return Array.from({ length }, (_, at) => item(at))
