@@ -9,6 +9,7 @@ import { waitFor } from '../../test/support/wait-for.ts'
 import { Adapter } from './adapter.ts'
 import { startSharedNode, testClients } from './case.ts'
 import { FaultProxy, hangUp, problem, respond, silence, type Fault } from './fault-proxy.ts'
+import { relay } from './relay.ts'
 import { Tenant } from './tenant.ts'
 
 const node = await startSharedNode()
@@ -82,6 +83,15 @@ testClients('falls silent when it is killed, but not when a proxy cuts its strea
   await doomed.kill()
   await waitFor(async () => (await states()).includes('silent'), 'a silent consumer')
   t.equal(await states(), 'killed silent, cut current')
+})
+
+testClients('follows and reports with two connections', async (t, adapter) => {
+  const tenant = await Tenant.create(node)
+  const counter = await relay(t, node.port)
+  const replica = await adapter.open(t, { urls: [`http://127.0.0.1:${counter.port}`], tenant: tenant.name })
+  const { revision } = await replica.reached(await tenant.put('key', 1))
+  await reported(tenant, (consumer) => consumer.revision >= revision)
+  t.equal(counter.connections, 2)
 })
 
 testClients('keeps a connection for its reports, and replaces it when it closes', async (t, adapter) => {

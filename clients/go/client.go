@@ -38,7 +38,9 @@ type client struct {
 	consumerID string
 	// reports keeps a connection, because all replicas report at once after a write.
 	// Only the reporter uses it.
-	reports *http.Transport
+	reports connection
+	// reads saves TLS handshakes within one attempt of the follower.
+	reads connection
 }
 
 func newClient(options *Options) (*client, error) {
@@ -70,7 +72,7 @@ func (c *client) useNextNode() { c.position.Add(1) }
 
 // call decodes a JSON response into result.
 func (c *client) call(ctx context.Context, path string, body []byte, result any) error {
-	response, err := c.send(ctx, path, "application/json", body)
+	response, err := c.send(ctx, path, http.Header{"Accept": {"application/json"}}, body)
 	if err != nil {
 		return err
 	}
@@ -82,7 +84,7 @@ func (c *client) call(ctx context.Context, path string, body []byte, result any)
 }
 
 // send returns a successful response. A request with a body is a POST. Redirects are errors.
-func (c *client) send(ctx context.Context, path, accept string, body []byte) (*http.Response, error) {
+func (c *client) send(ctx context.Context, path string, header http.Header, body []byte) (*http.Response, error) {
 	token, err := c.token.read()
 	if err != nil {
 		return nil, err
@@ -92,7 +94,7 @@ func (c *client) send(ctx context.Context, path, accept string, body []byte) (*h
 	if err != nil {
 		return nil, err
 	}
-	request.Header.Set("Accept", accept)
+	request.Header = header
 	if c.consumerID != "" {
 		request.Header.Set("Changewell-Consumer", c.consumerID)
 	}
@@ -118,7 +120,11 @@ func (c *client) send(ctx context.Context, path, accept string, body []byte) (*h
 
 // exchange ends a request whenever its node is silent for too long.
 func (c *client) exchange(request *http.Request) (*http.Response, error) {
-	transport, err := c.transportFor(request)
+	kept := &c.reads
+	if request.Method == http.MethodPost {
+		kept = &c.reports
+	}
+	transport, err := kept.open(c.options)
 	if err != nil {
 		return nil, err
 	}
@@ -135,26 +141,21 @@ func (c *client) exchange(request *http.Request) (*http.Response, error) {
 	return response, nil
 }
 
-func (c *client) transportFor(request *http.Request) (*http.Transport, error) {
-	if request.Method != http.MethodPost {
-		return newTransport(c.options)
+// connection stays open between the requests of one goroutine.
+type connection struct{ transport *http.Transport }
+
+func (c *connection) open(options *Options) (_ *http.Transport, err error) {
+	if c.transport == nil {
+		c.transport, err = newTransport(options)
 	}
-	if c.reports == nil {
-		transport, err := newTransport(c.options)
-		if err != nil {
-			return nil, err
-		}
-		transport.DisableKeepAlives = false
-		c.reports = transport
-	}
-	return c.reports, nil
+	return c.transport, err
 }
 
-// closeReports makes the next report read the PEM files and connect again.
-func (c *client) closeReports() {
-	if c.reports != nil {
-		c.reports.CloseIdleConnections()
-		c.reports = nil
+// close makes the next request read the PEM files and connect again.
+func (c *connection) close() {
+	if c.transport != nil {
+		c.transport.CloseIdleConnections()
+		c.transport = nil
 	}
 }
 

@@ -45,7 +45,7 @@ func (t *tokenSource) differsFrom(token string) bool {
 	return current != token
 }
 
-// newTransport returns a transport for one request, with the current content of the PEM files.
+// newTransport returns a transport with the current content of the PEM files.
 func newTransport(options *Options) (*http.Transport, error) {
 	transport := &http.Transport{}
 	if options.Transport != nil {
@@ -53,7 +53,7 @@ func newTransport(options *Options) (*http.Transport, error) {
 	}
 	// A handshake continues after its request is cancelled, so it needs its own limit.
 	transport.TLSHandshakeTimeout = cmp.Or(transport.TLSHandshakeTimeout, headersTimeout)
-	transport.DisableKeepAlives = true
+	transport.DisableKeepAlives = false
 	// A proxy that compresses a feed would hold its lines back.
 	transport.DisableCompression = true
 	config := cmp.Or(transport.TLSClientConfig, &tls.Config{})

@@ -3,6 +3,7 @@ package changewell
 import (
 	"context"
 	"fmt"
+	"io"
 	"math/rand/v2"
 	"net/http"
 	"net/url"
@@ -12,6 +13,7 @@ import (
 const (
 	retryMax       = 30 * time.Second
 	deniedRetryMax = 5 * time.Minute // a denial usually remains until an administrator acts
+	lastChance     = 6 * time.Second // a consumer without a stream is silent after eight seconds
 )
 
 // follower reads the feed of a tenant, and reconnects after all errors.
@@ -20,8 +22,9 @@ type follower struct {
 	client         *client
 	options        *Options
 	uncheckedRings []string
-	reloadCode     string // the code of the error after which the copy must be replaced
-	pauses         int    // since the last progress
+	reloadCode     string        // the code of the error after which the copy must be replaced
+	pauses         int           // since the last progress
+	paused         time.Duration // the sum of these pauses
 	hasConnected   bool
 }
 
@@ -62,8 +65,13 @@ func (f *follower) pause(ctx context.Context, problem *Error, token string) {
 	if problem.isDenial() {
 		limit = deniedRetryMax
 	}
-	delay := problem.retryAfter + rand.N(backoff(f.pauses, limit))
+	delay := rand.N(backoff(f.pauses, limit))
+	if f.paused < lastChance {
+		delay = min(delay, lastChance-f.paused+rand.N(time.Second))
+	}
+	delay += problem.retryAfter
 	f.pauses++
+	f.paused += delay
 	for ; delay > 0 && sleep(ctx, min(delay, time.Second)); delay -= time.Second {
 		if problem.isDenial() && f.client.token.differsFrom(token) {
 			return
@@ -73,6 +81,7 @@ func (f *follower) pause(ctx context.Context, problem *Error, token string) {
 
 // connect follows the tenant on the current node until an error occurs.
 func (f *follower) connect(ctx context.Context) error {
+	defer f.client.reads.close()
 	known := f.replica.Snapshot()
 	if known.hasCopy() {
 		// A ring that was created again replaces the parent. This check must work without a leader.
@@ -111,7 +120,7 @@ func (f *follower) follow(ctx context.Context, base Snapshot) error {
 		return err
 	}
 	path := fmt.Sprintf("/changes?tenant=%s&since=%d", head.origin.tenantID, head.revision)
-	response, err := f.open(ctx, path, head.origin.clusterID)
+	response, err := f.open(ctx, path, http.Header{}, head.origin.clusterID)
 	if err != nil {
 		return err
 	}
@@ -129,7 +138,7 @@ func (f *follower) follow(ctx context.Context, base Snapshot) error {
 // Only its end is a consistent state.
 func (f *follower) catchUp(ctx context.Context, base Snapshot) (*Snapshot, error) {
 	path := fmt.Sprintf("/tenants/%s/changes?since=%d", base.origin.tenantID, base.revision)
-	response, err := f.open(ctx, path, base.origin.clusterID)
+	response, err := f.open(ctx, path, http.Header{"Prefer": {"until-end"}}, base.origin.clusterID)
 	if err != nil {
 		return nil, err
 	}
@@ -144,6 +153,10 @@ func (f *follower) catchUp(ctx context.Context, base Snapshot) (*Snapshot, error
 			return nil, err
 		}
 	}
+	if response.Header.Get("Preference-Applied") == "until-end" {
+		// The next stream can use the connection of a complete response.
+		_, _ = io.CopyN(io.Discard, response.Body, 1)
+	}
 	// A node that is behind must not replace a newer copy. Only a restore can lower the revision.
 	known := f.replica.Snapshot()
 	isSameHistory := f.reloadCode != "REVISION_LOST" && sameCluster(known.origin.clusterID, base.origin.clusterID)
@@ -151,19 +164,20 @@ func (f *follower) catchUp(ctx context.Context, base Snapshot) (*Snapshot, error
 		const format = "The node is at revision %d, but the copy is at revision %d"
 		return nil, errorf("REVISION_AHEAD", format, end.snapshot.revision, known.revision)
 	}
-	f.reloadCode, f.pauses, f.hasConnected = "", 0, true
+	f.reloadCode, f.pauses, f.paused, f.hasConnected = "", 0, 0, true
 	end.isFirst, end.isReload = true, base.revision == 0
 	f.replica.advance(end)
 	return end.snapshot, nil
 }
 
 // open starts a stream, unless the node belongs to another cluster.
-func (f *follower) open(ctx context.Context, path, clusterID string) (*http.Response, error) {
+func (f *follower) open(ctx context.Context, path string, header http.Header, clusterID string) (*http.Response, error) {
 	if f.options.Inherit {
 		path += "&inherit=true"
 	}
 	otherCluster := errorf("OTHER_CLUSTER", "The node is not part of cluster %s", clusterID)
-	response, err := f.client.send(ctx, path, "application/x-ndjson", nil)
+	header.Set("Accept", "application/x-ndjson")
+	response, err := f.client.send(ctx, path, header, nil)
 	switch {
 	case err != nil && sameCluster(problemOf(err).clusterID, clusterID):
 		return nil, err

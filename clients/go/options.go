@@ -43,8 +43,8 @@ type Options struct {
 	TokenFile string
 	// CAFile has the trusted CAs as PEM. The default is the CAs of the system.
 	CAFile string
-	// CertFile and KeyFile have a client certificate. All PEM files are read for each stream,
-	// and after a failed report.
+	// CertFile and KeyFile have a client certificate. All PEM files are read again after a
+	// failed connection or report.
 	CertFile, KeyFile string
 	// Transport is the template for connections, for example with a proxy or a dialer.
 	Transport *http.Transport

@@ -53,7 +53,7 @@ func newReporter(client *client) *reporter {
 // run calls next for each report. Its result is nil while no node is connected.
 func (r *reporter) run(ctx context.Context, next func() *report) {
 	defer close(r.done)
-	defer r.client.closeReports()
+	defer r.client.reports.close()
 	for failures := 0; r.due.wait(ctx, r.untilPeriodic()); {
 		current := next()
 		if current == nil {
@@ -87,7 +87,7 @@ func (r *reporter) finish(last *report, hasFailed bool) {
 	defer time.AfterFunc(timeout, r.abort).Stop()
 	// An earlier report that arrives later would revive the consumer.
 	<-r.done
-	defer r.client.closeReports()
+	defer r.client.reports.close()
 	last.Stopped, last.Failed = true, hasFailed
 	if !r.isUnsupported && r.send(last) != nil && hasFailed {
 		// A node of 0.2.0 refuses this field. It lists the consumer as rejecting instead.
@@ -104,7 +104,7 @@ func (r *reporter) send(current *report) error {
 	var answer struct{ ReportSeconds float64 }
 	err = r.client.call(r.requests, "/tenants/"+current.tenantID+"/consumers", body, &answer)
 	if err != nil {
-		r.client.closeReports()
+		r.client.reports.close()
 	}
 	r.isUnsupported = err != nil && (hasCode(err, "ROUTE_NOT_FOUND") || problemOf(err).status == 405)
 	if answer.ReportSeconds > 0 {

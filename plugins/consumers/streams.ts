@@ -19,7 +19,7 @@ interface Ending {
   isCut: boolean
 }
 
-/** The time for a consumer to return. The client libraries make three attempts within seven seconds. */
+/** The time for a consumer to return. The client libraries make an attempt between six and seven seconds. */
 const graceMs = 8000
 
 /** A proxy can cut thousands of streams at once. The node needs up to this time to take one consumer back. */

@@ -1,6 +1,8 @@
 export interface PauseOptions {
   /** Upper limit of the random part of the delay. */
   randomMsMax?: number
+  /** One pause ends within a second after the pauses since the last success have reached this sum. */
+  lastChanceMs?: number
   /** Ends the pause when it aborts. */
   signal?: AbortSignal | undefined
 }
@@ -12,6 +14,8 @@ export class Backoff {
   readonly #firstMsMax: number
   /** Consecutive failures. */
   #failures = 0
+  /** The sum of their pauses. */
+  #pausedMs = 0
   /** Consecutive pauses that were shortened. */
   #shortPauses = 0
 
@@ -24,6 +28,7 @@ export class Backoff {
   /** Reports a success. Other requests can now succeed too, so their pauses end within about a second. */
   succeeded (): void {
     this.#failures = 0
+    this.#pausedMs = 0
     this.#shortPauses = 0
     for (const shorten of this.#pauses) shorten()
   }
@@ -34,10 +39,12 @@ export class Backoff {
    *
    * @param retryAfterMs the delay that the node has requested
    */
-  async pause (retryAfterMs: number, { randomMsMax = 2000, signal }: PauseOptions = {}): Promise<void> {
+  async pause (retryAfterMs: number, { randomMsMax = 2000, lastChanceMs, signal }: PauseOptions = {}): Promise<void> {
     if (signal?.aborted === true) return
     const random = Math.random()
-    const delayMs = retryAfterMs + random * Math.min(randomMsMax, this.#firstMsMax * 2 ** this.#failures++)
+    const randomMs = random * Math.min(randomMsMax, this.#firstMsMax * 2 ** this.#failures++)
+    const leftMs = (lastChanceMs ?? 0) - this.#pausedMs
+    const delayMs = retryAfterMs + (leftMs > 0 ? Math.min(randomMs, leftMs + randomMs % 1000) : randomMs)
     // If this request always fails while others succeed, it must not be repeated after each of their successes.
     const shortDelayMs = Math.min(delayMs, random * 1000 * 2 ** this.#shortPauses)
     const startedAt = performance.now()
@@ -59,6 +66,7 @@ export class Backoff {
       this.#pauses.add(shorten)
       signal?.addEventListener('abort', end)
     })
+    this.#pausedMs += performance.now() - startedAt
     this.#shortPauses = isShort ? this.#shortPauses + 1 : 0
   }
 }

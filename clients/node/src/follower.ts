@@ -1,4 +1,5 @@
 import type { IncomingMessage } from 'node:http'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { Backoff } from './backoff.ts'
 import type { Copy } from './copy.ts'
 import { ChangewellError, closedConnection, isRejection } from './error.ts'
@@ -43,6 +44,12 @@ const reloadCodes = ['HISTORY_GONE', 'REVISION_LOST', 'RIGHTS_CHANGED', 'INHERIT
 const deniedRetryMsMax = 300_000
 const retryMsMax = 30_000
 const firstRetryMsMax = 1000
+
+/** A consumer without a stream is silent after eight seconds. */
+const lastChanceMs = 6000
+
+/** The stream waits this long for the connection that reads the addresses of the members. */
+const learnMsMax = 250
 
 /** Follows the feed of a tenant. Reconnects after all errors, until the signal aborts. */
 export class Follower {
@@ -127,7 +134,7 @@ export class Follower {
   /** @param since the revision of the copy, or 0 to replace the copy */
   async #follow (node: Node, tenant: Tenant, since: number): Promise<void> {
     const { clusterId, end } = await this.#catchUp(node, tenant, since)
-    void this.#learnNodes(node)
+    await Promise.race([this.#learnNodes(node), sleep(learnMsMax, undefined, { ref: false })])
     const changes = await this.#open(node, `/changes?tenant=${tenant.id}&since=${end}`, clusterId)
     for await (const { update, revision } of readFeed(changes, null)) await this.#report(revision, update)
   }
@@ -138,10 +145,13 @@ export class Follower {
    */
   async #catchUp (node: Node, tenant: Tenant, since: number): Promise<{ clusterId: string, end: number }> {
     // This feed is complete even if old history was deleted. Only its end is a consistent state.
-    const feed = await this.#open(node, `/tenants/${tenant.id}/changes?since=${since}`, tenant.clusterId)
+    const feed = await this.#open(node, `/tenants/${tenant.id}/changes?since=${since}`, tenant.clusterId, { prefer: 'until-end' })
     const clusterId = clusterOf(feed)
-    for await (const { update, revision, atEnd } of readFeed(feed, since === 0 ? { ...tenant, clusterId } : null)) {
+    const steps = readFeed(feed, since === 0 ? { ...tenant, clusterId } : null)
+    for await (const { update, revision, atEnd } of steps) {
       if (!atEnd) continue
+      // The next request can use the connection of a complete response.
+      if (feed.headers['preference-applied'] === 'until-end') await steps.next().catch(() => {})
       this.#assertNotOlder(revision, clusterId)
       this.#reloadCode = null
       this.#options.http.nodes.setCluster(clusterId)
@@ -152,10 +162,10 @@ export class Follower {
   }
 
   /** Opens a stream. Fails if the node belongs to another cluster. An empty id matches all clusters. */
-  async #open (node: Node, path: string, clusterId: string): Promise<IncomingMessage> {
+  async #open (node: Node, path: string, clusterId: string, more = {}): Promise<IncomingMessage> {
     const { http, headers, inherit, signal } = this.#options
     try {
-      const response = await http.send(node, path, { headers: { ...headers, accept: 'application/x-ndjson' }, inherit, signal })
+      const response = await http.send(node, path, { headers: { ...headers, ...more, accept: 'application/x-ndjson' }, inherit, signal })
       if (isSame(clusterOf(response), clusterId)) return response
       response.destroy()
     } catch (error) {
@@ -198,7 +208,8 @@ export class Follower {
     const timer = setInterval(async () => {
       if (isDenied && await http.token().catch(() => token) !== token) for (const shorten of http.pauses) shorten()
     }, http.tokenCheckMs).unref()
-    await this.#backoff.pause(problem.retryAfterMs, { randomMsMax: isDenied ? deniedRetryMsMax : retryMsMax, signal })
+    const randomMsMax = isDenied ? deniedRetryMsMax : retryMsMax
+    await this.#backoff.pause(problem.retryAfterMs, { randomMsMax, lastChanceMs, signal })
     clearInterval(timer)
   }
 }

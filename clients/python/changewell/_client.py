@@ -40,27 +40,28 @@ class Client:
         self._is_closed = False
         # Links the streams to the reports, so that nodes notice when the process ends.
         self._consumer_id = secrets.token_hex(16)
-        # The reporter keeps its connection, because all replicas report at once after a write.
-        self._kept: tuple[Address, HTTPConnection] | None = None
+        # Idle connections save TLS handshakes. The follower has the one for GET, and the reporter for POST.
+        self._kept: dict[str, tuple[Address, HTTPConnection]] = {}
 
     def use_next_node(self) -> None:
         self.nodes = self.nodes[1:] + self.nodes[:1]
 
     def call(self, path: str, body: object = None) -> Any:
         """Return a parsed response. A request with a body is a POST."""
-        with self.send(path, "application/json", body) as response:
+        with self.send(path, {"Accept": "application/json"}, body) as response:
             return json.loads(response.read(_DOCUMENT_BYTES_MAX))
 
     @contextmanager
-    def send(self, path: str, accept: str, body: object = None) -> Iterator[HTTPResponse]:
+    def send(self, path: str, headers: dict[str, str], body: object = None) -> Iterator[HTTPResponse]:
         """Yield a successful response, which fails if the node misses a heartbeat."""
         node, token = self.nodes[0], self.token.read()
-        headers = {"Accept": accept, "Changewell-Consumer": self._consumer_id}
+        method = "GET" if body is None else "POST"
+        headers = {**headers, "Changewell-Consumer": self._consumer_id}
         if authorization := f"Bearer {token}" if token else node.authorization:
             headers["Authorization"] = authorization
         with ExitStack() as closing, ExitStack() as stack:
             try:
-                connection = self._connect(node) if body is None else self._reuse(node)
+                connection = self._reuse(method, node)
                 channel = connection.sock
                 closing.callback(connection.close)
                 closing.callback(self._sockets.discard, channel)
@@ -81,24 +82,23 @@ class Client:
             heartbeat = _seconds_in(response, "Changewell-Heartbeat-Seconds") or _HEARTBEAT_SECONDS_DEFAULT
             channel.settimeout(heartbeat + _HEARTBEAT_GRACE_SECONDS)
             yield response
-            if body is not None and response.isclosed() and not response.will_close:
-                self._kept = (node, connection)
+            if response.isclosed() and not response.will_close:
+                self._kept[method] = (node, connection)
                 closing.pop_all()
 
-    def _reuse(self, node: Address) -> HTTPConnection:
-        """Return the connection of the last report if it is still usable, or else a new one."""
-        if self._kept is not None:
-            kept_node, connection = self._kept
+    def _reuse(self, method: str, node: Address) -> HTTPConnection:
+        """Return the connection of the last request if it is still usable, or else a new one."""
+        if method in self._kept:
+            kept_node, connection = self._kept[method]
             if kept_node == node and not _has_ended(connection):
-                self._kept = None
+                del self._kept[method]
                 return connection
-        self.close_kept()
+        self.close_kept(method)
         return self._connect(node)
 
-    def close_kept(self) -> None:
-        if self._kept is not None:
-            _, connection = self._kept
-            self._kept = None
+    def close_kept(self, method: str) -> None:
+        if method in self._kept:
+            _, connection = self._kept.pop(method)
             self._sockets.discard(connection.sock)
             connection.close()
 
@@ -126,7 +126,7 @@ class Client:
         """Drop the inherited connections. A shutdown would also end them for the parent."""
         self.connecting = threading.Lock()
         self._consumer_id = secrets.token_hex(16)
-        self._kept = None
+        self._kept = {}
         while self._sockets:
             with suppress(OSError):
                 os.close(self._sockets.pop().detach())

@@ -1,9 +1,9 @@
 import itertools
 import random
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from dataclasses import replace
-from http.client import HTTPResponse
+from http.client import HTTPException, HTTPResponse
 
 from ._client import CLUSTER_HEADER, Client, inheritance_unsupported
 from ._error import ChangewellError, is_denial, problem_of
@@ -15,6 +15,7 @@ from ._target import Target
 _RELOAD_CODES = ("HISTORY_GONE", "REVISION_LOST", "RIGHTS_CHANGED", "INHERITANCE_CHANGED")
 _RETRY_SECONDS_MAX = 30
 _DENIED_RETRY_SECONDS_MAX = 300  # A denial usually remains until an administrator acts.
+_LAST_CHANCE_SECONDS = 6  # A consumer without a stream is silent after eight seconds.
 
 
 class Follower:
@@ -26,6 +27,7 @@ class Follower:
         self._state = state
         self._reload_code: str | None = None  # The error after which the copy must be replaced.
         self._pause_seconds_max = 1
+        self._paused_seconds = 0.0
         self._has_connected = False
 
     def run(self) -> None:
@@ -38,6 +40,7 @@ class Follower:
                 self._connect()
             except Exception as error:
                 problem = problem_of(error)
+            self._client.close_kept("GET")
             # A stream ends when its token expires. This is a failure only if the next token fails too.
             has_renewal_failed: bool = is_renewal and self._state.snapshot.confirmed_at == confirmed_at
             is_renewal = (
@@ -58,7 +61,11 @@ class Follower:
         limit = _DENIED_RETRY_SECONDS_MAX if is_denial(problem) else _RETRY_SECONDS_MAX
         limit = min(limit, self._pause_seconds_max)
         self._pause_seconds_max = 2 * limit
-        seconds = problem.retry_after_seconds + random.SystemRandom().uniform(0, limit)
+        seconds = random.SystemRandom().uniform(0, limit)
+        if self._paused_seconds < _LAST_CHANCE_SECONDS:
+            seconds = min(seconds, _LAST_CHANCE_SECONDS - self._paused_seconds + seconds % 1)
+        seconds += problem.retry_after_seconds
+        self._paused_seconds += seconds
         while seconds > 0 and not self._state.closed.wait(min(seconds, 1)):
             if is_denial(problem) and self._client.token.peek() != token:
                 return
@@ -100,11 +107,16 @@ class Follower:
     def _catch_up(self, base: Snapshot) -> Snapshot:
         """Read the feed of the tenant, which is complete even if old history was deleted."""
         cluster_id, tenant_id = base._origin
-        with self._open(f"/tenants/{tenant_id}/changes?since={base.revision}", base) as response:
+        path = f"/tenants/{tenant_id}/changes?since={base.revision}"
+        with self._open(path, base, Prefer="until-end") as response:
             cluster_id = response.getheader(CLUSTER_HEADER, cluster_id)
             base = replace(base, _origin=Origin(cluster_id, tenant_id), _decrypt=self._state.decrypt)
             # Only the end of this feed is a consistent state.
             end = next(progress for progress in read_feed(response, base) if progress.at_end)
+            if response.getheader("Preference-Applied") == "until-end":
+                # The next stream can use the connection of a complete response.
+                with suppress(OSError, HTTPException):
+                    response.read(1)
         # A node that is behind must not replace a newer copy. Only a restore can lower the revision.
         known, revision = self._state.snapshot, end.snapshot.revision
         is_same_history = self._reload_code != "REVISION_LOST" and _same_cluster(cluster_id, known)
@@ -113,17 +125,18 @@ class Follower:
             raise ChangewellError("REVISION_AHEAD", message)
         self._reload_code = None
         self._pause_seconds_max = 1
+        self._paused_seconds = 0
         self._has_connected = True
         self._state.advance(end._replace(is_first=True, is_reload=base.revision == 0))
         return end.snapshot
 
     @contextmanager
-    def _open(self, path: str, base: Snapshot) -> Iterator[HTTPResponse]:
+    def _open(self, path: str, base: Snapshot, **headers: str) -> Iterator[HTTPResponse]:
         """Start a stream, unless the node belongs to another cluster."""
         if self._state.inherit:
             path += "&inherit=true"
         try:
-            with self._client.send(path, "application/x-ndjson") as response:
+            with self._client.send(path, {"Accept": "application/x-ndjson", **headers}) as response:
                 _check_cluster(response.getheader(CLUSTER_HEADER, ""), base)
                 if self._state.inherit and response.getheader("Changewell-Inherit") != "true":
                     raise inheritance_unsupported()

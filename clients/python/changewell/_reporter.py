@@ -33,7 +33,7 @@ class Reporter:
             state.closed.wait(self._pause_seconds if self._is_supported else _UNSUPPORTED_SECONDS)
         if state.last_report is not None and self._is_supported:
             self._send_last(state.last_report)
-        self._client.close_kept()
+        self._client.close_kept("POST")
 
     def _send_last(self, report: Report) -> None:
         report.body["stopped"] = True

@@ -1,4 +1,4 @@
-// Fleet opens many replicas for the benchmark suite "consumers", and runs until it is killed.
+// Fleet opens many replicas for the benchmark suites "consumers" and "rush", and runs until it is killed.
 package main
 
 import (
@@ -6,6 +6,7 @@ import (
 	"flag"
 	"fmt"
 	"log"
+	"log/slog"
 	"time"
 
 	"changewell"
@@ -15,15 +16,21 @@ func main() {
 	url := flag.String("url", "", "URL of a node")
 	count := flag.Int("count", 1, "number of replicas")
 	gap := flag.Duration("gap", time.Millisecond, "time between the starts of two replicas")
+	atOnce := flag.Int("at-once", 32, "number of replicas that open at the same time")
+	certs := flag.String("certs", "", "folder with ca.pem, client.pem and client.key")
 	flag.Parse()
 
-	ticks := time.Tick(*gap)
-	opening := make(chan struct{}, 32)
+	start := time.Now()
+	opening := make(chan struct{}, *atOnce)
 	for at := range *count {
-		<-ticks
+		time.Sleep(time.Until(start.Add(time.Duration(at) * *gap)))
 		opening <- struct{}{}
 		options := changewell.Options{URLs: []string{*url}, Tenant: "bench", Inherit: true}
 		options.Consumer.Name = fmt.Sprintf("service-%d", at%100)
+		options.Logger = slog.New(slog.DiscardHandler)
+		if *certs != "" {
+			options.CAFile, options.CertFile, options.KeyFile = *certs+"/ca.pem", *certs+"/client.pem", *certs+"/client.key"
+		}
 		go func() {
 			if _, err := changewell.Open(context.Background(), options); err != nil {
 				log.Fatal(err)

@@ -13,10 +13,14 @@ final class Backoff {
     private static final long PAUSE_MS_MAX = 30_000;
     /** Maximum pause if the credentials or the tenant are not valid. */
     private static final long REJECTED_PAUSE_MS_MAX = 300_000;
+    /** One attempt follows within a second after this time. A consumer without a stream is silent after 8 seconds. */
+    private static final long LAST_CHANCE_MS = 6_000;
 
     private final Http http;
     private final LongUnaryOperator random;
     private int failures;
+    /** The time of the first of these failures, as in {@link System#nanoTime()}. */
+    private long failedAt;
     /** The number of pauses that ended early since the last working connection. */
     private int earlyAttempts;
 
@@ -38,6 +42,7 @@ final class Backoff {
         long maxMs = isRejection ? REJECTED_PAUSE_MS_MAX : PAUSE_MS_MAX;
         // A success before the connection failed does not show that a node is available now.
         if (failures == 0) http.nodes.successes.clear();
+        if (failures == 0) failedAt = System.nanoTime();
         Thread.sleep(problem.retryAfterMs());
         String token = isRejection ? http.tokenOrNull() : null;
         long intervalMs = http.tokenIntervalMs();
@@ -52,6 +57,8 @@ final class Backoff {
     }
 
     private long randomMs(int attempts, long maxMs) {
-        return random.applyAsLong(Math.min(maxMs, PAUSE_MS_MIN << Math.min(attempts, 10)));
+        long pauseMs = random.applyAsLong(Math.min(maxMs, PAUSE_MS_MIN << Math.min(attempts, 10)));
+        long leftMs = LAST_CHANCE_MS - TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - failedAt);
+        return leftMs > 0 ? Math.min(pauseMs, leftMs + pauseMs % 1000) : pauseMs;
     }
 }

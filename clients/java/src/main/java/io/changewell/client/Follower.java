@@ -5,13 +5,17 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
+import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ThreadLocalRandom;
+import java.util.concurrent.TimeUnit;
 
 /** Keeps the copy up to date until its thread is interrupted. No error ends it. */
 final class Follower implements Runnable {
     /** After these errors, the copy must be loaded again from the start. */
     private static final Set<String> RELOAD_CODES =
         Set.of("HISTORY_GONE", "REVISION_LOST", "RIGHTS_CHANGED", "INHERITANCE_CHANGED");
+    /** The stream waits this long for the connection that reads the addresses of the members. */
+    private static final long LEARN_MS_MAX = 250;
 
     private final Http http;
     private final String tenant;
@@ -122,7 +126,12 @@ final class Follower implements Runnable {
         reloadCode = null;
         hasConnected = true;
         isConfirmed = true;
-        Mailbox.THREADS.execute(() -> findNodes(node));
+        CountDownLatch learnt = new CountDownLatch(1);
+        Mailbox.THREADS.execute(() -> {
+            findNodes(node);
+            learnt.countDown();
+        });
+        learnt.await(LEARN_MS_MAX, TimeUnit.MILLISECONDS);
         publishSteps(node, "/changes?tenant=" + id + "&since=", copy);
     }
 
@@ -150,12 +159,13 @@ final class Follower implements Runnable {
      */
     private Copy load(Node node, String path, Copy start) throws InterruptedException {
         List<Edit> edits = new ArrayList<>();
-        try (Response response = getFeed(node, path + start.revision)) {
+        try (Response response = getFeed(node, path + start.revision, "Prefer", "until-end")) {
             check(response, start);
             while (true) {
                 FeedLine line = next(response);
                 if (line.edit != null) edits.add(line.edit);
                 if (!line.atEnd) continue;
+                response.finish();
                 Copy copy = start.apply(edits, line.revision);
                 boolean hasCluster = copy.identity.clusterId() != null;
                 return hasCluster ? copy : copy.of(Objects.requireNonNullElse(response.clusterId(), ""));
@@ -205,12 +215,13 @@ final class Follower implements Runnable {
         return FeedLine.parse(line);
     }
 
-    private Response getFeed(Node node, String path) throws InterruptedException {
-        return get(node, inherit ? path + "&inherit=true" : path);
+    private Response getFeed(Node node, String path, String... headers) throws InterruptedException {
+        return get(node, inherit ? path + "&inherit=true" : path, headers);
     }
 
-    private Response get(Node node, String path) throws InterruptedException {
+    private Response get(Node node, String path, String... headers) throws InterruptedException {
         var request = http.request(node, path).header("Accept", "application/x-ndjson, application/json");
+        if (headers.length > 0) request.headers(headers);
         if (live.consumer != null) request.header(ConsumerState.ID_HEADER, live.consumer.id);
         return http.send(node, request);
     }

@@ -130,6 +130,15 @@ final class Response implements BodySubscriber<Response>, AutoCloseable {
         return true;
     }
 
+    /** Reads the end of a stream that the node ends itself, so that the next request can use the connection. */
+    void finish() throws InterruptedException {
+        try {
+            if (headers.firstValue("Preference-Applied").orElse("").equals("until-end")) next();
+        } catch (ChangewellException lost) {
+            // The data is complete.
+        }
+    }
+
     /** Reads the rest of the response. */
     String text() throws InterruptedException {
         StringBuilder text = new StringBuilder();

@@ -48,6 +48,13 @@ class BackoffTest {
     }
 
     @Test
+    void oneAttemptComesBeforeTheConsumerIsSilent() throws InterruptedException {
+        random.add(HOUR_MS);
+        backoff.pause(PROBLEM);
+        assertEquals(List.of(1000L), limits);
+    }
+
+    @Test
     void constantWritesDoNotCauseConstantAttempts() throws InterruptedException {
         backoff.pause(PROBLEM);
         for (int i = 0; i < 3; i++) {
