@@ -1,5 +1,5 @@
 import { once } from 'node:events'
-import { request as requestPlain, type IncomingMessage } from 'node:http'
+import { request as requestPlain, type Agent, type IncomingMessage } from 'node:http'
 import { request as requestTls } from 'node:https'
 import { text } from 'node:stream/consumers'
 import type { Target } from '../load-generator/connect.ts'
@@ -31,15 +31,15 @@ export class ResponseError extends Error {
 }
 
 /**
- * Sends one request and returns the body of the response.
+ * Sends one request and returns the body of the response. Without an agent, the request has its own connection.
  *
  * @throws ResponseError when the response has an error status
  */
 export async function sendRequest (
-  { port, ca, client }: Target, method: string, path: string, body?: object
+  { port, ca, client, agent }: Target & { agent?: Agent }, method: string, path: string, body?: object
 ): Promise<string> {
   const headers = body === undefined ? {} : { 'content-type': 'application/json' }
-  const options = { host: '127.0.0.1', port, path, method, headers, agent: false as const }
+  const options = { host: '127.0.0.1', port, path, method, headers, agent: agent ?? false }
   const outgoing = ca === undefined ? requestPlain(options) : requestTls({ ...options, ca, ...client })
   outgoing.end(body === undefined ? undefined : JSON.stringify(body))
   const [response] = await once(outgoing, 'response') as [IncomingMessage]

@@ -39,12 +39,14 @@ export async function startChangewell (
   if (mutualTls === undefined) {
     return createBenchServer([await startBuiltNode(options)], name, serverCa === undefined ? {} : { ca: serverCa })
   }
-  const { ca, caFile, client, server } = mutualTls
-  const env = {
+  const node = await startBuiltNode({ ...options, env: { ...clientSettings(mutualTls), ...options.env } })
+  return createBenchServer([node], name, { ca: mutualTls.ca, client: mutualTls.client })
+}
+
+function clientSettings ({ caFile, server }: Certificates): Record<string, string> {
+  return {
     CHANGEWELL_TLS_CERT: server.cert, CHANGEWELL_TLS_KEY: server.key, CHANGEWELL_CLIENT_CA: caFile, CHANGEWELL_CLIENT_AUTH: 'required',
   }
-  const node = await startBuiltNode({ ...options, env: { ...env, ...options.env } })
-  return createBenchServer([node], name, { ca, client })
 }
 
 export interface ClusterOptions {
@@ -53,18 +55,24 @@ export interface ClusterOptions {
   folder: string
   /** Returns the Node.js arguments for node `n`. The first node is 1. */
   nodeArgs?: (n: number) => string[]
+  /** Settings of all nodes. */
+  env?: Record<string, string>
+  /** For clients only. */
+  mutualTls?: Certificates
 }
 
 /** Starts three nodes. The first node is the leader and gets all requests. */
 export async function startChangewellCluster (
-  { dist, folder, nodeArgs = () => [] }: ClusterOptions
+  { dist, folder, nodeArgs = () => [], env: settings, mutualTls }: ClusterOptions
 ): Promise<BenchServer> {
+  const common = { ...mutualTls && clientSettings(mutualTls), ...settings }
+  const tls = mutualTls && { ca: mutualTls.ca, client: mutualTls.client }
   const start = (n: number, env: Record<string, string>): Promise<NodeProcess> => (
-    startBuiltNode({ dist, dataDir: `${folder}-${n}`, nodeArgs: nodeArgs(n), env }))
+    startBuiltNode({ dist, dataDir: `${folder}-${n}`, nodeArgs: nodeArgs(n), env: { ...common, ...env } }))
   const first = await start(1, {})
   const nodes = [first]
   const { port } = first
-  const view = async <View>(): Promise<View> => JSON.parse(await sendRequest({ port }, 'GET', '/cluster')) as View
+  const view = async <View>(): Promise<View> => JSON.parse(await sendRequest({ port, ...tls }, 'GET', '/cluster')) as View
   let peerAddress = ''
   // The node accepts requests before it has added its address to the member list.
   while (peerAddress === '') peerAddress = (await view<{ members: { peerAddress: string }[] }>()).members[0]?.peerAddress ?? ''
@@ -74,7 +82,7 @@ export async function startChangewellCluster (
     voters = members.filter(({ state }) => state === 'voter').length
     await new Promise((resolve) => { setTimeout(resolve, 50) })
   }
-  return createBenchServer(nodes, 'Changewell')
+  return createBenchServer(nodes, 'Changewell', tls)
 }
 
 const nodesInCluster = 3

@@ -1,8 +1,8 @@
-import { execFileSync, type ChildProcess } from 'node:child_process'
 import { join, resolve } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { ConsumerList } from '../../model/consumer.ts'
-import { runProgram, startChild } from '../children.ts'
+import { runProgram } from '../children.ts'
+import { buildFleet } from '../clients/go-fleet.ts'
 import { cpuSeconds } from '../measure/cpu-time.ts'
 import { describeMachine } from '../measure/machine.ts'
 import { median } from '../measure/quantile.ts'
@@ -23,14 +23,14 @@ export function consumers (options: SuiteOptions): Promise<void> {
   // Each replica has two connections, and a node accepts 20,000 by default.
   const count = options.quick ? 1000 : 9900
   return withDataFolder(async (folder) => {
-    const program = resolve(folder, 'fleet')
-    execFileSync('go', ['build', '-C', 'clients/go', '-buildvcs=false', '-o', program, './internal/fleet'])
+    const startReplicas = buildFleet(folder)
+    const gap = `${1000 / replicasPerSecond}ms`
     const env = { CHANGEWELL_STREAMS_MAX: '20000' }
     const node = await startChangewell({ dist: options.dist, dataDir: join(folder, 'node'), env })
     const url = `http://127.0.0.1:${node.port}`
     const empty = await percentOfCore(node, 5)
-    await startReplicas(program, url, count - 1)
-    const victim = await startReplicas(program, url, 1)
+    await startReplicas({ url, count: count - 1, gap })
+    const victim = await startReplicas({ url, count: 1, gap })
     await untilCounts(node, ({ current }) => current === count)
     // The node compiles code and collects garbage for some time after the connections have opened.
     await sleep(20_000)
@@ -64,15 +64,6 @@ export function consumers (options: SuiteOptions): Promise<void> {
       `| from SIGKILL to a list in which this consumer is silent | ${death} |`, '',
       'Machine:', '', ...(await describeMachine(folder)).map((line) => `- ${line}`), '',
     ].join('\n'), options)
-  })
-}
-
-function startReplicas (program: string, url: string, count: number): Promise<ChildProcess> {
-  const args = ['-url', url, '-count', String(count), '-gap', `${1000 / replicasPerSecond}ms`]
-  const child = startChild(program, args, { stdio: ['ignore', 'pipe', 'inherit'] })
-  return new Promise((resolve, reject) => {
-    child.stdout!.once('data', () => resolve(child))
-    child.once('exit', () => reject(new Error('the replicas did not open')))
   })
 }
 
