@@ -1,0 +1,22 @@
+package changewell
+
+import (
+	"context"
+	"testing"
+	"time"
+)
+
+func TestOneAttemptComesJustBeforeTheConsumerIsSilent(t *testing.T) {
+	// With this context, a pause takes no time.
+	ctx, cancel := context.WithCancel(context.Background())
+	cancel()
+	for range 100 {
+		var f follower
+		for f.paused < 6*time.Second {
+			f.pause(ctx, &Error{}, "")
+		}
+		if f.paused > 7*time.Second {
+			t.Fatalf("the attempt comes after %v", f.paused)
+		}
+	}
+}
