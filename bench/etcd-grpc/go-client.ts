@@ -10,8 +10,11 @@ export interface GoJob {
   warmupSeconds: number
   seconds: number
   server: 'changewell' | 'etcd'
-  /** `batch` writes 100 keys atomically. `expiring` puts a key with its own TTL, and `renew` renews a lease. */
-  operation: 'put' | 'batch' | 'get' | 'list' | 'create' | 'mixed' | 'expiring' | 'renew'
+  /**
+   * `batch` writes 100 keys atomically. `expiring` puts a key with its own TTL, and `renew` renews a lease. With
+   * `renew-apart`, each caller of etcd has its own connection.
+   */
+  operation: 'put' | 'batch' | 'get' | 'list' | 'create' | 'mixed' | 'expiring' | 'renew' | 'renew-apart'
   /** If true, each write creates a key. By default, the requests use the same 10,000 keys. */
   hasNewKeys?: boolean
   /** If true, each request to Changewell has its own `X-Request-Id`. */

@@ -24,8 +24,7 @@ const (
 type operations map[string]func(n int)
 
 func etcd(port, value string) operations {
-	client, err := clientv3.New(clientv3.Config{Endpoints: []string{"127.0.0.1:" + port}, TLS: clientTLS})
-	check(err)
+	client := connectToEtcd(port)
 	ctx := context.Background()
 	return operations{
 		"put": func(n int) {
@@ -38,7 +37,8 @@ func etcd(port, value string) operations {
 			_, err = client.Put(ctx, key(n), value, clientv3.WithLease(lease.ID))
 			check(err)
 		},
-		"renew": renewals(func() func() { return grantInEtcd(client) }),
+		"renew":       renewals(func() func() { return grantInEtcd(client) }),
+		"renew-apart": renewals(func() func() { return grantInEtcd(connectToEtcd(port)) }),
 		"batch": func(n int) {
 			puts := make([]clientv3.Op, batchSize)
 			for i := range puts {
@@ -143,4 +143,10 @@ func check(err error) {
 	if err != nil {
 		log.Fatal(err)
 	}
+}
+
+func connectToEtcd(port string) *clientv3.Client {
+	client, err := clientv3.New(clientv3.Config{Endpoints: []string{"127.0.0.1:" + port}, TLS: clientTLS})
+	check(err)
+	return client
 }

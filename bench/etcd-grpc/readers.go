@@ -82,8 +82,7 @@ func summarize(latencies []time.Duration, elapsed time.Duration) result {
 
 func watchEtcd(port string) watch {
 	return func(ctx context.Context, _ job, onChange func()) {
-		client, err := clientv3.New(clientv3.Config{Endpoints: []string{"127.0.0.1:" + port}, TLS: clientTLS})
-		check(err)
+		client := connectToEtcd(port)
 		responses := client.Watch(ctx, "key-", clientv3.WithPrefix(), clientv3.WithCreatedNotify())
 		if first := <-responses; !first.Created {
 			log.Fatal("etcd did not create a watch: ", first.Err())

@@ -40,5 +40,5 @@ export function renderTable ([head = [], ...rows]: string[][]): string {
 
 function ratioText (figure: Figure, values: number[]): string {
   const { median: middle, min, max } = ratioOf(figure, values)
-  return `**${times(middle)}** (${shown(min)} to ${shown(max)})`
+  return `**${times(middle)}**${values.length > 1 ? ` (${shown(min)} to ${shown(max)})` : ''}`
 }

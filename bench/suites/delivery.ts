@@ -1,5 +1,6 @@
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { startChild, waitForLine } from '../children.ts'
 import { buildPrograms } from '../etcd-grpc/build.ts'
 import { GoClient, type ReadersJob } from '../etcd-grpc/go-client.ts'
 import type { Figure } from '../measure/figure.ts'
@@ -8,7 +9,7 @@ import { describeMachine } from '../measure/machine.ts'
 import { inRounds } from '../measure/rounds.ts'
 import { renderMarkdown } from '../report/markdown.ts'
 import { publish } from '../report/publish.ts'
-import { sendRequest } from '../servers/bench-server.ts'
+import { sendRequest, type BenchServer } from '../servers/bench-server.ts'
 import { makeCertificates } from '../servers/certificates.ts'
 import { startChangewell } from '../servers/changewell.ts'
 import { startEtcd } from '../servers/etcd.ts'
@@ -39,14 +40,18 @@ export async function delivery (options: SuiteOptions): Promise<void> {
     await sendRequest(changewell, 'POST', '/tenants', { name: 'bench/production' })
     await sendRequest(changewell, 'PUT', '/tenants/bench/collections/values/sharing')
     const etcd = (await startEtcd(join(folder, 'etcd'), programs.etcd, mutualTls))!
-    const client = new GoClient(programs.client, changewell.port, etcd.port, value, join(folder, 'certs'))
-    const servers = [['changewell', changewell], ['etcd', etcd]] as const
-    const run = (job: ReadersJob, times = 1) => inRounds(servers.map(([server, processes]) => ({
+    const bare = await startBare(join(folder, 'certs'))
+    const clientOf = (port: number): GoClient => new GoClient(programs.client, port, etcd.port, value, join(folder, 'certs'))
+    const main = clientOf(changewell.port)
+    const servers = [['changewell', changewell, main], ['changewell', bare, clientOf(bare.port)], ['etcd', etcd, main]] as const
+    const run = (job: ReadersJob, times = 1) => inRounds(servers.map(([server, processes, client]) => ({
       name: processes.name,
       measure: () => withCpuTime(processes, () => client.load({ server, ...job })),
     })), times)
 
-    // The client writes its keys before the first job, which must therefore not be measured.
+    // A client writes its keys before its first job. No reader may be connected then.
+    await run({ operation: 'connect', readers: 0, callers, filter: own })
+    // Lets V8 compile the code.
     await run({ operation: 'connect', readers: quick ? 50 : 500, callers, filter: own })
     const changes: Figure[] = []
     const connections: Figure[] = []
@@ -70,6 +75,7 @@ export async function delivery (options: SuiteOptions): Promise<void> {
         'Measured with `npm run bench -- delivery` ([how to read the results](../../docs/operating/benchmarks.md)). Each reader has its ' +
         'own connection with mutual TLS. A Go program reads etcd 3.7 with the official client, and Changewell over HTTP/1.1. etcd has ' +
         'no inheritance, so its readers always watch a prefix. Above 1×, Changewell is better. CPU time is the time of the server.',
+        '"Bare Node.js" is a minimal HTTPS server that stores and checks nothing. It shows the limit of the runtime.',
       ],
       machine: await describeMachine(folder),
       sections: [{
@@ -83,4 +89,10 @@ export async function delivery (options: SuiteOptions): Promise<void> {
       }],
     }), options)
   })
+}
+
+async function startBare (certificateFolder: string): Promise<Pick<BenchServer, 'name' | 'port' | 'pid' | 'pids'>> {
+  const child = startChild(process.execPath, ['bench/servers/bare-https.js', certificateFolder], {})
+  const [, port] = await waitForLine(child, /port (\d+)/)
+  return { name: 'bare Node.js', port: Number(port), pid: child.pid!, pids: [child.pid!] }
 }

@@ -71,7 +71,9 @@ export async function expiry (options: SuiteOptions): Promise<void> {
 }
 
 async function renewals (title: string, pair: Pair): Promise<Section> {
-  const loads: Load[] = [['Changewell', 'changewell', 'renew'], ['etcd', 'etcd', 'renew']]
+  const loads: Load[] = [
+    ['Changewell', 'changewell', 'renew'], ['etcd', 'etcd', 'renew'], ['etcd with a connection for each caller', 'etcd', 'renew-apart'],
+  ]
   await warmUp(pair, loads)
   const aspects = [rate('renewals per second'), pair.etcd.pids.length > 1 ? clusterCpuTime : cpuTime]
   const figures: Figure[] = []
