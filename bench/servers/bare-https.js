@@ -1,6 +1,6 @@
 /*
- * The least that a Node.js server must do for the suite `delivery`. A GET opens a stream, and a PUT goes to all streams.
- * It stores and checks nothing. The argument is the folder with the certificates.
+ * The least that a Node.js server must do for the suite `delivery`. A GET opens a stream, and a PUT goes to all
+ * streams. It stores and checks nothing. The argument is the folder with the certificates.
  */
 import { readFileSync } from 'node:fs'
 import { createServer } from 'node:https'
