@@ -6,8 +6,8 @@ const countBeforeReset = 16
  * at the same moment (docs/decisions/0176). Further tasks run in later turns, in their order.
  */
 export class TurnQueue {
-  readonly #tasksPerTurn: number
   readonly #waiting: Array<() => void> = []
+  #tasksPerTurn: number
   #count = 0
 
   /** @param tasksPerTurn at least 16 */
@@ -26,6 +26,12 @@ export class TurnQueue {
   run (task: () => void): void {
     if (this.tryEnter()) task()
     else this.#waiting.push(task)
+  }
+
+  /** Runs all waiting tasks now, and all later ones at once. */
+  removeLimit (): void {
+    this.#tasksPerTurn = Infinity
+    this.#startTurn()
   }
 
   #startTurn (): void {

@@ -23,7 +23,7 @@ const healthPaths = new Set(['/livez', '/readyz', '/health'])
  * that these plugins close after the last request.
  */
 async function listeners (app: FastifyInstance): Promise<void> {
-  const servers: Server[] = []
+  const servers: Array<{ server: Server, releaseInput: () => Promise<void> }> = []
 
   async function open (handle: RequestListener, host: string, port: number): Promise<string> {
     const { connectionsCheckingInterval } = app.server as Server & ServerOptions
@@ -33,7 +33,7 @@ async function listeners (app: FastifyInstance): Promise<void> {
     server.on('checkExpectation', handle)
     server.on('checkContinue', app.continuing(handle))
     for (const event of ['connect', 'clientError']) server.on(event, (...values) => app.server.emit(event, ...values))
-    paceInput(server)
+    const releaseInput = paceInput(server)
     paceClosing(server)
     app.connections.watch(server)
     app.closeDeadConnectionsOf(server)
@@ -41,7 +41,7 @@ async function listeners (app: FastifyInstance): Promise<void> {
       server.once('error', reject)
       server.listen(port, host, () => resolve(server.off('error', reject) && undefined))
     })
-    servers.push(server)
+    servers.push({ server, releaseInput })
     const { address, family, port: actual } = server.address() as AddressInfo
     return `http://${family === 'IPv6' ? `[${address}]` : address}:${actual}`
   }
@@ -62,7 +62,8 @@ async function listeners (app: FastifyInstance): Promise<void> {
   // Stop accepting connections. The shutdown plugin closes the open connections.
   const closed: Promise<void>[] = []
   app.addHook('preClose', async () => {
-    for (const server of servers) closed.push(new Promise((resolve) => { server.close(() => resolve()) }))
+    await Promise.all(servers.map(({ releaseInput }) => releaseInput()))
+    for (const { server } of servers) closed.push(new Promise((resolve) => { server.close(() => resolve()) }))
   })
   app.addHook('onClose', async () => { await Promise.all(closed) })
 }

@@ -1,7 +1,8 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { Server, Socket } from 'node:net'
+import { nextTurn } from '../../model/slices.ts'
 import { TurnQueue } from '../../model/turn-queue.ts'
-import { hasParser, interceptInput, onInterceptable, type Parse } from './raw-input.ts'
+import { hasParser, interceptInput, isReceivingBody, onInterceptable, type Parse } from './raw-input.ts'
 
 /** Number of HTTP lines that a connection can pass to the parser without a pause. A request has at least two. */
 const linesMax = 128
@@ -12,7 +13,7 @@ const queuedMax = 128
 /** Most requests arrive alone in a chunk of at most this size. It counts as one line, which saves a search. */
 const smallBytesMax = 512
 
-/** Number of chunks that all connections of a server can pass to the parser in one turn. */
+/** Number of chunks with the head of a request that all connections of a server can pass to the parser in one turn. */
 const chunksPerTurn = 256
 
 const carriageReturn = 0x0d
@@ -22,14 +23,20 @@ const carriageReturn = 0x0d
  * 2 MiB from each of them, which can be 100,000 pipelined requests or 300,000 chunks of a body.
  *
  * Call this function after all other code that replaces the `data` listener of new connections.
+ *
+ * @returns the function to await before the server closes, because a waiting connection looks idle to Node.js
  */
-export function paceInput (server: Server): void {
+export function paceInput (server: Server): () => Promise<void> {
   const inputs = new WeakMap<Socket, PacedInput>()
   const turns = new TurnQueue(chunksPerTurn)
   onInterceptable(server, (socket) => inputs.set(socket, new PacedInput(socket, turns)))
   server.on('request', (request: IncomingMessage, response: ServerResponse) => {
     if (response.socket === null) inputs.get(request.socket)?.onQueued(response)
   })
+  return async () => {
+    turns.removeLimit()
+    await nextTurn()
+  }
 }
 
 class PacedInput {
@@ -60,7 +67,7 @@ class PacedInput {
     const socket = this.#socket
     if (!hasParser(socket)) return
     if (this.#lines >= linesMax) return this.#pause(chunk)
-    if (!this.#takeTurn()) return void socket.pause().unshift(chunk)
+    if (!isReceivingBody(socket) && !this.#takeTurn()) return void socket.pause().unshift(chunk)
     if (chunk.length <= smallBytesMax && this.#queued === 0) {
       this.#lines++
       return this.#parse(chunk)

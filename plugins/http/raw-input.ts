@@ -1,4 +1,4 @@
-import { createServer } from 'node:http'
+import { createServer, type IncomingMessage } from 'node:http'
 import type { Server, Socket } from 'node:net'
 import { PassThrough } from 'node:stream'
 
@@ -24,6 +24,11 @@ export function interceptInput (socket: Socket, receive: Parse): Parse {
 /** After a CONNECT request or the end of the connection, Node.js gives the parser to another connection. */
 export function hasParser (socket: Socket): boolean {
   return !socket.destroyed && (socket as { parser?: unknown }).parser != null
+}
+
+/** Returns true if the parser has the head of a request, but not all of its body. */
+export function isReceivingBody (socket: Socket): boolean {
+  return (socket as { parser?: { incoming?: IncomingMessage | null } | null }).parser?.incoming?.complete === false
 }
 
 /**

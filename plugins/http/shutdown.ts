@@ -20,7 +20,7 @@ const intervalMs = 50
  * Time for a new connection to send its first request. Closing the connection earlier could drop a request that the
  * client has already sent.
  */
-const unusedGraceMs = 1000
+export const unusedGraceMs = 1000
 
 /**
  * Closes connections while the node stops. Fastify closes only connections that are idle when the shutdown starts. This

@@ -70,7 +70,7 @@ async function fastPath (app: FastifyInstance, { nextRequestId }: Pick<Connectio
     connections.set(socket, new Connection(socket, options))
     socket.once('close', () => connections.delete(socket))
   })
-  paceInput(server)
+  const releaseInput = paceInput(server)
   server.prependListener('request', (request: IncomingMessage, response: ServerResponse) => {
     connections.get(request.socket)?.onParsed(request, response)
   })
@@ -111,6 +111,7 @@ async function fastPath (app: FastifyInstance, { nextRequestId }: Pick<Connectio
   app.addHook('preClose', async () => {
     isEnabled = false
     for (const connection of connections.values()) connection.disable()
+    await releaseInput()
   })
 }
 
