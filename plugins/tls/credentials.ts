@@ -102,13 +102,13 @@ export class Credentials {
 
   /**
    * Updates the credentials of the server after each reload. Also limits the handshakes of the server, and counts the
-   * failed ones.
+   * failed ones. Returns a function that aborts the running ones.
    */
-  attach (server: Server, handshakesMax = handshakesMin): void {
+  attach (server: Server, handshakesMax = handshakesMin): () => void {
     this.#servers.add(server)
     server.once('close', () => this.#servers.delete(server))
     server.on('tlsClientError', () => { this.failedHandshakes++ })
-    limitHandshakes(server, { max: Math.max(handshakesMin, handshakesMax), timeoutMs: handshakeTimeoutMs })
+    return limitHandshakes(server, { max: Math.max(handshakesMin, handshakesMax), timeoutMs: handshakeTimeoutMs })
   }
 
   /** Calls the listener after each change of the credentials. */

@@ -11,8 +11,10 @@ export interface HandshakeLimits {
 /**
  * Limits the number and duration of TLS handshakes. At the limit, a new handshake aborts the oldest handshake. This
  * prevents clients that never finish their handshakes from exhausting the memory or blocking other clients.
+ *
+ * @returns a function that aborts all running handshakes
  */
-export function limitHandshakes (server: Server, { max, timeoutMs }: HandshakeLimits): void {
+export function limitHandshakes (server: Server, { max, timeoutMs }: HandshakeLimits): () => void {
   const pending = new Map<string, { socket: Socket, timer: NodeJS.Timeout }>()
   const turns = new HandshakeTurns()
   const remove = (key: string): void => {
@@ -41,6 +43,7 @@ export function limitHandshakes (server: Server, { max, timeoutMs }: HandshakeLi
   // `secureConnection` passes the TLS socket, but the `connection` event passes the TCP socket.
   // Both have the same addresses.
   server.on('secureConnection', (socket: Socket) => remove(keyOf(socket)))
+  return () => { for (const { socket } of pending.values()) socket.destroy() }
 }
 
 function keyOf ({ localAddress, remoteAddress, remotePort }: Socket): string {

@@ -4,7 +4,9 @@ import { setImmediate, setTimeout as sleep } from 'node:timers/promises'
 /** A step of a handshake takes up to about 3 ms. */
 const groupSize = 16
 
-const pauseMs = 25
+/** The pause between two rounds grows with their cost, because the waiting clients may never send anything. */
+const pauseMsPerSocket = 0.2
+const pauseMsMin = 25
 
 /**
  * Limits the handshakes that advance in one turn of the event loop. Otherwise, a thousand clients that respond
@@ -36,7 +38,7 @@ export class HandshakeTurns {
   async #run (): Promise<void> {
     this.#isRunning = true
     while (this.#waiting.size > 0) {
-      await sleep(pauseMs, undefined, { ref: false })
+      await sleep(Math.max(pauseMsMin, this.#waiting.size * pauseMsPerSocket), undefined, { ref: false })
       for (const sockets = [...this.#waiting]; sockets.length > 0;) {
         const group = sockets.splice(0, groupSize)
         this.#setReading(group, true)

@@ -1,6 +1,7 @@
 import type { Server } from 'node:tls'
 import type { FastifyInstance } from 'fastify'
 import fp from 'fastify-plugin'
+import { unusedGraceMs } from '../http/shutdown.ts'
 import { clientCertificates } from './client-certificate.ts'
 import { logFailedHandshakes } from './handshake-failure.ts'
 import { limitRequestTime } from './http2.ts'
@@ -31,7 +32,12 @@ async function tlsPlugin (app: FastifyInstance, { tls }: TlsPluginOptions): Prom
   if (tls.clients !== null) {
     const server = app.server as unknown as Server
     // After an outage, thousands of busy clients connect at once. An aborted handshake must start again.
-    tls.clients.attach(server, app.config.connectionsMax / 10)
+    const abortHandshakes = tls.clients.attach(server, app.config.connectionsMax / 10)
+    app.addHook('preClose', async () => {
+      // Other hooks can keep the port open for some time.
+      const timer = setInterval(() => { if (!server.listening) abortHandshakes() }, unusedGraceMs).unref()
+      server.once('close', () => clearInterval(timer))
+    })
     logFailedHandshakes(server, app.log)
     keepDataOfPausedSockets(server)
   }

@@ -2,6 +2,7 @@
 import { once } from 'node:events'
 import { connect, type Socket } from 'node:net'
 import { Duplex } from 'node:stream'
+import { setImmediate as nextTurn } from 'node:timers/promises'
 import { connect as connectTls } from 'node:tls'
 import { test, type Test } from 'tap'
 import { authority, leaf, PemFolder } from '../support/certificates.ts'
@@ -46,6 +47,33 @@ test('starts the requests of many connections in several turns', async (t) => {
   // The first sample can include the start of the next turn.
   assertAtMost(t, most, 2 * 256, 'requests')
   await t.resolves(waitFor(() => having('200 OK') === count, 'all responses'))
+})
+
+test('answers the waiting requests when it stops', async (t) => {
+  const node = await startNode(t)
+  const { sockets, having } = await crowd(t, node, get('/livez'))
+  await waitFor(() => having('200 OK') === count, 'the first responses')
+  for (const socket of sockets) socket.write(get('/missing'))
+  await once(node.app.server, 'request')
+  await nextTurn()
+  await node.app.close()
+  await waitFor(() => sockets.every(({ closed }) => closed), 'the end of all connections')
+  t.equal(having('/missing'), count)
+})
+
+test('lets the body of a started request pass the waiting requests', async (t) => {
+  const node = await startNode(t)
+  const { sockets: [writer, ...others] } = await crowd(t, node)
+  writer!.write('POST /tenants HTTP/1.1\r\nhost: localhost\r\ncontent-type: application/json\r\ncontent-length: 12\r\n\r\n')
+  const [request] = await once(node.app.server, 'request')
+  let requests = 0
+  node.app.server.on('request', () => { requests++ })
+  await nextTurn()
+  await nextTurn()
+  for (const socket of others) socket.write(get('/livez'))
+  writer!.write('{"name":"a"}')
+  await once(request, 'end')
+  t.ok(requests < others.length, `after ${requests} requests`)
 })
 
 for (const close of ['destroy', 'resetAndDestroy'] as const) {
@@ -97,4 +125,18 @@ test('completes the handshakes of many slow clients in several turns', async (t)
     await waitFor(() => completed === total, 'all handshakes')
   }, () => completed)
   assertAtMost(t, largestStep(samples), 32, 'handshakes')
+})
+
+test('stops without waiting for the timeout of a handshake', async (t) => {
+  const { app, port } = await startNode(t, new PemFolder(t).server(leaf(ca)))
+  // The timeout of this handshake never fires.
+  app.server.prependOnceListener('connection', () => {
+    const { setTimeout } = globalThis
+    const { restore } = t.capture(globalThis, 'setTimeout', () => setTimeout(() => {}))
+    process.nextTick(restore)
+  })
+  const socket = connect(port, '127.0.0.1').on('error', () => {})
+  await once(app.server, 'connection')
+  await nextTurn()
+  await t.resolves(Promise.all([app.close(), waitFor(() => socket.closed, 'the end of the connection')]))
 })
