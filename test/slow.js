@@ -49,7 +49,7 @@ const dependent = {
 
 /** Files with faults, large data or many processes. */
 const long = {
-  'clients/node/test': ['outages', 'writes'],
+  'clients/node/test': ['backoff', 'outages', 'writes'],
   'test/api': ['crowds', 'list-cache', 'retry-receipts', 'stalls'],
   'test/app': ['build', 'call', 'cluster', 'loaded-modules', 'native-modules', 'plugins'],
   'test/app/commands': ['lock', 'outages', 'status', 'watch-gaps', 'watch-signals', 'watch-trimmed'],

@@ -24,7 +24,7 @@ type follower struct {
 	uncheckedRings []string
 	reloadCode     string        // the code of the error after which the copy must be replaced
 	pauses         int           // since the last progress
-	paused         time.Duration // the sum of these pauses
+	outage         time.Duration // the sum of these pauses and of the failed attempts
 	hasConnected   bool
 }
 
@@ -32,7 +32,7 @@ func (f *follower) run(ctx context.Context) {
 	isRenewal := false
 	for attempts := 1; ; attempts++ {
 		token, _ := f.client.token.read()
-		before := f.replica.Snapshot()
+		before, start := f.replica.Snapshot(), time.Now()
 		problem := problemOf(f.connect(ctx))
 		if ctx.Err() != nil {
 			return
@@ -45,6 +45,9 @@ func (f *follower) run(ctx context.Context) {
 		}
 		if hasCode(problem, "HISTORY_GONE", "REVISION_LOST", "RIGHTS_CHANGED", "INHERITANCE_CHANGED") {
 			f.reloadCode = problem.Code
+		}
+		if f.pauses > 0 {
+			f.outage += time.Since(start)
 		}
 		f.replica.disconnect(problem)
 		f.client.useNextNode()
@@ -66,12 +69,12 @@ func (f *follower) pause(ctx context.Context, problem *Error, token string) {
 		limit = deniedRetryMax
 	}
 	delay := rand.N(backoff(f.pauses, limit))
-	if f.paused < lastChance {
-		delay = min(delay, lastChance-f.paused+rand.N(time.Second))
+	if f.outage < lastChance {
+		delay = min(delay, lastChance-f.outage+rand.N(time.Second))
 	}
 	delay += problem.retryAfter
 	f.pauses++
-	f.paused += delay
+	f.outage += delay
 	for ; delay > 0 && sleep(ctx, min(delay, time.Second)); delay -= time.Second {
 		if problem.isDenial() && f.client.token.differsFrom(token) {
 			return
@@ -164,7 +167,7 @@ func (f *follower) catchUp(ctx context.Context, base Snapshot) (*Snapshot, error
 		const format = "The node is at revision %d, but the copy is at revision %d"
 		return nil, errorf("REVISION_AHEAD", format, end.snapshot.revision, known.revision)
 	}
-	f.reloadCode, f.pauses, f.paused, f.hasConnected = "", 0, 0, true
+	f.reloadCode, f.pauses, f.outage, f.hasConnected = "", 0, 0, true
 	end.isFirst, end.isReload = true, base.revision == 0
 	f.replica.advance(end)
 	return end.snapshot, nil

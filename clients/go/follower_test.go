@@ -12,11 +12,11 @@ func TestOneAttemptComesJustBeforeTheConsumerIsSilent(t *testing.T) {
 	cancel()
 	for range 100 {
 		var f follower
-		for f.paused < 6*time.Second {
+		for f.outage < 6*time.Second {
 			f.pause(ctx, &Error{}, "")
 		}
-		if f.paused > 7*time.Second {
-			t.Fatalf("the attempt comes after %v", f.paused)
+		if f.outage > 7*time.Second {
+			t.Fatalf("the attempt comes after %v", f.outage)
 		}
 	}
 }

@@ -1,8 +1,8 @@
 export interface PauseOptions {
   /** Upper limit of the random part of the delay. */
   randomMsMax?: number
-  /** One pause ends within a second after the pauses since the last success have reached this sum. */
-  lastChanceMs?: number
+  /** Shortens the random part to this time. Such a pause does not raise the limit of the next one. */
+  cutMs?: number
   /** Ends the pause when it aborts. */
   signal?: AbortSignal | undefined
 }
@@ -14,8 +14,6 @@ export class Backoff {
   readonly #firstMsMax: number
   /** Consecutive failures. */
   #failures = 0
-  /** The sum of their pauses. */
-  #pausedMs = 0
   /** Consecutive pauses that were shortened. */
   #shortPauses = 0
 
@@ -28,7 +26,6 @@ export class Backoff {
   /** Reports a success. Other requests can now succeed too, so their pauses end within about a second. */
   succeeded (): void {
     this.#failures = 0
-    this.#pausedMs = 0
     this.#shortPauses = 0
     for (const shorten of this.#pauses) shorten()
   }
@@ -38,13 +35,15 @@ export class Backoff {
    * of a node.
    *
    * @param retryAfterMs the delay that the node has requested
+   * @returns true if `cutMs` has ended the pause
    */
-  async pause (retryAfterMs: number, { randomMsMax = 2000, lastChanceMs, signal }: PauseOptions = {}): Promise<void> {
-    if (signal?.aborted === true) return
+  async pause (retryAfterMs: number, options: PauseOptions = {}): Promise<boolean> {
+    const { randomMsMax = 2000, cutMs = Infinity, signal } = options
+    if (signal?.aborted === true) return false
     const random = Math.random()
-    const randomMs = random * Math.min(randomMsMax, this.#firstMsMax * 2 ** this.#failures++)
-    const leftMs = (lastChanceMs ?? 0) - this.#pausedMs
-    const delayMs = retryAfterMs + (leftMs > 0 ? Math.min(randomMs, leftMs + randomMs % 1000) : randomMs)
+    const randomMs = random * Math.min(randomMsMax, this.#firstMsMax * 2 ** this.#failures)
+    if (randomMs < cutMs) this.#failures++
+    const delayMs = retryAfterMs + Math.min(randomMs, cutMs)
     // If this request always fails while others succeed, it must not be repeated after each of their successes.
     const shortDelayMs = Math.min(delayMs, random * 1000 * 2 ** this.#shortPauses)
     const startedAt = performance.now()
@@ -66,7 +65,7 @@ export class Backoff {
       this.#pauses.add(shorten)
       signal?.addEventListener('abort', end)
     })
-    this.#pausedMs += performance.now() - startedAt
     this.#shortPauses = isShort ? this.#shortPauses + 1 : 0
+    return randomMs >= cutMs && !(isShort && shortDelayMs < delayMs)
   }
 }

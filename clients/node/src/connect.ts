@@ -21,7 +21,8 @@ export async function connect (
   const { hostname, zone, port, host } = proxy ?? node
   let socket = net.connect({ host: hostname + zone, port, noDelay: true }).unref()
   const abort = (): void => { socket.destroy(new Error('The request was aborted')) }
-  const timer = setTimeout(() => socket.destroy(new Error(`${host} has not sent any data for too long`)), connectMs).unref()
+  const timeoutMs = Math.min(connectMs, node.connectMsMax ?? Infinity)
+  const timer = setTimeout(() => socket.destroy(new Error(`${host} has not sent any data for too long`)), timeoutMs).unref()
   signal?.addEventListener('abort', abort)
   try {
     await once(socket, 'connect')

@@ -45,8 +45,10 @@ const deniedRetryMsMax = 300_000
 const retryMsMax = 30_000
 const firstRetryMsMax = 1000
 
-/** A consumer without a stream is silent after eight seconds. */
+/** A consumer is silent eight seconds after it has lost its stream. At this time, it tries a configured URL. */
 const lastChanceMs = 6000
+/** Once for a random delay, and once for an attempt at a learnt address that is still running. */
+const slackMs = 500
 
 /** The stream waits this long for the connection that reads the addresses of the members. */
 const learnMsMax = 250
@@ -61,6 +63,8 @@ export class Follower {
   #startFailures = 0
   /** True if a node has confirmed the copy since the last error. */
   #isConfirmed = false
+  /** As in `performance.now()`. Infinity before the first outage, and after the last chance. */
+  #lastChanceAt = Infinity
 
   constructor (options: FollowerOptions) {
     this.#options = options
@@ -70,7 +74,9 @@ export class Follower {
   async run (): Promise<void> {
     const { http, signal, onConnect, onProblem } = this.#options
     while (!signal.aborted) {
-      const node = http.nodes.current
+      // A firewall can drop all packets to a learnt address.
+      const { current } = http.nodes
+      const node = current.clusterId === null ? current : { ...current, connectMsMax: this.#msToLastChance() + slackMs }
       const token = await http.token().catch(() => undefined)
       try {
         onConnect()
@@ -81,6 +87,7 @@ export class Follower {
         if (reloadCodes.includes(problem.code)) this.#reloadCode = problem.code
         const wasConfirmed = this.#isConfirmed
         this.#isConfirmed = false
+        if (wasConfirmed) this.#lastChanceAt = performance.now() + lastChanceMs + Math.random() * slackMs
         // A stream ends when its token expires. With a renewed token, this is no failure.
         if (wasConfirmed && problem.status === 401 && await http.token().catch(() => token) !== token) continue
         if (signal.aborted) return
@@ -209,8 +216,15 @@ export class Follower {
       if (isDenied && await http.token().catch(() => token) !== token) for (const shorten of http.pauses) shorten()
     }, http.tokenCheckMs).unref()
     const randomMsMax = isDenied ? deniedRetryMsMax : retryMsMax
-    await this.#backoff.pause(problem.retryAfterMs, { randomMsMax, lastChanceMs, signal })
+    if (await this.#backoff.pause(problem.retryAfterMs, { randomMsMax, cutMs: this.#msToLastChance(), signal })) {
+      this.#lastChanceAt = Infinity
+      http.nodes.useConfigured()
+    }
     clearInterval(timer)
+  }
+
+  #msToLastChance (): number {
+    return Math.max(0, this.#lastChanceAt - performance.now())
   }
 }
 

@@ -3,6 +3,8 @@ import { parseAddress, withoutCredentials, type Address } from './address.ts'
 export interface Node extends Address {
   /** The cluster that has reported this address. Null for a configured URL, which can lead to any cluster. */
   readonly clusterId: string | null
+  /** Shortens the time for opening a connection. */
+  readonly connectMsMax?: number
 }
 
 /**
@@ -21,8 +23,7 @@ export class Nodes {
   constructor (url: string | readonly string[]) {
     const nodes = [url].flat().map(configuredNode)
     if (nodes.length === 0) throw new TypeError('url must contain at least one URL')
-    this.configured = nodes.map((each) => ({ each, order: Math.random() }))
-      .sort((a, b) => a.order - b.order).map(({ each }) => each)
+    this.configured = shuffled(nodes)
     this.#order = this.configured
   }
 
@@ -33,6 +34,11 @@ export class Nodes {
   /** Continues with the next node, unless another request has already done so. */
   skip (failed: Node): void {
     if (isSame(failed, this.current)) this.#position = (this.#position + 1) % this.#order.length
+  }
+
+  /** Returns from a learnt address to the configured URL before it. */
+  useConfigured (): void {
+    if (this.current.clusterId !== null) this.#position--
   }
 
   /** Sets the cluster of the copy, and forgets the addresses that another cluster has reported. */
@@ -50,7 +56,7 @@ export class Nodes {
    */
   learn ({ isSecure, authorization }: Node, clusterId: string, addresses: readonly string[]): void {
     if (clusterId !== this.#clusterId) return
-    this.#setLearnt(addresses.flatMap((text) => {
+    this.#setLearnt(shuffled(addresses).flatMap((text) => {
       const address = parseAddress(`${isSecure ? 'https' : 'http'}://${text}`)
       const isNew = address !== null && !this.configured.some(({ base }) => base === address.base)
       return isNew ? [{ ...address, authorization, clusterId }] : []
@@ -63,6 +69,10 @@ export class Nodes {
     this.#order = learnt.length === 0 ? this.configured : learnt.flatMap((each) => [...this.configured, each])
     this.#position = Math.max(0, this.#order.findIndex((each) => isSame(each, current)))
   }
+}
+
+function shuffled<Item> (items: readonly Item[]): Item[] {
+  return items.map((item) => ({ item, order: Math.random() })).sort((a, b) => a.order - b.order).map(({ item }) => item)
 }
 
 function configuredNode (url: string): Node {

@@ -1,23 +1,22 @@
 import { test } from 'tap'
-import { Backoff } from '../src/backoff.ts'
+import { startNodeWithCollection } from '../../../test/support/node.ts'
+import { waitFor } from '../../../test/support/wait-for.ts'
+import { FaultProxy, silence } from '../../contract/fault-proxy.ts'
+import { openReplica } from '../src/index.ts'
 
-test('ends one pause within a second after the last chance, in each outage', async (t) => {
-  let now = 0
-  const { setTimeout } = globalThis
-  t.capture(performance, 'now', () => now)
-  t.capture(globalThis, 'setTimeout', (end, delayMs) => {
-    now += delayMs
-    setImmediate(end)
-    return setTimeout(() => {})
-  })
-  const backoff = new Backoff(new Set(), 1000)
-  const attempts: number[] = []
-  while (attempts.length < 100) {
-    const start = now
-    do await backoff.pause(0, { randomMsMax: 30_000, lastChanceMs: 6000 })
-    while (performance.now() - start < 6000)
-    attempts.push(now - start)
-    backoff.succeeded()
-  }
-  t.strictSame(attempts.filter((at) => at > 7000), [])
+test('tries its URL at the last chance, although a learnt address is next', async (t) => {
+  const node = await startNodeWithCollection(t)
+  const [configured, learnt] = [await FaultProxy.open(t, node.url), await FaultProxy.open(t, node.url)]
+  learnt.fault = silence
+  await node.put(`/cluster/members/${node.app.raft.status.nodeId}`, { apiAddress: new URL(learnt.url).host })
+  const replica = await openReplica({ url: configured.url, tenant: 'acme' })
+  t.teardown(() => replica.close())
+  await waitFor(() => configured.positions.length === 2, 'the stream')
+  // This random number would make the first pause last for hours.
+  const numbers = [10_000]
+  const { random } = Math
+  t.capture(Math, 'random', () => new Error().stack!.includes('Backoff.pause') ? numbers.shift() ?? 0 : random())
+  configured.disconnect()
+  await waitFor(() => configured.positions.length > 2, 'the next attempt')
+  t.strictSame([numbers, learnt.requests], [[], []])
 })

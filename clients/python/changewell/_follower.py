@@ -1,5 +1,6 @@
 import itertools
 import random
+import time
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from dataclasses import replace
@@ -27,7 +28,7 @@ class Follower:
         self._state = state
         self._reload_code: str | None = None  # The error after which the copy must be replaced.
         self._pause_seconds_max = 1
-        self._paused_seconds = 0.0
+        self._outage_seconds = 0.0
         self._has_connected = False
 
     def run(self) -> None:
@@ -36,6 +37,7 @@ class Follower:
             if self._state.closed.is_set():
                 return
             token, confirmed_at = self._client.token.peek(), self._state.snapshot.confirmed_at
+            start = time.monotonic()
             try:
                 self._connect()
             except Exception as error:
@@ -50,6 +52,8 @@ class Follower:
                 continue
             if problem.code in _RELOAD_CODES:
                 self._reload_code = problem.code
+            if self._outage_seconds > 0:
+                self._outage_seconds += time.monotonic() - start
             self._state.disconnect(problem)
             self._client.use_next_node()
             # The program may wait for the first connection, so the other URLs and a reload follow at once.
@@ -62,10 +66,10 @@ class Follower:
         limit = min(limit, self._pause_seconds_max)
         self._pause_seconds_max = 2 * limit
         seconds = random.SystemRandom().uniform(0, limit)
-        if self._paused_seconds < _LAST_CHANCE_SECONDS:
-            seconds = min(seconds, _LAST_CHANCE_SECONDS - self._paused_seconds + seconds % 1)
+        if self._outage_seconds < _LAST_CHANCE_SECONDS:
+            seconds = min(seconds, _LAST_CHANCE_SECONDS - self._outage_seconds + seconds % 1)
         seconds += problem.retry_after_seconds
-        self._paused_seconds += seconds
+        self._outage_seconds += seconds
         while seconds > 0 and not self._state.closed.wait(min(seconds, 1)):
             if is_denial(problem) and self._client.token.peek() != token:
                 return
@@ -125,7 +129,7 @@ class Follower:
             raise ChangewellError("REVISION_AHEAD", message)
         self._reload_code = None
         self._pause_seconds_max = 1
-        self._paused_seconds = 0
+        self._outage_seconds = 0
         self._has_connected = True
         self._state.advance(end._replace(is_first=True, is_reload=base.revision == 0))
         return end.snapshot

@@ -54,12 +54,14 @@ final class Follower implements Runnable {
                 Node node = http.nodes.current();
                 String token = http.tokenOrNull();
                 try {
+                    backoff.checkInTime(node);
                     follow(node);
                 } catch (RuntimeException | Error error) {
                     // Also after an OutOfMemoryError, the status must not stay CURRENT.
                     ChangewellException problem = ChangewellException.of(error);
                     boolean wasConfirmed = isConfirmed;
                     isConfirmed = false;
+                    if (wasConfirmed) backoff.startOutage();
                     // A stream ends when its token expires. With a renewed token, this is no failure.
                     if (wasConfirmed && problem.status() == 401 && !Objects.equals(token, http.tokenOrNull())) continue;
                     http.nodes.skip(node);

@@ -122,7 +122,7 @@ final class Http {
     }
 
     private Response sendOnce(Node node, HttpRequest.Builder request) throws InterruptedException {
-        checkCluster(node);
+        checkCluster(node, HEADERS_MAX);
         CompletableFuture<HttpResponse<Response>> exchange = tls.client(node).sendAsync(request.build(), Response::new);
         try {
             // Since Java 26, the timeout of a request also covers the body, which never ends for a feed.
@@ -158,13 +158,13 @@ final class Http {
     }
 
     private Response sendShortOnce(Node node, HttpRequest.Builder request) throws InterruptedException {
-        checkCluster(node);
-        return ofSameCluster(node, exchange(node, request));
+        checkCluster(node, HEADERS_MAX);
+        return ofSameCluster(node, exchange(node, request.timeout(HEADERS_MAX)));
     }
 
     private Response exchange(Node node, HttpRequest.Builder request) throws InterruptedException {
         try {
-            return tls.client(node).send(request.timeout(HEADERS_MAX).build(), Response::new).body();
+            return tls.client(node).send(request.build(), Response::new).body();
         } catch (IOException | IllegalArgumentException error) {
             throw explain(node, Objects.requireNonNullElse(error.getCause(), error));
         }
@@ -174,12 +174,12 @@ final class Http {
      * Checks that a learnt address leads to the cluster that has reported it. HttpClient does not report new
      * connections, so each request needs this check. The request normally reuses the connection of the check.
      */
-    private void checkCluster(Node node) throws InterruptedException {
+    void checkCluster(Node node, Duration timeout) throws InterruptedException {
         if (node.clusterId() == null) return;
         // Every error response has the cluster id. The path does not exist, so the request needs no credentials.
         HttpRequest.Builder check =
             HttpRequest.newBuilder(uriOf(node, "/cluster-id")).method("HEAD", BodyPublishers.noBody());
-        try (Response response = exchange(node, check)) {
+        try (Response response = exchange(node, check.timeout(timeout))) {
             if (!node.clusterId().equals(response.clusterId())) throw otherCluster(node);
             if (response.isLast()) throw explain(node, new IOException("the node closes its connections."));
             response.text();

@@ -46,6 +46,11 @@ final class Nodes {
         if (failed.equals(current())) position = (position + 1) % all.size();
     }
 
+    /** Returns from a learnt address to the configured URL before it. */
+    synchronized void useConfigured() {
+        if (current().clusterId() != null) position--;
+    }
+
     /** Sets the cluster of the copy, and forgets the addresses that another cluster has reported. */
     synchronized void setCluster(String id) {
         if (id.equals(clusterId)) return;
@@ -65,7 +70,9 @@ final class Nodes {
         Node current = current();
         List<Node> own = all.subList(0, configured);
         List<Node> next = new ArrayList<>(own);
-        for (String address : addresses) {
+        List<String> shuffled = new ArrayList<>(addresses);
+        Collections.shuffle(shuffled);
+        for (String address : shuffled) {
             Node node = member.member(address, id);
             if (node == null || own.stream().anyMatch(each -> each.toString().equals(node.toString()))) continue;
             // A client outside of a private network cannot reach this address, and an attempt takes ten seconds. It

@@ -48,10 +48,15 @@ class BackoffTest {
     }
 
     @Test
-    void oneAttemptComesBeforeTheConsumerIsSilent() throws InterruptedException {
+    void aConfiguredUrlIsTriedBeforeTheConsumerIsSilent() throws InterruptedException {
+        Node configured = nodes.current();
+        nodes.setCluster("c");
+        nodes.learn(configured, "c", List.of("b:9000"));
+        while (nodes.current().equals(configured)) nodes.skip(configured);
+        backoff.startOutage();
         random.add(HOUR_MS);
         backoff.pause(PROBLEM);
-        assertEquals(List.of(1000L), limits);
+        assertEquals(configured, nodes.current());
     }
 
     @Test

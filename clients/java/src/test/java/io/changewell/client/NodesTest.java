@@ -5,6 +5,7 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Set;
 import org.junit.jupiter.api.Test;
 
 class NodesTest {
@@ -23,7 +24,9 @@ class NodesTest {
         nodes.setCluster("1");
         nodes.learn(nodes.current(), "1", List.of("a:1", "", "b:1"));
         String proxy = "https://proxy/cw";
-        assertEquals(List.of(proxy, proxy, "https://a:1", proxy, "https://b:1", proxy), sequence(nodes, 6));
+        List<String> tried = sequence(nodes, 6);
+        assertEquals(List.of(proxy, proxy, tried.get(2), proxy, tried.get(4), proxy), tried);
+        assertEquals(Set.of("https://a:1", "https://b:1"), Set.of(tried.get(2), tried.get(4)));
     }
 
     @Test
