@@ -4,9 +4,10 @@ import { setImmediate, setTimeout as sleep } from 'node:timers/promises'
 /** A step of a handshake takes up to about 3 ms. */
 const groupSize = 16
 
-/** The pause between two rounds grows with their cost, because the waiting clients may never send anything. */
-const pauseMsPerSocket = 0.2
-const pauseMsMin = 25
+const pauseMs = 25
+
+/** While no client connects, the pause grows with the cost of a round. The waiting clients may never send anything. */
+const quietMsPerSocket = 0.2
 
 /**
  * Limits the handshakes that advance in one turn of the event loop. Otherwise, a thousand clients that respond
@@ -18,6 +19,7 @@ export class HandshakeTurns {
   readonly #newest = new Set<Socket>()
   readonly #waiting = new Set<Socket>()
   #isRunning = false
+  #hasGrown = false
 
   /** @param socket the TCP socket below a TLS socket */
   add (socket: Socket): void {
@@ -25,6 +27,7 @@ export class HandshakeTurns {
     const oldest = this.#newest.values().next().value!
     this.#newest.delete(oldest)
     this.#waiting.add(oldest)
+    this.#hasGrown = true
     setReading(oldest, false)
     if (!this.#isRunning) void this.#run()
   }
@@ -38,7 +41,8 @@ export class HandshakeTurns {
   async #run (): Promise<void> {
     this.#isRunning = true
     while (this.#waiting.size > 0) {
-      await sleep(Math.max(pauseMsMin, this.#waiting.size * pauseMsPerSocket), undefined, { ref: false })
+      await sleep(pauseMs + (this.#hasGrown ? 0 : this.#waiting.size * quietMsPerSocket), undefined, { ref: false })
+      this.#hasGrown = false
       for (const sockets = [...this.#waiting]; sockets.length > 0;) {
         const group = sockets.splice(0, groupSize)
         this.#setReading(group, true)
