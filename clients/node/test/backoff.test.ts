@@ -15,7 +15,8 @@ test('tries its URL at the last chance, although a learnt address is next', asyn
   // This random number would make the first pause last for hours.
   const numbers = [10_000]
   const { random } = Math
-  t.capture(Math, 'random', () => new Error().stack!.includes('Backoff.pause') ? numbers.shift() ?? 0 : random())
+  t.teardown(() => { Math.random = random })
+  Math.random = () => /Backoff\w*\.pause/.test(new Error().stack!) ? numbers.shift() ?? 0 : random()
   configured.disconnect()
   await waitFor(() => configured.positions.length > 2, 'the next attempt')
   t.strictSame([numbers, learnt.requests], [[], []])
