@@ -267,8 +267,8 @@ const ofHttp = new Set([
   'content-type', 'content-length', 'date', 'connection', 'keep-alive', 'transfer-encoding', 'vary', 'cache-control',
 ])
 
-/** Only streams have this header. The requests of the test return pages. */
-const ofStreams = 'changewell-heartbeat-seconds'
+/** Only streams have these headers. */
+const ofStreams = ['changewell-heartbeat-seconds', 'preference-applied', 'x-accel-buffering']
 
 test('documents the headers of real responses', async (t) => {
   const client = await startNodeWithCollection(t, { snapshotsMax: 1 })
@@ -283,7 +283,8 @@ test('documents the headers of real responses', async (t) => {
     const described = Object.keys(answerOf(operation, status)?.headers ?? {}).map((name) => name.toLowerCase())
     const real = Object.keys(answer.headers).filter((name) => !ofHttp.has(name))
     for (const name of real) t.ok(described.includes(name), `${what}: ${name} is described`)
-    const absent = url.includes('inherit=true') ? [ofStreams] : [ofStreams, 'changewell-inherit']
+    const absent = given?.prefer === 'until-end' ? ['link'] : [...ofStreams]
+    if (!url.includes('inherit=true')) absent.push('changewell-inherit')
     if (status < 400) t.strictSame(real.sort(), described.filter((name) => !absent.includes(name)).sort(), what)
     else for (const name of real) seen.add(name)
   }
@@ -304,6 +305,7 @@ test('documents the headers of real responses', async (t) => {
     ['/tenants/acme/changes?inherit=true', '/tenants/{tenant}/changes'], ['/snapshot?tenant=acme&inherit=true', '/snapshot'],
     ['/cluster', '/cluster'], ['/livez', '/livez'], ['/metrics', '/metrics'],
   ] as const) await check(client, 'GET', url, 200, pattern)
+  await check(client, 'GET', '/changes', 200, '/changes', undefined, { accept: 'text/event-stream', prefer: 'until-end' })
   await check(client, 'GET', '/changes?limit=x', 400, '/changes')
   await check(client, 'POST', '/changes', 415, '/changes', '{}', { 'content-type': 'text/xml' })
   await check(client, 'PATCH', '/changes', 405, '/changes')

@@ -78,6 +78,7 @@ const feedResponseHeaders = {
     description: 'Only for streams: maximum time between two messages. If you receive nothing for much longer, the connection is dead.',
     examples: [15],
   }),
+  'X-Accel-Buffering': Type.String({ description: 'Only for streams: tells nginx to forward each message at once.', examples: ['no'] }),
   'Preference-Applied': Type.String({ description: 'Only for streams that end because of `Prefer: until-end`.', examples: ['until-end'] }),
 }
 
