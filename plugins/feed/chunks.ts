@@ -38,6 +38,7 @@ export class SharedChunks {
   readonly #lastRevision: number
   readonly #restarts: number
   #bytes = 0
+  #isClosed = false
 
   constructor (tail: Tail) {
     this.#tail = tail
@@ -58,7 +59,7 @@ export class SharedChunks {
   }
 
   add (since: number, { source: { selection }, framing }: Reader, chunk: Chunk): void {
-    if (selection === null || chunk.problem !== null || chunk.lastRevision <= since) return
+    if (this.#isClosed || selection === null || chunk.problem !== null || chunk.lastRevision <= since) return
     if (this.#bytes > sharedBytesMax) {
       this.#chunks.clear()
       this.#bytes = 0
@@ -68,6 +69,12 @@ export class SharedChunks {
     if (chunks.has(selection)) return
     chunks.set(selection, chunk)
     this.#bytes += chunk.bytes?.length ?? 0
+  }
+
+  /** Frees the chunks. A read that waits for its turn can keep this object long after the round. */
+  close (): void {
+    this.#isClosed = true
+    this.#chunks.clear()
   }
 }
 

@@ -86,9 +86,13 @@ export class Feed {
       revision = this.tail.lastRevision
       let shared = new SharedChunks(this.tail)
       await this.#inTurns((stream) => {
-        if (shared.isOutdated) shared = new SharedChunks(this.tail)
+        if (shared.isOutdated) {
+          shared.close()
+          shared = new SharedChunks(this.tail)
+        }
         stream.pump(shared)
       })
+      shared.close()
     } while (revision !== this.tail.lastRevision)
     this.#isPumping = false
   }

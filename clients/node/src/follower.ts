@@ -45,9 +45,9 @@ const deniedRetryMsMax = 300_000
 const retryMsMax = 30_000
 const firstRetryMsMax = 1000
 
-/** A consumer is silent eight seconds after it has lost its stream. At this time, it tries a configured URL. */
+/** A replica tries a configured URL this long after it has lost its stream. After 8 seconds, it is silent. */
 const lastChanceMs = 6000
-/** Once for a random delay, and once for an attempt at a learnt address that is still running. */
+/** Maximum random delay of that attempt. A running attempt at a learnt address can add the same time. */
 const slackMs = 500
 
 /** The stream waits this long for the connection that reads the addresses of the members. */

@@ -15,9 +15,9 @@ final class Backoff {
     private static final long PAUSE_MS_MAX = 30_000;
     /** Maximum pause if the credentials or the tenant are not valid. */
     private static final long REJECTED_PAUSE_MS_MAX = 300_000;
-    /** A consumer is silent eight seconds after it has lost its stream. At this time, it tries a configured URL. */
+    /** A replica tries a configured URL this long after it has lost its stream. After 8 seconds, it is silent. */
     private static final long LAST_CHANCE_MS = 6_000;
-    /** Once for a random delay, and once for an attempt at a learnt address that is still running. */
+    /** Maximum random delay of that attempt. A running attempt at a learnt address can add the same time. */
     private static final long SLACK_MS = 500;
 
     private final Http http;
