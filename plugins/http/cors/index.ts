@@ -17,7 +17,7 @@ declare module 'fastify' {
 const exposedHeaders = [
   'Accept', 'Accept-Patch', 'Allow', 'Changewell-Cluster-Id', 'Changewell-From', 'Changewell-Heartbeat-Seconds',
   'Changewell-Inherit', 'Changewell-Revision', 'Changewell-Rights', 'ETag', 'Preference-Applied',
-  'Link', 'Location', 'Retry-After', 'Server-Timing', 'WWW-Authenticate', 'X-Request-Id',
+  'Link', 'Location', 'Retry-After', 'Server-Timing', 'WWW-Authenticate', 'X-Accel-Buffering', 'X-Request-Id',
 ].join(', ')
 
 /**
