@@ -36,10 +36,11 @@ export class ResponseError extends Error {
  * @throws ResponseError when the response has an error status
  */
 export async function sendRequest (
-  { port, ca, client, agent }: Target & { agent?: Agent }, method: string, path: string, body?: object
+  { port, ca, client, agent, signal }: Target & { agent?: Agent, signal?: AbortSignal },
+  method: string, path: string, body?: object
 ): Promise<string> {
   const headers = body === undefined ? {} : { 'content-type': 'application/json' }
-  const options = { host: '127.0.0.1', port, path, method, headers, agent: agent ?? false }
+  const options = { host: '127.0.0.1', port, path, method, headers, agent: agent ?? false, signal }
   const outgoing = ca === undefined ? requestPlain(options) : requestTls({ ...options, ca, ...client })
   outgoing.end(body === undefined ? undefined : JSON.stringify(body))
   const [response] = await once(outgoing, 'response') as [IncomingMessage]

@@ -61,10 +61,16 @@ export interface ClusterOptions {
   mutualTls?: Certificates
 }
 
+export interface BenchCluster extends BenchServer {
+  follower: Target
+  /** Restarts the first node on its ports, and makes it the leader again. This changes `pid` and `pids`. */
+  restartLeader: () => Promise<void>
+}
+
 /** Starts three nodes. The first node is the leader and gets all requests. */
 export async function startChangewellCluster (
   { dist, folder, nodeArgs = () => [], env: settings, mutualTls }: ClusterOptions
-): Promise<BenchServer> {
+): Promise<BenchCluster> {
   const common = { ...mutualTls && clientSettings(mutualTls), ...settings }
   const tls = mutualTls && { ca: mutualTls.ca, client: mutualTls.client }
   const start = (n: number, env: Record<string, string>): Promise<NodeProcess> => (
@@ -82,7 +88,17 @@ export async function startChangewellCluster (
     voters = members.filter(({ state }) => state === 'voter').length
     await new Promise((resolve) => { setTimeout(resolve, 50) })
   }
-  return createBenchServer(nodes, 'Changewell', tls)
+  const { leader: id } = await view<{ leader: string }>()
+  const server = await createBenchServer(nodes, 'Changewell', tls)
+  async function restartLeader (): Promise<void> {
+    await nodes[0]!.stop()
+    nodes[0] = await start(1, { CHANGEWELL_PORT: String(port), CHANGEWELL_PEER_PORT: peerAddress.split(':').at(-1)! })
+    server.pid = server.pids[0] = nodes[0].pid
+    // A read waits until the node knows the leader and has caught up.
+    await sendRequest(server, 'GET', '/tenants')
+    await sendRequest(server, 'PUT', '/cluster/leader', { id })
+  }
+  return Object.assign(server, { follower: { ...tls, port: nodes[1]!.port }, restartLeader })
 }
 
 const nodesInCluster = 3

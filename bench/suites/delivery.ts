@@ -84,7 +84,7 @@ export async function delivery (options: SuiteOptions): Promise<void> {
         figures: changes,
       }, {
         title: 'New readers',
-        about: `${callers} readers connect at a time, each with a full handshake, as after a restart. Each row is a single measurement.`,
+        about: `${callers} readers connect at a time, each with a full handshake. Each row is a single measurement.`,
         figures: connections,
       }],
     }), options)

@@ -13,9 +13,11 @@ import { startChangewellCluster } from '../servers/changewell.ts'
 import { withDataFolder, type SuiteOptions } from './setup.ts'
 
 type Caller = Parameters<typeof sendRequest>[0]
+type Counts = Record<string, number>
 
-const pauseMs = 100
-const eventMsMax = 300_000
+const pauseMs = 250
+const putMsMax = 30_000
+const eventMsMax = 600_000
 
 /** Measures how a leader and its other callers fare while thousands of replicas act at the same moment. */
 export function rush (options: SuiteOptions): Promise<void> {
@@ -30,42 +32,58 @@ export function rush (options: SuiteOptions): Promise<void> {
     const [writer, observer] = [connected(leader), connected(leader)]
     await sendRequest(writer, 'POST', '/tenants', { name: 'other' })
     await sendRequest(writer, 'POST', '/tenants/other/collections', { name: 'values' })
+    const callers = [writer, leader, leader.follower]
     const rows: string[] = []
 
     async function measure<Result> (title: string, run: () => Promise<Result>): Promise<Result> {
-      const [term, cpu, start] = [await metric(observer, 'raft_term'), await cpuSeconds(leader.pid), performance.now()]
+      const [term, failed] = [await metric(observer, 'raft_term'), await metric(observer, 'tls_handshakes_failed_total')]
+      const [cpu, start] = [await cpuSeconds(leader.pid), performance.now()]
       const result = run()
       const times = result.then(async () => [(performance.now() - start) / 1000, await cpuSeconds(leader.pid) - cpu])
-      const [seconds, ...puts] = await Promise.all([times, putUntil(result, writer), putUntil(result, leader)])
+      const [seconds, ...puts] = await Promise.all([times, ...callers.map((caller) => putUntil(result, caller))])
       const elections = await metric(observer, 'raft_term') - term
-      rows.push(`| ${[title, ...seconds.map(shown), elections, ...puts].join(' | ')} |`)
+      const handshakes = await metric(observer, 'tls_handshakes_failed_total') - failed
+      rows.push(`| ${[title, ...seconds.map(shown), elections, handshakes, ...puts].join(' | ')} |`)
       return result
     }
-    const hasStreams = async (streams: number): Promise<boolean> => await metric(observer, 'feed_streams') === streams
-    const areCurrent = async (): Promise<boolean> => (
-      JSON.parse(await sendRequest(observer, 'GET', '/tenants/bench/consumers?limit=0')).counts.current === count)
+    const streams = async (): Promise<Counts> => ({ streams: await metric(observer, 'feed_streams') })
+    const consumers = async (): Promise<Counts> => (
+      JSON.parse(await sendRequest(observer, 'GET', '/tenants/bench/consumers?limit=0')).counts)
+    async function allConnected (): Promise<void> {
+      await until({ current: count }, consumers, 3000)
+      await until({ streams: count }, streams, 1000)
+    }
 
     await measure('nothing', () => sleep(5000))
     const [fleet] = await measure('all start, follow the feed and report', () => Promise.all([
       startReplicas({ url: `https://127.0.0.1:${leader.port}`, certs, count, gap: '0s', 'at-once': count }),
-      until(async () => await areCurrent() && await hasStreams(count), 3000),
+      allConnected(),
     ]))
     await measure('all confirm a write', async () => {
       await sendRequest(observer, 'PUT', '/tenants/bench/collections/values/keys/key', { data: 1 })
-      await until(areCurrent, 200)
+      await until({ current: count }, consumers, 200)
+    })
+    // The replicas stand still until the other callers have their connections again.
+    fleet.kill('SIGSTOP')
+    await leader.restartLeader()
+    await sendRequest(writer, 'GET', '/tenants')
+    await measure('all return after a restart of the node', () => {
+      fleet.kill('SIGCONT')
+      return allConnected()
     })
     await measure('all are killed', () => {
       fleet.kill('SIGKILL')
-      return until(() => hasStreams(0), 1000)
+      return until({ streams: 0 }, streams, 1000)
     })
     await publish('rush', [
       '# A rush of replicas', '',
       `Measured once with \`npm run bench -- rush\`, which needs Go. ${count.toLocaleString('en')} replicas of the Go library act at the ` +
         'same moment. They use the leader of three nodes, with mutual TLS. All processes share the cores.', '',
-      'Meanwhile, two callers write to another tenant. Their columns have the median and the slowest put.', '',
-      '| event | seconds | CPU seconds of the leader | elections | put on an open connection, ms | put on a new connection, ms |',
-      '| :-- | --: | --: | --: | --: | --: |', ...rows, '',
-      `Failed handshakes: ${await metric(observer, 'tls_handshakes_failed_total')}.`, '',
+      'Meanwhile, three callers write to another tenant. Their columns have the median and the slowest put. ' +
+        `A put fails after ${putMsMax / 1000} seconds.`, '',
+      '| event | seconds | CPU seconds of the leader | elections | failed handshakes | put on an open connection, ms | ' +
+        'put on a new connection, ms | put on a new connection to a follower, ms |',
+      '| :-- | --: | --: | --: | --: | --: | --: | --: |', ...rows, '',
       'Machine:', '', ...(await describeMachine(folder)).map((line) => `- ${line}`), '',
     ].join('\n'), options)
   })
@@ -79,22 +97,31 @@ async function metric (caller: Caller, name: string): Promise<number> {
   return Number(new RegExp(`^changewell_${name}(?:{.*})? (\\d+)$`, 'm').exec(await sendRequest(caller, 'GET', '/metrics'))![1])
 }
 
-async function until (condition: () => Promise<boolean>, intervalMs: number): Promise<void> {
+async function until (expected: Counts, read: () => Promise<Counts>, intervalMs: number): Promise<void> {
   const deadline = performance.now() + eventMsMax
-  while (!await condition()) {
-    if (performance.now() > deadline) throw new Error('the replicas did not reach the expected state')
+  for (;;) {
+    const found = await read()
+    if (Object.entries(expected).every(([name, count]) => found[name] === count)) return
+    if (performance.now() > deadline) throw new Error(`expected ${JSON.stringify(expected)}, but found ${JSON.stringify(found)}`)
     await sleep(intervalMs)
   }
 }
 
-/** Returns a cell of the table. */
+/** Returns a cell of the table. A caller without an agent does not wait for its earlier puts. */
 async function putUntil (end: Promise<unknown>, caller: Caller): Promise<string> {
-  const durationsMs: number[] = []
+  const puts: Array<Promise<number>> = []
   let failures = 0
-  do {
+  async function put (): Promise<number> {
     const start = performance.now()
-    await sendRequest(caller, 'PUT', '/tenants/other/collections/values/keys/key', { data: start }).catch(() => { failures++ })
-    durationsMs.push(performance.now() - start)
+    const limited = { ...caller, signal: AbortSignal.timeout(putMsMax) }
+    await sendRequest(limited, 'PUT', '/tenants/other/collections/values/keys/key', { data: start }).catch(() => { failures++ })
+    return performance.now() - start
+  }
+  do {
+    puts.push(put())
+    if (caller.agent !== undefined) await puts.at(-1)
   } while (await Promise.race([end.then(() => false), sleep(pauseMs, true)]))
-  return `${shown(median(durationsMs))} and ${shown(Math.max(...durationsMs))}${failures > 0 ? `; ${failures} failed` : ''}`
+  const durationsMs = await Promise.all(puts)
+  const failed = failures > 0 ? `; ${failures} of ${puts.length} failed` : ''
+  return `${shown(median(durationsMs))} and ${shown(Math.max(...durationsMs))}${failed}`
 }

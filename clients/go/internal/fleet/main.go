@@ -27,6 +27,8 @@ func main() {
 		opening <- struct{}{}
 		options := changewell.Options{URLs: []string{*url}, Tenant: "bench", Inherit: true}
 		options.Consumer.Name = fmt.Sprintf("service-%d", at%100)
+		// Among thousands of replicas in one process, two can draw the same random name.
+		options.Consumer.Instance = fmt.Sprintf("replica-%08d", at)
 		options.Logger = slog.New(slog.DiscardHandler)
 		if *certs != "" {
 			options.CAFile, options.CertFile, options.KeyFile = *certs+"/ca.pem", *certs+"/client.pem", *certs+"/client.key"
