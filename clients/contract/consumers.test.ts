@@ -94,6 +94,21 @@ testClients('follows and reports with two connections', async (t, adapter) => {
   t.equal(counter.connections, 2)
 })
 
+testClients('opens no third connection to a slow node', async (t, adapter) => {
+  const tenant = await Tenant.create(node)
+  const proxy = await FaultProxy.open(t, node.url)
+  const sockets = new Set<Socket>()
+  proxy.seesReports = true
+  proxy.fault = (exchange) => {
+    sockets.add(exchange.request.socket)
+    setTimeout(() => proxy.forward(exchange), 500)
+  }
+  const replica = await adapter.open(t, { urls: [proxy.url], tenant: tenant.name })
+  const { revision } = await replica.reached(await tenant.put('key', 1))
+  await reported(tenant, (consumer) => consumer.revision >= revision)
+  t.equal(sockets.size, 2)
+})
+
 testClients('keeps a connection for its reports, and replaces it when it closes', async (t, adapter) => {
   const tenant = await Tenant.create(node)
   const sockets: Socket[] = []

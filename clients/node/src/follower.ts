@@ -50,8 +50,11 @@ const lastChanceMs = 6000
 /** Maximum random delay of that attempt. A running attempt at a learnt address can add the same time. */
 const slackMs = 500
 
-/** The stream waits this long for the connection that reads the addresses of the members. */
-const learnMsMax = 250
+/**
+ * The stream waits this long for the connection that reads the addresses of the members. If a node is busy, another
+ * connection would take even longer.
+ */
+const learnMsMax = 5000
 
 /** Follows the feed of a tenant. Reconnects after all errors, until the signal aborts. */
 export class Follower {

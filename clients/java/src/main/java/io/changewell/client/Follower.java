@@ -14,8 +14,11 @@ final class Follower implements Runnable {
     /** After these errors, the copy must be loaded again from the start. */
     private static final Set<String> RELOAD_CODES =
         Set.of("HISTORY_GONE", "REVISION_LOST", "RIGHTS_CHANGED", "INHERITANCE_CHANGED");
-    /** The stream waits this long for the connection that reads the addresses of the members. */
-    private static final long LEARN_MS_MAX = 250;
+    /**
+     * The stream waits this long for the connection that reads the addresses of the members. If a node is busy, another
+     * connection would take even longer.
+     */
+    private static final long LEARN_MS_MAX = 5_000;
 
     private final Http http;
     private final String tenant;
