@@ -5,8 +5,8 @@ import { matches } from '../../test/support/matches.ts'
 import { startNode } from '../../test/support/node.ts'
 import { tempDir } from '../../test/support/temp-dir.ts'
 import { waitFor } from '../../test/support/wait-for.ts'
-import { hasDataOf, startSharedNode, testClients } from './case.ts'
-import { FaultProxy, lag, silence } from './fault-proxy.ts'
+import { hasDataOf, startSharedNode, testClients, testWriters } from './case.ts'
+import { FaultProxy, hangUp, lag, silence } from './fault-proxy.ts'
 import { Tenant } from './tenant.ts'
 
 const node = await startSharedNode()
@@ -35,6 +35,25 @@ testClients('uses another node if the first one accepts connections but does not
   used!.disconnect()
   await replica.reached(await tenant.put('after', 2))
   await hasDataOf(t, replica, node.url, tenant.name)
+})
+
+testWriters('stays with a node that closes an idle connection just as a request arrives', async (t, adapter) => {
+  const tenant = await Tenant.create(node)
+  const proxies = await Promise.all([1, 2].map(() => FaultProxy.open(t, node.url)))
+  // The first feed uses the connection that has found the tenant.
+  for (const proxy of proxies) proxy.nextFault = hangUp
+  const replica = await adapter.open(t, { urls: proxies.map(({ url }) => url), tenant: tenant.name })
+  await replica.reached(await tenant.put('after', 2))
+  t.strictSame(proxies.map(({ positions }) => positions.length).sort(), [0, 3])
+})
+
+testWriters('follows the feed if the request for the members gets no response', async (t, adapter) => {
+  const tenant = await Tenant.create(node)
+  const proxy = await FaultProxy.open(t, node.url)
+  proxy.fault = (exchange) => exchange.request.url === '/cluster' ? silence(exchange) : proxy.forward(exchange)
+  const replica = await adapter.open(t, { urls: [proxy.url], tenant: tenant.name })
+  await replica.reached(await tenant.put('after', 2))
+  t.equal(proxy.positions.length, 2, 'the first attempt succeeds')
 })
 
 testClients('keeps its copy while the node lags, and continues later', async (t, adapter) => {

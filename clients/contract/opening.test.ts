@@ -2,7 +2,7 @@ import type { Test } from 'tap'
 import { tempDir } from '../../test/support/temp-dir.ts'
 import type { Adapter } from './adapter.ts'
 import { startSharedNode, testClients } from './case.ts'
-import { FaultProxy, hangUp, problem, silence } from './fault-proxy.ts'
+import { FaultProxy, hangUp, problem, respond, silence } from './fault-proxy.ts'
 import type { OpenOptions } from './replica.ts'
 import { Tenant } from './tenant.ts'
 
@@ -67,6 +67,6 @@ testClients('does not wait for `current` after a node has rejected the request',
 
 testClients('waits for the first copy even if the wait for `current` is shorter', async (t, adapter) => {
   const { proxy, options } = await outdatedCopy(t, adapter)
-  proxy.nextFault = hangUp
+  proxy.nextFault = respond(503)
   t.strictSame(await open(t, adapter, { ...options, folder: tempDir(t), waitForCurrentMs: 1 }), ['current', 2])
 })

@@ -57,6 +57,7 @@ export interface RequestOptions {
 }
 
 const pemOptions = ['ca', 'cert', 'key'] as const
+const closedCodes = ['ECONNRESET', 'EPIPE']
 
 /** A node can wait 10 seconds until it has the requested revision. */
 const headersMs = 20_000
@@ -142,9 +143,9 @@ export class Http {
 
   /** Like `send`, but ignores the credentials in the options of this object, and also returns error responses. */
   exchange (
-    node: Node, path: string, { method = 'GET', headers, body = '', signal, onSend, isAlive }: RequestOptions,
-    certificates: Certificates, token?: string
+    node: Node, path: string, requestOptions: RequestOptions, certificates: Certificates, token?: string
   ): Promise<IncomingMessage> {
+    const { method = 'GET', headers, body = '', signal, onSend, isAlive } = requestOptions
     const url = new URL(node.base + path)
     const authorization = token === undefined ? node.authorization : `Bearer ${token}`
     const options: Connecting = {
@@ -180,7 +181,12 @@ export class Http {
         onSend?.()
         if (typeof body !== 'object') request.end(typeof body === 'string' ? body : body())
       })
-      request.on('error', (error) => reject(connectionError(error, node)))
+      request.on('error', (error: NodeJS.ErrnoException) => {
+        // A healthy node or proxy can close an idle connection at any moment. Only a read is safe to repeat here.
+        const isStale = request.reusedSocket && response === undefined && closedCodes.includes(error.code ?? '')
+        if (isStale && method === 'GET') resolve(this.exchange(node, path, requestOptions, certificates, token))
+        else reject(connectionError(error, node))
+      })
       request.on('response', (received) => {
         response = received
         const seconds = Number(received.headers['changewell-heartbeat-seconds']) || heartbeatSecondsDefault
