@@ -1,5 +1,5 @@
 import { test } from 'tap'
-import { startNodeWithCollection } from '../../../test/support/node.ts'
+import { keysPath, startNodeWithCollection } from '../../../test/support/node.ts'
 import { waitFor } from '../../../test/support/wait-for.ts'
 import { FaultProxy, silence } from '../../contract/fault-proxy.ts'
 import { openReplica } from '../src/index.ts'
@@ -11,7 +11,7 @@ test('tries its URL at the last chance, although a learnt address is next', asyn
   await node.put(`/cluster/members/${node.app.raft.status.nodeId}`, { apiAddress: new URL(learnt.url).host })
   const replica = await openReplica({ url: configured.url, tenant: 'acme' })
   t.teardown(() => replica.close())
-  await waitFor(() => configured.positions.length === 2, 'the stream')
+  await replica.reached((await node.put(`${keysPath}/streamed`, { data: 1 })).body.revision)
   // This random number would make the first pause last for hours.
   const numbers = [10_000]
   const { random } = Math
