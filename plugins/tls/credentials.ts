@@ -2,7 +2,7 @@ import { constants, type X509Certificate } from 'node:crypto'
 import { stat } from 'node:fs/promises'
 import type { SecureContextOptions, SecureVersion, Server } from 'node:tls'
 import { loadBundle, type Bundle, type BundleFiles } from './bundle.ts'
-import { limitHandshakes } from './handshake-limit.ts'
+import { scheduleHandshakes } from './schedule-handshakes.ts'
 import { testHandshake } from './test-handshake.ts'
 
 export type Use = 'clients' | 'peers'
@@ -108,7 +108,7 @@ export class Credentials {
     this.#servers.add(server)
     server.once('close', () => this.#servers.delete(server))
     server.on('tlsClientError', () => { this.failedHandshakes++ })
-    return limitHandshakes(server, { max: Math.max(handshakesMin, handshakesMax), timeoutMs: handshakeTimeoutMs })
+    return scheduleHandshakes(server, { max: Math.max(handshakesMin, handshakesMax), timeoutMs: handshakeTimeoutMs })
   }
 
   /** Calls the listener after each change of the credentials. */

@@ -1,0 +1,39 @@
+import type { Socket } from 'node:net'
+
+/** The client libraries offer this application protocol (ALPN) beside HTTP/1.1 when they reconnect. */
+const reconnectProtocol = 'changewell-reconnect'
+
+/** A TLS record has at most 16 KiB of data. */
+const bytesMax = 17 * 1024
+
+const noData = Buffer.alloc(0)
+
+/**
+ * Reads the first TLS message of a client before OpenSSL does. A client that gives up therefore closes its socket at
+ * once, and causes no handshake.
+ */
+export class ClientHello {
+  readonly #socket: Socket
+  #received: Buffer = noData
+
+  /** @param onStart called with the first data. `isReconnect` is true if a replica has lost its connection. */
+  constructor (socket: Socket, onStart: (isReconnect: boolean) => void) {
+    this.#socket = socket
+    socket.on('data', this.#receive).on('end', this.#close).on('error', this.#close)
+    // The protocols precede the key shares, so they are in the first packet.
+    socket.once('data', (chunk: Buffer) => onStart(chunk.includes(reconnectProtocol)))
+  }
+
+  /** Returns the data to the socket. Start TLS in the same turn. */
+  release (): void {
+    this.#socket.pause().off('data', this.#receive).off('end', this.#close).unshift(this.#received)
+    this.#received = noData
+  }
+
+  readonly #receive = (chunk: Buffer): void => {
+    this.#received = Buffer.concat([this.#received, chunk])
+    if (this.#received.length > bytesMax) this.#socket.pause()
+  }
+
+  readonly #close = (): void => { this.#socket.destroy() }
+}

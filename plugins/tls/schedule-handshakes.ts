@@ -1,0 +1,60 @@
+import type { Socket } from 'node:net'
+import type { Server } from 'node:tls'
+import { TurnQueue } from '../../model/turn-queue.ts'
+import { ClientHello } from './client-hello.ts'
+import { PendingHandshakes, type HandshakeLimits } from './pending-handshakes.ts'
+import { ReconnectQueue } from './reconnect-queue.ts'
+
+const startsPerTurn = 16
+
+/**
+ * Decides when the TLS handshake of each new connection starts. Replicas that reconnect wait for all other clients.
+ * Meanwhile, `limits` do not apply to them, but they give up their place if the server has no other one.
+ *
+ * @returns a function that aborts all running and waiting handshakes
+ */
+export function scheduleHandshakes (server: Server, limits: HandshakeLimits): () => void {
+  const pending = new PendingHandshakes(limits)
+  const starts = new TurnQueue(startsPerTurn)
+  const reconnects = new ReconnectQueue()
+  // Node.js has added the first listener, which puts a TLS socket on top of the TCP socket.
+  const startTls = server.listeners('connection')[0] as (socket: Socket) => void
+  let connections = 0
+
+  function accept (socket: Socket): void {
+    let hasStarted = false
+    const hello = new ClientHello(socket, (isReconnect) => {
+      if (!isReconnect) return starts.run(start)
+      pending.delete(socket)
+      reconnects.add(socket, () => {
+        pending.add(socket)
+        start()
+      })
+    })
+
+    function start (): void {
+      if (socket.destroyed) return
+      hasStarted = true
+      hello.release()
+      startTls.call(server, socket)
+      pending.onStart(socket)
+    }
+
+    pending.add(socket)
+    reconnects.onAccept()
+    connections++
+    if (connections >= (server.maxConnections ?? limits.max)) reconnects.closeOldest(1)
+    socket.once('close', () => {
+      connections--
+      // After the start, Node.js emits this error itself.
+      if (!hasStarted) server.emit('tlsClientError', Object.assign(new Error('socket hang up'), { code: 'ECONNRESET' }), socket)
+    })
+  }
+
+  server.off('connection', startTls).on('connection', accept)
+  server.on('secureConnection', (socket: Socket) => pending.delete(socket))
+  return () => {
+    reconnects.closeOldest(Infinity)
+    pending.abortAll()
+  }
+}

@@ -1,0 +1,82 @@
+/* The clients run in the process of the node, so that all of them can act between two of its turns. */
+import { once } from 'node:events'
+import { connect, type Socket } from 'node:net'
+import { Duplex } from 'node:stream'
+import { connect as connectTls } from 'node:tls'
+import { test, type Test } from 'tap'
+import { authority, leaf, PemFolder } from '../support/certificates.ts'
+import { startNode, type TestNode } from '../support/node.ts'
+import { waitFor } from '../support/wait-for.ts'
+import { connectionError } from './https.ts'
+
+const ca = authority('Server CA')
+const reconnecting = ['http/1.1', 'changewell-reconnect']
+const [replicaHello, otherHello] = [await helloOf(reconnecting), await helloOf(['http/1.1'])]
+
+/** Returns the first message of a TLS client. */
+function helloOf (protocols: string[]): Promise<Buffer> {
+  return new Promise((resolve) => {
+    connectTls({ socket: new Duplex({ read () {}, write: resolve }), ALPNProtocols: protocols })
+  })
+}
+
+function startSecureNode (t: Test, config = {}): Promise<TestNode> {
+  return startNode(t, { ...new PemFolder(t).server(leaf(ca)), ...config })
+}
+
+/** Opens connections that send nothing yet. `answered` gets their positions when the node starts their handshakes. */
+async function crowd (t: Test, { app, port }: TestNode, count: number) {
+  const sockets: Socket[] = []
+  const answered: number[] = []
+  t.teardown(() => { for (const socket of sockets) socket.destroy() })
+  for (let at = 0; at < count; at++) {
+    sockets.push(connect(port, '127.0.0.1').on('error', () => {}).once('data', () => answered.push(at)))
+    await Promise.all([once(app.server, 'connection'), once(sockets[at]!, 'connect')])
+  }
+  return { sockets, answered }
+}
+
+test('serves another caller before the replicas that reconnect, and then the newest replica', async (t) => {
+  const { sockets, answered } = await crowd(t, await startSecureNode(t), 101)
+  sockets.forEach((socket, at) => socket.write(at === 50 ? otherHello : replicaHello))
+  await waitFor(() => answered.length === 101, 'all handshakes')
+  t.equal(answered[0], 50)
+  t.ok(answered.indexOf(99) < answered.indexOf(1), `order: ${answered.join(' ')}`)
+})
+
+test('starts no handshakes for replicas that have given up, and counts them as failed', async (t) => {
+  const node = await startSecureNode(t)
+  const { sockets, answered } = await crowd(t, node, 100)
+  for (const socket of sockets.slice(0, 50)) socket.end(replicaHello)
+  for (const socket of sockets.slice(50)) socket.write(replicaHello, () => socket.resetAndDestroy())
+  await waitFor(() => sockets.every(({ closed }) => closed), 'the end of all connections')
+  await waitFor(() => node.app.tls.clients!.failedHandshakes === 100, 'all failures')
+  t.ok(answered.length <= 2, `${answered.length} handshakes`)
+})
+
+test('gives the places of waiting replicas to new connections', async (t) => {
+  const node = await startSecureNode(t, { connectionsMax: 200 })
+  const { sockets } = await crowd(t, node, 198)
+  const counts = { accepted: 0, dropped: 0 }
+  node.app.server.on('connection', () => { counts.accepted++ }).on('drop', () => { counts.dropped++ })
+  for (const socket of [...sockets]) socket.write(replicaHello)
+  while (sockets.length < 218) sockets.push(connect(node.port, '127.0.0.1').on('error', () => {}))
+  await waitFor(() => counts.accepted + counts.dropped === 20, 'all connections')
+  t.strictSame(counts, { accepted: 20, dropped: 0 })
+})
+
+test('serves a replica that reconnects', async (t) => {
+  for (const http2 of [false, true]) {
+    const { port } = await startSecureNode(t, { http2 })
+    t.equal(await connectionError(t, port, { ca: ca.certificate, ALPNProtocols: reconnecting }), null)
+  }
+})
+
+test('completes a first message that arrives in parts', async (t) => {
+  const { sockets, answered } = await crowd(t, await startSecureNode(t), 100)
+  for (const socket of sockets) socket.write(replicaHello.subarray(0, -1))
+  // Some handshakes have started when the rest arrives, and the others still wait.
+  for (let turn = 0; turn < 10; turn++) await new Promise(setImmediate)
+  for (const socket of sockets) socket.write(replicaHello.subarray(-1))
+  await t.resolves(waitFor(() => answered.length === 100, 'all handshakes'))
+})
