@@ -36,6 +36,8 @@ type client struct {
 	position atomic.Uint64
 	// consumerID links the streams to the reports, so that nodes notice when the process ends.
 	consumerID string
+	// isReconnecting is true after the first pause of the follower.
+	isReconnecting atomic.Bool
 	// reports keeps a connection, because all replicas report at once after a write.
 	// Only the reporter uses it.
 	reports connection
@@ -124,7 +126,7 @@ func (c *client) exchange(request *http.Request) (*http.Response, error) {
 	if request.Method == http.MethodPost {
 		kept = &c.reports
 	}
-	transport, err := kept.open(c.options)
+	transport, err := kept.open(c.options, c.isReconnecting.Load())
 	if err != nil {
 		return nil, err
 	}
@@ -142,11 +144,16 @@ func (c *client) exchange(request *http.Request) (*http.Response, error) {
 }
 
 // connection stays open between the requests of one goroutine.
-type connection struct{ transport *http.Transport }
+type connection struct {
+	transport      *http.Transport
+	isReconnecting bool
+}
 
-func (c *connection) open(options *Options) (_ *http.Transport, err error) {
-	if c.transport == nil {
-		c.transport, err = newTransport(options)
+func (c *connection) open(options *Options, isReconnecting bool) (_ *http.Transport, err error) {
+	if c.transport == nil || c.isReconnecting != isReconnecting {
+		c.close()
+		c.isReconnecting = isReconnecting
+		c.transport, err = newTransport(options, isReconnecting)
 	}
 	return c.transport, err
 }

@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"os"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 )
@@ -46,7 +47,7 @@ func (t *tokenSource) differsFrom(token string) bool {
 }
 
 // newTransport returns a transport with the current content of the PEM files.
-func newTransport(options *Options) (*http.Transport, error) {
+func newTransport(options *Options, isReconnecting bool) (*http.Transport, error) {
 	transport := &http.Transport{}
 	if options.Transport != nil {
 		transport = options.Transport.Clone()
@@ -58,6 +59,10 @@ func newTransport(options *Options) (*http.Transport, error) {
 	transport.DisableCompression = true
 	config := cmp.Or(transport.TLSClientConfig, &tls.Config{})
 	transport.TLSClientConfig = config
+	if isReconnecting {
+		// After a restart, the node then serves its other callers first.
+		config.NextProtos = slices.Concat(config.NextProtos, []string{"http/1.1", "changewell-reconnect"})
+	}
 	if options.CAFile != "" {
 		pem, err := os.ReadFile(options.CAFile)
 		if err != nil {

@@ -57,6 +57,7 @@ func (f *follower) run(ctx context.Context) {
 			quickAttempts++
 		}
 		if f.hasConnected || attempts >= quickAttempts {
+			f.client.isReconnecting.Store(true)
 			f.pause(ctx, problem, token)
 		}
 	}

@@ -6,6 +6,14 @@ import type { Node } from './nodes.ts'
 
 export type Certificates = Pick<SecureContextOptions, 'ca' | 'cert' | 'key'>
 
+export interface ConnectOptions {
+  proxy: Address | null
+  certificates: Certificates
+  signal: AbortSignal | undefined
+  /** After a restart, the node then serves its other callers first. */
+  isReconnecting: boolean
+}
+
 const connectMs = 10_000
 const headBytesMax = 65_536
 
@@ -13,9 +21,8 @@ const headBytesMax = 65_536
  * Opens a connection that is ready for requests. If the client has learnt the address, the connection leads to the
  * cluster that has reported it.
  */
-export async function connect (
-  node: Node, proxy: Address | null, certificates: Certificates, signal: AbortSignal | undefined
-): Promise<Socket> {
+export async function connect (node: Node, options: ConnectOptions): Promise<Socket> {
+  const { proxy, certificates, signal, isReconnecting } = options
   // The reason of a signal can be any value, but the request expects an error of Node.js.
   if (signal?.aborted === true) throw new Error('The request was aborted')
   const { hostname, zone, port, host } = proxy ?? node
@@ -29,7 +36,8 @@ export async function connect (
     if (proxy !== null && needsTunnel(node)) await openTunnel(socket, node, proxy)
     if (node.isSecure) {
       const servername = net.isIP(node.hostname) === 0 ? node.hostname : ''
-      socket = tls.connect({ socket, host: node.hostname, servername, ...certificates }).unref()
+      const protocols = isReconnecting ? { ALPNProtocols: ['http/1.1', 'changewell-reconnect'] } : {}
+      socket = tls.connect({ socket, host: node.hostname, servername, ...certificates, ...protocols }).unref()
       await once(socket, 'secureConnect')
     }
     if (node.clusterId !== null) await checkCluster(socket, node)

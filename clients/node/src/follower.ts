@@ -4,7 +4,7 @@ import { Backoff } from './backoff.ts'
 import type { Copy } from './copy.ts'
 import { ChangewellError, closedConnection, isRejection } from './error.ts'
 import { readFeed } from './feed.ts'
-import { bodyOf, type Http } from './http.ts'
+import { bodyOf, type Http, type RequestOptions } from './http.ts'
 import type { Node } from './nodes.ts'
 import type { GetTenant, RingChoice } from './rings.ts'
 import type { Tenant, Update } from './update.ts'
@@ -137,8 +137,12 @@ export class Follower {
   }
 
   #tenantsOf (node: Node, query: string): GetTenant {
+    return async (name) => JSON.parse(await bodyOf(await this.#get(node, `/tenants/${encodeURIComponent(name)}${query}`)))
+  }
+
+  #get (node: Node, path: string, options: RequestOptions = {}): Promise<IncomingMessage> {
     const { http, signal } = this.#options
-    return async (name) => JSON.parse(await bodyOf(await http.send(node, `/tenants/${encodeURIComponent(name)}${query}`, { signal })))
+    return http.send(node, path, { ...options, signal, isForCopy: true })
   }
 
   /** @param since the revision of the copy, or 0 to replace the copy */
@@ -173,9 +177,9 @@ export class Follower {
 
   /** Opens a stream. Fails if the node belongs to another cluster. An empty id matches all clusters. */
   async #open (node: Node, path: string, clusterId: string, more = {}): Promise<IncomingMessage> {
-    const { http, headers, inherit, signal } = this.#options
+    const { headers, inherit } = this.#options
     try {
-      const response = await http.send(node, path, { headers: { ...headers, ...more, accept: 'application/x-ndjson' }, inherit, signal })
+      const response = await this.#get(node, path, { headers: { ...headers, ...more, accept: 'application/x-ndjson' }, inherit })
       if (isSame(clusterOf(response), clusterId)) return response
       response.destroy()
     } catch (error) {
@@ -201,11 +205,9 @@ export class Follower {
   }
 
   async #learnNodes (node: Node): Promise<void> {
-    const { http, signal } = this.#options
     try {
-      const response = await http.send(node, '/cluster', { signal })
-      const { clusterId, members } = JSON.parse(await bodyOf(response)) as Cluster
-      http.nodes.learn(node, clusterId, members.map(({ apiAddress }) => apiAddress))
+      const { clusterId, members } = JSON.parse(await bodyOf(await this.#get(node, '/cluster'))) as Cluster
+      this.#options.http.nodes.learn(node, clusterId, members.map(({ apiAddress }) => apiAddress))
     } catch {
       // The addresses are only needed if all configured nodes fail.
     }
@@ -215,6 +217,7 @@ export class Follower {
   async #pause (problem: ChangewellError, token: string | undefined): Promise<void> {
     const { http, signal } = this.#options
     const isDenied = isRejection(problem)
+    http.isReconnecting = true
     const timer = setInterval(async () => {
       if (isDenied && await http.token().catch(() => token) !== token) for (const shorten of http.pauses) shorten()
     }, http.tokenCheckMs).unref()

@@ -50,6 +50,8 @@ export interface RequestOptions {
   signal?: AbortSignal | undefined
   /** Makes `send` request inherited values, and fail if the node does not support them. */
   inherit?: boolean
+  /** True for the feeds and reports of a replica. */
+  isForCopy?: boolean
   /** Called just before the request is sent. If the connection fails earlier, no node can have received the request. */
   onSend?: () => void
   /** Replaces the time limits. Called whenever the node is silent for some seconds. False ends the request. */
@@ -74,6 +76,8 @@ export class Http {
   readonly pauses = new Set<() => void>()
   /** Interval in which a rejected replica looks for a new token. A function can be expensive, but a file is not. */
   readonly tokenCheckMs: number
+  /** True after the first pause of the replica. Applies to requests with `isForCopy`. */
+  isReconnecting = false
   readonly #options: ConnectionOptions
   readonly #tokenFile: Source | undefined
   readonly #proxy: Address | null
@@ -145,14 +149,15 @@ export class Http {
   exchange (
     node: Node, path: string, requestOptions: RequestOptions, certificates: Certificates, token?: string
   ): Promise<IncomingMessage> {
-    const { method = 'GET', headers, body = '', signal, onSend, isAlive } = requestOptions
+    const { method = 'GET', headers, body = '', signal, isForCopy = false, onSend, isAlive } = requestOptions
     const url = new URL(node.base + path)
     const authorization = token === undefined ? node.authorization : `Bearer ${token}`
+    const isReconnecting = isForCopy && this.isReconnecting
     const options: Connecting = {
       method,
       headers: { ...headers, ...(authorization === undefined ? {} : { authorization }) },
       agent: this.#agentOf(node),
-      connect: () => connect(node, this.#proxy, certificates, signal),
+      connect: () => connect(node, { proxy: this.#proxy, certificates, signal, isReconnecting }),
       signal,
       // The agent reuses a connection only for requests with the same certificates.
       ...certificates,

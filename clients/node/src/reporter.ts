@@ -90,7 +90,7 @@ export class Reporter {
   async #send (tenantId: string, report: Report & { stopped?: true, failed?: true }): Promise<boolean> {
     try {
       const response = await this.#http.send(this.#http.nodes.current, `/tenants/${tenantId}/consumers`, {
-        method: 'POST', headers: this.#headers, body: JSON.stringify(report), signal: this.#closed.signal,
+        method: 'POST', headers: this.#headers, body: JSON.stringify(report), signal: this.#closed.signal, isForCopy: true,
       })
       const { reportSeconds } = JSON.parse(await bodyOf(response))
       if (reportSeconds > 0) this.#intervalMs = Math.min(intervalMsMax, reportSeconds * 1000)

@@ -35,6 +35,7 @@ class Client:
         self.nodes = random.SystemRandom().sample([parse_address(url) for url in urls], len(urls))
         self.token = token
         self.connecting = threading.Lock()
+        self.is_reconnecting = False  # True after the first pause of the follower.
         self._certificates = certificates
         self._sockets: set[socket.socket] = set()
         self._is_closed = False
@@ -107,6 +108,9 @@ class Client:
             connection = HTTPConnection(node.host, node.port, timeout=_CONNECT_SECONDS)
             if node.is_secure:
                 context = self._certificates.context()
+                if self.is_reconnecting:
+                    # After a restart, the node then serves its other callers first.
+                    context.set_alpn_protocols(["http/1.1", "changewell-reconnect"])
                 connection = HTTPSConnection(node.host, node.port, timeout=_CONNECT_SECONDS, context=context)
             stack.callback(connection.close)
             connection.connect()

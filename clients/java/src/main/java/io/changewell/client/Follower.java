@@ -71,7 +71,9 @@ final class Follower implements Runnable {
                     handle(problem);
                     // The program may wait for the first connection, so the other URLs and a reload follow at once.
                     int quickAttempts = http.nodes.configured + (reloadCode == null ? 0 : 1);
-                    if (hasConnected || attempts >= quickAttempts) backoff.pause(problem);
+                    if (!hasConnected && attempts < quickAttempts) continue;
+                    http.isReconnecting = true;
+                    backoff.pause(problem);
                 }
             }
         } catch (InterruptedException closed) {

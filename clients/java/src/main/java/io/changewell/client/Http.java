@@ -30,6 +30,8 @@ final class Http {
     private static final Duration HEADERS_MAX = Duration.ofSeconds(20);
 
     final Nodes nodes;
+    /** True after the first pause of the replica that uses this object. */
+    volatile boolean isReconnecting;
     private final Callable<String> token;
     private final Tls tls;
 
@@ -38,6 +40,11 @@ final class Http {
         this.nodes = nodes;
         this.token = token;
         this.tls = tls;
+    }
+
+    /** Returns an object for the feeds and reports of a replica. Its writes must not wait with these requests. */
+    Http forReplica() {
+        return new Http(nodes, token, tls);
     }
 
     /** Escapes a name for a path or query. */
@@ -123,7 +130,8 @@ final class Http {
 
     private Response sendOnce(Node node, HttpRequest.Builder request) throws InterruptedException {
         checkCluster(node, HEADERS_MAX);
-        CompletableFuture<HttpResponse<Response>> exchange = tls.client(node).sendAsync(request.build(), Response::new);
+        CompletableFuture<HttpResponse<Response>> exchange =
+            tls.client(node, isReconnecting).sendAsync(request.build(), Response::new);
         try {
             // Since Java 26, the timeout of a request also covers the body, which never ends for a feed.
             return ofSameCluster(node, exchange.get(HEADERS_MAX.toSeconds(), TimeUnit.SECONDS).body());
@@ -164,7 +172,7 @@ final class Http {
 
     private Response exchange(Node node, HttpRequest.Builder request) throws InterruptedException {
         try {
-            return tls.client(node).send(request.build(), Response::new).body();
+            return tls.client(node, isReconnecting).send(request.build(), Response::new).body();
         } catch (IOException | IllegalArgumentException error) {
             throw explain(node, Objects.requireNonNullElse(error.getCause(), error));
         }

@@ -50,8 +50,9 @@ public final class Replica implements AutoCloseable {
         copyName = options.copyName(rings);
         inherit = options.inherit;
         live = new LiveCopy(options.reports ? new ConsumerState(options) : null, options.validator, options.decrypter);
-        reporter = new Reporter(client.http, live);
-        follower = new Follower(client.http, options, rings, live, reporter);
+        Http http = client.http.forReplica();
+        reporter = new Reporter(http, live);
+        follower = new Follower(http, options, rings, live, reporter);
     }
 
     /** Completes when data can be read. Closes the replica if the future fails or is cancelled. */

@@ -33,16 +33,18 @@ final class Tls {
     private static final Pattern KEY =
         Pattern.compile("-----BEGIN PRIVATE KEY-----([A-Za-z0-9+/=\\s]+)-----END PRIVATE KEY-----");
 
-    /** All clients without PEM files share the threads of one HttpClient. */
-    private static HttpClient shared;
+    /** @param host empty unless the host needs a {@link HostTrustManager} */
+    private record Use(String host, boolean isReconnecting) {}
+
+    /** All clients without PEM files share the threads of these HttpClients. */
+    private static final Map<Use, HttpClient> SHARED = new HashMap<>();
 
     private final Path ca;
     private final Path certificate;
     private final Path key;
     /** The content of the files from which the clients were created. */
     private List<String> files = List.of();
-    /** The clients for hosts that need a {@link HostTrustManager}. The key is empty for all other hosts. */
-    private final Map<String, HttpClient> clients = new HashMap<>();
+    private final Map<Use, HttpClient> clients = new HashMap<>();
 
     /** Each path can be null. */
     Tls(Path ca, Path certificate, Path key) {
@@ -51,33 +53,36 @@ final class Tls {
         this.key = key;
     }
 
-    private static HttpClient.Builder builder() {
+    private static HttpClient build(SSLContext context, Use use) {
         // With HTTP/2, a dead connection would also be used for the next requests.
-        return HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).connectTimeout(Duration.ofSeconds(10));
+        return HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).connectTimeout(Duration.ofSeconds(10))
+            .sslContext(use.isReconnecting() ? new ReconnectContext(context) : context).build();
     }
 
-    private static synchronized HttpClient shared() {
-        if (shared == null) shared = builder().build();
-        return shared;
+    private static synchronized HttpClient shared(Use use) throws GeneralSecurityException {
+        if (!SHARED.containsKey(use)) SHARED.put(use, build(SSLContext.getDefault(), use));
+        return SHARED.get(use);
     }
 
     /** Throws ChangewellException if a file is missing or invalid. */
-    synchronized HttpClient client(Node node) {
-        String host = node.scheme().equals("https") && !node.isValidInUri() ? node.host() : "";
-        if (ca == null && certificate == null && host.isEmpty()) return shared();
+    synchronized HttpClient client(Node node, boolean isReconnecting) {
+        boolean isSecure = node.scheme().equals("https");
+        String host = isSecure && !node.isValidInUri() ? node.host() : "";
+        Use use = new Use(host, isSecure && isReconnecting);
         try {
+            if (ca == null && certificate == null && host.isEmpty()) return shared(use);
             List<String> current = new ArrayList<>();
             for (Path file : new Path[] {ca, certificate, key}) current.add(file == null ? "" : Files.readString(file));
             if (!current.equals(files)) clients.clear();
             files = current;
-            if (!clients.containsKey(host)) {
+            if (!clients.containsKey(use)) {
                 X509TrustManager trust = trustManager(current.get(0));
                 if (!host.isEmpty()) trust = new HostTrustManager(trust, host);
                 SSLContext context = SSLContext.getInstance("TLS");
                 context.init(keyManagers(current.get(1), current.get(2)), new TrustManager[] {trust}, null);
-                clients.put(host, builder().sslContext(context).build());
+                clients.put(use, build(context, use));
             }
-            return clients.get(host);
+            return clients.get(use);
         } catch (IOException | GeneralSecurityException | IllegalArgumentException error) {
             throw new ChangewellException("INVALID_CERTIFICATE",
                 "The certificates or the private key cannot be used: " + error, error);

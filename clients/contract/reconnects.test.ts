@@ -1,0 +1,88 @@
+import { once } from 'node:events'
+import type { AddressInfo } from 'node:net'
+import { createServer, type TLSSocket } from 'node:tls'
+import type { Test } from 'tap'
+import { authority, leaf, PemFolder } from '../../test/support/certificates.ts'
+import { waitFor } from '../../test/support/wait-for.ts'
+import { keyPair } from '../../test/tls/https.ts'
+import { startSharedNode, testClients, testWriters } from './case.ts'
+import { join } from './relay.ts'
+import { Tenant } from './tenant.ts'
+
+const node = await startSharedNode()
+const ca = authority()
+
+/** Opens a proxy that ends TLS. It lists the method of each request, and whether its connection was marked. */
+async function openProxy (t: Test) {
+  const sockets = new Set<TLSSocket>()
+  const marked = new Set<TLSSocket>()
+  const requests: string[] = []
+  const server = createServer({
+    ...keyPair(leaf(ca)),
+    ALPNCallback (this: TLSSocket, { protocols }) {
+      if (protocols.includes('changewell-reconnect')) marked.add(this)
+      return 'http/1.1'
+    },
+  }, (socket) => {
+    sockets.add(socket)
+    join(socket, node.port)
+    socket.on('data', (data) => {
+      const [, method, path] = /^([A-Z]+) (\S+) HTTP/.exec(String(data)) ?? []
+      const kind = method === 'GET' ? 'read' : path?.endsWith('/consumers') ? 'report' : 'write'
+      if (method !== undefined) requests.push(`${kind} ${marked.has(socket) ? 'waits' : 'first'}`)
+    })
+  })
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  const disconnect = (): void => {
+    for (const socket of sockets) socket.destroy()
+    requests.length = 0
+  }
+  t.teardown(() => {
+    server.close()
+    disconnect()
+  })
+  const urls = [`https://127.0.0.1:${(server.address() as AddressInfo).port}`]
+  const options = { urls, ca: new PemFolder(t).write('ca.pem', ca.certificate) }
+  return { server, options, disconnect, kinds: () => [...new Set(requests)].sort() }
+}
+
+testClients('lets other callers go first when it reconnects, but not when it starts', async (t, adapter) => {
+  const tenant = await Tenant.create(node)
+  const proxy = await openProxy(t)
+  const replica = await adapter.open(t, { ...proxy.options, tenant: tenant.name })
+  await replica.reached(await tenant.put('key', 1))
+  await waitFor(() => proxy.kinds().some((kind) => kind.startsWith('report')), 'a report')
+  t.strictSame(proxy.kinds(), ['read first', 'report first'])
+  proxy.disconnect()
+  await replica.reached(await tenant.put('key', 2))
+  await waitFor(() => proxy.kinds().includes('read waits'), 'the next stream')
+  // A report can have opened a connection before the replica has noticed the loss.
+  proxy.disconnect()
+  await replica.reached(await tenant.put('key', 3))
+  await waitFor(() => proxy.kinds().length >= 2, 'a stream and a report')
+  t.strictSame(proxy.kinds(), ['read waits', 'report waits'])
+})
+
+testWriters('does not let a write wait for other replicas', async (t, adapter) => {
+  const tenant = await Tenant.create(node)
+  const proxy = await openProxy(t)
+  const replica = await adapter.open(t, { ...proxy.options, tenant: tenant.name, consumer: false })
+  await replica.reached(await tenant.put('key', 1))
+  proxy.disconnect()
+  await replica.reached(await tenant.put('key', 2))
+  // The stream now occupies the only connection.
+  await replica.reached(await tenant.put('key', 3))
+  await replica.call('put', { collection: 'settings', key: 'key', text: '4' })
+  t.strictSame(proxy.kinds(), ['read waits', 'write first'])
+})
+
+testClients('checks the name in the certificate when it reconnects', async (t, adapter) => {
+  const tenant = await Tenant.create(node)
+  const proxy = await openProxy(t)
+  const replica = await adapter.open(t, { ...proxy.options, tenant: tenant.name, consumer: false })
+  await replica.reached(await tenant.put('key', 1))
+  proxy.server.setSecureContext(keyPair(leaf(ca, { names: ['other.test'] })))
+  proxy.disconnect()
+  await waitFor(async () => /certificate|alternative names/i.test((await replica.status()).problem?.message ?? ''), 'the problem')
+  t.strictSame(proxy.kinds(), [])
+})
