@@ -56,7 +56,7 @@ const long = {
   'test/auth': ['reloads', 'rights-changes', 'visibility'],
   'test/backup': ['cluster', 'directory', 'format'],
   'test/consul': ['blocking', 'outage'],
-  'test/delivery': ['confirmation', 'consumers', 'run-failures', 'scripts', 'streams', 'sync-repair'],
+  'test/delivery': ['arrivals', 'confirmation', 'consumers', 'run-failures', 'scripts', 'streams', 'sync-repair'],
   'test/discovery': ['broken-provider', 'documented-provider', 'joining'],
   'test/docs': ['identity-providers', 'openapi', 'single-sign-on'],
   'test/feeds': ['concurrent', 'copies', 'cut', 'deleted-tenant', 'history', 'many', 'progress', 'shutdown', 'slow'],

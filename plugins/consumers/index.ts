@@ -2,6 +2,7 @@ import type { FastifyInstance } from 'fastify'
 import fp from 'fastify-plugin'
 import type { Consumer, ConsumerList } from '../../model/consumer.ts'
 import { FairSemaphore } from '../shares/fair-semaphore.ts'
+import { Arrivals, msUntilReturned, type Rush } from './arrivals.ts'
 import { consumerMetrics } from './metrics.ts'
 import { Reports, type AgedReport, type Gap, type Report } from './reports.ts'
 import { markLost, Streams, type StreamList } from './streams.ts'
@@ -32,16 +33,16 @@ export interface ConsumerQuery extends SurveyRange {
 /** Time after which a node counts as not responding. */
 const timeoutMs = 1500
 
-/** A restarted node has lost its reports. Replicas reconnect and report within 30 seconds. */
-const restartMs = 35_000
-
 interface NodeAnswer {
   reports: AgedReport[]
-  /** The rest of `restartMs`. */
+  /** The time until the consumers of this node have returned from its restart. */
   incompleteMs: number
-  /** Nodes of 0.2.0 omit this field and the next. */
+  /** Nodes of 0.2.0 omit this field and the following ones. */
   gaps?: Gap[]
   streams?: StreamList
+  /** Absent if the node has started without data. */
+  restartAgeMs?: number | undefined
+  rush?: Rush | undefined
 }
 
 /** Knows which programs have applied which revision. */
@@ -49,13 +50,21 @@ async function consumers (app: FastifyInstance): Promise<void> {
   const { config, database, feed: { tail }, raft } = app
   const reports = new Reports(config.consumersMax)
   const streams = new Streams(config.consumersMax)
-  const completeAt = database.revision === 0 ? 0 : performance.now() + restartMs
-  const answer = (tenant: number): NodeAnswer => ({
-    reports: reports.list(tenant),
-    incompleteMs: Math.max(0, completeAt - performance.now()),
-    gaps: reports.gaps(tenant),
-    streams: streams.list(tenant),
-  })
+  const arrivals = new Arrivals()
+  reports.onNewConsumer = () => arrivals.add()
+  const restartedAt = database.revision === 0 ? undefined : performance.now()
+
+  function answer (tenant: number): NodeAnswer {
+    const restartAgeMs = restartedAt === undefined ? undefined : performance.now() - restartedAt
+    return {
+      reports: reports.list(tenant),
+      incompleteMs: restartAgeMs === undefined ? 0 : msUntilReturned(restartAgeMs, []),
+      gaps: reports.gaps(tenant),
+      streams: streams.list(tenant),
+      restartAgeMs,
+      rush: arrivals.rush,
+    }
+  }
   raft.leaderQueries.handleOnNode('consumers', (tenant) => answer(tenant as number))
 
   /** Returns the answer of each node with its name. The answer is null if the node does not respond. */
@@ -72,6 +81,10 @@ async function consumers (app: FastifyInstance): Promise<void> {
     const namesOf = (test: (answer: NodeAnswer | null) => boolean): string[] => (
       nodes.filter((node) => test(node.answer)).map(({ name }) => name).sort())
     const answers = nodes.flatMap((node) => node.answer ?? [])
+    const rushes = answers.flatMap((each) => each.rush ?? [])
+    for (const each of answers) {
+      if (each.restartAgeMs !== undefined) each.incompleteMs = msUntilReturned(each.restartAgeMs, rushes)
+    }
     const found = answers.flatMap((each) => each.reports).filter(({ tenants }) => includes(tenants.at(-1)!))
     // A consumer may have moved to a node that cannot tell.
     const knowsAllStreams = nodes.every((node) => node.answer?.streams !== undefined && node.answer.incompleteMs === 0)
