@@ -6,7 +6,7 @@ import { GoClient, type GoJob } from '../etcd-grpc/go-client.ts'
 import { deletionDelays, massExpiry } from '../expiry/deletions.ts'
 import { changewellSystem, etcdSystem, type System } from '../expiry/systems.ts'
 import type { Figure, Section } from '../measure/figure.ts'
-import { clusterCpuTime, cpuTime, loadFigure, rate, withCpuTime, type LoadSample } from '../measure/load-section.ts'
+import { clusterCpuTime, cpuTime, loadFigure, p99, rate, withCpuTime, type LoadSample } from '../measure/load-section.ts'
 import { describeMachine } from '../measure/machine.ts'
 import { median, quantile } from '../measure/quantile.ts'
 import { inRounds } from '../measure/rounds.ts'
@@ -75,7 +75,7 @@ async function renewals (title: string, pair: Pair): Promise<Section> {
     ['Changewell', 'changewell', 'renew'], ['etcd', 'etcd', 'renew'], ['etcd with a connection for each caller', 'etcd', 'renew-apart'],
   ]
   await warmUp(pair, loads)
-  const aspects = [rate('renewals per second'), pair.etcd.pids.length > 1 ? clusterCpuTime : cpuTime]
+  const aspects = [rate('renewals per second'), p99, pair.etcd.pids.length > 1 ? clusterCpuTime : cpuTime]
   const figures: Figure[] = []
   const rounds: Array<Map<string, Sample[]>> = []
   for (const callers of [1, 64]) {

@@ -1,6 +1,7 @@
 import { Agent } from 'node:https'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { gapsOf, type ConsumerList } from '../../model/consumer.ts'
 import { buildFleet } from '../clients/go-fleet.ts'
 import { cpuSeconds } from '../measure/cpu-time.ts'
 import { describeMachine } from '../measure/machine.ts'
@@ -47,8 +48,13 @@ export function rush (options: SuiteOptions): Promise<void> {
       return result
     }
     const streams = async (): Promise<Counts> => ({ streams: await metric(observer, 'feed_streams') })
-    const consumers = async (): Promise<Counts> => (
-      JSON.parse(await sendRequest(observer, 'GET', '/tenants/bench/consumers?limit=0')).counts)
+    let hasRestarted = false
+    async function consumers (): Promise<Counts> {
+      const list = JSON.parse(await sendRequest(observer, 'GET', '/tenants/bench/consumers?limit=0')) as ConsumerList
+      const listed = Object.values(list.counts).reduce((sum, each) => sum + each, 0)
+      if (hasRestarted && listed < count && gapsOf(list).length === 0) throw new Error(`a complete list has only ${listed} consumers`)
+      return list.counts
+    }
     async function allConnected (): Promise<void> {
       await until({ current: count }, consumers, 3000)
       await until({ streams: count }, streams, 1000)
@@ -66,6 +72,7 @@ export function rush (options: SuiteOptions): Promise<void> {
     // The replicas stand still until the other callers have their connections again.
     fleet.kill('SIGSTOP')
     await leader.restartLeader()
+    hasRestarted = true
     await sendRequest(writer, 'GET', '/tenants')
     await measure('all return after a restart of the node', () => {
       fleet.kill('SIGCONT')
