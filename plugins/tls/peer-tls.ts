@@ -42,8 +42,9 @@ export class PeerTls {
     return { ...this.#credentials.contextOptions, requestCert: true, rejectUnauthorized: true }
   }
 
-  attach (server: Server): void {
-    this.#credentials.attach(server)
+  /** Returns a function that aborts the running handshakes of the server. */
+  attach (server: Server): () => void {
+    return this.#credentials.attach(server)
   }
 
   /**

@@ -7,6 +7,7 @@ import { authority, days, leaf, PemFolder } from '../support/certificates.ts'
 import { matches } from '../support/matches.ts'
 import { startNode } from '../support/node.ts'
 import { sendRaw } from '../support/raw-http.ts'
+import { waitFor } from '../support/wait-for.ts'
 import { ask, connectionError, keyPair, type SecureAnswer } from './https.ts'
 
 const ca = authority('Cluster CA')
@@ -191,4 +192,17 @@ test('checks the host in the certificate of snapshot and identity requests', asy
   matches(t, await node.send('GET', '/snapshots/1-1', memberHost, asMember), { status: 404, body: { code: 'SNAPSHOT_GONE' } })
   matches(t, await node.send('POST', '/identity', memberHost, asMemberElsewhere), foreign)
   matches(t, await node.send('POST', '/identity', elsewhere, asMemberElsewhere), { status: 200 }, 'a member can change its host')
+})
+
+test('stops without waiting for the timeout of a handshake on the peer port', async (t) => {
+  const { app } = await startNode(t, new PemFolder(t).peers(leaf(ca), [ca]))
+  const port = Number((await app.raft.listen('127.0.0.1', 0)).split(':').at(-1))
+  // The timeout of the handshake never fires.
+  const { setTimeout } = globalThis
+  const timers = t.capture(globalThis, 'setTimeout', (task: () => void, ms: number, ...values: []) => (
+    setTimeout(ms === 10_000 ? () => {} : task, ms, ...values)))
+  const socket = connect(port, '127.0.0.1').on('error', () => {})
+  await waitFor(() => timers.calls.some(({ args }) => args[1] === 10_000), 'the start of the handshake')
+  timers.restore()
+  await t.resolves(Promise.all([app.close(), waitFor(() => socket.closed, 'the end of the connection')]))
 })

@@ -80,7 +80,8 @@ export class PeerListener {
       bodyLimit: 64 * 1024,
     }) as unknown as FastifyInstance
     this.#app.setValidatorCompiler(buildValidatorCompiler())
-    security?.attach(this.#app.server as unknown as TlsServer)
+    const abortHandshakes = security?.attach(this.#app.server as unknown as TlsServer)
+    this.#app.addHook('preClose', async () => abortHandshakes?.())
     // Node.js applies the longer of headersTimeout and requestTimeout, so both must have the same value.
     this.#app.server.headersTimeout = this.#app.server.requestTimeout
     this.#app.server.maxHeadersCount = 0

@@ -17,8 +17,8 @@ export interface PeerClaim {
 /** Mutual authentication between peers. The listener and the outbound connections use the same object. */
 export interface PeerSecurity {
   readonly listenerOptions: TlsOptions
-  /** Keeps the certificates of the listener up to date. */
-  attach: (server: Server) => void
+  /** Keeps the certificates of the listener up to date. Returns a function that aborts its running handshakes. */
+  attach: (server: Server) => () => void
   connect: Connect
   /** Returns why the certificate of a connected node does not match the claimed identity; null if it matches. */
   mismatch: (socket: Socket, claim: PeerClaim) => string | null
