@@ -63,6 +63,15 @@ testClients('lets other callers go first when it reconnects, but not when it sta
   t.strictSame(proxy.kinds(), ['read waits', 'report waits'])
 })
 
+testClients('does not wait for other replicas before its first copy', async (t, adapter) => {
+  const tenant = await Tenant.create(node)
+  const proxy = await openProxy(t)
+  let attempts = 0
+  proxy.server.on('connection', (socket) => { if (++attempts <= 3) socket.destroy() })
+  await adapter.open(t, { ...proxy.options, tenant: tenant.name, consumer: false })
+  t.strictSame(proxy.kinds(), ['read first'])
+})
+
 testWriters('does not let a write wait for other replicas', async (t, adapter) => {
   const tenant = await Tenant.create(node)
   const proxy = await openProxy(t)

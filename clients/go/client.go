@@ -36,7 +36,7 @@ type client struct {
 	position atomic.Uint64
 	// consumerID links the streams to the reports, so that nodes notice when the process ends.
 	consumerID string
-	// isReconnecting is true after the first pause of the follower.
+	// isReconnecting is true after a pause of the follower, unless the program waits for its first copy.
 	isReconnecting atomic.Bool
 	// reports keeps a connection, because all replicas report at once after a write.
 	// Only the reporter uses it.

@@ -57,7 +57,7 @@ func (f *follower) run(ctx context.Context) {
 			quickAttempts++
 		}
 		if f.hasConnected || attempts >= quickAttempts {
-			f.client.isReconnecting.Store(true)
+			f.client.isReconnecting.Store(f.replica.Snapshot().hasCopy())
 			f.pause(ctx, problem, token)
 		}
 	}

@@ -215,9 +215,9 @@ export class Follower {
 
   /** Waits before the next attempt. The pause is shorter if another request succeeds, or if the token has changed. */
   async #pause (problem: ChangewellError, token: string | undefined): Promise<void> {
-    const { http, signal } = this.#options
+    const { http, copy, signal } = this.#options
     const isDenied = isRejection(problem)
-    http.isReconnecting = true
+    http.isReconnecting = copy.tenant !== null
     const timer = setInterval(async () => {
       if (isDenied && await http.token().catch(() => token) !== token) for (const shorten of http.pauses) shorten()
     }, http.tokenCheckMs).unref()

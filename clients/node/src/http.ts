@@ -76,7 +76,7 @@ export class Http {
   readonly pauses = new Set<() => void>()
   /** Interval in which a rejected replica looks for a new token. A function can be expensive, but a file is not. */
   readonly tokenCheckMs: number
-  /** True after the first pause of the replica. Applies to requests with `isForCopy`. */
+  /** True after a pause of the replica, if it has a copy. Applies to requests with `isForCopy`. */
   isReconnecting = false
   readonly #options: ConnectionOptions
   readonly #tokenFile: Source | undefined

@@ -35,7 +35,7 @@ class Client:
         self.nodes = random.SystemRandom().sample([parse_address(url) for url in urls], len(urls))
         self.token = token
         self.connecting = threading.Lock()
-        self.is_reconnecting = False  # True after the first pause of the follower.
+        self.is_reconnecting = False  # True after a pause of the follower, if the replica has a copy.
         self._certificates = certificates
         self._sockets: set[socket.socket] = set()
         self._is_closed = False

@@ -58,7 +58,7 @@ class Follower:
             self._client.use_next_node()
             # The program may wait for the first connection, so the other URLs and a reload follow at once.
             if self._has_connected or attempts >= len(self._client.nodes) + bool(self._reload_code):
-                self._client.is_reconnecting = True
+                self._client.is_reconnecting = has_copy(self._state.snapshot)
                 self._pause(problem, token)
 
     def _pause(self, problem: ChangewellError, token: str) -> None:

@@ -72,7 +72,7 @@ final class Follower implements Runnable {
                     // The program may wait for the first connection, so the other URLs and a reload follow at once.
                     int quickAttempts = http.nodes.configured + (reloadCode == null ? 0 : 1);
                     if (!hasConnected && attempts < quickAttempts) continue;
-                    http.isReconnecting = true;
+                    http.isReconnecting = live.view().copy.identity != null;
                     backoff.pause(problem);
                 }
             }

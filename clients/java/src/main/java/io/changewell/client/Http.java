@@ -30,7 +30,7 @@ final class Http {
     private static final Duration HEADERS_MAX = Duration.ofSeconds(20);
 
     final Nodes nodes;
-    /** True after the first pause of the replica that uses this object. */
+    /** True after a pause of the replica that uses this object, unless the program waits for its first copy. */
     volatile boolean isReconnecting;
     private final Callable<String> token;
     private final Tls tls;
