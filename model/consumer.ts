@@ -48,20 +48,23 @@ export interface ConsumerList {
   counts: Record<ConsumerState, number>
   /** Names of the nodes that did not respond. Consumers that report to them are missing. */
   unreachable: string[]
-  /** Names of the nodes that have just restarted. Nodes of 0.2.0 omit this field and the next. */
+  /** Names of the nodes that have just restarted. Nodes of 0.2.0 omit this field and the next two. */
   restarted?: string[]
+  /** Names of the nodes at which replicas wait long for a connection. */
+  busy?: string[]
   /** Names of the nodes that had no room for a report from these tenants. */
   full?: string[]
-  /** Above 0 if nodes have restarted or are full: the time until their consumers have reported again. */
+  /** Above 0 if nodes have restarted, or are busy or full: the time until their consumers have reported again. */
   incompleteSeconds: number
 }
 
 /** Returns a sentence for each reason why consumers can be missing from a list. */
-export function gapsOf ({ unreachable, restarted, full = [], incompleteSeconds }: ConsumerList): string[] {
+export function gapsOf ({ unreachable, restarted, busy = [], full = [], incompleteSeconds }: ConsumerList): string[] {
   const gaps: string[] = []
   if (unreachable.length > 0) gaps.push(`There is no response from ${unreachable.join(', ')}.`)
   if (restarted === undefined && incompleteSeconds > 0) gaps.push('The cluster has just restarted.')
   for (const name of restarted ?? []) gaps.push(`The node ${name} has just restarted.`)
+  for (const name of busy) gaps.push(`Many replicas are reconnecting to the node ${name}.`)
   for (const name of full) gaps.push(`The node ${name} has no room for more reports (CHANGEWELL_CONSUMERS_MAX).`)
   return gaps
 }

@@ -9,45 +9,54 @@ const returnMs = 35_000
 /** With this time for each new consumer, a rush continues while a node gets five of them per second. */
 const msPerConsumer = 200
 
+/** The first 50 consumers are no rush. */
+const thresholdMs = 50 * msPerConsumer
+
 /** Any reader can invent consumers, so the effect of a restart needs an end. */
 const restartMsMax = 600_000
 
-/** The last period with many new consumers on one node. */
-export interface Rush {
-  ageMs: number
-  remainingMs: number
-}
+/** `Arrivals.tick` must be called at this interval. */
+export const tickMs = 1000
 
+/** The new consumers of this node. Time in which the node stands still does not count, because none can arrive. */
 export class Arrivals {
   readonly #now: () => number
-  #from = -Infinity
-  #until = -Infinity
+  #tickedAt: number
+  #ageMs = 0
+  #rushEnd = 0
 
   /** @param now a monotonic clock, in milliseconds */
   constructor (now = () => performance.now()) {
     this.#now = now
+    this.#tickedAt = now()
+  }
+
+  /** Returns the time for which the node has been running. */
+  tick (): number {
+    const now = this.#now()
+    this.#ageMs += Math.min(now - this.#tickedAt, 2 * tickMs)
+    this.#tickedAt = now
+    return this.#ageMs
   }
 
   /** Call this method for the first report of a consumer. */
   add (): void {
-    const now = this.#now()
-    if (now > this.#until) this.#from = this.#until = now
-    this.#until = Math.min(this.#until + msPerConsumer, now + returnMs)
+    const ageMs = this.tick()
+    this.#rushEnd = Math.min(Math.max(this.#rushEnd, ageMs) + msPerConsumer, ageMs + thresholdMs + returnMs)
   }
 
-  get rush (): Rush | undefined {
-    const now = this.#now()
-    return now < this.#until ? { ageMs: now - this.#from, remainingMs: this.#until - now } : undefined
+  /** The time until the current rush has ended, or 0. */
+  get rushMs (): number {
+    return Math.max(0, this.#rushEnd - thresholdMs - this.tick())
   }
 }
 
 /**
  * Returns the time until the consumers of a restarted node have reported again, or 0.
  *
- * @param rushes of all nodes. Only those that have begun during the time to return count.
+ * @param rushMs the longest `rushMs` of all nodes
  */
-export function msUntilReturned (restartAgeMs: number, rushes: Rush[]): number {
-  const related = rushes.filter(({ ageMs }) => restartAgeMs - ageMs < returnMs)
-  const remainingMs = Math.max(returnMs - restartAgeMs, ...related.map((rush) => rush.remainingMs))
+export function msUntilReturned (restartAgeMs: number, rushMs: number): number {
+  const remainingMs = Math.max(returnMs - restartAgeMs, rushMs)
   return Math.max(0, Math.min(remainingMs, restartMsMax - restartAgeMs))
 }

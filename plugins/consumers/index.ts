@@ -2,7 +2,7 @@ import type { FastifyInstance } from 'fastify'
 import fp from 'fastify-plugin'
 import type { Consumer, ConsumerList } from '../../model/consumer.ts'
 import { FairSemaphore } from '../shares/fair-semaphore.ts'
-import { Arrivals, msUntilReturned, type Rush } from './arrivals.ts'
+import { Arrivals, msUntilReturned, tickMs } from './arrivals.ts'
 import { consumerMetrics } from './metrics.ts'
 import { Reports, type AgedReport, type Gap, type Report } from './reports.ts'
 import { markLost, Streams, type StreamList } from './streams.ts'
@@ -42,7 +42,9 @@ interface NodeAnswer {
   streams?: StreamList
   /** Absent if the node has started without data. */
   restartAgeMs?: number | undefined
-  rush?: Rush | undefined
+  rushMs?: number
+  /** The time until the replicas that wait for a TLS handshake have had their turn. */
+  busyMs?: number
 }
 
 /** Knows which programs have applied which revision. */
@@ -52,17 +54,20 @@ async function consumers (app: FastifyInstance): Promise<void> {
   const streams = new Streams(config.consumersMax)
   const arrivals = new Arrivals()
   reports.onNewConsumer = () => arrivals.add()
-  const restartedAt = database.revision === 0 ? undefined : performance.now()
+  const timer = setInterval(() => arrivals.tick(), tickMs).unref()
+  app.addHook('onClose', async () => clearInterval(timer))
+  const hasRestarted = database.revision > 0
 
   function answer (tenant: number): NodeAnswer {
-    const restartAgeMs = restartedAt === undefined ? undefined : performance.now() - restartedAt
+    const restartAgeMs = hasRestarted ? arrivals.tick() : undefined
     return {
       reports: reports.list(tenant),
-      incompleteMs: restartAgeMs === undefined ? 0 : msUntilReturned(restartAgeMs, []),
+      incompleteMs: restartAgeMs === undefined ? 0 : msUntilReturned(restartAgeMs, 0),
       gaps: reports.gaps(tenant),
       streams: streams.list(tenant),
       restartAgeMs,
-      rush: arrivals.rush,
+      rushMs: arrivals.rushMs,
+      busyMs: app.tls.reconnects.busyMs,
     }
   }
   raft.leaderQueries.handleOnNode('consumers', (tenant) => answer(tenant as number))
@@ -81,21 +86,23 @@ async function consumers (app: FastifyInstance): Promise<void> {
     const namesOf = (test: (answer: NodeAnswer | null) => boolean): string[] => (
       nodes.filter((node) => test(node.answer)).map(({ name }) => name).sort())
     const answers = nodes.flatMap((node) => node.answer ?? [])
-    const rushes = answers.flatMap((each) => each.rush ?? [])
+    const rushMs = Math.max(0, ...answers.map((each) => each.rushMs ?? 0))
     for (const each of answers) {
-      if (each.restartAgeMs !== undefined) each.incompleteMs = msUntilReturned(each.restartAgeMs, rushes)
+      if (each.restartAgeMs !== undefined) each.incompleteMs = msUntilReturned(each.restartAgeMs, rushMs)
     }
     const found = answers.flatMap((each) => each.reports).filter(({ tenants }) => includes(tenants.at(-1)!))
+    const returnMs = Math.max(0, ...answers.flatMap((each) => [each.incompleteMs, each.busyMs ?? 0]))
     // A consumer may have moved to a node that cannot tell.
-    const knowsAllStreams = nodes.every((node) => node.answer?.streams !== undefined && node.answer.incompleteMs === 0)
+    const knowsAllStreams = returnMs === 0 && nodes.every((node) => node.answer?.streams !== undefined)
     if (knowsAllStreams) markLost(found, answers.map((each) => each.streams!))
     const fullMs = (each: NodeAnswer | null): number => (each?.gaps ?? [])
       .reduce((longest, gap) => includes(gap.tenant) ? Math.max(longest, gap.remainingMs) : longest, 0)
-    const incompleteMs = Math.max(0, ...answers.flatMap((each) => [each.incompleteMs, fullMs(each)]))
+    const incompleteMs = Math.max(returnMs, ...answers.map(fullMs))
     return {
       ...await surveyConsumers(found, { database, tail, limits: config }, range),
       unreachable: namesOf((each) => each === null),
       restarted: namesOf((each) => (each?.incompleteMs ?? 0) > 0),
+      busy: namesOf((each) => (each?.busyMs ?? 0) > 0),
       full: namesOf((each) => fullMs(each) > 0),
       incompleteSeconds: Math.ceil(incompleteMs / 1000),
     }
@@ -119,4 +126,4 @@ async function consumers (app: FastifyInstance): Promise<void> {
     raft.status.leader === raft.status.nodeId ? list({ tenant: 0 }).catch(() => null) : null))
 }
 
-export default fp(consumers, { name: 'consumers', fastify: '5.x', dependencies: ['storage', 'raft', 'feed', 'metrics'] })
+export default fp(consumers, { name: 'consumers', fastify: '5.x', dependencies: ['tls', 'storage', 'raft', 'feed', 'metrics'] })

@@ -91,7 +91,7 @@ export function keyOf ({ tenants, identity, tokenId, name, instance }: Report): 
 export class Reports {
   /** Called with each new report that has `rejected`. */
   onRejection: (report: Report) => void = () => {}
-  /** Called with the first report of each consumer. */
+  /** Called with the first report of each running consumer. */
   onNewConsumer: () => void = () => {}
   readonly #shares = new Map<string | number, Share>()
   /** By the id of each tenant that lacks a report: its path, and the time until which this matters. */
@@ -137,7 +137,7 @@ export class Reports {
     share.places += places
     this.#places += places
     this.#shares.set(owner, share)
-    if (previous === undefined) this.onNewConsumer()
+    if (previous === undefined && report.stopped !== true) this.onNewConsumer()
     if (report.rejected !== undefined) this.onRejection(entry.report)
   }
 

@@ -3,8 +3,8 @@ import type { Socket } from 'node:net'
 /** The client libraries offer this application protocol (ALPN) beside HTTP/1.1 when they reconnect. */
 const reconnectProtocol = 'changewell-reconnect'
 
-/** A TLS record has at most 16 KiB of data. */
-const bytesMax = 17 * 1024
+/** The first message of a client library has a few KiB. */
+const bytesMax = 16 * 1024
 
 const noData = Buffer.alloc(0)
 
@@ -15,13 +15,17 @@ const noData = Buffer.alloc(0)
 export class ClientHello {
   readonly #socket: Socket
   #received: Buffer = noData
+  #isReconnect = false
 
   /** @param onStart called with the first data. `isReconnect` is true if a replica has lost its connection. */
   constructor (socket: Socket, onStart: (isReconnect: boolean) => void) {
     this.#socket = socket
     socket.on('data', this.#receive).on('end', this.#close).on('error', this.#close)
-    // The protocols precede the key shares, so they are in the first packet.
-    socket.once('data', (chunk: Buffer) => onStart(chunk.includes(reconnectProtocol)))
+    socket.once('data', (chunk: Buffer) => {
+      // The protocols precede the key shares, so they are in the first packet.
+      this.#isReconnect = chunk.length <= bytesMax && chunk.includes(reconnectProtocol)
+      onStart(this.#isReconnect)
+    })
   }
 
   /** Returns the data to the socket. Start TLS in the same turn. */
@@ -32,7 +36,10 @@ export class ClientHello {
 
   readonly #receive = (chunk: Buffer): void => {
     this.#received = Buffer.concat([this.#received, chunk])
-    if (this.#received.length > bytesMax) this.#socket.pause()
+    if (this.#received.length <= bytesMax) return
+    // Thousands of replicas can wait for minutes. All other clients wait only for a few turns.
+    if (this.#isReconnect) this.#close()
+    else this.#socket.pause()
   }
 
   readonly #close = (): void => { this.#socket.destroy() }

@@ -2,6 +2,7 @@ import { constants, type X509Certificate } from 'node:crypto'
 import { stat } from 'node:fs/promises'
 import type { SecureContextOptions, SecureVersion, Server } from 'node:tls'
 import { loadBundle, type Bundle, type BundleFiles } from './bundle.ts'
+import type { ReconnectQueue } from './reconnect-queue.ts'
 import { scheduleHandshakes } from './schedule-handshakes.ts'
 import { testHandshake } from './test-handshake.ts'
 
@@ -104,11 +105,12 @@ export class Credentials {
    * Updates the credentials of the server after each reload. Also limits the handshakes of the server, and counts the
    * failed ones. Returns a function that aborts the running ones.
    */
-  attach (server: Server, handshakesMax = handshakesMin): () => void {
+  attach (server: Server, handshakesMax = handshakesMin, reconnects?: ReconnectQueue): () => void {
     this.#servers.add(server)
     server.once('close', () => this.#servers.delete(server))
     server.on('tlsClientError', () => { this.failedHandshakes++ })
-    return scheduleHandshakes(server, { max: Math.max(handshakesMin, handshakesMax), timeoutMs: handshakeTimeoutMs })
+    const limits = { max: Math.max(handshakesMin, handshakesMax), timeoutMs: handshakeTimeoutMs }
+    return scheduleHandshakes(server, limits, reconnects)
   }
 
   /** Calls the listener after each change of the credentials. */

@@ -3,7 +3,7 @@ import type { Server } from 'node:tls'
 import { TurnQueue } from '../../model/turn-queue.ts'
 import { ClientHello } from './client-hello.ts'
 import { PendingHandshakes, type HandshakeLimits } from './pending-handshakes.ts'
-import { ReconnectQueue } from './reconnect-queue.ts'
+import type { ReconnectQueue } from './reconnect-queue.ts'
 
 const startsPerTurn = 16
 
@@ -11,12 +11,12 @@ const startsPerTurn = 16
  * Decides when the TLS handshake of each new connection starts. Replicas that reconnect wait for all other clients.
  * Meanwhile, `limits` do not apply to them, but they give up their place if the server has no other one.
  *
+ * @param reconnects absent if the server has no replicas as clients
  * @returns a function that aborts all running and waiting handshakes
  */
-export function scheduleHandshakes (server: Server, limits: HandshakeLimits): () => void {
+export function scheduleHandshakes (server: Server, limits: HandshakeLimits, reconnects?: ReconnectQueue): () => void {
   const pending = new PendingHandshakes(limits)
   const starts = new TurnQueue(startsPerTurn)
-  const reconnects = new ReconnectQueue()
   // Node.js has added the first listener, which puts a TLS socket on top of the TCP socket.
   const startTls = server.listeners('connection')[0] as (socket: Socket) => void
   let connections = 0
@@ -24,7 +24,7 @@ export function scheduleHandshakes (server: Server, limits: HandshakeLimits): ()
   function accept (socket: Socket): void {
     let hasStarted = false
     const hello = new ClientHello(socket, (isReconnect) => {
-      if (!isReconnect) return starts.run(start)
+      if (!isReconnect || reconnects === undefined) return starts.run(start)
       pending.delete(socket)
       reconnects.add(socket, () => {
         pending.add(socket)
@@ -41,9 +41,9 @@ export function scheduleHandshakes (server: Server, limits: HandshakeLimits): ()
     }
 
     pending.add(socket)
-    reconnects.onAccept()
+    reconnects?.onAccept()
     connections++
-    if (connections >= (server.maxConnections ?? limits.max)) reconnects.closeOldest(1)
+    if (connections >= server.maxConnections) reconnects?.closeOldest(1)
     socket.once('close', () => {
       connections--
       // After the start, Node.js emits this error itself.
@@ -54,7 +54,7 @@ export function scheduleHandshakes (server: Server, limits: HandshakeLimits): ()
   server.off('connection', startTls).on('connection', accept)
   server.on('secureConnection', (socket: Socket) => pending.delete(socket))
   return () => {
-    reconnects.closeOldest(Infinity)
+    reconnects?.closeOldest(Infinity)
     pending.abortAll()
   }
 }

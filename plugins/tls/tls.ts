@@ -4,6 +4,7 @@ import type { Bundle } from './bundle.ts'
 import { altNamesOf, daysLeft, formatDate, subjectOf } from './certificates.ts'
 import { Credentials, type LoadResult } from './credentials.ts'
 import { PeerTls } from './peer-tls.ts'
+import { ReconnectQueue } from './reconnect-queue.ts'
 import { tlsFilesOf, type TlsSettings } from './settings.ts'
 
 /** Interval between checks for changed files. */
@@ -34,6 +35,8 @@ export class Tls {
   readonly clients: Credentials | null
   /** Null if TLS is disabled for peers. */
   readonly peers: PeerTls | null
+  /** The replicas that wait for a handshake on the client port. */
+  readonly reconnects = new ReconnectQueue()
   readonly #clientAuth: TlsSettings['clientAuth']
   readonly #all: Credentials[]
   readonly #log: FastifyBaseLogger

@@ -24,23 +24,32 @@ t.test('keeps the list incomplete while the consumers of a restarted node arrive
   for (const node of cluster.nodes) t.strictSame((await listOf(node)).restarted, ['node-2'])
 })
 
-/** Returns the seconds after a restart at which the list is complete, if consumers arrive in the given period. */
-function completeAt (perSecond: number, fromSeconds: number, untilSeconds: number): number {
+/**
+ * Returns the seconds after a restart in which the list is complete.
+ *
+ * @param rateAt returns the new consumers of a second, or null while the node stands still
+ */
+function completeSeconds (rateAt: (second: number) => number | null): number[] {
   let now = 0
   const arrivals = new Arrivals(() => now)
-  for (let second = Math.min(0, fromSeconds); ; second++) {
+  const complete: number[] = []
+  for (let second = 0; second <= 700; second++) {
     now = second * 1000
-    if (second >= 0 && msUntilReturned(now, [arrivals.rush ?? []].flat()) === 0) return second
-    if (second < fromSeconds || second >= untilSeconds) continue
-    for (let count = 0; count < perSecond; count++) arrivals.add()
+    const rate = rateAt(second)
+    if (rate === null) continue
+    for (let count = 0; count < rate; count++) arrivals.add()
+    if (msUntilReturned(arrivals.tick(), arrivals.rushMs) === 0) complete.push(second)
   }
+  return complete
 }
 
+const from = (first: number): number[] => Array.from({ length: 701 - first }, (_, at) => first + at)
+
 t.test('extends the time after a restart only for a rush, and not forever', async (t) => {
-  t.equal(completeAt(20, 1, 6), 35, '100 consumers')
-  t.equal(completeAt(2, 0, 3600), 35, 'programs that keep starting')
-  t.equal(completeAt(40, 1, 226), 260, '9,000 consumers')
-  t.equal(completeAt(40, -60, 100), 134, 'a rush that has begun while the node was down')
-  t.equal(completeAt(40, 0, 3600), 600, 'a reader that invents consumers')
-  t.equal(msUntilReturned(100_000, [{ ageMs: 10_000, remainingMs: 35_000 }]), 0, 'a later rush')
+  t.strictSame(completeSeconds((second) => second < 5 ? 20 : 0), from(35), '100 consumers')
+  t.strictSame(completeSeconds(() => 2), from(35), 'programs that keep starting')
+  t.strictSame(completeSeconds((second) => second <= 225 ? 40 : 0), from(260), '9,000 consumers')
+  t.strictSame(completeSeconds(() => 40), from(600), 'a reader that invents consumers')
+  t.strictSame(completeSeconds((second) => second >= 37 && second <= 100 ? 100 : 0), [35, 36, ...from(135)], 'a late rush')
+  t.strictSame(completeSeconds((second) => second > 0 && second < 60 ? null : 0), from(93), 'a frozen node')
 })

@@ -105,6 +105,19 @@ test('waits for consumers that a restarted node does not know yet', async (t) =>
   matches(t, await ended, { code: 1, stderr: containing('1 consumer rejected') })
 })
 
+test('keeps waiting while replicas return for longer than the node has announced', async (t) => {
+  const site = await Site.start(t)
+  await report(site, 'web', 0)
+  // The command would first give up after two seconds.
+  let busyUntil = Infinity
+  Object.defineProperty(site.node.app.tls.reconnects, 'busyMs', { get: () => performance.now() < busyUntil ? 1000 : 0 })
+  const { ended, output } = site.start(['put', config, 'k', '1', '--wait', '1s', '--revert-on-failure'])
+  await waitFor(() => output.stderr.includes('Waiting 1 s for the consumers'), 'the extension')
+  await report(site, 'web', await site.node.revision())
+  busyUntil = performance.now() + 4000
+  matches(t, await ended, { code: 0, stderr: /incomplete\. Many replicas are reconnecting to the node .*1 of 1 consumer has applied/s })
+})
+
 test('writes nothing if it cannot wait', async (t) => {
   const policy = { anonymous: { write: ['*'] }, identities: { writer: {} } }
   const site = await Site.start(t, files(t, { tokens: ['writer'], policy }).config)

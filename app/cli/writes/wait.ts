@@ -48,8 +48,8 @@ interface Watch {
   deadline: number
   /** Null until `--bake` starts. */
   bakeEnd: number | null
-  /** A restart of a node extends the deadline only once. */
-  isExtended: boolean
+  /** Consumers that return to a node extend the deadline at most to this time. Null before the first extension. */
+  extensionEnd: number | null
 }
 
 interface Failure {
@@ -66,6 +66,9 @@ const bakePollMs = 1000
 
 /** After `--bake`, consumers have at least this time for their next report. */
 const lastReportMs = 60_000
+
+/** A node waits at most this long for the consumers of a restart. */
+const extensionMsMax = 600_000
 
 /** Adds `--wait` and its options to a command that writes. */
 export function addWaitOptions (command: Command): Command {
@@ -126,7 +129,7 @@ export async function waitForConsumers (
     waitSeconds: options.wait,
     deadline: performance.now() + options.wait * 1000,
     bakeEnd: null,
-    isExtended: false,
+    extensionEnd: null,
   }, options.bake)
   for (const warning of confirmation.warnings) stderr.write(`Warning: ${warning}\n`)
   if (failure === null) return
@@ -165,7 +168,7 @@ async function findFailure (watch: Watch, bakeSeconds: number | undefined): Prom
   watch.bakeEnd = performance.now() + bakeSeconds * 1000
   watch.deadline = watch.bakeEnd + watch.waitSeconds * 1000
   watch.confirmation.bakeUntil(watch.bakeEnd)
-  const lateFailure = await pollUntilConfirmed({ ...watch, isExtended: false })
+  const lateFailure = await pollUntilConfirmed({ ...watch, extensionEnd: null })
   if (lateFailure === null) stderr.write(`The consumers still run with revision ${watch.write.revision}.\n`)
   return lateFailure
 }
@@ -204,7 +207,7 @@ async function poll (watch: Watch, askedAt: number): Promise<Failure | null> {
   if (rejection !== null) return { reason: rejection }
   if (replacement !== null) return { reason: replacement, keepsWrite: true }
   if (confirmation.isConfirmed) return await checkOtherValues(watch)
-  extendAfterRestart(watch, lists)
+  extendWhileConsumersReturn(watch, lists)
   const awaitsLastReports = confirmation.isApplied && bakeEnd !== null
   return {
     reason: confirmation.describeTimeout(watch.waitSeconds),
@@ -233,13 +236,14 @@ async function checkOtherValues (watch: Watch): Promise<Failure | null> {
   return { reason: `a later write or an expiry has replaced the imported key ${JSON.stringify(key)} before the end of the wait.`, keepsWrite: true }
 }
 
-function extendAfterRestart (watch: Watch, lists: ConsumerList[]): void {
-  const afterRestart = lists.filter(({ restarted }) => restarted?.length !== 0)
-  const seconds = Math.max(0, ...afterRestart.map(({ incompleteSeconds }) => incompleteSeconds))
-  if (seconds === 0 || watch.isExtended) return
-  stderr.write(`Waiting ${seconds} s for the consumers to report again.\n`)
-  watch.deadline = Math.max(watch.deadline, performance.now() + (seconds + 1) * 1000)
-  watch.isExtended = true
+/** Otherwise, a restart of a node or proxy would undo a good write. */
+function extendWhileConsumersReturn (watch: Watch, lists: ConsumerList[]): void {
+  const returning = lists.filter(({ restarted, busy = [] }) => restarted?.length !== 0 || busy.length > 0)
+  const seconds = Math.max(0, ...returning.map(({ incompleteSeconds }) => incompleteSeconds))
+  if (seconds === 0) return
+  if (watch.extensionEnd === null) stderr.write(`Waiting ${seconds} s for the consumers to report again.\n`)
+  watch.extensionEnd ??= performance.now() + extensionMsMax
+  watch.deadline = Math.max(watch.deadline, Math.min(watch.extensionEnd, performance.now() + (seconds + 1) * 1000))
 }
 
 /** Lists the consumers of the tenants of the write, with their progress up to the write. */

@@ -82,14 +82,16 @@ export const list = Type.Object({
   }),
   unreachable: Type.Array(Type.String(), { description: 'Nodes that did not respond. Consumers that report to them are missing.' }),
   restarted: Type.Optional(Type.Array(Type.String(), { description: 'Nodes that have just restarted, and do not know all their consumers yet.' })),
+  busy: Type.Optional(Type.Array(Type.String(), { description: 'Nodes at which replicas wait long for a connection. These replicas can be missing or appear silent.' })),
   full: Type.Optional(Type.Array(Type.String(), { description: 'Nodes that had no room for a report.' })),
-  incompleteSeconds: Type.Integer({ description: 'Above 0 if nodes have restarted or are full: the time until their consumers have reported again.' }),
+  incompleteSeconds: Type.Integer({ description: 'Above 0 if nodes have restarted, or are busy or full: the time until their consumers have reported again.' }),
 }, {
   examples: [{
     consumers: [{ tenant: 'acme', ...example, inherit: false, state: 'current', lag: 0, lagSeconds: 0, reportedAt: '2026-11-23T21:45:10.057Z' }],
     counts: { rejected: 0, late: 0, silent: 0, current: 1, failed: 0 },
     unreachable: [],
     restarted: [],
+    busy: [],
     full: [],
     incompleteSeconds: 0,
   }],
