@@ -19,8 +19,11 @@ export function paceClosing (server: Server): void {
     else task()
   }
 
-  server.on('setSecureContext' in server ? 'secureConnection' : 'connection', (socket: Socket) => {
+  function pace (socket: Socket): void {
     socket._final = final
     socket._destroy = destroy
-  })
+  }
+
+  // With TLS, a connection that still waits for its handshake has only the TCP socket.
+  server.on('connection', pace).on('secureConnection', pace)
 }

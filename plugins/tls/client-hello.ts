@@ -9,8 +9,8 @@ const bytesMax = 16 * 1024
 const noData = Buffer.alloc(0)
 
 /**
- * Reads the first TLS message of a client before OpenSSL does. A client that gives up therefore closes its socket at
- * once, and causes no handshake.
+ * Reads the first TLS message of a client before OpenSSL does. The socket of a client that gives up therefore closes
+ * without a handshake.
  */
 export class ClientHello {
   readonly #socket: Socket
@@ -20,7 +20,7 @@ export class ClientHello {
   /** @param onStart called with the first data. `isReconnect` is true if a replica has lost its connection. */
   constructor (socket: Socket, onStart: (isReconnect: boolean) => void) {
     this.#socket = socket
-    socket.on('data', this.#receive).on('end', this.#close).on('error', this.#close)
+    socket.on('data', this.#receive).on('end', this.#end).on('error', ignore)
     socket.once('data', (chunk: Buffer) => {
       // The protocols precede the key shares, so they are in the first packet.
       this.#isReconnect = chunk.length <= bytesMax && chunk.includes(reconnectProtocol)
@@ -30,7 +30,7 @@ export class ClientHello {
 
   /** Returns the data to the socket. Start TLS in the same turn. */
   release (): void {
-    this.#socket.pause().off('data', this.#receive).off('end', this.#close).unshift(this.#received)
+    this.#socket.pause().off('data', this.#receive).off('end', this.#end).unshift(this.#received)
     this.#received = noData
   }
 
@@ -38,9 +38,11 @@ export class ClientHello {
     this.#received = Buffer.concat([this.#received, chunk])
     if (this.#received.length <= bytesMax) return
     // Thousands of replicas can wait for minutes. All other clients wait only for a few turns.
-    if (this.#isReconnect) this.#close()
+    if (this.#isReconnect) this.#socket.destroy()
     else this.#socket.pause()
   }
 
-  readonly #close = (): void => { this.#socket.destroy() }
+  readonly #end = (): void => { this.#socket.end() }
 }
+
+function ignore (): void {}

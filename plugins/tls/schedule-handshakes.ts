@@ -27,13 +27,13 @@ export function scheduleHandshakes (server: Server, limits: HandshakeLimits, rec
       if (!isReconnect || reconnects === undefined) return starts.run(start)
       pending.delete(socket)
       reconnects.add(socket, () => {
-        pending.add(socket)
+        if (socket.readable) pending.add(socket)
         start()
       })
     })
 
     function start (): void {
-      if (socket.destroyed) return
+      if (!socket.readable) return
       hasStarted = true
       hello.release()
       startTls.call(server, socket)

@@ -7,6 +7,7 @@ import { test, type Test } from 'tap'
 import { authority, leaf, PemFolder } from '../support/certificates.ts'
 import { matches } from '../support/matches.ts'
 import { startNode, type TestNode } from '../support/node.ts'
+import { assertAtMost, largestStep, sampleTurns } from '../support/turns.ts'
 import { waitFor } from '../support/wait-for.ts'
 import { connectionError } from './https.ts'
 
@@ -54,6 +55,22 @@ test('starts no handshakes for replicas that have given up, and counts them as f
   await waitFor(() => node.app.tls.clients!.failedHandshakes === 100, 'all failures')
   t.ok(answered.length <= 2, `${answered.length} handshakes`)
 })
+
+for (const close of ['destroy', 'resetAndDestroy'] as const) {
+  test(`closes the connections of many waiting replicas in several turns after ${close}`, async (t) => {
+    const node = await startSecureNode(t)
+    const { sockets, answered } = await crowd(t, node, 400)
+    const failures = (): number => node.app.tls.clients!.failedHandshakes
+    for (const socket of sockets) socket.write(replicaHello)
+    while (answered.length === 0) await new Promise(setImmediate)
+    const { samples } = await sampleTurns(async () => {
+      for (const socket of sockets) socket[close]()
+      await waitFor(() => failures() === 400, 'all failures')
+    }, failures)
+    // The few handshakes that have started close at once.
+    assertAtMost(t, largestStep(samples), 2 * 64 + 16, 'closed connections')
+  })
+}
 
 test('gives the places of waiting replicas to new connections', async (t) => {
   const node = await startSecureNode(t, { connectionsMax: 200 })
