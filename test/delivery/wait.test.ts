@@ -115,7 +115,8 @@ test('keeps waiting while replicas return for longer than the node has announced
   await waitFor(() => output.stderr.includes('Waiting 1 s for the consumers'), 'the extension')
   await report(site, 'web', await site.node.revision())
   busyUntil = performance.now() + 4000
-  matches(t, await ended, { code: 0, stderr: /incomplete\. Many replicas are reconnecting to the node .*1 of 1 consumer has applied/s })
+  const stderr = /incomplete\. Many replicas are reconnecting to the node .*1 of 1 consumer has applied/s
+  matches(t, await ended, { code: 0, stderr })
 })
 
 test('writes nothing if it cannot wait', async (t) => {
