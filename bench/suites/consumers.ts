@@ -56,7 +56,7 @@ export function consumers (options: SuiteOptions): Promise<void> {
       '| load | CPU of the node, % of a core |', '| :-- | --: |',
       `| none | ${shown(empty)} |`,
       `| idle replicas: reports and heartbeats | ${shown(idle)} |`, '',
-      `The first three rows are medians of ${trials} trials. The CPU time includes the lists that wait for the result.`, '',
+      `The next three rows are medians of ${trials} trials. The CPU time includes the lists that wait for the result.`, '',
       '| event | time, ms | CPU of the node, ms |', '| :-- | --: | --: |',
       `| from a write to a list in which all have confirmed it | ${confirmation} |`,
       `| \`changewell put --wait\`, from start to exit | ${command} |`,

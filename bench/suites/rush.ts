@@ -87,7 +87,8 @@ export function rush (options: SuiteOptions): Promise<void> {
       `Measured once with \`npm run bench -- rush\`, which needs Go. ${count.toLocaleString('en')} replicas of the Go library act at the ` +
         'same moment. They use the leader of three nodes, with mutual TLS. All processes share the cores.', '',
       'Meanwhile, three callers write to another tenant. Their columns have the median and the slowest put. ' +
-        `A put fails after ${putMsMax / 1000} seconds.`, '',
+        `A put fails after ${putMsMax / 1000} seconds. ` +
+        'A replica that waits too long for its handshake connects again, which counts as a failed handshake.', '',
       '| event | seconds | CPU seconds of the leader | elections | failed handshakes | put on an open connection, ms | ' +
         'put on a new connection, ms | put on a new connection to a follower, ms |',
       '| :-- | --: | --: | --: | --: | --: | --: | --: |', ...rows, '',
