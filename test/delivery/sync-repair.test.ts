@@ -27,24 +27,34 @@ for (const [name, inside] of [['out/folder', 'K'], ['out/a.env', '']] as const) 
     await site.settled(revision)
     const { mode } = statSync(file)
     let runs = 1
-    async function assertRepairs (damage: () => void, what: string): Promise<void> {
+    function inOneStep (damage: () => void): void {
       // Otherwise, a repair can fill a folder while the test deletes it.
       command.child.kill('SIGSTOP')
       damage()
       command.child.kill('SIGCONT')
+    }
+    // The command would blame its script for changes that come before it has compared the files again.
+    const idle = async () => site.settled(await site.write({ K: 'good' }))
+    async function assertRepairs (damage: () => void, what: string): Promise<void> {
+      inOneStep(damage)
       runs++
       await waitFor(() => read(log) === 'good\n'.repeat(runs), `the script after ${what}`)
       t.equal(statSync(file).mode, mode, what)
     }
     await assertRepairs(() => writeFileSync(file, read(file).replace('good', 'edit')), 'an edit')
     t.match(command.output.stderr, `repaired ${file}, which was edited or deleted`)
+    await idle()
     await assertRepairs(() => {
       writeFileSync(`${file}~`, 'edit', { mode })
       renameSync(`${file}~`, file)
     }, 'a replaced link')
+    await idle()
     await assertRepairs(() => rmSync(join(site.folder, 'out'), { recursive: true }), 'a removed folder')
-    rmSync(file)
-    mkdirSync(file)
+    await idle()
+    inOneStep(() => {
+      rmSync(file)
+      mkdirSync(file)
+    })
     await waitForState(site, 'rejected', 'cannot repair')
     await assertRepairs(() => rmSync(file, { recursive: true }), 'an obstacle')
     await waitForState(site, 'current')
