@@ -41,11 +41,11 @@ await buildConsole('dist/browser')
 /** See docs/decisions/0068-packages-are-loaded-when-needed.md. */
 function bundleTypeBox () {
   buildSync({
-    entryPoints: ['model/schema-type.ts'],
-    outdir: 'dist/model',
+    entryPoints: ['lib/schema-type.ts'],
+    outdir: 'dist/lib',
     bundle: true,
     format: 'esm',
     banner: { js: `/*\n${readFileSync('node_modules/typebox/license', 'utf8')}\n*/` },
   })
-  rmSync('dist/model/schema-type.js.map')
+  rmSync('dist/lib/schema-type.js.map')
 }

@@ -21,7 +21,7 @@ export default [
   },
   { files: code, plugins: { structure: { rules: { imports } } }, rules: { 'structure/imports': 'error' } },
   {
-    files: ['{app,plugins,discovery,storage,model}/**/*.ts'],
+    files: ['{app,plugins,discovery,storage,presentation,formats,model,lib}/**/*.ts'],
     ignores: ['app/config*.ts'],
     rules: { 'no-restricted-properties': ['error', { object: 'process', property: 'env', message: 'Add a setting to app/config.ts.' }] },
   },

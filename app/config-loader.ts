@@ -1,6 +1,6 @@
 import { Ajv, type ErrorObject } from 'ajv'
 import { envSchema } from 'env-schema'
-import { Type } from '../model/schema-type.ts'
+import { Type } from '../lib/schema-type.ts'
 import { originFault, originsOf } from '../plugins/http/cors/origins.ts'
 import { clientSettings, settings, type Config } from './config.ts'
 import { checkVariables, SettingsError, textsOf, type Environment } from './read-settings.ts'

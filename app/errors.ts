@@ -7,7 +7,7 @@ import {
   howToFollowUp, inheritOrCreate, partNamed, quoted, receiptLocation, retryAfter, sentence, unnamedCertificate,
 } from './error-words.ts'
 import { proposalErrors } from './proposal-errors.ts'
-import { count } from '../model/api/amounts.ts'
+import { count } from '../lib/amounts.ts'
 
 const exampleReceipt = 'Aqs0k3yhRkL0Yh1cBxwAAAGVxW3fbAAAAZXFpM9sAAAAAAAAAC9tGm0b'
 

@@ -1,6 +1,6 @@
 import { pino, stdTimeFunctions, type DestinationStream, type Logger } from 'pino'
 import type { Config } from './config.ts'
-import { escapeControls } from '../model/escape-controls.ts'
+import { escapeControls } from '../lib/escape-controls.ts'
 import { openLogOutput } from './log-output.ts'
 
 export interface Log {

@@ -2,10 +2,10 @@
 import { argv, exit, stderr, stdout } from 'node:process'
 import { inspect } from 'node:util'
 import { Command, CommanderError } from 'commander'
-import { explainNativeFailure } from '../model/native-failure.ts'
+import { explainNativeFailure } from '../lib/native-failure.ts'
 import { subcommandFirst } from './cli/options/subcommand-first.ts'
 import { guardTerminal } from './cli/terminal/guard.ts'
-import { ExplainedError } from '../model/explained-error.ts'
+import { ExplainedError } from '../lib/explained-error.ts'
 import { version } from './version.ts'
 
 /**

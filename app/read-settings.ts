@@ -3,7 +3,7 @@
  * misspelled setting would silently keep its default.
  */
 
-import { ExplainedError } from '../model/explained-error.ts'
+import { ExplainedError } from '../lib/explained-error.ts'
 
 export type Environment = Record<string, string | undefined>
 

@@ -1,7 +1,7 @@
 import { useEffect, useState } from 'preact/hooks'
 import { ApiError, get, hasCredentials, setCredentials, signedOutEvent } from './api/call.ts'
 import { CallerContext } from './api/caller.ts'
-import type { Caller } from '../model/api/responses.ts'
+import type { Caller } from '../presentation/responses.ts'
 import { toMarkers } from './parts/text/invisible.ts'
 import { DataPage } from './pages/data.tsx'
 import { SignInPage } from './pages/sign-in.tsx'

@@ -1,7 +1,7 @@
 /** The data of the screenshots: 30 services with three environments each, their consumers, and proposals. */
 import { generateKeyPairSync } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { ProposalSummary } from '../model/api/responses.ts'
+import type { ProposalSummary } from '../presentation/responses.ts'
 import { seal } from '../model/sealed/cipher.ts'
 import type { PublicKey } from '../model/sealed/recipient.ts'
 

@@ -1,5 +1,5 @@
 import { accessActions, type AccessChange, type Attribution } from './access.ts'
-import { BinaryReader, BinaryWriter } from './binary.ts'
+import { BinaryReader, BinaryWriter } from '../lib/binary.ts'
 import { supportedClusterVersion } from './cluster-version.ts'
 import type { ProposalStep, Review } from './proposal-record.ts'
 import { receiptIdBytes } from './receipt.ts'

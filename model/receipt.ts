@@ -1,5 +1,5 @@
 import { crc32c } from '@node-rs/crc32'
-import { BinaryReader, BinaryWriter } from './binary.ts'
+import { BinaryReader, BinaryWriter } from '../lib/binary.ts'
 import { Problem } from './problem.ts'
 import type { Receipt, WriteProposal } from './types.ts'
 

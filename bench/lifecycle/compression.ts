@@ -1,6 +1,6 @@
 import { createReadStream } from 'node:fs'
 import { stat } from 'node:fs/promises'
-import { readMembers, writeMembers } from '../../model/backup/members.ts'
+import { readMembers, writeMembers } from '../../formats/backup/members.ts'
 
 /** Number of gzip members to measure. Each member has about 1 MiB of uncompressed data. */
 const sampleMembers = 64

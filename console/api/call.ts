@@ -1,5 +1,5 @@
 /** Requests to the node that serves this page. URLs are relative, because a proxy can add a path prefix. */
-import type { Granted, SignOut } from '../../model/api/responses.ts'
+import type { Granted, SignOut } from '../../presentation/responses.ts'
 
 /** An error response of the node (RFC 9457). The status is 0 if there was no response. */
 export class ApiError extends Error {

@@ -1,6 +1,6 @@
 import { createContext } from 'preact'
 import { useContext } from 'preact/hooks'
-import type { Caller } from '../../model/api/responses.ts'
+import type { Caller } from '../../presentation/responses.ts'
 import { patternCovers } from '../../model/tenant-pattern.ts'
 
 const nobody: Caller = { identity: null, read: [], write: [], admin: false, metrics: false }

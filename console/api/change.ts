@@ -1,4 +1,4 @@
-import type { Change as ChangeResponse } from '../../model/api/responses.ts'
+import type { Change as ChangeResponse } from '../../presentation/responses.ts'
 
 /** A change with its value as JSON text. */
 export type Change = ChangeResponse<string>

@@ -1,4 +1,4 @@
-import type { Caller, Cluster, ClusterHealth } from '../../model/api/responses.ts'
+import type { Caller, Cluster, ClusterHealth } from '../../presentation/responses.ts'
 import { get } from './call.ts'
 
 /** Reads the members of the cluster. Only administrators can see their health. */

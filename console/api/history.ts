@@ -1,5 +1,5 @@
 /** Searches the history from new to old changes. The feed of all tenants reads only from old to new ones. */
-import type { ChangePage } from '../../model/api/responses.ts'
+import type { ChangePage } from '../../presentation/responses.ts'
 import { ApiError, get } from './call.ts'
 import type { Change } from './change.ts'
 import { callExact } from './exact.ts'

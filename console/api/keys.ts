@@ -1,4 +1,4 @@
-import type { Key, KeyPage } from '../../model/api/responses.ts'
+import type { Key, KeyPage } from '../../presentation/responses.ts'
 import { call, url, type ApiError, type CallOptions } from './call.ts'
 import { callExact, parseExact } from './exact.ts'
 

@@ -1,4 +1,4 @@
-import type { TenantHistory } from '../../model/api/responses.ts'
+import type { TenantHistory } from '../../presentation/responses.ts'
 import { ApiError, url } from './call.ts'
 import type { Change } from './change.ts'
 import { callExact } from './exact.ts'

@@ -1,5 +1,5 @@
 import { useRef } from 'preact/hooks'
-import type { ProposalDetails, ProposalPage, ProposalSummary, RolloutDetails } from '../../model/api/responses.ts'
+import type { ProposalDetails, ProposalPage, ProposalSummary, RolloutDetails } from '../../presentation/responses.ts'
 import { get, url } from './call.ts'
 import { callExact } from './exact.ts'
 import { useLoaded, type Loaded, type Page } from './load.ts'

@@ -1,5 +1,5 @@
 /** The choice between a direct write, a proposal and a rollout. Imports, promotions, reverts and undos share it. */
-import type { Submitted } from '../../model/api/responses.ts'
+import type { Submitted } from '../../presentation/responses.ts'
 import type { StageRequest } from '../../model/rollout.ts'
 import { call } from './call.ts'
 import type { Role } from './caller.ts'

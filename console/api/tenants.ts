@@ -1,5 +1,5 @@
 import { useEffect } from 'preact/hooks'
-import type { Collection, CollectionPage, Tenant, TenantPage } from '../../model/api/responses.ts'
+import type { Collection, CollectionPage, Tenant, TenantPage } from '../../presentation/responses.ts'
 import { get, url, type ApiError } from './call.ts'
 import { usePages, type Pages } from './load.ts'
 

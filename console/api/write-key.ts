@@ -1,4 +1,4 @@
-import type { Submitted, WrittenKey } from '../../model/api/responses.ts'
+import type { Submitted, WrittenKey } from '../../presentation/responses.ts'
 import { ApiError, call, url } from './call.ts'
 import { callInCollection, type Place, type StoredKey } from './keys.ts'
 import { isDirect, submitChanges, withMember, type Submission } from './submission.ts'

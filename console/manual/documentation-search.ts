@@ -1,5 +1,5 @@
 /** The search of the documentation. It shows the results in place of the page. */
-import { countText } from '../../model/api/amounts.ts'
+import { countText } from '../../lib/amounts.ts'
 
 interface Section {
   /** Relative to the first page */

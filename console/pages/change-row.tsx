@@ -1,4 +1,4 @@
-import { authorText } from '../../model/author-text.ts'
+import { authorText } from '../../presentation/author-text.ts'
 import { placeOf, type Change } from '../api/change.ts'
 import { Approval } from '../parts/approval.tsx'
 import { ExpiryNote } from '../parts/expiry.tsx'

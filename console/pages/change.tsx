@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks'
-import { authorText } from '../../model/author-text.ts'
+import { authorText } from '../../presentation/author-text.ts'
 import { url } from '../api/call.ts'
 import { canPropose, useCaller } from '../api/caller.ts'
 import { placeOf, updateText, type Change } from '../api/change.ts'

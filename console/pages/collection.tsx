@@ -8,7 +8,7 @@ import { lazy } from '../parts/lazy.tsx'
 import { NameForm } from '../parts/name-form.tsx'
 import { Source } from '../parts/source.tsx'
 import { link, mayLeavePage } from '../parts/route.ts'
-import type { Collection } from '../../model/api/responses.ts'
+import type { Collection } from '../../presentation/responses.ts'
 import type { Written } from '../api/written.ts'
 import { KeyTable } from './collection/key-table.tsx'
 

@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks'
-import type { TenantHistory } from '../../model/api/responses.ts'
+import type { TenantHistory } from '../../presentation/responses.ts'
 import { url, type ApiError } from '../api/call.ts'
 import { canRead, useCaller } from '../api/caller.ts'
 import type { Change } from '../api/change.ts'

@@ -1,5 +1,5 @@
-import type { ProposalEffects } from '../../model/api/responses.ts'
-import { authorText } from '../../model/author-text.ts'
+import type { ProposalEffects } from '../../presentation/responses.ts'
+import { authorText } from '../../presentation/author-text.ts'
 import { get, url } from '../api/call.ts'
 import { useLoaded } from '../api/load.ts'
 import { useProposal, type ProposalKind } from '../api/proposals.ts'

@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks'
-import type { SignInIssuers } from '../../model/api/responses.ts'
+import type { SignInIssuers } from '../../presentation/responses.ts'
 import { currentSession, get, hasCredentials, type ApiError } from '../api/call.ts'
 import { useLoaded } from '../api/load.ts'
 import { Failure, Notice } from '../parts/notice.tsx'

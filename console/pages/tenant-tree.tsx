@@ -1,5 +1,5 @@
 import { useLayoutEffect, useMemo, useState } from 'preact/hooks'
-import type { Tenant } from '../../model/api/responses.ts'
+import type { Tenant } from '../../presentation/responses.ts'
 import { call } from '../api/call.ts'
 import { canWrite, useCaller } from '../api/caller.ts'
 import type { Pages } from '../api/load.ts'

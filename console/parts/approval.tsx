@@ -1,4 +1,4 @@
-import { authorText } from '../../model/author-text.ts'
+import { authorText } from '../../presentation/author-text.ts'
 import type { Change } from '../api/change.ts'
 import { link } from './route.ts'
 

@@ -1,4 +1,4 @@
-import { numberText } from '../../model/api/amounts.ts'
+import { numberText } from '../../lib/amounts.ts'
 
 interface Props {
   label: string

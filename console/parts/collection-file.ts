@@ -1,10 +1,10 @@
 /** Files with all values of a collection, in the formats and with the rules of `changewell import` and `export`. */
-import { convert } from '../../model/files/parse/convert.ts'
-import type { Selection } from '../../model/files/parse/documents.ts'
-import { flatten } from '../../model/files/parse/dotted-keys.ts'
-import { extensions, formatOf, type Format } from '../../model/files/parse/format.ts'
-import { jsonOf, treeOf } from '../../model/files/parse/tree.ts'
-import { renderFile } from '../../model/files/render/render.ts'
+import { convert } from '../../formats/config/parse/convert.ts'
+import type { Selection } from '../../formats/config/parse/documents.ts'
+import { flatten } from '../../formats/config/parse/dotted-keys.ts'
+import { extensions, formatOf, type Format } from '../../formats/config/parse/format.ts'
+import { jsonOf, treeOf } from '../../formats/config/parse/tree.ts'
+import { renderFile } from '../../formats/config/render/render.ts'
 import { compactJson, membersOf } from '../../model/json/json-text.ts'
 import type { StoredKey } from '../api/keys.ts'
 

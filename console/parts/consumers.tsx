@@ -1,6 +1,6 @@
 import { gapsOf, type Consumer, type ConsumerList } from '../../model/consumer.ts'
 import { get, url } from '../api/call.ts'
-import { countText, numberText } from '../../model/api/amounts.ts'
+import { countText, numberText } from '../../lib/amounts.ts'
 import { useLoaded } from '../api/load.ts'
 import { link } from './route.ts'
 import { Moment } from './moment.tsx'

@@ -1,5 +1,5 @@
-import { isDeletion } from '../../model/api/differences.ts'
-import type { ProposalDetails } from '../../model/api/responses.ts'
+import { isDeletion } from '../../presentation/differences.ts'
+import type { ProposalDetails } from '../../presentation/responses.ts'
 import { isSealed, isSealedFor, readEnvelope } from '../../model/sealed/format.ts'
 import { updateText } from '../api/change.ts'
 import { Details } from './details.tsx'

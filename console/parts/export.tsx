@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks'
-import type { Format } from '../../model/files/parse/format.ts'
+import type { Format } from '../../formats/config/parse/format.ts'
 import { readAllKeys, type Place } from '../api/keys.ts'
 import { Failure, Warnings } from './notice.tsx'
 

@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks'
-import { countText } from '../../model/api/amounts.ts'
+import { countText } from '../../lib/amounts.ts'
 import { isSubmitted, type Submission } from '../api/submission.ts'
 import type { Written } from '../api/written.ts'
 import { ChangePlan, OutdatedPlanError } from './change-plan.tsx'

@@ -1,6 +1,6 @@
 import { useLayoutEffect, useState } from 'preact/hooks'
-import type { Selection } from '../../model/files/parse/documents.ts'
-import { extensions } from '../../model/files/parse/format.ts'
+import type { Selection } from '../../formats/config/parse/documents.ts'
+import { extensions } from '../../formats/config/parse/format.ts'
 import { roleOf, useCaller } from '../api/caller.ts'
 import type { Place } from '../api/keys.ts'
 import type { Written } from '../api/written.ts'

@@ -1,5 +1,5 @@
-import type { KeyHistory } from '../../model/api/responses.ts'
-import { authorText } from '../../model/author-text.ts'
+import type { KeyHistory } from '../../presentation/responses.ts'
+import { authorText } from '../../presentation/author-text.ts'
 import { get, url } from '../api/call.ts'
 import { canRead, useCaller } from '../api/caller.ts'
 import type { Place, StoredKey } from '../api/keys.ts'

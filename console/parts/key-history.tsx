@@ -1,6 +1,6 @@
 import { useState } from 'preact/hooks'
-import type { KeyHistory as Versions } from '../../model/api/responses.ts'
-import { authorText } from '../../model/author-text.ts'
+import type { KeyHistory as Versions } from '../../presentation/responses.ts'
+import { authorText } from '../../presentation/author-text.ts'
 import { url, type ApiError } from '../api/call.ts'
 import type { Change } from '../api/change.ts'
 import { callExact } from '../api/exact.ts'

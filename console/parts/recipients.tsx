@@ -1,4 +1,4 @@
-import type { RecipientList } from '../../model/api/responses.ts'
+import type { RecipientList } from '../../presentation/responses.ts'
 import { get, url } from '../api/call.ts'
 import { useLoaded } from '../api/load.ts'
 import { Failure } from './notice.tsx'

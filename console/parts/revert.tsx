@@ -1,6 +1,6 @@
 import { useEffect, useState } from 'preact/hooks'
-import type { Revert as Plan } from '../../model/api/responses.ts'
-import { instantsOf } from '../../model/local-time.ts'
+import type { Revert as Plan } from '../../presentation/responses.ts'
+import { instantsOf } from '../../lib/local-time.ts'
 import { url } from '../api/call.ts'
 import { roleOf, useCaller } from '../api/caller.ts'
 import { dryRunOf, isSubmitted, type Submission } from '../api/submission.ts'

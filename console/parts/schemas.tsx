@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks'
-import type { SchemaList } from '../../model/api/responses.ts'
+import type { SchemaList } from '../../presentation/responses.ts'
 import { ApiError, call, url } from '../api/call.ts'
 import { canWrite, useCaller } from '../api/caller.ts'
 import { callExact } from '../api/exact.ts'

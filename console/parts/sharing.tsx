@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks'
-import { checkedKeysMax, describeLostKeys, withoutRingsOf } from '../../model/api/lost-keys.ts'
+import { checkedKeysMax, describeLostKeys, withoutRingsOf } from '../../presentation/lost-keys.ts'
 import { call, url } from '../api/call.ts'
 import { takeFocus } from './focus.ts'
 import { callInCollection, readKeys, type Place } from '../api/keys.ts'

@@ -1,4 +1,4 @@
-import type { TenantPage } from '../../model/api/responses.ts'
+import type { TenantPage } from '../../presentation/responses.ts'
 import { get, url } from '../api/call.ts'
 import { useLoaded } from '../api/load.ts'
 import { withLargePage } from '../api/tenants.ts'

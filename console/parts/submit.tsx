@@ -1,7 +1,7 @@
 /** The end of each form that changes data: it writes, proposes, or starts a rollout. */
 import { useState } from 'preact/hooks'
-import type { Submitted } from '../../model/api/responses.ts'
-import { parseStages } from '../../model/stages.ts'
+import type { Submitted } from '../../presentation/responses.ts'
+import { parseStages } from '../../presentation/stages.ts'
 import { useCaller } from '../api/caller.ts'
 import type { Submission } from '../api/submission.ts'
 import { takeFocus } from './focus.ts'

@@ -1,5 +1,5 @@
 import { useEffect, useState } from 'preact/hooks'
-import type { Undo as Plan } from '../../model/api/responses.ts'
+import type { Undo as Plan } from '../../presentation/responses.ts'
 import { url, type ApiError } from '../api/call.ts'
 import type { Role } from '../api/caller.ts'
 import { dryRunOf, isSubmitted, type Submission } from '../api/submission.ts'

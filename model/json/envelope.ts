@@ -1,5 +1,5 @@
 import { isUtf8 } from 'node:buffer'
-import { TextCache } from '../binary.ts'
+import { TextCache } from '../../lib/binary.ts'
 import { Problem } from '../problem.ts'
 import { OpaqueReader } from './opaque-reader.ts'
 import {

@@ -1,5 +1,5 @@
 /* Seals and opens values, in Node.js and in browsers. `jose` loads late, so other commands stay light. */
-import { ExplainedError } from '../explained-error.ts'
+import { ExplainedError } from '../../lib/explained-error.ts'
 import { contentAlgorithm, isSealedFor, keyAlgorithm, readEnvelope, type SealedPlace } from './format.ts'
 import type { PrivateKey, PublicKey, Recipient } from './recipient.ts'
 

@@ -1,7 +1,7 @@
 import type { FastifyInstance, FastifyRequest } from 'fastify'
 import fp from 'fastify-plugin'
 import type { TypeBoxTypeProvider } from '@fastify/type-provider-typebox'
-import { Type } from '../../model/schema-type.ts'
+import { Type } from '../../lib/schema-type.ts'
 import type { TenantNode } from '../../storage/rows/catalog.ts'
 import { describeCollection, effectiveCollections, sourcesOf } from '../../storage/rows/sources.ts'
 import { encodeCollectionUpdate } from '../../model/collection-update.ts'

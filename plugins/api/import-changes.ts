@@ -3,7 +3,7 @@ import { encodeCollectionUpdate, schemaBytesMax } from '../../model/collection-u
 import type { RawJson } from '../../model/json/raw-json.ts'
 import { patternBytesMax, validatePattern } from '../../model/key-pattern.ts'
 import { Problem } from '../../model/problem.ts'
-import { Type } from '../../model/schema-type.ts'
+import { Type } from '../../lib/schema-type.ts'
 import type { ExpectedCollection, Operation } from '../../model/types.ts'
 import { expectedCollection, type Catalog } from '../../storage/rows/catalog.ts'
 import { checkFault } from '../http/checks.ts'

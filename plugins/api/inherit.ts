@@ -1,4 +1,4 @@
-import { Type } from '../../model/schema-type.ts'
+import { Type } from '../../lib/schema-type.ts'
 
 /** Definitions that all routes with the parameter `inherit` share. */
 

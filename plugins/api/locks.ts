@@ -1,6 +1,6 @@
 import type { FastifyInstance } from 'fastify'
 import fp from 'fastify-plugin'
-import { Type } from '../../model/schema-type.ts'
+import { Type } from '../../lib/schema-type.ts'
 import type { Static } from 'typebox'
 import { pageLimits } from '../http/limits.ts'
 import { checkLimit } from '../http/pages.ts'

@@ -1,4 +1,4 @@
-import { Type } from '../../model/schema-type.ts'
+import { Type } from '../../lib/schema-type.ts'
 import type { Database } from '../../storage/database/database.ts'
 import { allChanges, type Filter } from '../../storage/read/history.ts'
 import { oldestStateOf } from '../../storage/read/history-gaps.ts'

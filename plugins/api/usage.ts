@@ -1,7 +1,7 @@
 import type { FastifyInstance } from 'fastify'
 import fp from 'fastify-plugin'
 import type { TypeBoxTypeProvider } from '@fastify/type-provider-typebox'
-import { Type } from '../../model/schema-type.ts'
+import { Type } from '../../lib/schema-type.ts'
 import type { Static } from 'typebox'
 import { Problem } from '../../model/problem.ts'
 import type { TenantNode } from '../../storage/rows/catalog.ts'

@@ -1,4 +1,4 @@
-import { Slices } from '../../model/slices.ts'
+import { Slices } from '../../lib/slices.ts'
 import type { Store } from '../../storage/rows/store.ts'
 import { readFlags } from './flags.ts'
 import type { Item } from './scan.ts'

@@ -1,7 +1,7 @@
 import type { FastifyReply } from 'fastify'
 import type { Change, StoredChange } from '../../storage/rows/change.ts'
 import { Problem } from '../../model/problem.ts'
-import { nextTurn } from '../../model/slices.ts'
+import { nextTurn } from '../../lib/slices.ts'
 import { SharedLimit } from '../shares/shared-limit.ts'
 import { SharedChunks } from './chunks.ts'
 import { FeedStream, type EndReason, type StreamOptions } from './stream.ts'

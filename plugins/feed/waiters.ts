@@ -1,7 +1,7 @@
 import type { FastifyReply } from 'fastify'
 import type { Change } from '../../storage/rows/change.ts'
 import { Problem } from '../../model/problem.ts'
-import { TurnQueue } from '../../model/turn-queue.ts'
+import { TurnQueue } from '../../lib/turn-queue.ts'
 import { SharedLimit } from '../shares/shared-limit.ts'
 
 interface Waiter {

@@ -1,7 +1,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { Server, Socket } from 'node:net'
-import { nextTurn } from '../../model/slices.ts'
-import { TurnQueue } from '../../model/turn-queue.ts'
+import { nextTurn } from '../../lib/slices.ts'
+import { TurnQueue } from '../../lib/turn-queue.ts'
 import { hasParser, interceptInput, isReceivingBody, onInterceptable, type Parse } from './raw-input.ts'
 
 /** Number of HTTP lines that a connection can pass to the parser without a pause. A request has at least two. */

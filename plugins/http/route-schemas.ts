@@ -1,4 +1,4 @@
-import { Type } from '../../model/schema-type.ts'
+import { Type } from '../../lib/schema-type.ts'
 import type { TSchema } from 'typebox'
 import { keyTtlSecondsMax, leaseIdPattern } from '../../model/expiry.ts'
 import { keyLimits, messageLimits, referenceLimits, tagLimits, tagsLimits, type Limits } from './limits.ts'

@@ -1,5 +1,5 @@
 /* Builds the writes that change a proposal. */
-import { escapeLine } from '../../model/escape-controls.ts'
+import { escapeLine } from '../../lib/escape-controls.ts'
 import { Problem, type ProblemCode } from '../../model/problem.ts'
 import {
   approvalOf, proposalLimits, type NewEvent, type Party, type ProposalContent, type ProposalRecord, type ProposedChange,

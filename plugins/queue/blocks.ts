@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto'
 import { crc32c } from '@node-rs/crc32'
-import { BinaryReader, BinaryWriter } from '../../model/binary.ts'
+import { BinaryReader, BinaryWriter } from '../../lib/binary.ts'
 import { UnknownCommandError } from '../../model/command.ts'
 
 /** One record of the queue file. */

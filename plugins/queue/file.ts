@@ -1,7 +1,7 @@
 import { constants } from 'node:fs'
 import { open, rename, unlink, type FileHandle } from 'node:fs/promises'
 import { dirname } from 'node:path'
-import { syncDirectory } from '../../model/disk/directory.ts'
+import { syncDirectory } from '../../lib/disk/directory.ts'
 import { decodeBlocks, encodeBlock, headerBytes, newHeader, type QueueEvent } from './blocks.ts'
 
 interface PendingAdd {

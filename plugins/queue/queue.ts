@@ -1,6 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import type { FastifyInstance } from 'fastify'
-import { BinaryReader, BinaryWriter } from '../../model/binary.ts'
+import { BinaryReader, BinaryWriter } from '../../lib/binary.ts'
 import { Problem } from '../../model/problem.ts'
 import { decodeProposal, encodeProposal, UnknownCommandError } from '../../model/command.ts'
 import type { Outcome, Receipt, WriteProposal } from '../../model/types.ts'

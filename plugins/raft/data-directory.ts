@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto'
 import { access, open, readFile, rename } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
-import { ExplainedError } from '../../model/explained-error.ts'
+import { ExplainedError } from '../../lib/explained-error.ts'
 
 /** Parts of the data directory are missing, damaged or do not match. The message says how to fix the problem. */
 export class DataDirectoryError extends ExplainedError {

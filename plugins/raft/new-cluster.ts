@@ -1,6 +1,6 @@
 import { readdir, rename, rm } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
-import { makeDirectory, syncDirectory } from '../../model/disk/directory.ts'
+import { makeDirectory, syncDirectory } from '../../lib/disk/directory.ts'
 import type { StorageOpenError } from '../../storage/engine/native-database.ts'
 import { openRocksStore } from '../../storage/engine/rocksdb.ts'
 import type { Store } from '../../storage/rows/store.ts'

@@ -1,5 +1,5 @@
 import type { Database } from '../../storage/database/database.ts'
-import { readU64 } from '../../model/binary.ts'
+import { readU64 } from '../../lib/binary.ts'
 import type { TenantLimits } from '../../model/types.ts'
 import { decodeChange, timestampOf } from '../../storage/rows/change.ts'
 import { changeRange } from '../../storage/rows/keys.ts'

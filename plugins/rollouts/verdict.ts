@@ -1,5 +1,5 @@
 /* Decides from the reports of its consumers whether a stage is healthy. */
-import { count } from '../../model/api/amounts.ts'
+import { count } from '../../lib/amounts.ts'
 import { consumerName, consumerProblem, type Consumer } from '../../model/consumer.ts'
 import type { ProposalRecord } from '../../model/proposal-record.ts'
 import type { Stage } from '../../model/rollout.ts'

@@ -4,7 +4,7 @@ import { createSecureContext } from 'node:tls'
 import {
   formatDate, hasCompleteChain, isSignedByOneOf, missingUsages, parseCertificates, pemOf, subjectOf, type Usage,
 } from './certificates.ts'
-import { decodePem } from '../../model/files/parse/decode-pem.ts'
+import { decodePem } from '../../formats/config/parse/decode-pem.ts'
 
 /** The path of a file, and the name of the setting that contains this path. */
 export interface NamedFile {

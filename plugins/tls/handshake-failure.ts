@@ -1,7 +1,7 @@
 import type { Socket } from 'node:net'
 import type { Server, TLSSocket } from 'node:tls'
 import type { FastifyBaseLogger } from 'fastify'
-import { opensslReason } from '../../model/openssl-reason.ts'
+import { opensslReason } from '../../lib/openssl-reason.ts'
 
 /** Explains the error codes that Node.js and OpenSSL use for an invalid peer certificate. */
 const certificateFaults: Record<string, string> = {

@@ -5,7 +5,7 @@ import { serialLookup } from '../../discovery/names.ts'
 import { altNamesOf } from './certificates.ts'
 import type { Credentials } from './credentials.ts'
 import { peerHandshakeFailure } from './handshake-failure.ts'
-import { BoundedMap } from '../../model/bounded-map.ts'
+import { BoundedMap } from '../../lib/bounded-map.ts'
 
 /** Maximum number of cached TLS sessions. */
 const sessionsMax = 100

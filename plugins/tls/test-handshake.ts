@@ -3,7 +3,7 @@ import { duplexPair, type Duplex } from 'node:stream'
 import { connect, createServer, type ConnectionOptions, type SecureContextOptions, type TlsOptions, type TLSSocket } from 'node:tls'
 import type { Bundle, BundleFiles } from './bundle.ts'
 import { chainEnds, pemOf } from './certificates.ts'
-import { opensslReason } from '../../model/openssl-reason.ts'
+import { opensslReason } from '../../lib/openssl-reason.ts'
 
 /** A handshake in memory takes a few milliseconds. The timeout allows for a very busy machine. */
 const timeoutMs = 10_000

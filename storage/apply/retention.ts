@@ -1,4 +1,4 @@
-import { readU64 } from '../../model/binary.ts'
+import { readU64 } from '../../lib/binary.ts'
 import { rowOf } from '../rows/catalog.ts'
 import { requestOf } from '../engine/row-cache.ts'
 import type { Range } from '../rows/store.ts'

@@ -9,8 +9,8 @@ import { reviewOf } from '../../model/proposal-record.ts'
 import type { Command, Operation, Outcome } from '../../model/types.ts'
 import type { RestoredAccess } from './access-lines.ts'
 import { decodeLines, type BackupChange, type BackupRequest } from './lines.ts'
-import type { BackupHeader } from '../../model/backup/header.ts'
-import { BackupError } from '../../model/backup/members.ts'
+import type { BackupHeader } from '../../formats/backup/header.ts'
+import { BackupError } from '../../formats/backup/members.ts'
 import { putRequest } from './row-writer.ts'
 
 /** A command loads all changes that it removes, and changes can be large. */

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { openRocksStore } from '../engine/rocksdb.ts'
 import type { Store } from '../rows/store.ts'
 import { createDump, type Dump } from '../snapshots/dump.ts'
-import type { BackupItem } from '../../model/backup/read.ts'
+import type { BackupItem } from '../../formats/backup/read.ts'
 import { restoreBackup } from './restore.ts'
 
 /** The current data of a backup, restored to a temporary database. */

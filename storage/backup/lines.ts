@@ -10,7 +10,7 @@ import type { Expiry } from '../../model/types.ts'
 import type { Lease } from '../rows/leases.ts'
 import type { ProposalCounters } from '../rows/proposals.ts'
 import type { ProposalContent, ProposalRecord } from '../../model/proposal-record.ts'
-import type { BackupEnd, BackupHeader } from '../../model/backup/header.ts'
+import type { BackupEnd, BackupHeader } from '../../formats/backup/header.ts'
 
 /**
  * Returns the position of the database at the end of a part. The Raft log index and term are those of the first

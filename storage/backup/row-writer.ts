@@ -14,7 +14,7 @@ import type { RestoredAccess } from './access-lines.ts'
 import {
   decodeLines, positionOf, type BackupChange, type BackupCollection, type BackupRequest, type BackupTenant,
 } from './lines.ts'
-import type { BackupHeader } from '../../model/backup/header.ts'
+import type { BackupHeader } from '../../formats/backup/header.ts'
 
 const emptyValue = Buffer.alloc(0)
 

@@ -1,4 +1,4 @@
-import { readU64 } from '../../model/binary.ts'
+import { readU64 } from '../../lib/binary.ts'
 import { decodeCollectionUpdate } from '../../model/collection-update.ts'
 import { isCatalogChange } from '../../model/types.ts'
 import { Catalog, updatedCollection, type CollectionRow, type Mutation } from '../rows/catalog.ts'

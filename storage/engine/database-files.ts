@@ -5,8 +5,8 @@
 import { existsSync } from 'node:fs'
 import { copyFile, link, open, readdir, rename, rm, stat } from 'node:fs/promises'
 import { join } from 'node:path'
-import { runBackgroundJob } from '../../model/thread-pool.ts'
-import { makeDirectory, syncDirectory } from '../../model/disk/directory.ts'
+import { runBackgroundJob } from '../../lib/thread-pool.ts'
+import { makeDirectory, syncDirectory } from '../../lib/disk/directory.ts'
 import { manifestName } from './record-files.ts'
 
 /** Returns true for a file that holds rows, or that says which files hold them. */

@@ -1,4 +1,4 @@
-import { readU64 } from '../../model/binary.ts'
+import { readU64 } from '../../lib/binary.ts'
 import { decodeChange, type Change } from '../rows/change.ts'
 import {
   changeKey, changeRange, renameTag, revisionOfKey, tagRange, tenantChangeRange, versionRange,

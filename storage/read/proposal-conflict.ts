@@ -1,5 +1,5 @@
 import type { ProposalContent, ProposedChange } from '../../model/proposal-record.ts'
-import { Slices } from '../../model/slices.ts'
+import { Slices } from '../../lib/slices.ts'
 import type { Compare } from '../../model/types.ts'
 import { isAsExpected, type Catalog } from '../rows/catalog.ts'
 import { readNewestEffectiveValue, sourcesOf, type CachedDatabase } from './inheritance.ts'

@@ -4,7 +4,7 @@ import {
   chunkHeadBytes, chunksFrom, chunksUntil, decodeRequest, findStoredOutcome, isTemporaryRejection, type StoredOutcome,
   type StoredRequest, toStoredOutcome,
 } from '../rows/outcomes.ts'
-import { readU64 } from '../../model/binary.ts'
+import { readU64 } from '../../lib/binary.ts'
 import { chunkIndexOf, requestKey } from '../rows/keys.ts'
 import { Problem, type Problems } from '../../model/problem.ts'
 import { receiptRequestKey, type DecodedReceipt } from '../../model/receipt.ts'

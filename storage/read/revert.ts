@@ -1,6 +1,6 @@
 import { isDecimal } from '../../model/names.ts'
 import { Problem } from '../../model/problem.ts'
-import { Slices } from '../../model/slices.ts'
+import { Slices } from '../../lib/slices.ts'
 import type { CollectionIds, StoredValue } from '../../model/types.ts'
 import { type Catalog, type CollectionRow, type TenantNode } from '../rows/catalog.ts'
 import { revisionOfKey, versionKeyName } from '../rows/keys.ts'

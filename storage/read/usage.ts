@@ -1,4 +1,4 @@
-import { readU64 } from '../../model/binary.ts'
+import { readU64 } from '../../lib/binary.ts'
 import type { Catalog } from '../rows/catalog.ts'
 import type { Store, View } from '../rows/store.ts'
 import { decodeChange } from '../rows/change.ts'

@@ -1,5 +1,5 @@
 import type { AuditRecord, IssuerRecord, RuleRecord, TokenRecord } from '../../model/access.ts'
-import { writeU64 } from '../../model/binary.ts'
+import { writeU64 } from '../../lib/binary.ts'
 import type { RecipientRecord } from '../../model/sealed/recipient.ts'
 import { prefixRange } from './keys.ts'
 import type { Range } from './store.ts'

@@ -1,5 +1,5 @@
 import type { Attribution } from '../../model/access.ts'
-import { BinaryReader, BinaryWriter, writeU32 } from '../../model/binary.ts'
+import { BinaryReader, BinaryWriter, writeU32 } from '../../lib/binary.ts'
 import { reviewOf, type Review } from '../../model/proposal-record.ts'
 import { changeTypes, type ChangeType, type Expiry, type PromotionSource, type StoredValue } from '../../model/types.ts'
 import { flagOf, readExpiry, writeExpiry } from './expiry.ts'

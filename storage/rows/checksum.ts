@@ -2,7 +2,7 @@ import { crc32c } from '@node-rs/crc32'
 import { recordsOf, StoredChange } from './change.ts'
 import { allKeys, metaKeys } from './keys.ts'
 import { decodePosition } from './meta.ts'
-import { checksumText } from '../../model/crc32c.ts'
+import { checksumText } from '../../lib/crc32c.ts'
 import { families, type Family, type RowOperation, type View } from './store.ts'
 
 const numbers = Object.fromEntries(families.map((family, at) => [family, at << 2])) as Record<Family, number>

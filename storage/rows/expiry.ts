@@ -1,4 +1,4 @@
-import { BinaryReader, BinaryWriter } from '../../model/binary.ts'
+import { BinaryReader, BinaryWriter } from '../../lib/binary.ts'
 import type { ExpiringKey, Expiry, KeyIds } from '../../model/types.ts'
 import { prefixRange } from './keys.ts'
 import type { Range } from './store.ts'

@@ -1,5 +1,5 @@
 import { Buffer } from 'node:buffer'
-import { readU64, textBytes, writeText, writeU64 } from '../../model/binary.ts'
+import { readU64, textBytes, writeText, writeU64 } from '../../lib/binary.ts'
 import type { Range } from './store.ts'
 
 /** Keys of the rows in each family. Numbers are big-endian, so keys sort by number. */

@@ -1,4 +1,4 @@
-import { BinaryReader, BinaryWriter } from '../../model/binary.ts'
+import { BinaryReader, BinaryWriter } from '../../lib/binary.ts'
 import { firstClusterVersion, supportedClusterVersion } from '../../model/cluster-version.ts'
 import type { Store, View } from './store.ts'
 import { metaKeys } from './keys.ts'

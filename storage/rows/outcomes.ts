@@ -1,5 +1,5 @@
 import { Buffer } from 'node:buffer'
-import { BinaryReader, BinaryWriter, readU64, writeU64 } from '../../model/binary.ts'
+import { BinaryReader, BinaryWriter, readU64, writeU64 } from '../../lib/binary.ts'
 import type { ProblemCode, Problems } from '../../model/problem.ts'
 import { receiptIdBytes } from '../../model/receipt.ts'
 import type { Outcome } from '../../model/types.ts'

@@ -1,4 +1,4 @@
-import { writeU64 } from '../../model/binary.ts'
+import { writeU64 } from '../../lib/binary.ts'
 import { isActive, type ProposalRecord } from '../../model/proposal-record.ts'
 import { prefixRange } from './keys.ts'
 import { Tally } from './tally.ts'

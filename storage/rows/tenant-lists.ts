@@ -1,4 +1,4 @@
-import { readU64, writeU64 } from '../../model/binary.ts'
+import { readU64, writeU64 } from '../../lib/binary.ts'
 import type { Range, Row, RowOperations } from './store.ts'
 import type { Change, Scope } from './change.ts'
 import { revisionOfKey, tenantListKey } from './keys.ts'

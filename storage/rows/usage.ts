@@ -1,4 +1,4 @@
-import { BinaryReader, BinaryWriter } from '../../model/binary.ts'
+import { BinaryReader, BinaryWriter } from '../../lib/binary.ts'
 
 /** Amount of data in a collection, a tenant or the whole database. */
 export interface Usage {

@@ -1,5 +1,5 @@
 import { Buffer } from 'node:buffer'
-import { BinaryReader, BinaryWriter, readU64, writeU64 } from '../../model/binary.ts'
+import { BinaryReader, BinaryWriter, readU64, writeU64 } from '../../lib/binary.ts'
 import type { Expiry, StoredValue } from '../../model/types.ts'
 import { dataOf, timestampOf, type Change } from './change.ts'
 import { expiryBytes, flagOf, previousBytesOf, readExpiry, readPreviousBytes, writeExpiry } from './expiry.ts'

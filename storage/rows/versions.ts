@@ -1,4 +1,4 @@
-import { BinaryReader, BinaryWriter } from '../../model/binary.ts'
+import { BinaryReader, BinaryWriter } from '../../lib/binary.ts'
 import { decodeChange, type Change, type Scope } from './change.ts'
 import { versionKey } from './keys.ts'
 

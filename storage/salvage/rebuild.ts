@@ -1,4 +1,4 @@
-import { readU64 } from '../../model/binary.ts'
+import { readU64 } from '../../lib/binary.ts'
 import { decodeCollectionUpdate } from '../../model/collection-update.ts'
 import { updatedCollection, type CollectionRow, type TenantRow } from '../rows/catalog.ts'
 import { accessRows, auditRows } from '../rows/access.ts'

@@ -8,15 +8,15 @@ import { currentValues } from '../read/values.ts'
 import { decodeChange, expiryMembers, timestampOf } from '../rows/change.ts'
 import { changeRange, metaKeys } from '../rows/keys.ts'
 import { decodePosition } from '../rows/meta.ts'
-import { checksumText } from '../../model/crc32c.ts'
+import { checksumText } from '../../lib/crc32c.ts'
 import { describeCollection, effectiveCollections, sourcesOf, type Source } from '../rows/sources.ts'
 import { escapeLineSeparators } from '../../model/json/raw-json.ts'
 import { Problem } from '../../model/problem.ts'
-import { Slices } from '../../model/slices.ts'
+import { Slices } from '../../lib/slices.ts'
 import type { CollectionIds, StoredValue } from '../../model/types.ts'
 import { firstRow, type View } from '../rows/store.ts'
 import { readDumpCatalog } from './dump-catalog.ts'
-import { dumpVersion } from '../../model/backup/header.ts'
+import { dumpVersion } from '../../formats/backup/header.ts'
 
 export interface Dump {
   /** Revision of the dump. Changes after this revision bring the data up to date. */

@@ -1,5 +1,5 @@
 import { crc32c } from '@node-rs/crc32'
-import { BinaryReader, BinaryWriter } from '../../model/binary.ts'
+import { BinaryReader, BinaryWriter } from '../../lib/binary.ts'
 import { firstClusterVersion, supportedClusterVersion } from '../../model/cluster-version.ts'
 import type { Database } from '../database/database.ts'
 import { restoreRows } from '../database/restore-rows.ts'

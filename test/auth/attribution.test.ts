@@ -1,5 +1,5 @@
 import t, { test } from 'tap'
-import { readBackup } from '../../model/backup/read.ts'
+import { readBackup } from '../../formats/backup/read.ts'
 import { restoreBackup } from '../../storage/backup/restore.ts'
 import { run, start, type RunningCommand } from '../app/command.ts'
 import { createPart } from '../support/backup/create-part.ts'

@@ -1,6 +1,6 @@
 import t from 'tap'
 import { BackupContents } from '../../storage/backup/contents.ts'
-import { readBackup } from '../../model/backup/read.ts'
+import { readBackup } from '../../formats/backup/read.ts'
 import { restoreBackup } from '../../storage/backup/restore.ts'
 import { Database } from '../../storage/database/database.ts'
 import { readChanges } from '../../storage/read/history.ts'

@@ -1,7 +1,7 @@
 import { existsSync, readdirSync, statSync, truncateSync } from 'node:fs'
 import { join } from 'node:path'
 import t, { type Test } from 'tap'
-import { findLastPart } from '../../model/backup/file.ts'
+import { findLastPart } from '../../formats/backup/file.ts'
 import { run, start } from '../app/command.ts'
 import { smallDisk } from '../support/disks/small-disk.ts'
 import { containing, matches } from '../support/matches.ts'

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import fc from 'fast-check'
 import t from 'tap'
-import { readBackup } from '../../model/backup/read.ts'
+import { readBackup } from '../../formats/backup/read.ts'
 import { restoreBackup } from '../../storage/backup/restore.ts'
 import { Database } from '../../storage/database/database.ts'
 import { restartLeases, startNewCluster } from '../../storage/database/new-cluster.ts'

@@ -1,7 +1,7 @@
 import { join } from 'node:path'
 import t, { type Test } from 'tap'
 import { chunkHeadBytes } from '../../storage/rows/outcomes.ts'
-import { BinaryWriter } from '../../model/binary.ts'
+import { BinaryWriter } from '../../lib/binary.ts'
 import { receiptIdBytes } from '../../model/receipt.ts'
 import { openRocksStore } from '../../storage/engine/rocksdb.ts'
 import { families, type Family, type Store } from '../../storage/rows/store.ts'

@@ -2,7 +2,7 @@
 import { existsSync, readFileSync } from 'node:fs'
 import { posix, relative, sep } from 'node:path'
 
-const responses = 'model/api/responses.ts'
+const responses = 'presentation/responses.ts'
 
 const server = ['app/', 'plugins/', 'discovery/', 'storage/']
 
@@ -123,7 +123,7 @@ export default {
     if (layer === undefined) return {}
     function faultOf (name, isType) {
       if (name.includes('fastify') && withoutFastify.test(file)) return `${layer} must not use Fastify.`
-      if (name === 'typebox' && !isType && file !== 'model/schema-type.ts') return 'Import Type from model/schema-type.ts, which the build bundles.'
+      if (name === 'typebox' && !isType && file !== 'lib/schema-type.ts') return 'Import Type from lib/schema-type.ts, which the build bundles.'
       if (file === responses && !isType) return `${responses} must import only types.`
       if (!name.startsWith('.')) return null
       const imported = posix.join(file, '..', name)

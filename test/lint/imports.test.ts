@@ -34,7 +34,7 @@ test('refuses each kind of import from a higher layer', async (t) => {
 })
 
 test('lets the types of responses load no code of the server', async (t) => {
-  const file = 'model/api/responses.ts'
+  const file = 'presentation/responses.ts'
   t.strictSame(await faultsOf(file, "import type { usage } from '../../plugins/api/usage.ts'"), [])
   t.strictSame(await faultsOf(file, "import { type usage } from '../../plugins/api/usage.ts'"), [`${file} must import only types.`])
 })

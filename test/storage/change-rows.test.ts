@@ -1,7 +1,7 @@
 import { test } from 'tap'
 import { encodeCollectionUpdate, type CollectionUpdate } from '../../model/collection-update.ts'
 import type { Command, Operation } from '../../model/types.ts'
-import { readBackup } from '../../model/backup/read.ts'
+import { readBackup } from '../../formats/backup/read.ts'
 import { restoreBackup } from '../../storage/backup/restore.ts'
 import { Database } from '../../storage/database/database.ts'
 import { readCatalog } from '../../storage/read/catalog.ts'

@@ -1,5 +1,5 @@
 import t from 'tap'
-import { BinaryWriter } from '../../model/binary.ts'
+import { BinaryWriter } from '../../lib/binary.ts'
 import { chainChecksum, checksumOf } from '../../storage/rows/checksum.ts'
 import { Database } from '../../storage/database/database.ts'
 import { metaKeys } from '../../storage/rows/keys.ts'

@@ -3,7 +3,7 @@ import { statSync } from 'node:fs'
 import { syncBuiltinESMExports } from 'node:module'
 import { join, relative } from 'node:path'
 import t from 'tap'
-import { makeDirectory } from '../../model/disk/directory.ts'
+import { makeDirectory } from '../../lib/disk/directory.ts'
 import { startNode } from '../support/node.ts'
 import { tempDir } from '../support/temp-dir.ts'
 

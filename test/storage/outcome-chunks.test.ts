@@ -1,6 +1,6 @@
 import { pino } from 'pino'
 import { test } from 'tap'
-import { BinaryWriter } from '../../model/binary.ts'
+import { BinaryWriter } from '../../lib/binary.ts'
 import { Housekeeping } from '../../plugins/raft/housekeeping.ts'
 import { Database } from '../../storage/database/database.ts'
 import { readReceipt } from '../../storage/read/receipts.ts'

@@ -1,5 +1,5 @@
 import { test } from 'tap'
-import { convert } from '../../model/files/parse/convert.ts'
+import { convert } from '../../formats/config/parse/convert.ts'
 import { matches } from '../support/matches.ts'
 import { readContent } from './values-in-files.ts'
 

@@ -2,12 +2,12 @@ import { readFile } from 'node:fs/promises'
 import type { Certificates } from '../../../clients/node/src/connect.ts'
 import { tokenReader } from '../../../clients/node/src/token-file.ts'
 import { defaultUrl, loadCallSettings, type CallSettings } from '../../config.ts'
-import { ExplainedError } from '../../../model/explained-error.ts'
+import { ExplainedError } from '../../../lib/explained-error.ts'
 import { SettingsError } from '../../read-settings.ts'
 import type { CallTarget } from '../failures/call-failure.ts'
 import { defaultProfile, readProfile, type PartialSettings, type Profile } from './profile.ts'
 import { Session, type AnonymousPost } from './session.ts'
-import { decodePem } from '../../../model/files/parse/decode-pem.ts'
+import { decodePem } from '../../../formats/config/parse/decode-pem.ts'
 
 /** A source replaces all settings of a group. For example, `--token` also replaces CHANGEWELL_USER. */
 const groups = [['url'], ['token', 'tokenFile', 'user'], ['ca'], ['cert', 'key']] as const

@@ -1,5 +1,5 @@
 import type { ConsumerList } from '../../../model/consumer.ts'
-import { ExplainedError } from '../../../model/explained-error.ts'
+import { ExplainedError } from '../../../lib/explained-error.ts'
 import { RejectedError, type Call } from './call.ts'
 import { tenantPath } from './paths.ts'
 

@@ -1,4 +1,4 @@
-import type { ChangePage, Tenant, TenantPage } from '../../../model/api/responses.ts'
+import type { ChangePage, Tenant, TenantPage } from '../../../presentation/responses.ts'
 import { RejectedError, type StreamCall } from './call.ts'
 import { tenantPath } from './paths.ts'
 import { inheriting } from './inheritance.ts'

@@ -1,5 +1,5 @@
 import { Option } from 'commander'
-import type { CollectionPage, Key, KeyPage, Tenant } from '../../../model/api/responses.ts'
+import type { CollectionPage, Key, KeyPage, Tenant } from '../../../presentation/responses.ts'
 import { isDecimal } from '../../../model/names.ts'
 import type { RawJson } from '../../../model/json/raw-json.ts'
 import { nullIfRefused, RejectedError, type StreamCall } from './call.ts'

@@ -1,4 +1,4 @@
-import { ExplainedError } from '../../../model/explained-error.ts'
+import { ExplainedError } from '../../../lib/explained-error.ts'
 import { RejectedError } from './call.ts'
 
 /**

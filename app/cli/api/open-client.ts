@@ -1,6 +1,6 @@
 import { Client } from '../../../clients/node/src/client.ts'
 import { ChangewellError } from '../../../clients/node/src/error.ts'
-import { ExplainedError } from '../../../model/explained-error.ts'
+import { ExplainedError } from '../../../lib/explained-error.ts'
 import { openCall, RejectedError } from './call.ts'
 import { clientOptionsOf } from './client-options.ts'
 import { explainOldNode } from './old-node.ts'

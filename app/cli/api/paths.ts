@@ -1,4 +1,4 @@
-import { ExplainedError } from '../../../model/explained-error.ts'
+import { ExplainedError } from '../../../lib/explained-error.ts'
 import type { Target } from './target.ts'
 
 /** Paths of the HTTP API, with encoded names. */

@@ -3,7 +3,7 @@ import { buffer } from 'node:stream/consumers'
 import { Backoff } from '../../../clients/node/src/backoff.ts'
 import { isRejection } from '../../../clients/node/src/error.ts'
 import { keepAlive } from '../../../clients/node/src/wait.ts'
-import { ExplainedError } from '../../../model/explained-error.ts'
+import { ExplainedError } from '../../../lib/explained-error.ts'
 import { openStreamCall, RejectedError } from './call.ts'
 import { SignedOutError } from './session.ts'
 

@@ -1,6 +1,6 @@
 import { buffer } from 'node:stream/consumers'
-import type { Submitted } from '../../../model/api/responses.ts'
-import { ExplainedError } from '../../../model/explained-error.ts'
+import type { Submitted } from '../../../presentation/responses.ts'
+import { ExplainedError } from '../../../lib/explained-error.ts'
 import type { StageRequest } from '../../../model/rollout.ts'
 import { RejectedError, type StreamCall } from './call.ts'
 import { oldNodeError } from './old-node.ts'

@@ -5,12 +5,12 @@ import { Readable } from 'node:stream'
 import { buffer } from 'node:stream/consumers'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { InvalidArgumentError, Option } from 'commander'
-import { makeDirectory } from '../../../model/disk/directory.ts'
-import { replaceFile } from '../../../model/disk/draft.ts'
+import { makeDirectory } from '../../../lib/disk/directory.ts'
+import { replaceFile } from '../../../lib/disk/draft.ts'
 import { configDirectory, type CallSettings } from '../../config.ts'
-import { ExplainedError } from '../../../model/explained-error.ts'
+import { ExplainedError } from '../../../lib/explained-error.ts'
 import { explainPathFailure } from '../failures/path-failure.ts'
-import { decodeText } from '../../../model/files/parse/decode-text.ts'
+import { decodeText } from '../../../formats/config/parse/decode-text.ts'
 
 /** Settings that are empty or missing are not set. */
 export type PartialSettings = { [Name in keyof CallSettings]?: string | undefined }

@@ -1,11 +1,11 @@
 import type { CollectionUpdate } from '../../../model/collection-update.ts'
 import { parseEnvelope, splitMembers } from '../../../model/json/envelope.ts'
-import { LineSplitter } from '../../../model/line-splitter.ts'
+import { LineSplitter } from '../../../lib/line-splitter.ts'
 import type { RawJson } from '../../../model/json/raw-json.ts'
 import { Problem } from '../../../model/problem.ts'
-import { dumpVersion } from '../../../model/backup/header.ts'
-import { checksumText, crc32c } from '../../../model/crc32c.ts'
-import { ExplainedError } from '../../../model/explained-error.ts'
+import { dumpVersion } from '../../../formats/backup/header.ts'
+import { checksumText, crc32c } from '../../../lib/crc32c.ts'
+import { ExplainedError } from '../../../lib/explained-error.ts'
 import type { Item, Value } from './item.ts'
 
 /** One line of a dump: an object with one member. */

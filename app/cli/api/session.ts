@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { Granted } from '../../../model/api/responses.ts'
-import { ExplainedError } from '../../../model/explained-error.ts'
+import type { Granted } from '../../../presentation/responses.ts'
+import { ExplainedError } from '../../../lib/explained-error.ts'
 import { defaultProfile, readProfile, saveProfile, withProfileLock, type Profile } from './profile.ts'
 
 /** A token is renewed this long before its expiry, or after half of its lifetime if that is later. */

@@ -1,5 +1,5 @@
 import { json as jsonOf } from 'node:stream/consumers'
-import type { WrittenSchema } from '../../../model/api/responses.ts'
+import type { WrittenSchema } from '../../../presentation/responses.ts'
 import type { StreamCall } from './call.ts'
 import { collectionPath } from './paths.ts'
 import type { Target } from './target.ts'

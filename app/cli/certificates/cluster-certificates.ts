@@ -1,4 +1,4 @@
-import { ExplainedError } from '../../../model/explained-error.ts'
+import { ExplainedError } from '../../../lib/explained-error.ts'
 import { authorities, CertificateStore, type AuthorityName, type LeafRequest } from './certificate-store.ts'
 
 /**

@@ -1,4 +1,4 @@
-import { opensslReason } from '../../../model/openssl-reason.ts'
+import { opensslReason } from '../../../lib/openssl-reason.ts'
 
 /** The URL of the node, and the paths of the client certificate and its key, which can be empty. */
 export interface CallTarget {

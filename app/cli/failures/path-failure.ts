@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs'
 import { dirname } from 'node:path'
-import { BackupError } from '../../../model/backup/members.ts'
-import { ExplainedError } from '../../../model/explained-error.ts'
+import { BackupError } from '../../../formats/backup/members.ts'
+import { ExplainedError } from '../../../lib/explained-error.ts'
 
 /**
  * Explains why a command could not read or write a file or directory. Returns other errors unchanged.

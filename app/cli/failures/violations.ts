@@ -1,5 +1,5 @@
 import { describeViolation, type Violations } from '../../../model/schema-violation.ts'
-import { escapeLine } from '../../../model/escape-controls.ts'
+import { escapeLine } from '../../../lib/escape-controls.ts'
 
 /** Returns one indented line for each violation. Each line starts with a line end. */
 export function listViolations ({ violations, truncated }: Violations): string {

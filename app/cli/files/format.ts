@@ -1,13 +1,13 @@
 import { compactJson, splitMembers } from '../../../model/json/envelope.ts'
 import { Problem } from '../../../model/problem.ts'
-import { ExplainedError } from '../../../model/explained-error.ts'
-import { bytesMax, convert } from '../../../model/files/parse/convert.ts'
-import type { Selection } from '../../../model/files/parse/documents.ts'
-import type { Format } from '../../../model/files/parse/format.ts'
+import { ExplainedError } from '../../../lib/explained-error.ts'
+import { bytesMax, convert } from '../../../formats/config/parse/convert.ts'
+import type { Selection } from '../../../formats/config/parse/documents.ts'
+import type { Format } from '../../../formats/config/parse/format.ts'
 import { printWarning } from '../terminal/print-warning.ts'
-import { withInvisibleHint } from '../../../model/files/parse/invisible.ts'
+import { withInvisibleHint } from '../../../formats/config/parse/invisible.ts'
 
-export { extensions, formatOf } from '../../../model/files/parse/format.ts'
+export { extensions, formatOf } from '../../../formats/config/parse/format.ts'
 
 export interface ParseOptions {
   /** The documents to read, if the file has several. */

@@ -1,11 +1,11 @@
 import { readFile } from 'node:fs/promises'
 import { Readable } from 'node:stream'
 import { buffer } from 'node:stream/consumers'
-import { replaceFile } from '../../../model/disk/draft.ts'
-import { ExplainedError } from '../../../model/explained-error.ts'
+import { replaceFile } from '../../../lib/disk/draft.ts'
+import { ExplainedError } from '../../../lib/explained-error.ts'
 import { explainPathFailure } from '../failures/path-failure.ts'
 import type { Position } from '../api/follow.ts'
-import { decodeText } from '../../../model/files/parse/decode-text.ts'
+import { decodeText } from '../../../formats/config/parse/decode-text.ts'
 
 /**
  * Reads the position of `changewell watch`. Returns null if the file does not exist.

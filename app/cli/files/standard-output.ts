@@ -1,7 +1,7 @@
 import { once } from 'node:events'
 import { fstatSync, statSync } from 'node:fs'
 import { stdout } from 'node:process'
-import { replaceFile } from '../../../model/disk/draft.ts'
+import { replaceFile } from '../../../lib/disk/draft.ts'
 
 /**
  * Returns true for `-`, and for each path that leads to standard output, such as /dev/stdout. A command that writes its

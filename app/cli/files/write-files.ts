@@ -1,11 +1,11 @@
 import { mkdir, rename, rm, stat, writeFile } from 'node:fs/promises'
 import { dirname, join, resolve } from 'node:path'
-import { copyAccess, newDraft } from '../../../model/disk/draft.ts'
-import { ExplainedError } from '../../../model/explained-error.ts'
+import { copyAccess, newDraft } from '../../../lib/disk/draft.ts'
+import { ExplainedError } from '../../../lib/explained-error.ts'
 import type { Value } from '../api/item.ts'
 import { isStandardOutput, saveOrPrint } from './standard-output.ts'
-import { extensions, formatOf, type Format } from '../../../model/files/parse/format.ts'
-import { renderFile, renderFolder, type FileStyle, type FolderStyle } from '../../../model/files/render/render.ts'
+import { extensions, formatOf, type Format } from '../../../formats/config/parse/format.ts'
+import { renderFile, renderFolder, type FileStyle, type FolderStyle } from '../../../formats/config/render/render.ts'
 
 /** Extensions that only files have. Other names with a dot can be folders, such as `conf.d` or `example.com`. */
 const otherFormat =

@@ -1,7 +1,7 @@
 import { spawn, type ChildProcess } from 'node:child_process'
 import { randomUUID } from 'node:crypto'
 import { once } from 'node:events'
-import { ExplainedError } from '../../../model/explained-error.ts'
+import { ExplainedError } from '../../../lib/explained-error.ts'
 import { exitWith, sendSignal, shareSuspension, startWatchdog } from './process-group.ts'
 import { ProcessTree, terminalSession, type SharedSession } from './process-tree.ts'
 

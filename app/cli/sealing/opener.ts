@@ -1,6 +1,6 @@
 import { stat } from 'node:fs/promises'
 import { Option } from 'commander'
-import { ExplainedError } from '../../../model/explained-error.ts'
+import { ExplainedError } from '../../../lib/explained-error.ts'
 import { compactJson } from '../../../model/json/envelope.ts'
 import { unseal } from '../../../model/sealed/cipher.ts'
 import { hasSealedPart, isSealed } from '../../../model/sealed/format.ts'

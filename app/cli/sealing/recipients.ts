@@ -1,6 +1,6 @@
 import { Option } from 'commander'
-import type { RecipientList, RegisteredRecipient } from '../../../model/api/responses.ts'
-import { ExplainedError } from '../../../model/explained-error.ts'
+import type { RecipientList, RegisteredRecipient } from '../../../presentation/responses.ts'
+import { ExplainedError } from '../../../lib/explained-error.ts'
 import { keyIdOf } from '../../../model/sealed/cipher.ts'
 import type { Envelope } from '../../../model/sealed/format.ts'
 import type { Recipient } from '../../../model/sealed/recipient.ts'

@@ -1,5 +1,5 @@
 import { stdin } from 'node:process'
-import { ExplainedError } from '../../../model/explained-error.ts'
+import { ExplainedError } from '../../../lib/explained-error.ts'
 import { seal } from '../../../model/sealed/cipher.ts'
 import { isSealed } from '../../../model/sealed/format.ts'
 import type { Target } from '../api/target.ts'

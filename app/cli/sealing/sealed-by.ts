@@ -1,5 +1,5 @@
-import type { Change, Key } from '../../../model/api/responses.ts'
-import { authorText } from '../../../model/author-text.ts'
+import type { Change, Key } from '../../../presentation/responses.ts'
+import { authorText } from '../../../presentation/author-text.ts'
 import type { RawJson } from '../../../model/json/raw-json.ts'
 import { isSealed } from '../../../model/sealed/format.ts'
 import { nullIfRefused, type StreamCall } from '../api/call.ts'

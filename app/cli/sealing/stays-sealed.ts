@@ -1,7 +1,7 @@
 /* Files with plain text for a sealed key usually mean a forgotten `--seal`, and the history would keep the secret. */
-import { shortList } from '../../../model/api/amounts.ts'
-import { escapeLine } from '../../../model/escape-controls.ts'
-import { ExplainedError } from '../../../model/explained-error.ts'
+import { shortList } from '../../../lib/amounts.ts'
+import { escapeLine } from '../../../lib/escape-controls.ts'
+import { ExplainedError } from '../../../lib/explained-error.ts'
 import { isSealed } from '../../../model/sealed/format.ts'
 import { nullIfRefused, openStreamCall } from '../api/call.ts'
 import type { Change } from '../api/change.ts'

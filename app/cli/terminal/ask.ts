@@ -1,8 +1,8 @@
 import { stderr, stdin } from 'node:process'
 import { createInterface } from 'node:readline'
 import { Writable } from 'node:stream'
-import { escapeControls } from '../../../model/escape-controls.ts'
-import { ExplainedError } from '../../../model/explained-error.ts'
+import { escapeControls } from '../../../lib/escape-controls.ts'
+import { ExplainedError } from '../../../lib/explained-error.ts'
 import { control } from './guard.ts'
 
 /**

@@ -1,5 +1,5 @@
 import { stdin } from 'node:process'
-import { ExplainedError } from '../../../model/explained-error.ts'
+import { ExplainedError } from '../../../lib/explained-error.ts'
 import { ask } from './ask.ts'
 
 /**

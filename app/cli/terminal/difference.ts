@@ -1,5 +1,5 @@
 import { stdout } from 'node:process'
-import { escapeLine } from '../../../model/escape-controls.ts'
+import { escapeLine } from '../../../lib/escape-controls.ts'
 import type { RawJson } from '../../../model/json/raw-json.ts'
 import { inLine, styled } from './guard.ts'
 import { allLines, describeTexts } from './line-differences.ts'

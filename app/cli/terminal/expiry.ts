@@ -1,4 +1,4 @@
-import type { Change } from '../../../model/api/responses.ts'
+import type { Change } from '../../../presentation/responses.ts'
 import { inLine } from './guard.ts'
 import { durationText } from './time.ts'
 

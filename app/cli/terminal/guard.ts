@@ -2,7 +2,7 @@ import { stdout } from 'node:process'
 import { StringDecoder } from 'node:string_decoder'
 import type { WriteStream } from 'node:tty'
 import { styleText } from 'node:util'
-import { escapeControls, escapeLine } from '../../../model/escape-controls.ts'
+import { escapeControls, escapeLine } from '../../../lib/escape-controls.ts'
 
 /** Encloses the control sequences of this program. It is random and never printed, so that no data can contain it. */
 let mark: string | undefined

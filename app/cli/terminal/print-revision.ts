@@ -1,5 +1,5 @@
 import { stderr, stdout } from 'node:process'
-import type { WrittenKey } from '../../../model/api/responses.ts'
+import type { WrittenKey } from '../../../presentation/responses.ts'
 
 /** Prints the response to a write: the whole response as JSON, or only its revision. */
 export function printRevision (

@@ -1,5 +1,5 @@
 import { stdout } from 'node:process'
-import { escapeLine } from '../../../model/escape-controls.ts'
+import { escapeLine } from '../../../lib/escape-controls.ts'
 import { styled } from './guard.ts'
 import { table } from './table.ts'
 

@@ -1,4 +1,4 @@
-import { describeSkippedChecks } from '../../../model/skipped-checks.ts'
+import { describeSkippedChecks } from '../../../presentation/skipped-checks.ts'
 import { printWarning } from './print-warning.ts'
 
 export function printSkippedChecks (response: { skippedChecks?: string[] } | null): void {

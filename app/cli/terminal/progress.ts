@@ -1,6 +1,6 @@
 import { stderr } from 'node:process'
 import { control } from './guard.ts'
-import { bytesText, numberText } from '../../../model/api/amounts.ts'
+import { bytesText, numberText } from '../../../lib/amounts.ts'
 
 /** Minimum interval between updates of the terminal. */
 const drawMs = 100

@@ -1,5 +1,5 @@
 import type { Review } from '../../../model/access.ts'
-import { authorText } from '../../../model/author-text.ts'
+import { authorText } from '../../../presentation/author-text.ts'
 
 /** Returns a text such as `proposal 17 approved by corp:bob`, or undefined for a direct write. */
 export function reviewText ({ proposal, approver, approverRoot, rollout, undoneProposal }: Review): string | undefined {

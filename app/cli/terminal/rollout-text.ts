@@ -1,6 +1,6 @@
 /* Describes the progress of a rollout. */
-import type { RolloutDetails } from '../../../model/api/responses.ts'
-import { escapeLine } from '../../../model/escape-controls.ts'
+import type { RolloutDetails } from '../../../presentation/responses.ts'
+import { escapeLine } from '../../../lib/escape-controls.ts'
 
 type Stage = RolloutDetails['stages'][number]
 

@@ -1,6 +1,6 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { ExplainedError } from '../../../model/explained-error.ts'
+import { ExplainedError } from '../../../lib/explained-error.ts'
 
 /** As in Git, the variables contain shell code, such as `code --wait`. */
 // eslint-disable-next-line no-template-curly-in-string

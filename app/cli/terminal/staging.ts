@@ -1,8 +1,8 @@
 import { stderr } from 'node:process'
-import { count } from '../../../model/api/amounts.ts'
-import type { Import, Submitted } from '../../../model/api/responses.ts'
-import { escapeLine } from '../../../model/escape-controls.ts'
-import { stagesText } from '../../../model/stages.ts'
+import { count } from '../../../lib/amounts.ts'
+import type { Import, Submitted } from '../../../presentation/responses.ts'
+import { escapeLine } from '../../../lib/escape-controls.ts'
+import { stagesText } from '../../../presentation/stages.ts'
 
 /** Prints the stages in the response to a dry run, which can be the default stages of the tenant. */
 export function printStaging (response: Pick<Import, 'staging'> | null): void {

@@ -1,5 +1,5 @@
 import { stdout } from 'node:process'
-import { count } from '../../../model/api/amounts.ts'
+import { count } from '../../../lib/amounts.ts'
 
 const minuteMs = 60_000
 const daySeconds = 86_400

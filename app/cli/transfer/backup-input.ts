@@ -1,10 +1,10 @@
 import { createReadStream } from 'node:fs'
 import { stat } from 'node:fs/promises'
 import { stderr, stdin } from 'node:process'
-import { numberText } from '../../../model/api/amounts.ts'
-import type { LastPart } from '../../../model/backup/file.ts'
-import type { BackupSummary } from '../../../model/backup/read.ts'
-import { incompleteExitCode } from '../../../model/explained-error.ts'
+import { numberText } from '../../../lib/amounts.ts'
+import type { LastPart } from '../../../formats/backup/file.ts'
+import type { BackupSummary } from '../../../formats/backup/read.ts'
+import { incompleteExitCode } from '../../../lib/explained-error.ts'
 import { withProgress } from '../terminal/progress.ts'
 
 /**

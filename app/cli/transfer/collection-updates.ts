@@ -1,4 +1,4 @@
-import { ExplainedError } from '../../../model/explained-error.ts'
+import { ExplainedError } from '../../../lib/explained-error.ts'
 import type { Violations } from '../../../model/schema-violation.ts'
 import { openStreamCall, RejectedError, type StreamCall } from '../api/call.ts'
 import { listViolations } from '../failures/violations.ts'

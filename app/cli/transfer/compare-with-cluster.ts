@@ -1,5 +1,5 @@
 import { importBytesMax, importChangesMax } from '../../../model/import-limits.ts'
-import { ExplainedError } from '../../../model/explained-error.ts'
+import { ExplainedError } from '../../../lib/explained-error.ts'
 import { openStreamCall } from '../api/call.ts'
 import { printWarning } from '../terminal/print-warning.ts'
 import { withProgress } from '../terminal/progress.ts'

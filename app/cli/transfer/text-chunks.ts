@@ -1,5 +1,5 @@
-import { ExplainedError } from '../../../model/explained-error.ts'
-import { encodingOf } from '../../../model/files/parse/decode-text.ts'
+import { ExplainedError } from '../../../lib/explained-error.ts'
+import { encodingOf } from '../../../formats/config/parse/decode-text.ts'
 
 const utf8Mark = Buffer.from('\ufeff')
 

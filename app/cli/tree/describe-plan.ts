@@ -1,5 +1,5 @@
-import { count, shortList } from '../../../model/api/amounts.ts'
-import { escapeLine } from '../../../model/escape-controls.ts'
+import { count, shortList } from '../../../lib/amounts.ts'
+import { escapeLine } from '../../../lib/escape-controls.ts'
 import { RawJson } from '../../../model/json/raw-json.ts'
 import { renderChange } from '../api/change.ts'
 import { nameOf } from '../api/item.ts'

@@ -1,5 +1,5 @@
 import { hash } from 'node:crypto'
-import { isTextFile } from '../../../model/files/file-names.ts'
+import { isTextFile } from '../../../formats/config/file-names.ts'
 
 /** The name of the file with the sharing and the schemas of a tenant. No collection can start with `_`. */
 export const tenantStem = '_tenant'

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto'
-import { escapeLine } from '../../../model/escape-controls.ts'
-import { ExplainedError } from '../../../model/explained-error.ts'
+import { escapeLine } from '../../../lib/escape-controls.ts'
+import { ExplainedError } from '../../../lib/explained-error.ts'
 import { renderChange, type Change } from '../api/change.ts'
 import { isTemporary } from '../terminal/expiry.ts'
 import { emptyCollection, isSameJson, parentOf, type Collection, type Tree } from './tree.ts'

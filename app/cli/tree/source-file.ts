@@ -1,6 +1,6 @@
 import { readFileSync, statSync } from 'node:fs'
-import { ExplainedError } from '../../../model/explained-error.ts'
-import type { Path } from '../../../model/files/parse/locate.ts'
+import { ExplainedError } from '../../../lib/explained-error.ts'
+import type { Path } from '../../../formats/config/parse/locate.ts'
 import { formatOf, toMembers } from '../files/format.ts'
 
 /** A file with an object, in any format of `import`. */
@@ -30,7 +30,7 @@ export class SourceFile {
 
   /** Returns the file and the line of a part, such as `config/web.yaml:12`. Parses the file again. */
   async placeOf (...path: Path): Promise<string> {
-    const { locator } = await import('../../../model/files/parse/locate.ts')
+    const { locator } = await import('../../../formats/config/parse/locate.ts')
     this.#lineOf ??= locator(this.#content, formatOf(this.path)!)
     return `${this.path}:${this.#lineOf(path)}`
   }

@@ -1,5 +1,5 @@
-import { bytesText, countText, numberText } from '../../../model/api/amounts.ts'
-import { ExplainedError } from '../../../model/explained-error.ts'
+import { bytesText, countText, numberText } from '../../../lib/amounts.ts'
+import { ExplainedError } from '../../../lib/explained-error.ts'
 import { importBytesMax, importChangesMax } from '../../../model/import-limits.ts'
 import { shellWord } from '../terminal/shell-word.ts'
 import { requestText, type PlannedChange } from './plan.ts'

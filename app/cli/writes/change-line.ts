@@ -1,4 +1,4 @@
-import { escapeLine } from '../../../model/escape-controls.ts'
+import { escapeLine } from '../../../lib/escape-controls.ts'
 import type { RawJson } from '../../../model/json/raw-json.ts'
 import { nameOf } from '../api/item.ts'
 import { expiryNote, withNote } from '../terminal/expiry.ts'

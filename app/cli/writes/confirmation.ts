@@ -1,6 +1,6 @@
 import { consumerName, consumerProblem, gapsOf, type Consumer, type ConsumerList } from '../../../model/consumer.ts'
-import { count } from '../../../model/api/amounts.ts'
-import { escapeLine } from '../../../model/escape-controls.ts'
+import { count } from '../../../lib/amounts.ts'
+import { escapeLine } from '../../../lib/escape-controls.ts'
 
 export interface Expectation {
   /** The revision before the write. Equals `revision` if the command has changed nothing. */

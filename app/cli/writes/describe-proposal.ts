@@ -1,8 +1,8 @@
 /* The text that a person reads before an approval. Unlike other previews, it never shortens a value. */
-import { count, shortList } from '../../../model/api/amounts.ts'
-import type { ProposalDetails, ProposalEffects, ProposalSummary } from '../../../model/api/responses.ts'
-import { authorText } from '../../../model/author-text.ts'
-import { escapeLine } from '../../../model/escape-controls.ts'
+import { count, shortList } from '../../../lib/amounts.ts'
+import type { ProposalDetails, ProposalEffects, ProposalSummary } from '../../../presentation/responses.ts'
+import { authorText } from '../../../presentation/author-text.ts'
+import { escapeLine } from '../../../lib/escape-controls.ts'
 import type { RawJson } from '../../../model/json/raw-json.ts'
 import { shownValue } from '../../../model/sealed/format.ts'
 import { nameOf } from '../api/item.ts'

@@ -1,4 +1,4 @@
-import type { Promotion, Undo } from '../../../model/api/responses.ts'
+import type { Promotion, Undo } from '../../../presentation/responses.ts'
 import { decodeCollectionUpdate } from '../../../model/collection-update.ts'
 import { splitMembers } from '../../../model/json/envelope.ts'
 import { OpaqueReader } from '../../../model/json/opaque-reader.ts'

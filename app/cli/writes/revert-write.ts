@@ -1,6 +1,6 @@
 import { stringify } from 'node:querystring'
-import type { Change, ChangePage, Revert } from '../../../model/api/responses.ts'
-import { ExplainedError } from '../../../model/explained-error.ts'
+import type { Change, ChangePage, Revert } from '../../../presentation/responses.ts'
+import { ExplainedError } from '../../../lib/explained-error.ts'
 import type { Call } from '../api/call.ts'
 import { tenantPath } from '../api/paths.ts'
 

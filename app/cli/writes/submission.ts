@@ -1,10 +1,10 @@
 /* `--propose` and `--stages`, which submit a write as a proposal or a rollout instead of applying it. */
 import { stderr, stdout } from 'node:process'
 import { InvalidArgumentError, Option, type Command } from 'commander'
-import type { Submitted } from '../../../model/api/responses.ts'
-import { ExplainedError } from '../../../model/explained-error.ts'
+import type { Submitted } from '../../../presentation/responses.ts'
+import { ExplainedError } from '../../../lib/explained-error.ts'
 import type { StageRequest } from '../../../model/rollout.ts'
-import { parseStages } from '../../../model/stages.ts'
+import { parseStages } from '../../../presentation/stages.ts'
 import { openStreamCall } from '../api/call.ts'
 import { isSubmission, isSubmitted, postWrite, type SubmitOptions } from '../api/post-write.ts'
 import { printJson } from '../terminal/print-json.ts'

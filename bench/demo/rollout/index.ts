@@ -1,5 +1,5 @@
 import { table } from '../../../app/cli/terminal/table.ts'
-import type { ProposalSummary } from '../../../model/api/responses.ts'
+import type { ProposalSummary } from '../../../presentation/responses.ts'
 import { collection, rings, Site, type SiteOptions } from './site.ts'
 import { requestsPerSecond, startTraffic, type Traffic } from './traffic.ts'
 

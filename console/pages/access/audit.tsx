@@ -1,4 +1,4 @@
-import type { AuditPage } from '../../../model/api/responses.ts'
+import type { AuditPage } from '../../../presentation/responses.ts'
 import { get } from '../../api/call.ts'
 import { timeText } from '../../parts/text/format.ts'
 import { usePages } from '../../api/load.ts'

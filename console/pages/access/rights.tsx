@@ -1,5 +1,5 @@
 import { tenantRoles } from '../../../model/access.ts'
-import type { Caller } from '../../../model/api/responses.ts'
+import type { Caller } from '../../../presentation/responses.ts'
 
 const clusterRoles = ['admin', 'audit', 'metrics'] as const
 

@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks'
-import type { Rule, RuleList } from '../../../model/api/responses.ts'
+import type { Rule, RuleList } from '../../../presentation/responses.ts'
 import { call, get, url } from '../../api/call.ts'
 import { useCaller } from '../../api/caller.ts'
 import { toMarkers } from '../../parts/text/invisible.ts'

@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks'
-import type { Caller, IssuedToken, RevokedTokens, Token, TokenPage } from '../../../model/api/responses.ts'
+import type { Caller, IssuedToken, RevokedTokens, Token, TokenPage } from '../../../presentation/responses.ts'
 import { call, get, url } from '../../api/call.ts'
 import { useCaller } from '../../api/caller.ts'
 import { listText } from '../../parts/text/format.ts'

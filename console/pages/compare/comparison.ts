@@ -2,7 +2,7 @@
 import { ApiError } from '../../api/call.ts'
 import { readKeys, type StoredKey } from '../../api/keys.ts'
 import { isBelow, readCollections, withLargePage } from '../../api/tenants.ts'
-import type { Collection } from '../../../model/api/responses.ts'
+import type { Collection } from '../../../presentation/responses.ts'
 
 export interface Selection {
   tenants: string[]

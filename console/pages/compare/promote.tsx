@@ -1,6 +1,6 @@
 import { useLayoutEffect, useState } from 'preact/hooks'
-import type { Promotion } from '../../../model/api/responses.ts'
-import { countText, shortList } from '../../../model/api/amounts.ts'
+import type { Promotion } from '../../../presentation/responses.ts'
+import { countText, shortList } from '../../../lib/amounts.ts'
 import { roleOf, useCaller } from '../../api/caller.ts'
 import { dryRunOf, isSubmitted, type Submission } from '../../api/submission.ts'
 import { ChangePlan, confirmPlan, readPlan } from '../../parts/change-plan.tsx'

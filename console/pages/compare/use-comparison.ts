@@ -1,5 +1,5 @@
 import { useLayoutEffect, useState } from 'preact/hooks'
-import type { Change, ChangePage } from '../../../model/api/responses.ts'
+import type { Change, ChangePage } from '../../../presentation/responses.ts'
 import { ApiError, get, url } from '../../api/call.ts'
 import { newestRevision } from '../../api/history.ts'
 import type { Loaded } from '../../api/load.ts'

@@ -1,5 +1,5 @@
-import { countText, numberText } from '../../../model/api/amounts.ts'
-import { findFaults } from '../../../model/cluster-faults.ts'
+import { countText, numberText } from '../../../lib/amounts.ts'
+import { findFaults } from '../../../presentation/cluster-faults.ts'
 import type { ConsumerList } from '../../../model/consumer.ts'
 import { get } from '../../api/call.ts'
 import { readCluster } from '../../api/cluster.ts'

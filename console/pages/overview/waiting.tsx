@@ -1,5 +1,5 @@
-import { numberText } from '../../../model/api/amounts.ts'
-import type { ProposalSummary } from '../../../model/api/responses.ts'
+import { numberText } from '../../../lib/amounts.ts'
+import type { ProposalSummary } from '../../../presentation/responses.ts'
 import { ApiError } from '../../api/call.ts'
 import { useLoaded } from '../../api/load.ts'
 import { isRolling, readProposals } from '../../api/proposals.ts'

@@ -1,6 +1,6 @@
 import { useState } from 'preact/hooks'
-import { deletionsText, isDeletion } from '../../../model/api/differences.ts'
-import type { ProposalEffects, Submitted } from '../../../model/api/responses.ts'
+import { deletionsText, isDeletion } from '../../../presentation/differences.ts'
+import type { ProposalEffects, Submitted } from '../../../presentation/responses.ts'
 import { proposalLimits } from '../../../model/proposal-record.ts'
 import { call } from '../../api/call.ts'
 import { useCaller } from '../../api/caller.ts'

@@ -1,5 +1,5 @@
-import { countText } from '../../../model/api/amounts.ts'
-import type { Caller } from '../../../model/api/responses.ts'
+import { countText } from '../../../lib/amounts.ts'
+import type { Caller } from '../../../presentation/responses.ts'
 import { canRead, useCaller } from '../../api/caller.ts'
 import type { Proposal } from '../../api/proposals.ts'
 import { Delivery } from '../../parts/spread.tsx'

@@ -1,6 +1,6 @@
 import { useMemo, useState } from 'preact/hooks'
-import { numberText } from '../../../model/api/amounts.ts'
-import { deletionsText, isDeletion } from '../../../model/api/differences.ts'
+import { numberText } from '../../../lib/amounts.ts'
+import { deletionsText, isDeletion } from '../../../presentation/differences.ts'
 import { placeOf } from '../../api/change.ts'
 import type { Proposal } from '../../api/proposals.ts'
 import { Difference, kindOf, kinds, type Kind, type ShownChange } from '../../parts/difference.tsx'

@@ -1,6 +1,6 @@
 import { useState } from 'preact/hooks'
-import { countText } from '../../../model/api/amounts.ts'
-import type { RolloutDetails } from '../../../model/api/responses.ts'
+import { countText } from '../../../lib/amounts.ts'
+import type { RolloutDetails } from '../../../presentation/responses.ts'
 import { isRolling, type Proposal } from '../../api/proposals.ts'
 import { ConsumerCounts, Consumers, GapNotice } from '../../parts/consumers.tsx'
 import { Dialog } from '../../parts/dialog.tsx'

@@ -1,4 +1,4 @@
-import { authorText } from '../../../model/author-text.ts'
+import { authorText } from '../../../presentation/author-text.ts'
 import type { Proposal } from '../../api/proposals.ts'
 import { link } from '../../parts/route.ts'
 import { timeText } from '../../parts/text/format.ts'

@@ -1,4 +1,4 @@
-import type { Caller, ProposalEffects } from '../../../model/api/responses.ts'
+import type { Caller, ProposalEffects } from '../../../presentation/responses.ts'
 import { patternCovers } from '../../../model/tenant-pattern.ts'
 import type { Proposal } from '../../api/proposals.ts'
 import { approverText } from '../../parts/approval.tsx'

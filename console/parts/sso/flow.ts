@@ -1,7 +1,7 @@
 /** The authorization code flow. The node talks to the issuer, and this tab keeps the state between the steps. */
 
 import { post, setSession, url } from '../../api/call.ts'
-import type { Authorization, Granted } from '../../../model/api/responses.ts'
+import type { Authorization, Granted } from '../../../presentation/responses.ts'
 import { link } from '../route.ts'
 
 type Attempt = Authorization & { issuer: string }

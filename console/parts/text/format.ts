@@ -1,4 +1,4 @@
-import { numberText } from '../../../model/api/amounts.ts'
+import { numberText } from '../../../lib/amounts.ts'
 
 /** Formats a time in the time zone of the browser, without the time zone: 2026-12-17 18:23:03. */
 export function timeText (timestamp: string): string {

@@ -1,5 +1,5 @@
 /** Violations of schemas, and their places in the text of an editor. */
-import type { CheckedValue } from '../../../model/api/responses.ts'
+import type { CheckedValue } from '../../../presentation/responses.ts'
 import { stringOr } from '../../../model/json/json-text.ts'
 import type { Violation } from '../../../model/schema-violation.ts'
 import { call, url } from '../../api/call.ts'

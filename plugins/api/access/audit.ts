@@ -2,7 +2,7 @@ import type { FastifyInstance } from 'fastify'
 import type { TypeBoxTypeProvider } from '@fastify/type-provider-typebox'
 import type { Static } from 'typebox'
 import { auditActions, auditRecordsMax } from '../../../model/access.ts'
-import { Type } from '../../../model/schema-type.ts'
+import { Type } from '../../../lib/schema-type.ts'
 import { readAudit } from '../../../storage/read/access.ts'
 import { consistency, problems } from '../../http/route-schemas.ts'
 

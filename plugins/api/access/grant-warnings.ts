@@ -1,5 +1,5 @@
 import { tenantRoles, type Grant } from '../../../model/access.ts'
-import { Type } from '../../../model/schema-type.ts'
+import { Type } from '../../../lib/schema-type.ts'
 import type { Catalog } from '../../../storage/rows/catalog.ts'
 import { sourcesOf } from '../../../storage/rows/sources.ts'
 import type { Access } from '../../auth/rights/caller.ts'

@@ -1,6 +1,6 @@
 import type { Static, TObject } from 'typebox'
 import { tenantRoles, type Grant } from '../../../model/access.ts'
-import { Type } from '../../../model/schema-type.ts'
+import { Type } from '../../../lib/schema-type.ts'
 import { validateTenantPattern } from '../../../model/tenant-pattern.ts'
 import { Problem } from '../../../model/problem.ts'
 import { noRights, Rights } from '../../auth/rights/rights.ts'

@@ -1,7 +1,7 @@
 import type { FastifyInstance } from 'fastify'
 import type { TypeBoxTypeProvider } from '@fastify/type-provider-typebox'
 import { Problem } from '../../../model/problem.ts'
-import { Type } from '../../../model/schema-type.ts'
+import { Type } from '../../../lib/schema-type.ts'
 import { Delegation } from '../../auth/rights/delegation.ts'
 import { checkSubject, subjectCharactersMax, subjectPattern } from '../../auth/credentials/principal.ts'
 import { rejectConditions } from '../../http/checks.ts'

@@ -1,7 +1,7 @@
 import type { FastifyInstance, FastifyRequest } from 'fastify'
 import type { TypeBoxTypeProvider } from '@fastify/type-provider-typebox'
 import { Problem } from '../../../model/problem.ts'
-import { Type } from '../../../model/schema-type.ts'
+import { Type } from '../../../lib/schema-type.ts'
 import { clientNetwork } from '../../auth/credentials/failure-limiter.ts'
 import { SignIn, type Proof } from '../../auth/jwt/sign-in.ts'
 import { missing, problems } from '../../http/route-schemas.ts'

@@ -1,4 +1,4 @@
-import { Type } from '../../../model/schema-type.ts'
+import { Type } from '../../../lib/schema-type.ts'
 import type { Static } from 'typebox'
 import { Problem } from '../../../model/problem.ts'
 import { type RawJson, timestampText, writtenText } from '../../../model/json/raw-json.ts'

@@ -1,7 +1,7 @@
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
 import fp from 'fastify-plugin'
 import type { TypeBoxTypeProvider } from '@fastify/type-provider-typebox'
-import { Type } from '../../../model/schema-type.ts'
+import { Type } from '../../../lib/schema-type.ts'
 import { firstRevisionOf } from '../../../storage/read/history-gaps.ts'
 import { allChanges, readChange, type Filter, type Page } from '../../../storage/read/history.ts'
 import { Problem } from '../../../model/problem.ts'

@@ -1,12 +1,12 @@
 import type { ServerResponse } from 'node:http'
 import type { Readable } from 'node:stream'
 import { Problem } from '../../../model/problem.ts'
-import { Slices } from '../../../model/slices.ts'
+import { Slices } from '../../../lib/slices.ts'
 import type { Outcome } from '../../../model/types.ts'
 import type { RenderedProblem } from '../../http/problems/render.ts'
 import { objectBytes } from '../../shares/bodies.ts'
 import type { RejectedOutcome, SuccessfulOutcome } from '../../writes/index.ts'
-import { LineSplitter } from '../../../model/line-splitter.ts'
+import { LineSplitter } from '../../../lib/line-splitter.ts'
 
 export interface UploadOptions<Write> {
   body: Readable

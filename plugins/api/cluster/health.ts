@@ -1,6 +1,6 @@
 import type { FastifyInstance } from 'fastify'
 import { firstClusterVersion } from '../../../model/cluster-version.ts'
-import { Type } from '../../../model/schema-type.ts'
+import { Type } from '../../../lib/schema-type.ts'
 import type { Static } from 'typebox'
 import { Health, healthOf } from '../health/report.ts'
 import { problems } from '../../http/route-schemas.ts'

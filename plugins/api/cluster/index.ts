@@ -1,7 +1,7 @@
 import type { FastifyInstance } from 'fastify'
 import fp from 'fastify-plugin'
 import type { TypeBoxTypeProvider } from '@fastify/type-provider-typebox'
-import { Type } from '../../../model/schema-type.ts'
+import { Type } from '../../../lib/schema-type.ts'
 import { supportedClusterVersion } from '../../../model/cluster-version.ts'
 import { Problem } from '../../../model/problem.ts'
 import type { Settings } from '../../../model/types.ts'

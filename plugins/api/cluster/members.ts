@@ -1,6 +1,6 @@
 import type { FastifyInstance, FastifyReply } from 'fastify'
 import type { TypeBoxTypeProvider } from '@fastify/type-provider-typebox'
-import { Type } from '../../../model/schema-type.ts'
+import { Type } from '../../../lib/schema-type.ts'
 import type { Static } from 'typebox'
 import { Problem } from '../../../model/problem.ts'
 import type { Proposal } from '../../../model/types.ts'

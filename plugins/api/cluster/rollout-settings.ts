@@ -1,6 +1,6 @@
 import { validateReference } from '../../../model/names.ts'
 import { Problem } from '../../../model/problem.ts'
-import { Type } from '../../../model/schema-type.ts'
+import { Type } from '../../../lib/schema-type.ts'
 import type { Settings } from '../../../model/types.ts'
 import { checkFault } from '../../http/checks.ts'
 import { referenceLimits } from '../../http/limits.ts'

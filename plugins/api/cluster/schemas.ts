@@ -1,4 +1,4 @@
-import { Type } from '../../../model/schema-type.ts'
+import { Type } from '../../../lib/schema-type.ts'
 import { defaultStages, healthChecks } from './rollout-settings.ts'
 import { tenants } from './tenant-limits.ts'
 import { webhooks } from './webhooks.ts'

@@ -1,5 +1,5 @@
 import type { FastifyInstance } from 'fastify'
-import { Type } from '../../../model/schema-type.ts'
+import { Type } from '../../../lib/schema-type.ts'
 import type { Static } from 'typebox'
 import { writePhases, type WritePhase } from '../../../model/write-phases.ts'
 import { problems } from '../../http/route-schemas.ts'

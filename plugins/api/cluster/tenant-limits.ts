@@ -1,4 +1,4 @@
-import { Type } from '../../../model/schema-type.ts'
+import { Type } from '../../../lib/schema-type.ts'
 import { validateReference } from '../../../model/names.ts'
 import { Problem } from '../../../model/problem.ts'
 import type { TenantLimits } from '../../../model/types.ts'

@@ -1,4 +1,4 @@
-import { Type } from '../../../model/schema-type.ts'
+import { Type } from '../../../lib/schema-type.ts'
 import { validateTenantName } from '../../../model/names.ts'
 import { Problem } from '../../../model/problem.ts'
 import type { Webhook } from '../../../model/types.ts'

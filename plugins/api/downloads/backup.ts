@@ -1,6 +1,6 @@
 import type { FastifyInstance } from 'fastify'
 import type { TypeBoxTypeProvider } from '@fastify/type-provider-typebox'
-import { Type } from '../../../model/schema-type.ts'
+import { Type } from '../../../lib/schema-type.ts'
 import { createBackup } from '../../../storage/backup/create.ts'
 import { Problem } from '../../../model/problem.ts'
 import { consistency, problems } from '../../http/route-schemas.ts'

@@ -1,7 +1,7 @@
 import type { FastifyInstance } from 'fastify'
 import type { TypeBoxTypeProvider } from '@fastify/type-provider-typebox'
 import { Problem } from '../../../model/problem.ts'
-import { Type } from '../../../model/schema-type.ts'
+import { Type } from '../../../lib/schema-type.ts'
 import { createDump, type DumpOptions } from '../../../storage/snapshots/dump.ts'
 import { clusterIdHeader } from '../../storage/cluster-id.ts'
 import { clusterId, consistency, etag, problems, rightsHeader, withHeaders } from '../../http/route-schemas.ts'

@@ -1,6 +1,6 @@
 import type { FastifyInstance } from 'fastify'
 import type { Static } from 'typebox'
-import { Type } from '../../../model/schema-type.ts'
+import { Type } from '../../../lib/schema-type.ts'
 
 export const Health = Type.Object({
   status: Type.Enum(['up', 'degraded', 'draining', 'unready'], {

@@ -1,7 +1,7 @@
 import type { FastifyInstance } from 'fastify'
 import fp from 'fastify-plugin'
 import type { TypeBoxTypeProvider } from '@fastify/type-provider-typebox'
-import { Type } from '../../../model/schema-type.ts'
+import { Type } from '../../../lib/schema-type.ts'
 import { keyHistory } from '../../../storage/read/past-values.ts'
 import { placesNamed } from '../../../storage/read/place-history.ts'
 import { planRevert, type RevertTarget } from '../../../storage/read/revert.ts'

@@ -1,6 +1,6 @@
 import { isDecimal } from '../../../model/names.ts'
 import { Problem } from '../../../model/problem.ts'
-import { Type } from '../../../model/schema-type.ts'
+import { Type } from '../../../lib/schema-type.ts'
 import type { Database } from '../../../storage/database/database.ts'
 import { revisionAt } from '../../../storage/read/past-catalog.ts'
 import { timePattern } from '../past-revision.ts'

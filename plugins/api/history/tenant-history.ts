@@ -1,7 +1,7 @@
 import type { FastifyInstance } from 'fastify'
 import type { TypeBoxTypeProvider } from '@fastify/type-provider-typebox'
 import { Problem } from '../../../model/problem.ts'
-import { Type } from '../../../model/schema-type.ts'
+import { Type } from '../../../lib/schema-type.ts'
 import { firstRevisionOf } from '../../../storage/read/history-gaps.ts'
 import { allChanges } from '../../../storage/read/history.ts'
 import { readPastChange } from '../../../storage/read/past-values.ts'

@@ -1,5 +1,5 @@
 import { Problem } from '../../../model/problem.ts'
-import { Type } from '../../../model/schema-type.ts'
+import { Type } from '../../../lib/schema-type.ts'
 import type { Compare } from '../../../model/types.ts'
 import { revisionPattern } from '../../http/limits.ts'
 import { etag, writeHeaders } from '../../http/route-schemas.ts'

@@ -1,7 +1,7 @@
 import type { FastifyInstance } from 'fastify'
 import type { Static } from 'typebox'
 import { timestampText } from '../../../model/json/raw-json.ts'
-import { Type } from '../../../model/schema-type.ts'
+import { Type } from '../../../lib/schema-type.ts'
 import type { Operation, OperationResult } from '../../../model/types.ts'
 import { consistency, newMessage, newTags, type writtenKey } from '../../http/route-schemas.ts'
 import { inheritQuery } from '../inherit.ts'

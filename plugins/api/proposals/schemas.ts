@@ -1,6 +1,6 @@
 import { proposalEventTypes, proposalLimits, proposalStates } from '../../../model/proposal-record.ts'
 import { rolloutLimits, stageStates } from '../../../model/rollout.ts'
-import { Type } from '../../../model/schema-type.ts'
+import { Type } from '../../../lib/schema-type.ts'
 import { messageLimits, type Limits } from '../../http/limits.ts'
 import { attribution, changeType, data } from '../../http/route-schemas.ts'
 import { proposalActions } from '../../proposals/permitted.ts'

@@ -5,7 +5,7 @@ import { encodeCollectionUpdate, schemaBytesMax } from '../../../model/collectio
 import { parseEnvelope, splitMembers } from '../../../model/json/envelope.ts'
 import { validatePattern } from '../../../model/key-pattern.ts'
 import { Problem } from '../../../model/problem.ts'
-import { Type } from '../../../model/schema-type.ts'
+import { Type } from '../../../lib/schema-type.ts'
 import type { Violations } from '../../../model/schema-violation.ts'
 import { checkFault } from '../../http/checks.ts'
 import { useRawBodies } from '../../http/raw-bodies.ts'

@@ -1,4 +1,4 @@
-import { BoundedMap } from '../../../model/bounded-map.ts'
+import { BoundedMap } from '../../../lib/bounded-map.ts'
 
 /** Maximum number of buckets. This number of buckets uses about one megabyte of memory. */
 const bucketCountMax = 10_000

@@ -5,7 +5,7 @@ import { encodingFault, linesOf, type Fault, type Parsed } from './parsing.ts'
 import { parseHtpasswd, type Hashes } from './password-file.ts'
 import { defaultPolicy, parsePolicy, type Policy } from './policy-file.ts'
 import { parseTokens, Tokens } from './token-file.ts'
-import { encodingOf } from '../../../model/files/parse/decode-text.ts'
+import { encodingOf } from '../../../formats/config/parse/decode-text.ts'
 
 export interface AuthFilePaths {
   authHtpasswd: string

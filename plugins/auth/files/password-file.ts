@@ -1,8 +1,8 @@
 import { createHmac, randomBytes } from 'node:crypto'
 import { verify } from '@node-rs/bcrypt'
-import { runBackgroundJob } from '../../../model/thread-pool.ts'
+import { runBackgroundJob } from '../../../lib/thread-pool.ts'
 import { identityFault, linesOf, type Parsed } from './parsing.ts'
-import { BoundedMap } from '../../../model/bounded-map.ts'
+import { BoundedMap } from '../../../lib/bounded-map.ts'
 
 /** Bcrypt hashes by user name. */
 export type Hashes = ReadonlyMap<string, string>

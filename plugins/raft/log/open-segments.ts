@@ -1,6 +1,6 @@
 import fs from 'node:fs'
 import { join } from 'node:path'
-import { syncDirectory } from '../../../model/disk/directory.ts'
+import { syncDirectory } from '../../../lib/disk/directory.ts'
 import { damagedError, LogError } from './errors.ts'
 import {
   checksumSeed, decodeHeader, formatVersion, headerBytes, readRecord, recordKinds, recordToHardState, type LogRecord,

@@ -1,6 +1,6 @@
 import { unlink } from 'node:fs/promises'
 import { dirname } from 'node:path'
-import { syncDirectory } from '../../../model/disk/directory.ts'
+import { syncDirectory } from '../../../lib/disk/directory.ts'
 import type { Segment } from './segment.ts'
 import type { LogEvent } from './types.ts'
 

@@ -1,4 +1,4 @@
-import { makeDirectory } from '../../../model/disk/directory.ts'
+import { makeDirectory } from '../../../lib/disk/directory.ts'
 import { LogError } from './errors.ts'
 import { requestBytesMax } from './format.ts'
 import { GroupCommit } from './group-commit.ts'

@@ -3,7 +3,7 @@ import { readFile, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Claim, Proposed } from '../../../discovery/provider.ts'
-import { writeDurably } from '../../../model/disk/directory.ts'
+import { writeDurably } from '../../../lib/disk/directory.ts'
 import type { NodeId } from '../core/index.ts'
 
 export interface ClusterClaimOptions {

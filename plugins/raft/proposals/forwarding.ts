@@ -1,4 +1,4 @@
-import { BinaryReader, BinaryWriter } from '../../../model/binary.ts'
+import { BinaryReader, BinaryWriter } from '../../../lib/binary.ts'
 import { Problem, type ProblemCode, type Problems } from '../../../model/problem.ts'
 import { decodeProposal, encodeProposal } from '../../../model/command.ts'
 import type { Proposal } from '../../../model/types.ts'

@@ -1,7 +1,7 @@
 import { rename, rm } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
 import { Database } from '../../../storage/database/database.ts'
-import { makeDirectory, syncDirectory, writeDurably } from '../../../model/disk/directory.ts'
+import { makeDirectory, syncDirectory, writeDurably } from '../../../lib/disk/directory.ts'
 import { openRocksStore } from '../../../storage/engine/rocksdb.ts'
 import type { Store } from '../../../storage/rows/store.ts'
 import { firstPosition, newClusterId, restartLeases, startNewCluster, type NewCluster } from '../../../storage/database/new-cluster.ts'

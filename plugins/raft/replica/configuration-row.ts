@@ -1,4 +1,4 @@
-import { BinaryReader, BinaryWriter } from '../../../model/binary.ts'
+import { BinaryReader, BinaryWriter } from '../../../lib/binary.ts'
 import type { AppliedConfiguration } from '../../../storage/database/database.ts'
 import { allMembers, allVoters, emptyConfiguration, type Configuration } from '../core/index.ts'
 import { readConfiguration, writeConfiguration } from '../transport/codec.ts'

@@ -1,5 +1,5 @@
 import type { Socket } from 'node:net'
-import { writeU64 } from '../../../model/binary.ts'
+import { writeU64 } from '../../../lib/binary.ts'
 import type { Message } from '../core/index.ts'
 import { messageBytesMax, writeMessage } from './codec.ts'
 

@@ -12,7 +12,7 @@ import { InstanceRegistry } from './instance-registry.ts'
 import type { CompleteOptions } from './options.ts'
 import { PendingConnections } from './pending-connections.ts'
 import { hostOf } from './security.ts'
-import { BoundedMap } from '../../../model/bounded-map.ts'
+import { BoundedMap } from '../../../lib/bounded-map.ts'
 
 export interface InboundOptions extends CompleteOptions {
   /** Called when a peer has connected to this node. */

@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net'
 import { splitAddress, type Address } from '../../../discovery/address.ts'
-import { readU64 } from '../../../model/binary.ts'
+import { readU64 } from '../../../lib/binary.ts'
 import type { Message, NodeId } from '../core/index.ts'
 import { messageBytesMax } from './codec.ts'
 import { Connection } from './connection.ts'

@@ -1,4 +1,4 @@
-import { readU64, writeU64 } from '../../../model/binary.ts'
+import { readU64, writeU64 } from '../../../lib/binary.ts'
 import type { NodeId } from '../core/index.ts'
 
 const nodeIdBytes = 8

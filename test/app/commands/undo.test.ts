@@ -1,7 +1,7 @@
 import { test } from 'tap'
 import { callOf, openStreamCall, type Call } from '../../../app/cli/api/call.ts'
 import { undoWrite } from '../../../app/cli/writes/undo-write.ts'
-import { ExplainedError } from '../../../model/explained-error.ts'
+import { ExplainedError } from '../../../lib/explained-error.ts'
 import { matches } from '../../support/matches.ts'
 import { keysPath, startNodeWithCollection } from '../../support/node.ts'
 import { waitFor } from '../../support/wait-for.ts'

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import t from 'tap'
 import fc from 'fast-check'
 import type { Append } from '../../../plugins/raft/core/messages.ts'
-import { BinaryReader, BinaryWriter } from '../../../model/binary.ts'
+import { BinaryReader, BinaryWriter } from '../../../lib/binary.ts'
 import {
   decodeMessage, encodeMessage, messageBytesMax, readConfiguration, writeConfiguration, writeMessage,
 } from '../../../plugins/raft/transport/codec.ts'

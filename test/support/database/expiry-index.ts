@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { readU64 } from '../../../model/binary.ts'
+import { readU64 } from '../../../lib/binary.ts'
 import { readCatalog } from '../../../storage/read/catalog.ts'
 import { collectionNames } from '../../../storage/rows/catalog.ts'
 import { deadlineRows, decodeDeadlineKey, expiryIndexKey, leasedKeyRows } from '../../../storage/rows/expiry.ts'

@@ -1,7 +1,7 @@
 import { cpSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { BinaryReader } from '../../../model/binary.ts'
+import { BinaryReader } from '../../../lib/binary.ts'
 import { removeLeftovers } from '../../../storage/database/leftover-removal.ts'
 import { recoverValues } from '../../../storage/engine/pending-values.ts'
 import { auditRows } from '../../../storage/rows/access.ts'

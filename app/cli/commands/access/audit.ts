@@ -1,7 +1,7 @@
 import { stdout } from 'node:process'
 import type { Command } from 'commander'
 import { auditRecordsMax } from '../../../../model/access.ts'
-import type { AuditPage } from '../../../../model/api/responses.ts'
+import type { AuditPage } from '../../../../presentation/responses.ts'
 import { integerOption } from '../../options/arguments.ts'
 import { openCall } from '../../api/call.ts'
 import { momentOption } from '../../options/moment.ts'

@@ -1,9 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Command } from 'commander'
-import type { IssuedToken } from '../../../../model/api/responses.ts'
+import type { IssuedToken } from '../../../../presentation/responses.ts'
 import { openCall, RejectedError } from '../../api/call.ts'
 import { addNodeCommand, type NodeOptions } from '../../options/node-options.ts'
-import { ExplainedError } from '../../../../model/explained-error.ts'
+import { ExplainedError } from '../../../../lib/explained-error.ts'
 import { printIssuedToken } from './issued-token.ts'
 
 /** A restored or upgraded cluster needs a moment to raise its version. */

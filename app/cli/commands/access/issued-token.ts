@@ -1,5 +1,5 @@
 import { stderr, stdout } from 'node:process'
-import type { IssuedToken } from '../../../../model/api/responses.ts'
+import type { IssuedToken } from '../../../../presentation/responses.ts'
 
 /** Prints only the secret on standard output, so that a script can store it. */
 export function printIssuedToken (body: IssuedToken, json: true | undefined): void {

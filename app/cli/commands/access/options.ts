@@ -1,6 +1,6 @@
 import { Option, type Command } from 'commander'
 import { clusterRoles, tenantRoles, type Grant } from '../../../../model/access.ts'
-import type { Rule } from '../../../../model/api/responses.ts'
+import type { Rule } from '../../../../presentation/responses.ts'
 import { printWarning } from '../../terminal/print-warning.ts'
 
 /** Adds the options for a set of rights. */

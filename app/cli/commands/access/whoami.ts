@@ -1,5 +1,5 @@
 import type { Command } from 'commander'
-import type { Caller } from '../../../../model/api/responses.ts'
+import type { Caller } from '../../../../presentation/responses.ts'
 import { callOnce } from '../../api/call.ts'
 import { printJson } from '../../terminal/print-json.ts'
 import { printRows } from '../../terminal/print-rows.ts'

@@ -2,7 +2,7 @@ import type { Command } from 'commander'
 import { firstTokenName } from '../../../../model/access.ts'
 import { newSecret } from '../../../../plugins/auth/credentials/secret.ts'
 import type { TakenOver, TakeOverOptions } from '../../../../storage/database/take-over.ts'
-import { count } from '../../../../model/api/amounts.ts'
+import { count } from '../../../../lib/amounts.ts'
 
 export interface TakeOverFlags {
   withoutTokens?: true

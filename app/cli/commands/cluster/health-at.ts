@@ -1,4 +1,4 @@
-import type { Health } from '../../../../model/api/responses.ts'
+import type { Health } from '../../../../presentation/responses.ts'
 import { nodeTimeoutMs, openCall, RejectedError } from '../../api/call.ts'
 
 /**

@@ -1,6 +1,6 @@
 import { unescape } from 'node:querystring'
 import { Argument, InvalidArgumentError, Option, type Command } from 'commander'
-import type { Cluster, Member } from '../../../../model/api/responses.ts'
+import type { Cluster, Member } from '../../../../presentation/responses.ts'
 import { callOnce, openCall } from '../../api/call.ts'
 import { addNodeCommand, type NodeOptions } from '../../options/node-options.ts'
 import { integerOption } from '../../options/arguments.ts'

@@ -1,6 +1,6 @@
 import { stderr } from 'node:process'
 import { InvalidArgumentError, type Command } from 'commander'
-import type { Settings } from '../../../../model/api/responses.ts'
+import type { Settings } from '../../../../presentation/responses.ts'
 import { callOnce } from '../../api/call.ts'
 import { printJson } from '../../terminal/print-json.ts'
 import { printRows } from '../../terminal/print-rows.ts'

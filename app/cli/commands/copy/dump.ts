@@ -1,6 +1,6 @@
 import { stdout } from 'node:process'
 import type { Command } from 'commander'
-import { numberText } from '../../../../model/api/amounts.ts'
+import { numberText } from '../../../../lib/amounts.ts'
 import { mayInherit, warnOfOmittedInheritance } from '../../api/omitted-inheritance.ts'
 import { readDumpLines } from '../../api/read-dump.ts'
 import { isStandardOutput, saveOrPrint } from '../../files/standard-output.ts'

@@ -1,7 +1,7 @@
 import { stderr } from 'node:process'
 import type { Command } from 'commander'
 import { addApplyOptions, apply, type ApplyOptions } from '../../transfer/apply.ts'
-import { ExplainedError } from '../../../../model/explained-error.ts'
+import { ExplainedError } from '../../../../lib/explained-error.ts'
 import { FaultList } from '../../transfer/fault-list.ts'
 import { printWarning } from '../../terminal/print-warning.ts'
 import { addFileOptions, openFiles, type FileOptions } from '../../files/read-files.ts'

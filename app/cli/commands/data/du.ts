@@ -1,8 +1,8 @@
 import type { Command } from 'commander'
-import type { Usage } from '../../../../model/api/responses.ts'
+import type { Usage } from '../../../../presentation/responses.ts'
 import { openCall, type Call } from '../../api/call.ts'
 import { addNodeOptions, type NodeOptions } from '../../options/node-options.ts'
-import { bytesText, numberText } from '../../../../model/api/amounts.ts'
+import { bytesText, numberText } from '../../../../lib/amounts.ts'
 import { printJson } from '../../terminal/print-json.ts'
 import { table } from '../../terminal/table.ts'
 

@@ -1,7 +1,7 @@
 import { stdout } from 'node:process'
 import type { Command } from 'commander'
 import { RawJson } from '../../../../model/json/raw-json.ts'
-import { ExplainedError } from '../../../../model/explained-error.ts'
+import { ExplainedError } from '../../../../lib/explained-error.ts'
 import { printRows } from '../../terminal/print-rows.ts'
 import { inheriting, isTopLevel, ownOption } from '../../api/inheritance.ts'
 import { findPastPlace, findPlace, meaningsOf, readPlace, type Moment } from '../../api/place.ts'

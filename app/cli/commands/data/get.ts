@@ -1,7 +1,7 @@
 import { stderr, stdout } from 'node:process'
 import { Option, type Command } from 'commander'
 import { textOfValue } from '../../../../model/json/text-value.ts'
-import { ExplainedError } from '../../../../model/explained-error.ts'
+import { ExplainedError } from '../../../../lib/explained-error.ts'
 import type { Target } from '../../api/target.ts'
 import { inheriting, originFilter, ownOption, type EffectiveValue } from '../../api/inheritance.ts'
 import { readJson, toJsonText } from '../../api/raw-json.ts'

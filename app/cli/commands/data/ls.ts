@@ -1,6 +1,6 @@
 import { stdout } from 'node:process'
 import type { Command } from 'commander'
-import type { Key } from '../../../../model/api/responses.ts'
+import type { Key } from '../../../../presentation/responses.ts'
 import type { RawJson } from '../../../../model/json/raw-json.ts'
 import { printRows } from '../../terminal/print-rows.ts'
 import { timeText } from '../../terminal/time.ts'

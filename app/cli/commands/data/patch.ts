@@ -1,5 +1,5 @@
 import type { Command } from 'commander'
-import { ExplainedError } from '../../../../model/explained-error.ts'
+import { ExplainedError } from '../../../../lib/explained-error.ts'
 import { readPatch, type PatchType } from '../../../../model/json/patch/index.ts'
 import { Problem } from '../../../../model/problem.ts'
 import { addWaitOptions } from '../../writes/wait.ts'

@@ -1,7 +1,7 @@
 import { stderr } from 'node:process'
 import type { Command } from 'commander'
 import { gapsOf, type Consumer } from '../../../../model/consumer.ts'
-import { escapeLine } from '../../../../model/escape-controls.ts'
+import { escapeLine } from '../../../../lib/escape-controls.ts'
 import { openCall } from '../../api/call.ts'
 import { addNodeOptions, type NodeOptions } from '../../options/node-options.ts'
 import { printJson } from '../../terminal/print-json.ts'

@@ -1,7 +1,7 @@
 import { statSync, type Stats } from 'node:fs'
 import { lutimes, mkdir, open, readFile, stat } from 'node:fs/promises'
-import { ExplainedError } from '../../../../model/explained-error.ts'
-import { copyAccess, type Access } from '../../../../model/disk/draft.ts'
+import { ExplainedError } from '../../../../lib/explained-error.ts'
+import { copyAccess, type Access } from '../../../../lib/disk/draft.ts'
 
 export interface KeyValue {
   key: string

@@ -3,7 +3,7 @@ import { mkdir, readFile, rm } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { Readable } from 'node:stream'
 import { text } from 'node:stream/consumers'
-import { replaceFile } from '../../../../model/disk/draft.ts'
+import { replaceFile } from '../../../../lib/disk/draft.ts'
 import { printWarning } from '../../terminal/print-warning.ts'
 import { fingerprintOf, type Variables } from './variables.ts'
 

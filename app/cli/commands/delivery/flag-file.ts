@@ -1,6 +1,6 @@
 /* The file that OpenFeature's flagd providers read. One invalid flag makes a provider refuse the whole file. */
-import { ExplainedError } from '../../../../model/explained-error.ts'
-import { treeOf, type Tree } from '../../../../model/files/parse/tree.ts'
+import { ExplainedError } from '../../../../lib/explained-error.ts'
+import { treeOf, type Tree } from '../../../../formats/config/parse/tree.ts'
 import type { KeyValue } from './destination.ts'
 
 const members = ['state', 'variants', 'defaultVariant', 'targeting', 'metadata']

@@ -1,6 +1,6 @@
 import { join } from 'node:path'
 import { stderr } from 'node:process'
-import { ExplainedError } from '../../../../model/explained-error.ts'
+import { ExplainedError } from '../../../../lib/explained-error.ts'
 import { isSealed } from '../../../../model/sealed/format.ts'
 import { warnIfPublic, type Opener } from '../../sealing/opener.ts'
 import type { Files, KeyValue } from './destination.ts'

@@ -8,7 +8,7 @@ import { ChangewellError, isRejection } from '../../../../clients/node/src/error
 import { Replica, type ReplicaOptions } from '../../../../clients/node/src/replica.ts'
 import { parseRings, RingChoice } from '../../../../clients/node/src/rings.ts'
 import type { Status } from '../../../../clients/node/src/status.ts'
-import { ExplainedError } from '../../../../model/explained-error.ts'
+import { ExplainedError } from '../../../../lib/explained-error.ts'
 import { isDecimal } from '../../../../model/names.ts'
 import { cacheDirectory } from '../../../config.ts'
 import { nodeTimeoutMs, openCall } from '../../api/call.ts'

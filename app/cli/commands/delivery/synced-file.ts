@@ -1,9 +1,9 @@
 import type { Stats } from 'node:fs'
 import { link, readFile, rename, rm, stat } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
-import { ExplainedError } from '../../../../model/explained-error.ts'
-import { syncDirectory } from '../../../../model/disk/directory.ts'
-import { followLinks } from '../../../../model/disk/draft.ts'
+import { ExplainedError } from '../../../../lib/explained-error.ts'
+import { syncDirectory } from '../../../../lib/disk/directory.ts'
+import { followLinks } from '../../../../lib/disk/draft.ts'
 import {
   ensureFolder, statIfEqual, touchAfter, unlessAbsent, writeNewFile, type Destination, type Files,
 } from './destination.ts'

@@ -5,9 +5,9 @@ import {
 } from 'node:fs/promises'
 import { dirname, join, relative } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { ExplainedError } from '../../../../model/explained-error.ts'
-import { syncDirectory } from '../../../../model/disk/directory.ts'
-import type { Access } from '../../../../model/disk/draft.ts'
+import { ExplainedError } from '../../../../lib/explained-error.ts'
+import { syncDirectory } from '../../../../lib/disk/directory.ts'
+import type { Access } from '../../../../lib/disk/draft.ts'
 import {
   copyReaders, ensureFolder, statIfEqual, touchAfter, unlessAbsent, writeNewFile, type Destination, type Files,
 } from './destination.ts'

@@ -1,5 +1,5 @@
 import { hash } from 'node:crypto'
-import { ExplainedError } from '../../../../model/explained-error.ts'
+import { ExplainedError } from '../../../../lib/explained-error.ts'
 import type { KeyValue } from './destination.ts'
 import { markerVariable } from '../../processes/program.ts'
 import type { Opener } from '../../sealing/opener.ts'

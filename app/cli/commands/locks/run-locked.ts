@@ -1,7 +1,7 @@
 import { argv, stderr } from 'node:process'
 import { Argument, InvalidArgumentError, type Command } from 'commander'
 import type { Lock } from '../../../../clients/node/src/lock.ts'
-import { ExplainedError } from '../../../../model/explained-error.ts'
+import { ExplainedError } from '../../../../lib/explained-error.ts'
 import { environmentWith } from '../../../config.ts'
 import { forwardSignals } from '../../processes/forward-signals.ts'
 import { exitLike, Program, type Exit } from '../../processes/program.ts'

@@ -4,11 +4,11 @@ import { createWriteStream } from 'node:fs'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import type { Command } from 'commander'
-import { makeDirectory } from '../../../../model/disk/directory.ts'
+import { makeDirectory } from '../../../../lib/disk/directory.ts'
 import { clusterCertificates } from '../../certificates/cluster-certificates.ts'
 import type { CertificateStore } from '../../certificates/certificate-store.ts'
 import { withoutSettings } from '../../../config.ts'
-import { ExplainedError } from '../../../../model/explained-error.ts'
+import { ExplainedError } from '../../../../lib/explained-error.ts'
 import { integerOption } from '../../options/arguments.ts'
 
 export default function cluster (command: Command): void {

@@ -1,6 +1,6 @@
 /* In changewell.mjs, this module replaces those that need RocksDB. See build-command.js. */
 import type { Command } from 'commander'
-import { ExplainedError } from '../../../../model/explained-error.ts'
+import { ExplainedError } from '../../../../lib/explained-error.ts'
 
 const reason = 'needs the whole package, because changewell.mjs contains no database. ' +
   'Install the package, or use the container image of a node.'

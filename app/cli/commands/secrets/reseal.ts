@@ -1,6 +1,6 @@
 import type { Command } from 'commander'
-import { count } from '../../../../model/api/amounts.ts'
-import { ExplainedError } from '../../../../model/explained-error.ts'
+import { count } from '../../../../lib/amounts.ts'
+import { ExplainedError } from '../../../../lib/explained-error.ts'
 import { seal, unseal } from '../../../../model/sealed/cipher.ts'
 import { isSealed, isSealedFor, readEnvelope, shownValue } from '../../../../model/sealed/format.ts'
 import type { PrivateKey, Recipient } from '../../../../model/sealed/recipient.ts'

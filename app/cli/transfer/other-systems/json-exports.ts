@@ -1,4 +1,4 @@
-import { ExplainedError } from '../../../../model/explained-error.ts'
+import { ExplainedError } from '../../../../lib/explained-error.ts'
 import { readParts } from './json-objects.ts'
 import type { Pair } from './pairs.ts'
 

@@ -1,5 +1,5 @@
 import { isUtf8 } from 'node:buffer'
-import { ExplainedError } from '../../../../model/explained-error.ts'
+import { ExplainedError } from '../../../../lib/explained-error.ts'
 
 const quote = 0x22
 const backslash = 0x5c

@@ -1,6 +1,6 @@
 import { isUtf8 } from 'node:buffer'
 import { compactJson } from '../../../../model/json/envelope.ts'
-import { ExplainedError } from '../../../../model/explained-error.ts'
+import { ExplainedError } from '../../../../lib/explained-error.ts'
 import { splitFlatPath } from '../../../../model/flat-path.ts'
 import type { Item } from '../../api/item.ts'
 

@@ -1,6 +1,6 @@
-import { shortList } from '../../../../../model/api/amounts.ts'
-import type { ProposalEventPage } from '../../../../../model/api/responses.ts'
-import { authorText } from '../../../../../model/author-text.ts'
+import { shortList } from '../../../../../lib/amounts.ts'
+import type { ProposalEventPage } from '../../../../../presentation/responses.ts'
+import { authorText } from '../../../../../presentation/author-text.ts'
 import type { LineChange } from '../../../writes/change-line.ts'
 import { changesMax, type Notice } from './notice.ts'
 

@@ -1,4 +1,4 @@
-import type { ProposalEventPage, Tenant } from '../../../../../model/api/responses.ts'
+import type { ProposalEventPage, Tenant } from '../../../../../presentation/responses.ts'
 import { nullIfRefused, RejectedError } from '../../../api/call.ts'
 import { tenantPath } from '../../../api/paths.ts'
 import type { LineChange } from '../../../writes/change-line.ts'

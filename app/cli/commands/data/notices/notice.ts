@@ -1,6 +1,6 @@
 /* The messages of `watch --writes`. See docs/operating/notifications.md. */
-import { countText } from '../../../../../model/api/amounts.ts'
-import { escapeLine } from '../../../../../model/escape-controls.ts'
+import { countText } from '../../../../../lib/amounts.ts'
+import { escapeLine } from '../../../../../lib/escape-controls.ts'
 import { RawJson } from '../../../../../model/json/raw-json.ts'
 import { isSealed } from '../../../../../model/sealed/format.ts'
 import { toJsonText } from '../../../api/raw-json.ts'

@@ -1,5 +1,5 @@
-import { indentJson } from '../../json/json-text.ts'
-import { ExplainedError } from '../../explained-error.ts'
+import { indentJson } from '../../../model/json/json-text.ts'
+import { ExplainedError } from '../../../lib/explained-error.ts'
 import { isTextFile, pathOfKey } from '../file-names.ts'
 import { nest } from '../parse/dotted-keys.ts'
 import type { Format } from '../parse/format.ts'

@@ -1,6 +1,6 @@
 import { createReadStream } from 'node:fs'
 import { open, rm, stat, type FileHandle } from 'node:fs/promises'
-import { followLinks, isOnlyDraft, newDraft, replaceFile, writeDraft } from '../disk/draft.ts'
+import { followLinks, isOnlyDraft, newDraft, replaceFile, writeDraft } from '../../lib/disk/draft.ts'
 import type { BackupEnd, BackupHeader } from './header.ts'
 import { BackupError, isEnd, readLastMember } from './members.ts'
 import { decodeEnd, readBackup, verifyBackup, type BackupSummary } from './read.ts'

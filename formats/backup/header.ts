@@ -1,4 +1,4 @@
-import type { LostRange, Settings } from '../types.ts'
+import type { LostRange, Settings } from '../../model/types.ts'
 
 /** Version of the dump format. A release reads only its own version. */
 export const dumpVersion = 1

@@ -1,4 +1,4 @@
-import { ExplainedError } from '../../explained-error.ts'
+import { ExplainedError } from '../../../lib/explained-error.ts'
 import { decodeText, encodingOf } from './decode-text.ts'
 import { selectDocuments, type Selection } from './documents.ts'
 import { parseEnv } from './env.ts'

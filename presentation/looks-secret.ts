@@ -1,4 +1,4 @@
-import { isSealed } from './format.ts'
+import { isSealed } from '../model/sealed/format.ts'
 
 /** The end of a name that announces a secret. `TOKEN_URL` and `passwordFile` only refer to one. */
 const secretName =

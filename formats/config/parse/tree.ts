@@ -1,4 +1,4 @@
-import { stringOr } from '../../json/json-text.ts'
+import { stringOr } from '../../../model/json/json-text.ts'
 
 /**
  * A JSON value. Strings, numbers, booleans and null are JSON texts, because JavaScript numbers lose digits. Objects are

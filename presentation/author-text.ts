@@ -1,4 +1,4 @@
-import type { Attribution } from './access.ts'
+import type { Attribution } from '../model/access.ts'
 
 /** The people behind an identity, as changes and leases name them. */
 export type Responsible = Pick<Attribution, 'root' | 'actor'>

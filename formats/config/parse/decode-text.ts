@@ -1,4 +1,4 @@
-import { ExplainedError } from '../../explained-error.ts'
+import { ExplainedError } from '../../../lib/explained-error.ts'
 
 /**
  * Decodes a file as UTF-8, or as UTF-16 if it starts with the byte order mark of UTF-16. Line ends stay as they are.

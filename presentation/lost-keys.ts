@@ -1,4 +1,4 @@
-import { count, shortList } from './amounts.ts'
+import { count, shortList } from '../lib/amounts.ts'
 import type { Reach } from './responses.ts'
 
 /** Number of keys that one request for their reach accepts. */

@@ -1,4 +1,4 @@
-import { ExplainedError } from '../../explained-error.ts'
+import { ExplainedError } from '../../../lib/explained-error.ts'
 
 const escapes: Record<string, string> = { '\n': '\\n', '\r': '\\r', '\t': '\\t' }
 

@@ -1,5 +1,5 @@
 import type { Fault } from './cluster-faults.ts'
-import { consumerName, type Consumer, type ConsumerList } from './consumer.ts'
+import { consumerName, type Consumer, type ConsumerList } from '../model/consumer.ts'
 
 /** A consumer that is late for longer is stuck. The alert rules have the same limit. */
 const lateSecondsMax = 300

@@ -1,5 +1,5 @@
-import { ExplainedError } from '../../explained-error.ts'
-import { isSealed } from '../../sealed/format.ts'
+import { ExplainedError } from '../../../lib/explained-error.ts'
+import { isSealed } from '../../../model/sealed/format.ts'
 
 /**
  * Returns a line that sh, Docker Compose, dotenv and `changewell import` read as the same value.

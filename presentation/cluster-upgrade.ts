@@ -1,5 +1,5 @@
-import type { Cluster } from './api/responses.ts'
-import { firstClusterVersion } from './cluster-version.ts'
+import type { Cluster } from './responses.ts'
+import { firstClusterVersion } from '../model/cluster-version.ts'
 import type { Node } from './cluster-faults.ts'
 
 /** An upgrade that is not complete. */

@@ -1,4 +1,4 @@
-import type { Health, Member } from './api/responses.ts'
+import type { Health, Member } from './responses.ts'
 
 export interface Node extends Omit<Member, 'role' | 'state'> {
   /** A node that is not a member has other texts. */

@@ -1,6 +1,6 @@
 import { readdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
-import { deleteDrafts } from '../disk/draft.ts'
+import { deleteDrafts } from '../../lib/disk/draft.ts'
 import { readClusterId } from './file.ts'
 
 /** The name of a backup file is its creation time in UTC. Windows allows no colons in file names. */

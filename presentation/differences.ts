@@ -1,5 +1,5 @@
 /* Summaries of changes, for the previews of the command line and the console. */
-import { countText } from './amounts.ts'
+import { countText } from '../lib/amounts.ts'
 
 interface CollectionKeys {
   tenant: string
