@@ -5,7 +5,7 @@ import { Problem } from '../../model/problem.ts'
 import { Type } from '../../lib/schema-type.ts'
 import { Slices } from '../../lib/slices.ts'
 import type { Operation } from '../../model/types.ts'
-import type { PlannedOperation } from '../../storage/read/planned-changes.ts'
+import type { PlannedOperation } from '../../storage/plan/planned-changes.ts'
 import { changeType, data } from '../http/route-schemas.ts'
 import type { WriteRequest } from '../writes/index.ts'
 

@@ -5,7 +5,7 @@ import {
   approvalOf, proposalLimits, type NewEvent, type ProposalContent, type ProposalRecord, type ProposalState,
 } from '../../model/proposal-record.ts'
 import type { AccessCheck, WriteProposal } from '../../model/types.ts'
-import { findInheritedConflict, findProposalConflict } from '../../storage/read/proposal-conflict.ts'
+import { findInheritedConflict, findProposalConflict } from '../../storage/plan/proposal-conflict.ts'
 import { readProposalContent } from '../../storage/read/proposals.ts'
 import { assertNoOtherRollout, finishedRollout } from '../rollouts/stages.ts'
 import { authorRefusal } from './author.ts'

@@ -1,7 +1,7 @@
 import { isRolling, proposalLimits, type ProposalContent, type ProposalRecord } from '../../model/proposal-record.ts'
 import type { Outcome, WriteProposal } from '../../model/types.ts'
 import type { Database } from '../../storage/database/database.ts'
-import { findProposalConflict } from '../../storage/read/proposal-conflict.ts'
+import { findProposalConflict } from '../../storage/plan/proposal-conflict.ts'
 import { readProposalContent } from '../../storage/read/proposals.ts'
 import type { StoredChange } from '../../storage/rows/change.ts'
 import { Rounds, type Clocks } from './rounds.ts'

@@ -3,7 +3,7 @@ import type { Operation as CommandOperation, Outcome, SingleCommand, WriteComman
 import type { NodeId } from '../../../plugins/raft/core/index.ts'
 import type { Database } from '../../../storage/database/database.ts'
 import { readPastValue } from '../../../storage/read/past-values.ts'
-import { planRevert } from '../../../storage/read/revert.ts'
+import { planRevert } from '../../../storage/plan/revert.ts'
 import { readValue } from '../../../storage/read/values.ts'
 import { Violation } from '../../support/consistency/violation.ts'
 import type { IssuedReceipt, Operation, OperationKind, OperationResult } from '../../support/consistency/history.ts'

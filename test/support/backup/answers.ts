@@ -3,7 +3,7 @@ import type { Database } from '../../../storage/database/database.ts'
 import { allChanges, readChanges } from '../../../storage/read/history.ts'
 import { assertReadableAt, readPastCatalog } from '../../../storage/read/past-catalog.ts'
 import { keyHistory, pastValues } from '../../../storage/read/past-values.ts'
-import { planRevert } from '../../../storage/read/revert.ts'
+import { planRevert } from '../../../storage/plan/revert.ts'
 import type { Change } from '../../../storage/rows/change.ts'
 
 export function historyOf ({ store, firstRevision, revision }: Database): Promise<Change[]> {

@@ -2,7 +2,7 @@ import type { StageRequest } from '../../../model/rollout.ts'
 import type { Operation, WriteProposal } from '../../../model/types.ts'
 import { planRollout } from '../../../plugins/rollouts/stages.ts'
 import type { Database } from '../../../storage/database/database.ts'
-import { planProposalContent } from '../../../storage/read/proposal-content.ts'
+import { planProposalContent } from '../../../storage/plan/proposal-content.ts'
 
 /** Returns the write that starts a rollout, or without stages a proposal. It depends only on the data. */
 export async function startProposal (

@@ -2,9 +2,9 @@ import type { ProposalContent, ProposedChange } from '../../model/proposal-recor
 import { Slices } from '../../lib/slices.ts'
 import type { TenantNode } from '../rows/catalog.ts'
 import { isSourceOf, sourcesOf } from '../rows/sources.ts'
-import type { CachedDatabase } from './inheritance.ts'
-import { reachReadsMax } from './reach.ts'
-import { readValue } from './values.ts'
+import type { CachedDatabase } from '../read/inheritance.ts'
+import { reachReadsMax } from '../read/reach.ts'
+import { readValue } from '../read/values.ts'
 
 export interface ProposalReach {
   /** Names of the tenants that inherit at least one change. */

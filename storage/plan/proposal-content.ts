@@ -4,8 +4,8 @@ import { proposalLimits as limits, type ProposalContent, type ProposedChange } f
 import { Slices } from '../../lib/slices.ts'
 import type { Compare, ExpectedCollection, Operation, WriteProposal } from '../../model/types.ts'
 import { expectedCollection, type Catalog, type CollectionRow, type TenantNode } from '../rows/catalog.ts'
-import { readNewestEffectiveValue, sourcesOf, type CachedDatabase } from './inheritance.ts'
-import { currentValues } from './values.ts'
+import { readNewestEffectiveValue, sourcesOf, type CachedDatabase } from '../read/inheritance.ts'
+import { currentValues } from '../read/values.ts'
 
 type Write = Pick<WriteProposal, 'then' | 'expectedTenantNames' | 'expectedCollections' | 'skipsSchemas'>
 

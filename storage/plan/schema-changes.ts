@@ -1,5 +1,5 @@
 import type { Catalog, CollectionRow } from '../rows/catalog.ts'
-import type { UndoStep } from './branch.ts'
+import type { UndoStep } from '../read/branch.ts'
 
 /** Finds the last change that gave each pattern of the current collections another schema. Keeps no schema. */
 export class SchemaChanges {

@@ -7,13 +7,13 @@ import { revisionOfKey, versionKeyName } from '../rows/keys.ts'
 import type { Leases } from '../rows/leases.ts'
 import { sourcesOf } from '../rows/sources.ts'
 import { decodeTenantList, tenantListRange } from '../rows/tenant-lists.ts'
-import { readCatalogHistory, undo } from './branch.ts'
-import { ChangedKeys } from './changed-keys.ts'
+import { readCatalogHistory, undo } from '../read/branch.ts'
+import { ChangedKeys } from '../read/changed-keys.ts'
 import { inheritedDifferences } from './inherited-differences.ts'
-import { findPastTenant } from './past-catalog.ts'
-import { readPastValue, versionsAt } from './past-values.ts'
+import { findPastTenant } from '../read/past-catalog.ts'
+import { readPastValue, versionsAt } from '../read/past-values.ts'
 import { isSameValue, nameNow, PlannedChanges, type Place } from './planned-changes.ts'
-import type { ReadableDatabase } from './readable-database.ts'
+import type { ReadableDatabase } from '../read/readable-database.ts'
 
 type Database = ReadableDatabase & { readonly leases: Pick<Leases, 'keysIn'> }
 

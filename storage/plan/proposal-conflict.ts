@@ -2,7 +2,7 @@ import type { ProposalContent, ProposedChange } from '../../model/proposal-recor
 import { Slices } from '../../lib/slices.ts'
 import type { Compare } from '../../model/types.ts'
 import { isAsExpected, type Catalog } from '../rows/catalog.ts'
-import { readNewestEffectiveValue, sourcesOf, type CachedDatabase } from './inheritance.ts'
+import { readNewestEffectiveValue, sourcesOf, type CachedDatabase } from '../read/inheritance.ts'
 
 /** Number of keys to load together. */
 const chunkSize = 64

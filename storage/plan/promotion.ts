@@ -9,9 +9,9 @@ import type { Catalog, CollectionRow, SchemaRow, TenantNode } from '../rows/cata
 import { valueKey } from '../rows/keys.ts'
 import type { View } from '../rows/store.ts'
 import { decodeValue, isLive } from '../rows/value.ts'
-import { sourcesOf } from './inheritance.ts'
+import { sourcesOf } from '../read/inheritance.ts'
 import type { PlannedOperation } from './planned-changes.ts'
-import { currentValues } from './values.ts'
+import { currentValues } from '../read/values.ts'
 
 /** A promotion lists this many of the keys that stay, for each reason. It counts all of them. */
 export const keptListedMax = 1000

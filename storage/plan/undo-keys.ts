@@ -2,9 +2,9 @@ import type { Problems } from '../../model/problem.ts'
 import type { Authored, CollectionIds, Operation, StoredValue } from '../../model/types.ts'
 import { headOf, type Change } from '../rows/change.ts'
 import { isHeldBy, type Leases } from '../rows/leases.ts'
-import { pastValues, readPastChange, readPastValue, valueOf } from './past-values.ts'
+import { pastValues, readPastChange, readPastValue, valueOf } from '../read/past-values.ts'
 import { changesMax, isSameValue, type Place, type PlannedChanges } from './planned-changes.ts'
-import type { ReadableDatabase } from './readable-database.ts'
+import type { ReadableDatabase } from '../read/readable-database.ts'
 import type { WholeWrite } from './whole-write.ts'
 
 export type Conflict = Omit<Problems['UNDO_CONFLICT'], 'undone'>

@@ -4,12 +4,12 @@ import type { Catalog, CollectionRow, TenantNode } from '../rows/catalog.ts'
 import { versionKeyName } from '../rows/keys.ts'
 import { isSourceOf } from '../rows/sources.ts'
 import type { Store } from '../rows/store.ts'
-import { sortedByBytes, type ChangedKeys } from './changed-keys.ts'
-import { oldestStateOf } from './history-gaps.ts'
-import { allChanges } from './history.ts'
-import { readPastValue, versionsAt } from './past-values.ts'
+import { sortedByBytes, type ChangedKeys } from '../read/changed-keys.ts'
+import { oldestStateOf } from '../read/history-gaps.ts'
+import { allChanges } from '../read/history.ts'
+import { readPastValue, versionsAt } from '../read/past-values.ts'
 import { nameNow } from './planned-changes.ts'
-import type { ReadableDatabase } from './readable-database.ts'
+import type { ReadableDatabase } from '../read/readable-database.ts'
 
 /** Limits the comparison of one collection. */
 const keysMax = 20_000

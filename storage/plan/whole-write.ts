@@ -1,12 +1,12 @@
 import { Problem } from '../../model/problem.ts'
 import { decodeChange, headOf, lastOfWrite, type Change, type Scope } from '../rows/change.ts'
 import { changeRange, revisionOfKey } from '../rows/keys.ts'
-import { oldestStateOf } from './history-gaps.ts'
-import { allChanges, readChange } from './history.ts'
-import { assertReadableAt } from './past-catalog.ts'
+import { oldestStateOf } from '../read/history-gaps.ts'
+import { allChanges, readChange } from '../read/history.ts'
+import { assertReadableAt } from '../read/past-catalog.ts'
 import { changesMax } from './planned-changes.ts'
-import type { ReadableDatabase } from './readable-database.ts'
-import { isWholeWrite, writeStartOf } from './write-bounds.ts'
+import type { ReadableDatabase } from '../read/readable-database.ts'
+import { isWholeWrite, writeStartOf } from '../read/write-bounds.ts'
 
 /** An atomic write of the history, without its values. */
 export interface WholeWrite {
