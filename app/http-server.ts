@@ -4,7 +4,7 @@ import Fastify, {
   type FastifyServerOptions,
 } from 'fastify'
 import { LazyLogger } from '../plugins/http/lazy-logger.ts'
-import { paceClosing } from '../plugins/http/paced-closing.ts'
+import { paceClosing } from '../plugins/connections/paced-closing.ts'
 import { clientErrorHandler, connectHandler, frameworkErrors, type RawResponseHooks } from '../plugins/http/problems/index.ts'
 import { setRequestId } from '../plugins/http/trace.ts'
 import { clusterIdHeader } from '../plugins/storage/cluster-id.ts'

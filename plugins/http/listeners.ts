@@ -2,8 +2,8 @@ import { createServer, type IncomingMessage, type RequestListener, type Server, 
 import type { AddressInfo } from 'node:net'
 import type { FastifyInstance } from 'fastify'
 import fp from 'fastify-plugin'
-import { paceClosing } from './paced-closing.ts'
-import { paceInput } from './paced-input.ts'
+import { paceClosing } from '../connections/paced-closing.ts'
+import { paceInput } from '../connections/paced-input.ts'
 
 declare module 'fastify' {
   interface FastifyInstance {

@@ -6,7 +6,7 @@ import { clientCertificates } from './client-certificate.ts'
 import { logFailedHandshakes } from './handshake-failure.ts'
 import { limitRequestTime } from './http2.ts'
 import { tlsMetrics } from './metrics.ts'
-import { keepDataOfPausedSockets } from './paused-socket.ts'
+import { keepDataOfPausedSockets } from '../connections/paused-socket.ts'
 import type { Tls } from './tls.ts'
 
 export { Http2Response } from './http2.ts'

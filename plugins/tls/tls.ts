@@ -4,7 +4,7 @@ import type { Bundle } from './bundle.ts'
 import { altNamesOf, daysLeft, formatDate, subjectOf } from './certificates.ts'
 import { Credentials, type LoadResult } from './credentials.ts'
 import { PeerTls } from './peer-tls.ts'
-import { ReconnectQueue } from './reconnect-queue.ts'
+import { ReconnectQueue } from '../connections/reconnect-queue.ts'
 import { tlsFilesOf, type TlsSettings } from './settings.ts'
 
 /** Interval between checks for changed files. */

@@ -4,7 +4,7 @@ import {
 } from '../../model/access.ts'
 import { decodeCommand, encodeCommand } from '../../model/command.ts'
 import type { Command } from '../../model/types.ts'
-import { TokenSweeper } from '../../plugins/raft/token-sweeper.ts'
+import { TokenSweeper } from '../../plugins/retention/token-sweeper.ts'
 import { RestoredAccess } from '../../storage/backup/access-lines.ts'
 import { Database } from '../../storage/database/database.ts'
 import { readAudit } from '../../storage/read/access.ts'

@@ -1,7 +1,7 @@
 import fc from 'fast-check'
 import t from 'tap'
 import type { Command, Settings } from '../../model/types.ts'
-import { nextTrim } from '../../plugins/raft/history-limits.ts'
+import { nextTrim } from '../../plugins/retention/history-limits.ts'
 import { Database } from '../../storage/database/database.ts'
 import { allKeys } from '../../storage/rows/keys.ts'
 import { applyAll } from '../support/database/filled-database.ts'

@@ -1,7 +1,7 @@
 import { pino } from 'pino'
 import { test } from 'tap'
 import { BinaryWriter } from '../../lib/binary.ts'
-import { Housekeeping } from '../../plugins/raft/housekeeping.ts'
+import { Housekeeping } from '../../plugins/retention/housekeeping.ts'
 import { Database } from '../../storage/database/database.ts'
 import { readReceipt } from '../../storage/read/receipts.ts'
 import { chunkKey, metaKeys } from '../../storage/rows/keys.ts'

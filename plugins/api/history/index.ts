@@ -17,7 +17,7 @@ import {
 } from '../../http/route-schemas.ts'
 import { sendJson } from '../../http/send-json.ts'
 import { isSubmission, submit } from '../../proposals/submit.ts'
-import { deletesLeftover } from '../../rollouts/leftovers.ts'
+import { deletesLeftover } from '../../proposals/rollouts/leftovers.ts'
 import { assertReadable, pastQuery, pastRevisionOf } from '../past-revision.ts'
 import {
   messageOf, operationsOf, plannedChange, planNotes, renderPlan, renderWithChanges, shouldPlanAgain, writePlan,

@@ -9,8 +9,8 @@ import { referenceTo } from '../../http/references.ts'
 import { expiryOf } from '../../proposals/keeper.ts'
 import { Permitted } from '../../proposals/permitted.ts'
 import type { Submitted } from '../../proposals/submit.ts'
-import { progressStoreMs } from '../../rollouts/bake.ts'
-import { stagedChanges } from '../../rollouts/stages.ts'
+import { progressStoreMs } from '../../proposals/rollouts/bake.ts'
+import { stagedChanges } from '../../proposals/rollouts/stages.ts'
 import type { proposal, submitted } from './schemas.ts'
 
 type Shown = Static<typeof proposal>

@@ -2,8 +2,8 @@ import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
 import type { FastifyInstance, FastifyRequest } from 'fastify'
 import fp from 'fastify-plugin'
-import { paceInput } from '../paced-input.ts'
-import { canInterceptInput, onInterceptable } from '../raw-input.ts'
+import { paceInput } from '../../connections/paced-input.ts'
+import { canInterceptInput, onInterceptable } from '../../connections/raw-input.ts'
 import { Connection, jsonType, type ConnectionOptions, type FastHandler } from './connection.ts'
 
 /** The parts of a request that exist on both paths. */

@@ -6,8 +6,8 @@ import * as core from '../../../plugins/raft/core/index.ts'
 import * as driver from '../../../plugins/raft/replica/driver.ts'
 import * as expiryClock from '../../../plugins/raft/replica/expiry-clock.ts'
 import * as keeper from '../../../plugins/proposals/keeper.ts'
-import * as alarms from '../../../plugins/rollouts/alarms.ts'
-import * as rolloutDriver from '../../../plugins/rollouts/driver.ts'
+import * as alarms from '../../../plugins/proposals/rollouts/alarms.ts'
+import * as rolloutDriver from '../../../plugins/proposals/rollouts/driver.ts'
 import * as database from '../../../storage/database/database.ts'
 import * as receipts from '../../../storage/read/receipts.ts'
 import { bundleOptions } from '../../support/build.ts'
@@ -47,7 +47,7 @@ export async function compileCode (folder: string): Promise<void> {
     entryPoints: [
       'plugins/raft/core/index.ts', 'plugins/raft/replica/driver.ts', 'storage/database/database.ts', 'storage/read/receipts.ts',
       'plugins/expiry/expirer.ts', 'plugins/raft/replica/expiry-clock.ts',
-      'plugins/proposals/keeper.ts', 'plugins/rollouts/alarms.ts', 'plugins/rollouts/driver.ts',
+      'plugins/proposals/keeper.ts', 'plugins/proposals/rollouts/alarms.ts', 'plugins/proposals/rollouts/driver.ts',
     ],
     outdir: 'compiled',
     ...bundleOptions,
@@ -67,7 +67,7 @@ export async function loadCode (folder: string): Promise<CodeUnderTest> {
   const { Expirer } = await load('plugins/expiry/expirer.js') as typeof expirer
   const { ExpiryClock } = await load('plugins/raft/replica/expiry-clock.js') as typeof expiryClock
   const { ProposalKeeper } = await load('plugins/proposals/keeper.js') as typeof keeper
-  const { RolloutAlarms } = await load('plugins/rollouts/alarms.js') as typeof alarms
-  const { RolloutDriver } = await load('plugins/rollouts/driver.js') as typeof rolloutDriver
+  const { RolloutAlarms } = await load('plugins/proposals/rollouts/alarms.js') as typeof alarms
+  const { RolloutDriver } = await load('plugins/proposals/rollouts/driver.js') as typeof rolloutDriver
   return { Core, Driver, Database, readReceipt, Expirer, ExpiryClock, ProposalKeeper, RolloutAlarms, RolloutDriver }
 }

@@ -1,6 +1,6 @@
 import type { Mutant } from './mutant.ts'
 
-const run = 'plugins/rollouts/run.ts'
+const run = 'plugins/proposals/rollouts/run.ts'
 const step = 'storage/apply/proposal-step.ts'
 
 /** Bugs in rollouts. */
@@ -47,7 +47,7 @@ export const rolloutMutants: readonly Mutant[] = [
   {
     name: 'the pause of a rollout counts as baking',
     mistake: 27,
-    edits: [{ file: 'plugins/rollouts/bake.ts', find: 'this.#healthyAt = null', replace: '' }],
+    edits: [{ file: 'plugins/proposals/rollouts/bake.ts', find: 'this.#healthyAt = null', replace: '' }],
     seed: 352,
     invariant: 'full baking time',
   },

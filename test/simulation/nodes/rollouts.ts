@@ -1,7 +1,7 @@
 import type { Consumer } from '../../../model/consumer.ts'
 import type { LeaderContext } from '../../../plugins/proposals/keeper.ts'
 import type { SurveyRange } from '../../../plugins/consumers/tenant-survey.ts'
-import type { RolloutAlarms } from '../../../plugins/rollouts/alarms.ts'
+import type { RolloutAlarms } from '../../../plugins/proposals/rollouts/alarms.ts'
 import type { Environment } from '../environment/environment.ts'
 import type { Cluster } from './cluster.ts'
 import { startMillis } from './initial-state.ts'

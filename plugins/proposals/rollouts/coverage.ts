@@ -1,6 +1,6 @@
 /* Determines which values of a stage reach a running program. */
-import { count } from '../../lib/amounts.ts'
-import type { Consumer } from '../../model/consumer.ts'
+import { count } from '../../../lib/amounts.ts'
+import type { Consumer } from '../../../model/consumer.ts'
 import type { Overrides } from './stages.ts'
 import { isRunning } from './verdict.ts'
 

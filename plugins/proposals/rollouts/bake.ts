@@ -1,6 +1,6 @@
-import type { Consumer } from '../../model/consumer.ts'
-import type { HealthCheck, Stage } from '../../model/rollout.ts'
-import type { LeaderContext } from '../proposals/keeper.ts'
+import type { Consumer } from '../../../model/consumer.ts'
+import type { HealthCheck, Stage } from '../../../model/rollout.ts'
+import type { LeaderContext } from '../keeper.ts'
 import type { Health } from './health-check.ts'
 
 export interface BakeContext extends Pick<LeaderContext, 'database' | 'now'> {

@@ -1,5 +1,5 @@
-import { isRolling, type ProposalRecord } from '../../model/proposal-record.ts'
-import { Rounds } from '../proposals/rounds.ts'
+import { isRolling, type ProposalRecord } from '../../../model/proposal-record.ts'
+import { Rounds } from '../rounds.ts'
 import { RolloutRun, type RolloutContext } from './run.ts'
 import { currentStageOf } from './stages.ts'
 

@@ -1,9 +1,9 @@
 /* Decides from the reports of its consumers whether a stage is healthy. */
-import { count } from '../../lib/amounts.ts'
-import { consumerName, consumerProblem, type Consumer } from '../../model/consumer.ts'
-import type { ProposalRecord } from '../../model/proposal-record.ts'
-import type { Stage } from '../../model/rollout.ts'
-import type { Catalog } from '../../storage/rows/catalog.ts'
+import { count } from '../../../lib/amounts.ts'
+import { consumerName, consumerProblem, type Consumer } from '../../../model/consumer.ts'
+import type { ProposalRecord } from '../../../model/proposal-record.ts'
+import type { Stage } from '../../../model/rollout.ts'
+import type { Catalog } from '../../../storage/rows/catalog.ts'
 
 /** The write of a stage: the changes after `since`, up to `until`. */
 export interface StageWrite {

@@ -1,10 +1,10 @@
-import type { Consumer } from '../../model/consumer.ts'
-import { isRolling, type ProposalRecord } from '../../model/proposal-record.ts'
-import { hasStarted, type Stage } from '../../model/rollout.ts'
-import type { Report } from '../consumers/reports.ts'
-import type { LeaderContext } from '../proposals/keeper.ts'
-import { Rounds } from '../proposals/rounds.ts'
-import { abortWrite, assertApplied } from '../proposals/step-writes.ts'
+import type { Consumer } from '../../../model/consumer.ts'
+import { isRolling, type ProposalRecord } from '../../../model/proposal-record.ts'
+import { hasStarted, type Stage } from '../../../model/rollout.ts'
+import type { Report } from '../../consumers/reports.ts'
+import type { LeaderContext } from '../keeper.ts'
+import { Rounds } from '../rounds.ts'
+import { abortWrite, assertApplied } from '../step-writes.ts'
 import { judge, stageWriteOf, type StageWrite } from './verdict.ts'
 
 export interface AlarmContext extends LeaderContext {

@@ -1,9 +1,9 @@
 import { setMaxListeners } from 'node:events'
 import { get as httpGet, type IncomingMessage } from 'node:http'
 import { get as httpsGet } from 'node:https'
-import { withDeadline } from '../../discovery/deadline.ts'
-import { serialLookupWithoutTimeout } from '../../discovery/names.ts'
-import type { HealthCheck } from '../../model/rollout.ts'
+import { withDeadline } from '../../../discovery/deadline.ts'
+import { serialLookupWithoutTimeout } from '../../../discovery/names.ts'
+import type { HealthCheck } from '../../../model/rollout.ts'
 
 /** `failed` aborts a rollout, and `unknown` pauses it. Readers of the tenant see the reason, but not the response. */
 export type Health = { result: 'good' } | { result: 'failed' | 'unknown', reason: string }
