@@ -67,7 +67,7 @@ const long = {
   'test/raft/snapshots': ['files'],
   'test/rollouts': ['commands', 'faults', 'health', 'hooks', 'other-writes'],
   'test/schemas': ['commands', 'races', 'slow-schemas'],
-  'test/shares': ['greedy'],
+  'test/fairness': ['greedy'],
   'test/snapshot': ['snapshot'],
   'test/storage': ['change-blocks', 'damage', 'pending-values', 'rocksdb', 'space', 'thread-pool'],
   'test/tls': ['ca-rotation', 'listeners'],

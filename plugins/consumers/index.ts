@@ -1,7 +1,7 @@
 import type { FastifyInstance } from 'fastify'
 import fp from 'fastify-plugin'
 import type { Consumer, ConsumerList } from '../../model/consumer.ts'
-import { FairSemaphore } from '../shares/fair-semaphore.ts'
+import { FairSemaphore } from '../fairness/fair-semaphore.ts'
 import { Arrivals, msUntilReturned, tickMs } from './arrivals.ts'
 import { consumerMetrics } from './metrics.ts'
 import { Reports, type AgedReport, type Gap, type Report } from './reports.ts'

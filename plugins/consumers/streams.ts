@@ -2,7 +2,7 @@
  * A stream that closes and does not return shows that a consumer has died. An open stream confirms nothing, because a
  * frozen process or a proxy can keep it open (docs/decisions/0175).
  */
-import { SharedLimit } from '../shares/shared-limit.ts'
+import { SharedLimit } from '../fairness/fair-limit.ts'
 import type { AgedReport } from './reports.ts'
 
 /** The streams of some consumers on one node, by their `streamKey`. */

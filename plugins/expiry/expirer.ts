@@ -3,7 +3,7 @@ import type { Authored, ExpiringKey, Outcome, Proposal } from '../../model/types
 import type { Database, ExpiryNews } from '../../storage/database/database.ts'
 import { readExpiringKeys } from '../../storage/read/expiry.ts'
 import { isHeldBy } from '../../storage/rows/leases.ts'
-import type { LeaderTime } from '../raft/replica/expiry-clock.ts'
+import type { LeaderTime } from '../raft/runtime/expiry-clock.ts'
 import { LeaseTimers } from './lease-timers.ts'
 
 export interface ExpirerOptions {

@@ -1,5 +1,5 @@
 import type { Lease, Leases } from '../../storage/rows/leases.ts'
-import type { LeaderTime } from '../raft/replica/expiry-clock.ts'
+import type { LeaderTime } from '../raft/runtime/expiry-clock.ts'
 
 /** The times at which leases end, on the expiry clock. They exist only in the memory of the leader of one term. */
 export class LeaseTimers {

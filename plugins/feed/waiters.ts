@@ -2,7 +2,7 @@ import type { FastifyReply } from 'fastify'
 import type { Change } from '../../storage/rows/change.ts'
 import { Problem } from '../../model/problem.ts'
 import { TurnQueue } from '../../lib/turn-queue.ts'
-import { SharedLimit } from '../shares/shared-limit.ts'
+import { SharedLimit } from '../fairness/fair-limit.ts'
 
 interface Waiter {
   matches: (change: Change) => boolean

@@ -1,6 +1,6 @@
 import type { FastifyInstance } from 'fastify'
 import fp from 'fastify-plugin'
-import { ownerOf } from '../shares/owner.ts'
+import { ownerOf } from '../fairness/owner.ts'
 import { LockManager } from './manager.ts'
 import { lockMetrics } from './metrics.ts'
 

@@ -3,7 +3,7 @@ import type { Catalog } from '../../storage/rows/catalog.ts'
 import { segmentsMax } from '../../model/names.ts'
 import { Problem } from '../../model/problem.ts'
 import type { WriteProposal, Operation } from '../../model/types.ts'
-import { SharedLimit } from '../shares/shared-limit.ts'
+import { SharedLimit } from '../fairness/fair-limit.ts'
 import { LockTable, modes, type Hold, type Lock, type LockedResource } from './table.ts'
 
 export interface LockManagerOptions {

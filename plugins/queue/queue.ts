@@ -4,8 +4,8 @@ import { BinaryReader, BinaryWriter } from '../../lib/binary.ts'
 import { Problem } from '../../model/problem.ts'
 import { decodeProposal, encodeProposal, UnknownCommandError } from '../../model/command.ts'
 import type { Outcome, Receipt, WriteProposal } from '../../model/types.ts'
-import { ownerOf } from '../shares/owner.ts'
-import { SharedLimit } from '../shares/shared-limit.ts'
+import { ownerOf } from '../fairness/owner.ts'
+import { SharedLimit } from '../fairness/fair-limit.ts'
 import type { QueueFile } from './file.ts'
 
 type Origin = NonNullable<Parameters<FastifyInstance['raft']['propose']>[1]>

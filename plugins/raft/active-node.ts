@@ -8,7 +8,7 @@ import { PeerLocator } from './membership/peer-locator.ts'
 import { MembershipReconciler } from './membership/reconciler.ts'
 import type { RaftNodeOptions } from './node-options.ts'
 import type { Identify } from './peer-api/identity.ts'
-import { Replica } from './replica/replica.ts'
+import { Replica } from './runtime/runtime.ts'
 import type { Snapshots } from './snapshot-transfer/index.ts'
 import type { Transport } from './transport/index.ts'
 

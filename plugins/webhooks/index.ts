@@ -2,7 +2,7 @@ import type { FastifyInstance } from 'fastify'
 import fp from 'fastify-plugin'
 import { requestKey } from '../../storage/rows/keys.ts'
 import { decodeRequest } from '../../storage/rows/outcomes.ts'
-import { ownerOf } from '../shares/owner.ts'
+import { ownerOf } from '../fairness/owner.ts'
 import { hookMetrics } from './metrics.ts'
 import { HookValidator, type WriteIdentity } from './validator.ts'
 

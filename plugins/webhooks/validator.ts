@@ -4,7 +4,7 @@ import type { Catalog } from '../../storage/rows/catalog.ts'
 import { Problem } from '../../model/problem.ts'
 import { receiptRequestKey } from '../../model/receipt.ts'
 import type { Webhook, WriteCommand } from '../../model/types.ts'
-import { SharedLimit } from '../shares/shared-limit.ts'
+import { SharedLimit } from '../fairness/fair-limit.ts'
 import { callHook, type Verdict } from './call.ts'
 import { inputFor, renderPayload } from './payload.ts'
 

@@ -3,7 +3,7 @@ import {
   type TokenRecord,
 } from '../../model/access.ts'
 import { Problem } from '../../model/problem.ts'
-import { hasRoom } from '../../model/shares.ts'
+import { hasRoom } from '../../model/fairness.ts'
 import type { AccessCheck, AccessCommand, TokensUsedCommand } from '../../model/types.ts'
 import { ownerOfToken, placesOf, type AccessRecords } from '../rows/access-records.ts'
 import type { AccessItem } from '../rows/access.ts'

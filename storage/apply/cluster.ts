@@ -9,7 +9,7 @@ import { metaKeys, nodeRowKey } from '../rows/keys.ts'
 import { reconfiguredNodes, leavingNode, updatedNode, type NodeRecord } from './nodes.ts'
 import { firstClusterVersion } from '../../model/cluster-version.ts'
 import { Problem } from '../../model/problem.ts'
-import type { Staging } from './staging.ts'
+import type { Staging } from './workspace.ts'
 import type {
   AccessCommand, Audited, BootstrapCommand, ClusterVersionCommand, LostRange, NodeCommand, NodeRemoveCommand, Settings,
   SettingsCommand, TokensUsedCommand,

@@ -12,7 +12,7 @@ import type { Cluster } from './cluster.ts'
 import { executeExpiry, neededKeys } from './expiry.ts'
 import { executeStep } from './proposal-step.ts'
 import { forget, trim, trimTenants } from './retention.ts'
-import { MissingRows, type Staging } from './staging.ts'
+import { MissingRows, type Staging } from './workspace.ts'
 import { executeWrite, neededValues } from './write.ts'
 
 const noFingerprint = Buffer.alloc(16)

@@ -3,7 +3,7 @@ import type { Command, Outcome, SingleCommand, WriteCommand } from '../../model/
 import type { AppliedConfiguration } from '../rows/meta.ts'
 import type { Cluster } from './cluster.ts'
 import { tryExecute } from './command.ts'
-import { MissingRows, type Staging } from './staging.ts'
+import { MissingRows, type Staging } from './workspace.ts'
 
 /** After commands with this many row operations, other work runs before the batch continues. */
 const effectsPerTurn = 4096

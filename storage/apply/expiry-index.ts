@@ -1,12 +1,12 @@
 import { leasedKeysMax, leaseKeysMax } from '../../model/expiry.ts'
 import { Problem } from '../../model/problem.ts'
-import { hasRoom } from '../../model/shares.ts'
+import { hasRoom } from '../../model/fairness.ts'
 import type { Authored, Expiry, KeyIds, Operation } from '../../model/types.ts'
 import { collectionNames } from '../rows/catalog.ts'
 import { expiryIndexKey, previousOf } from '../rows/expiry.ts'
 import { isHeldBy, ownerOf } from '../rows/leases.ts'
 import { setLease } from './set-lease.ts'
-import type { Staging } from './staging.ts'
+import type { Staging } from './workspace.ts'
 
 const emptyValue = Buffer.alloc(0)
 

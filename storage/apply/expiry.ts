@@ -1,7 +1,7 @@
 import { leasesMax } from '../../model/expiry.ts'
 import { timestampText } from '../../model/json/raw-json.ts'
 import { Problem } from '../../model/problem.ts'
-import { hasRoom } from '../../model/shares.ts'
+import { hasRoom } from '../../model/fairness.ts'
 import type {
   Authored, ExpiringKey, ExpiryCommand, KeyIds, LeaseGrant, LeaseGrantCommand, LeaseRevokeCommand, Operation,
   OperationResult,
@@ -12,7 +12,7 @@ import { expiryIndexKey } from '../rows/expiry.ts'
 import { metaKeys } from '../rows/keys.ts'
 import { ownerOf, type Lease, type Leases } from '../rows/leases.ts'
 import { setLease } from './set-lease.ts'
-import type { Staging } from './staging.ts'
+import type { Staging } from './workspace.ts'
 import { Writer } from './write.ts'
 
 export type LeaseOrExpiryCommand = ExpiryCommand | LeaseGrantCommand | LeaseRevokeCommand

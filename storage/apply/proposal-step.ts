@@ -10,7 +10,7 @@ import { sourcesOf } from '../rows/sources.ts'
 import { isCurrent } from './access.ts'
 import { assertRoomFor, dropClosedProposals, setCounters, setProposal } from './proposal-table.ts'
 import { setLease } from './set-lease.ts'
-import type { Staging } from './staging.ts'
+import type { Staging } from './workspace.ts'
 import { executeWrite } from './write.ts'
 
 type Result = ReturnType<typeof executeWrite>

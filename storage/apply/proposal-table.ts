@@ -1,11 +1,11 @@
 import { Problem } from '../../model/problem.ts'
 import { isActive, proposalLimits as limits, type ProposalRecord } from '../../model/proposal-record.ts'
-import { hasRoom } from '../../model/shares.ts'
+import { hasRoom } from '../../model/fairness.ts'
 import {
   bytesOfProposal, ownerOfProposal, proposalContentKey, proposalCountersKey, proposalRecordKey, type ProposalCounters,
   type Proposals,
 } from '../rows/proposals.ts'
-import type { Staging } from './staging.ts'
+import type { Staging } from './workspace.ts'
 
 /* Stores proposals in their rows and in memory, within the limits of the table. */
 

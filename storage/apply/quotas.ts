@@ -1,7 +1,7 @@
 import { Problem } from '../../model/problem.ts'
 import type { TenantLimits } from '../../model/types.ts'
 import { schemaBytesOf } from '../rows/catalog.ts'
-import type { Staging } from './staging.ts'
+import type { Staging } from './workspace.ts'
 
 type Savepoint = ReturnType<Staging['savepoint']>
 

@@ -13,7 +13,7 @@ import { firstListed } from '../rows/tenant-lists.ts'
 import { noUsage } from '../rows/usage.ts'
 import { valueRevision } from '../rows/value.ts'
 import { encodeTrimmedVersion, versionKeyOf } from '../rows/versions.ts'
-import type { RangeRow, Staging } from './staging.ts'
+import type { RangeRow, Staging } from './workspace.ts'
 
 /** Maximum number of rows that one command removes. Limits the size of a batch. */
 const rowsMax = 1000

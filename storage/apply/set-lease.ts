@@ -1,5 +1,5 @@
 import { encodeLease, leaseRowKey, type Lease } from '../rows/leases.ts'
-import type { Staging } from './staging.ts'
+import type { Staging } from './workspace.ts'
 
 /**
  * Stores a lease in its row and in memory.

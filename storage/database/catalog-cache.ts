@@ -6,7 +6,7 @@ import { readFile, rm, writeFile } from 'node:fs/promises'
 import { crc32c } from '@node-rs/crc32'
 import { Catalog, rowOf, type CollectionRow, type TenantRow } from '../rows/catalog.ts'
 import { encodePosition, type Position } from '../rows/meta.ts'
-import { UndoIndex, type UndoIndexContent } from '../rows/undo-index.ts'
+import { UndoIndex, type UndoIndexContent } from '../rows/inverse-index.ts'
 import { UsageCounters } from '../rows/usage-counters.ts'
 
 export interface CachedState {

@@ -23,7 +23,7 @@ import { chunksUntil, OutcomeChunks } from '../rows/outcomes.ts'
 import { Proposals } from '../rows/proposals.ts'
 import { firstRow, type Store, type View } from '../rows/store.ts'
 import { firstListed, TenantLists } from '../rows/tenant-lists.ts'
-import { UndoIndex } from '../rows/undo-index.ts'
+import { UndoIndex } from '../rows/inverse-index.ts'
 import { UsageCounters } from '../rows/usage-counters.ts'
 import { takeCatalogCache } from './catalog-cache.ts'
 

@@ -1,4 +1,4 @@
-import type { Staging } from '../apply/staging.ts'
+import type { Staging } from '../apply/workspace.ts'
 import type { PendingValues } from '../engine/pending-values.ts'
 import type { RowCache } from '../engine/row-cache.ts'
 import { StoredChange } from '../rows/change.ts'

@@ -4,7 +4,7 @@ import { Catalog, rowOf, type CollectionRow, type Mutation } from '../rows/catal
 import { catalogRevisionKey, catalogRevisionRange, metaKeys, revisionOfKey } from '../rows/keys.ts'
 import { decodePosition } from '../rows/meta.ts'
 import type { View } from '../rows/store.ts'
-import type { Replacement } from '../rows/undo-index.ts'
+import type { Replacement } from '../rows/inverse-index.ts'
 import { readCatalog } from './catalog.ts'
 import type { ReadableDatabase } from './readable-database.ts'
 

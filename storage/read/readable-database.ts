@@ -1,7 +1,7 @@
 import type { Catalog } from '../rows/catalog.ts'
 import type { HistoryGap } from '../rows/history-gap.ts'
 import type { Store } from '../rows/store.ts'
-import type { UndoIndex } from '../rows/undo-index.ts'
+import type { UndoIndex } from '../rows/inverse-index.ts'
 
 /** The members of `Database` that queries use. */
 export interface ReadableDatabase {

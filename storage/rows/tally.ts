@@ -1,4 +1,4 @@
-import type { Use } from '../../model/shares.ts'
+import type { Use } from '../../model/fairness.ts'
 
 /** An amount for each owner. An owner without an amount takes no memory. */
 export class Tally {

@@ -3,7 +3,7 @@ import { supportedClusterVersion } from '../../model/cluster-version.ts'
 import { decodeCommand, encodeCommand } from '../../model/command.ts'
 import { receiptIdBytes } from '../../model/receipt.ts'
 import type { Command, Settings, WriteCommand } from '../../model/types.ts'
-import { decodeForwarded, encodeForwarded } from '../../plugins/raft/proposals/forwarding.ts'
+import { decodeForwarded, encodeForwarded } from '../../plugins/raft/requests/forwarding.ts'
 
 const timestamp = 1
 const id = '0123456789abcdef'

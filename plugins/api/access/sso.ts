@@ -5,7 +5,7 @@ import { Type } from '../../../lib/schema-type.ts'
 import { clientNetwork } from '../../auth/credentials/failure-limiter.ts'
 import { SignIn, type Proof } from '../../auth/jwt/sign-in.ts'
 import { missing, problems } from '../../http/route-schemas.ts'
-import { SharedLimit } from '../../shares/shared-limit.ts'
+import { SharedLimit } from '../../fairness/fair-limit.ts'
 import { issuerParams } from './issuers.ts'
 
 const text = (description: string) => Type.String({ minLength: 1, maxLength: 16_384, description, examples: [missing] })

@@ -4,7 +4,7 @@ import { Problem } from '../../../model/problem.ts'
 import { Slices } from '../../../lib/slices.ts'
 import type { Outcome } from '../../../model/types.ts'
 import type { RenderedProblem } from '../../http/problems/render.ts'
-import { objectBytes } from '../../shares/bodies.ts'
+import { objectBytes } from '../../fairness/bodies.ts'
 import type { RejectedOutcome, SuccessfulOutcome } from '../../writes/index.ts'
 import { LineSplitter } from '../../../lib/line-splitter.ts'
 

@@ -5,7 +5,7 @@ import type { TenantNode } from '../../../storage/rows/catalog.ts'
 import { anonymous, type Principal } from '../../auth/credentials/principal.ts'
 import type { Report } from '../../consumers/reports.ts'
 import { streamKey } from '../../consumers/streams.ts'
-import { ownerOf } from '../../shares/owner.ts'
+import { ownerOf } from '../../fairness/owner.ts'
 
 export interface ReportBody extends Partial<ConsumerReport> {
   name: string

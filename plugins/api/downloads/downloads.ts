@@ -2,7 +2,7 @@ import { Readable } from 'node:stream'
 import type { FastifyInstance, FastifyRequest } from 'fastify'
 import { Problem } from '../../../model/problem.ts'
 import type { View } from '../../../storage/rows/store.ts'
-import { SharedLimit } from '../../shares/shared-limit.ts'
+import { SharedLimit } from '../../fairness/fair-limit.ts'
 
 /** An export of the database at one revision. */
 interface Export {

@@ -1,5 +1,5 @@
 import { Problem } from '../../../model/problem.ts'
-import { SharedLimit } from '../../shares/shared-limit.ts'
+import { SharedLimit } from '../../fairness/fair-limit.ts'
 
 export interface TurnsOptions {
   waitSeconds: number

@@ -1,7 +1,7 @@
 import { Problem } from '../../../model/problem.ts'
 import type { NodeRecord } from '../../../storage/database/database.ts'
 import { allVoters, type NodeId } from '../core/index.ts'
-import type { Replica } from '../replica/replica.ts'
+import type { Replica } from '../runtime/runtime.ts'
 import type { PeerStatus } from '../transport/index.ts'
 
 export interface AvailabilityOptions {

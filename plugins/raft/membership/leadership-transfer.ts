@@ -1,6 +1,6 @@
 import type { Database, NodeRecord } from '../../../storage/database/database.ts'
 import type { MemberStatus, NodeId } from '../core/index.ts'
-import { waitFor, type Replica } from '../replica/replica.ts'
+import { waitFor, type Replica } from '../runtime/runtime.ts'
 
 export interface LeadershipTransferOptions {
   replica: Pick<Replica, 'leader' | 'isLeader' | 'status' | 'failure' | 'watch' | 'transferLeadership'>

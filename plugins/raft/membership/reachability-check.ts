@@ -1,7 +1,7 @@
 import { Problem } from '../../../model/problem.ts'
 import type { NodeId } from '../core/index.ts'
 import type { Identify } from '../peer-api/identity.ts'
-import { methods } from '../proposals/forwarding.ts'
+import { methods } from '../requests/forwarding.ts'
 import type { PeerStatus, Transport } from '../transport/index.ts'
 
 export interface ReachabilityCheckOptions {

@@ -1,6 +1,6 @@
 import type { Database, NodeRecord } from '../../../storage/database/database.ts'
 import { isJoint, isVoter, type Configuration, type MemberChange, type MemberStatus, type NodeId } from '../core/index.ts'
-import type { Replica } from '../replica/replica.ts'
+import type { Replica } from '../runtime/runtime.ts'
 import { bestTransferee } from './leadership-transfer.ts'
 
 export interface MembershipReconcilerOptions {

@@ -3,9 +3,9 @@ import type { FastifyBaseLogger } from 'fastify'
 import { firstClusterVersion } from '../../../model/cluster-version.ts'
 import type { Database } from '../../../storage/database/database.ts'
 import type { NodeId } from '../core/index.ts'
-import type { LeaderQueries } from '../proposals/leader-queries.ts'
-import { WriteTimer } from '../proposals/write-timer.ts'
-import type { Replica } from '../replica/replica.ts'
+import type { LeaderQueries } from '../requests/leader-queries.ts'
+import { WriteTimer } from '../requests/write-timer.ts'
+import type { Replica } from '../runtime/runtime.ts'
 
 export interface VersionRaiserOptions {
   database: Pick<Database, 'clusterVersion' | 'applied'>

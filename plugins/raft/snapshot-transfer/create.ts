@@ -6,7 +6,7 @@ import type { Database } from '../../../storage/database/database.ts'
 import { createFileImage, newCopyId } from '../../../storage/snapshots/file-image.ts'
 import { createImage, type ImageHeader } from '../../../storage/snapshots/image.ts'
 import type { Snapshot } from '../core/index.ts'
-import { configurationOf } from '../replica/configuration-row.ts'
+import { configurationOf } from '../runtime/configuration-row.ts'
 import type { ImageDirectory, ImageFile } from './image-directory.ts'
 
 export interface SnapshotCreatorOptions {

@@ -2,8 +2,8 @@ import pino from 'pino'
 import t from 'tap'
 import type { Proposal } from '../../../model/types.ts'
 import { VersionRaiser, type VersionRaiserOptions } from '../../../plugins/raft/membership/version-raiser.ts'
-import { Router, type RouterOptions } from '../../../plugins/raft/proposals/router.ts'
-import type { Replica } from '../../../plugins/raft/replica/replica.ts'
+import { Router, type RouterOptions } from '../../../plugins/raft/requests/router.ts'
+import type { Replica } from '../../../plugins/raft/runtime/runtime.ts'
 import { startNode } from '../../support/node.ts'
 
 interface Leader {

@@ -1,6 +1,6 @@
 import type { Outcome } from '../../../model/types.ts'
 import type { Entry, Message } from '../../../plugins/raft/core/index.ts'
-import type { ApplyRequest, PersistRequest } from '../../../plugins/raft/replica/driver.ts'
+import type { ApplyRequest, PersistRequest } from '../../../plugins/raft/runtime/driver.ts'
 import type { CommittedLog } from '../../support/consistency/committed-log.ts'
 import type { Plan } from '../environment/plan.ts'
 import type { SimNode } from '../nodes/node.ts'

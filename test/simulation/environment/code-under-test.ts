@@ -3,8 +3,8 @@ import { pathToFileURL } from 'node:url'
 import { build } from 'esbuild'
 import * as expirer from '../../../plugins/expiry/expirer.ts'
 import * as core from '../../../plugins/raft/core/index.ts'
-import * as driver from '../../../plugins/raft/replica/driver.ts'
-import * as expiryClock from '../../../plugins/raft/replica/expiry-clock.ts'
+import * as driver from '../../../plugins/raft/runtime/driver.ts'
+import * as expiryClock from '../../../plugins/raft/runtime/expiry-clock.ts'
 import * as keeper from '../../../plugins/proposals/keeper.ts'
 import * as alarms from '../../../plugins/proposals/rollouts/alarms.ts'
 import * as rolloutDriver from '../../../plugins/proposals/rollouts/driver.ts'
@@ -45,8 +45,8 @@ export async function compileCode (folder: string): Promise<void> {
   await build({
     absWorkingDir: folder,
     entryPoints: [
-      'plugins/raft/core/index.ts', 'plugins/raft/replica/driver.ts', 'storage/database/database.ts', 'storage/read/receipts.ts',
-      'plugins/expiry/expirer.ts', 'plugins/raft/replica/expiry-clock.ts',
+      'plugins/raft/core/index.ts', 'plugins/raft/runtime/driver.ts', 'storage/database/database.ts', 'storage/read/receipts.ts',
+      'plugins/expiry/expirer.ts', 'plugins/raft/runtime/expiry-clock.ts',
       'plugins/proposals/keeper.ts', 'plugins/proposals/rollouts/alarms.ts', 'plugins/proposals/rollouts/driver.ts',
     ],
     outdir: 'compiled',
@@ -61,11 +61,11 @@ export async function compileCode (folder: string): Promise<void> {
 export async function loadCode (folder: string): Promise<CodeUnderTest> {
   const load = (path: string): Promise<unknown> => import(pathToFileURL(join(folder, 'compiled', path)).href)
   const { Core } = await load('plugins/raft/core/index.js') as typeof core
-  const { Driver } = await load('plugins/raft/replica/driver.js') as typeof driver
+  const { Driver } = await load('plugins/raft/runtime/driver.js') as typeof driver
   const { Database } = await load('storage/database/database.js') as typeof database
   const { readReceipt } = await load('storage/read/receipts.js') as typeof receipts
   const { Expirer } = await load('plugins/expiry/expirer.js') as typeof expirer
-  const { ExpiryClock } = await load('plugins/raft/replica/expiry-clock.js') as typeof expiryClock
+  const { ExpiryClock } = await load('plugins/raft/runtime/expiry-clock.js') as typeof expiryClock
   const { ProposalKeeper } = await load('plugins/proposals/keeper.js') as typeof keeper
   const { RolloutAlarms } = await load('plugins/proposals/rollouts/alarms.js') as typeof alarms
   const { RolloutDriver } = await load('plugins/proposals/rollouts/driver.js') as typeof rolloutDriver

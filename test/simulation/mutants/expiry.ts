@@ -51,7 +51,7 @@ export const expiryMutants: readonly Mutant[] = [
   {
     name: 'a new leader continues its own expiry clock',
     mistake: 25,
-    edits: [{ file: 'plugins/raft/replica/expiry-clock.ts', find: 'this.#database.applied.term !== this.#ownTerm', replace: 'false' }],
+    edits: [{ file: 'plugins/raft/runtime/expiry-clock.ts', find: 'this.#database.applied.term !== this.#ownTerm', replace: 'false' }],
     seed: 211,
     invariant: 'no early expiry',
   },

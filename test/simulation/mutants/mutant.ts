@@ -24,7 +24,7 @@ export interface Mutant {
 
 /** Paths to copy. Symbolic links are not enough, because a linked module would import the original files. */
 const copied = [
-  'model', 'storage', 'plugins/raft/core', 'plugins/raft/replica/driver.ts', 'plugins/raft/replica/expiry-clock.ts', 'plugins/expiry',
+  'model', 'storage', 'plugins/raft/core', 'plugins/raft/runtime/driver.ts', 'plugins/raft/runtime/expiry-clock.ts', 'plugins/expiry',
   'plugins/proposals', 'plugins/proposals/rollouts',
 ]
 

@@ -46,7 +46,7 @@ export const raftMutants: readonly Mutant[] = [
     name: 'messages reveal a new term before it is durable',
     mistake: 2,
     edits: [{
-      file: 'plugins/raft/replica/driver.ts',
+      file: 'plugins/raft/runtime/driver.ts',
       find: 'if (this.#pendingTerms > 0 || this.#heldMessages.length === 0) return',
       replace: 'if (this.#heldMessages.length === 0) return',
     }],
@@ -96,7 +96,7 @@ export const raftMutants: readonly Mutant[] = [
     name: 'the commit index is stored before the entries',
     mistake: 4,
     edits: [{
-      file: 'plugins/raft/replica/driver.ts',
+      file: 'plugins/raft/runtime/driver.ts',
       find: 'Math.min(hardState.commit, this.core.durableIndex)',
       replace: 'hardState.commit',
     }],
@@ -131,7 +131,7 @@ export const raftMutants: readonly Mutant[] = [
     name: 'no-op entries are not applied',
     mistake: 6,
     edits: [{
-      file: 'plugins/raft/replica/driver.ts',
+      file: 'plugins/raft/runtime/driver.ts',
       find: 'const entries = committed.slice(from, to)',
       replace: 'const entries = committed.slice(from, to).filter(({ data }, at) => data.length > 0 || from + at + 1 === to)',
     }],
@@ -281,7 +281,7 @@ export const raftMutants: readonly Mutant[] = [
     name: 'a write gets the outcome of another write',
     mistake: 14,
     edits: [{
-      file: 'plugins/raft/replica/driver.ts',
+      file: 'plugins/raft/runtime/driver.ts',
       find: 'proposedTerm === term ? {',
       replace: 'proposedTerm <= term ? {',
     }],
@@ -321,7 +321,7 @@ export const raftMutants: readonly Mutant[] = [
     name: 'reads are served before their index is applied',
     mistake: 15,
     edits: [{
-      file: 'plugins/raft/replica/driver.ts',
+      file: 'plugins/raft/runtime/driver.ts',
       find: 'if (index <= applied) this.#io.readConfirmed(context)\n      return index > applied',
       replace: 'this.#io.readConfirmed(context)\n      return index > Infinity + applied',
     }],
@@ -406,7 +406,7 @@ export const raftMutants: readonly Mutant[] = [
     name: 'a leader with a stalled disk does not step down',
     mistake: 21,
     edits: [{
-      file: 'plugins/raft/replica/driver.ts',
+      file: 'plugins/raft/runtime/driver.ts',
       find: 'if (this.isDiskStalled) this.core.stepDown()\n    else this.core.tick()',
       replace: 'this.core.tick()',
     }],

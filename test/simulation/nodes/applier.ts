@@ -1,5 +1,5 @@
 import type { Outcome } from '../../../model/types.ts'
-import type { ApplyRequest } from '../../../plugins/raft/replica/driver.ts'
+import type { ApplyRequest } from '../../../plugins/raft/runtime/driver.ts'
 
 export type ApplyCallback = (outcomes: readonly (Outcome | null)[]) => void
 

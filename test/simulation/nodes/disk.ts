@@ -1,7 +1,7 @@
 import {
   entryBytes, type Entry, type HardState, type LogStorage, type Snapshot,
 } from '../../../plugins/raft/core/index.ts'
-import type { PersistRequest } from '../../../plugins/raft/replica/driver.ts'
+import type { PersistRequest } from '../../../plugins/raft/runtime/driver.ts'
 import { Violation } from '../../support/consistency/violation.ts'
 import { jitter, type Environment } from '../environment/environment.ts'
 import { LogImage } from './log-image.ts'

@@ -1,6 +1,6 @@
 import type { Problem } from '../../../model/problem.ts'
 import type { Expirer } from '../../../plugins/expiry/expirer.ts'
-import type { ExpiryClock, LeaderTime } from '../../../plugins/raft/replica/expiry-clock.ts'
+import type { ExpiryClock, LeaderTime } from '../../../plugins/raft/runtime/expiry-clock.ts'
 import type { Database } from '../../../storage/database/database.ts'
 import type { Environment } from '../environment/environment.ts'
 import type { Cluster } from './cluster.ts'

@@ -6,7 +6,7 @@ import {
 } from '../../../plugins/raft/core/index.ts'
 import type {
   ApplyRequest, Driver, DriverIo, PersistRequest, ProposalOutcome,
-} from '../../../plugins/raft/replica/driver.ts'
+} from '../../../plugins/raft/runtime/driver.ts'
 import type { Checks } from '../checks/checks.ts'
 import { jitter, logEvent, type Environment } from '../environment/environment.ts'
 import { Applier, type ApplyCallback } from './applier.ts'

@@ -1,7 +1,7 @@
 import { decodeCommand } from '../../../model/command.ts'
 import type { Outcome } from '../../../model/types.ts'
 import { entryTypes, type Configuration, type Entry } from '../../../plugins/raft/core/index.ts'
-import type { ApplyRequest } from '../../../plugins/raft/replica/driver.ts'
+import type { ApplyRequest } from '../../../plugins/raft/runtime/driver.ts'
 import type { CommittedEntry, Database } from '../../../storage/database/database.ts'
 import type { Change } from '../../../storage/rows/change.ts'
 import { metaKeys } from '../../../storage/rows/keys.ts'

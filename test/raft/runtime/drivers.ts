@@ -1,7 +1,7 @@
 import { Core, emptyConfiguration, entryTypes } from '../../../plugins/raft/core/index.ts'
 import type { Configuration, Message, NodeId } from '../../../plugins/raft/core/index.ts'
-import { Driver } from '../../../plugins/raft/replica/driver.ts'
-import type { ApplyRequest, DriverIo, PersistRequest, ProposalOutcome } from '../../../plugins/raft/replica/driver.ts'
+import { Driver } from '../../../plugins/raft/runtime/driver.ts'
+import type { ApplyRequest, DriverIo, PersistRequest, ProposalOutcome } from '../../../plugins/raft/runtime/driver.ts'
 import type { Tuning } from '../core/node.ts'
 import { MemoryLog } from '../support/memory-log.ts'
 

@@ -1,10 +1,10 @@
 import { performance } from 'node:perf_hooks'
 import { Problem } from '../../../model/problem.ts'
 import type { Operation, Outcome, Proposal, WriteProposal } from '../../../model/types.ts'
-import { heapBytes } from '../../shares/heap.ts'
-import { SharedLimit } from '../../shares/shared-limit.ts'
+import { heapBytes } from '../../fairness/heap.ts'
+import { SharedLimit } from '../../fairness/fair-limit.ts'
 import type { Origin } from './consensus.ts'
-import type { WaitFor } from './proposal-result.ts'
+import type { WaitFor } from './request-result.ts'
 import type { IssuedReceipt } from './receipts.ts'
 import { WriteTimer } from './write-timer.ts'
 

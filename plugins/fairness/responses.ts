@@ -2,7 +2,7 @@ import type { FastifyInstance, FastifyReply, FastifyRequest, RouteHandlerMethod 
 import { Problem } from '../../model/problem.ts'
 import { FairSemaphore } from './fair-semaphore.ts'
 import { heapBytes } from './heap.ts'
-import { SharedLimit } from './shared-limit.ts'
+import { SharedLimit } from './fair-limit.ts'
 
 declare module 'fastify' {
   interface FastifyRequest {

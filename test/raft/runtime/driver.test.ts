@@ -2,7 +2,7 @@ import t from 'tap'
 import fc from 'fast-check'
 import { emptyConfiguration, entryTypes } from '../../../plugins/raft/core/index.ts'
 import type { Message } from '../../../plugins/raft/core/index.ts'
-import type { ProposalOutcome } from '../../../plugins/raft/replica/driver.ts'
+import type { ProposalOutcome } from '../../../plugins/raft/runtime/driver.ts'
 import { matches } from '../../support/matches.ts'
 import { DrivenNode, Drivers } from './drivers.ts'
 

@@ -3,7 +3,7 @@ import { Problem, type ProblemCode, type Problems } from '../../../model/problem
 import { decodeProposal, encodeProposal } from '../../../model/command.ts'
 import type { Proposal } from '../../../model/types.ts'
 import type { Origin } from './consensus.ts'
-import type { ProposalResult, WaitFor } from './proposal-result.ts'
+import type { ProposalResult, WaitFor } from './request-result.ts'
 
 /** The number that identifies each type of request between nodes. Raft messages are not requests. */
 export const methods = {

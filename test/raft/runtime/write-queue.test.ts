@@ -1,9 +1,9 @@
 import t from 'tap'
 import { decodeCommand } from '../../../model/command.ts'
 import type { Outcome, WriteProposal } from '../../../model/types.ts'
-import { WriteQueue, type EntryResult } from '../../../plugins/raft/replica/write-queue.ts'
-import type { ProposalResult, WaitFor } from '../../../plugins/raft/proposals/proposal-result.ts'
-import { WriteTimer } from '../../../plugins/raft/proposals/write-timer.ts'
+import { WriteQueue, type EntryResult } from '../../../plugins/raft/runtime/write-queue.ts'
+import type { ProposalResult, WaitFor } from '../../../plugins/raft/requests/request-result.ts'
+import { WriteTimer } from '../../../plugins/raft/requests/write-timer.ts'
 import { waitFor } from '../../support/wait-for.ts'
 
 const now = 1_000_000

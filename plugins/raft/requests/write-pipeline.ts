@@ -1,8 +1,8 @@
 import type { Problem } from '../../../model/problem.ts'
 import type { Proposal, WriteProposal } from '../../../model/types.ts'
-import type { Replica } from '../replica/replica.ts'
+import type { Replica } from '../runtime/runtime.ts'
 import type { Origin } from './consensus.ts'
-import type { ProposalResult, WaitFor } from './proposal-result.ts'
+import type { ProposalResult, WaitFor } from './request-result.ts'
 import { ProposedWrites } from './proposed-writes.ts'
 import type { WriteTimer } from './write-timer.ts'
 

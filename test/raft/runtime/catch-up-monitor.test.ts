@@ -1,5 +1,5 @@
 import { test } from 'tap'
-import { CatchUpMonitor } from '../../../plugins/raft/replica/catch-up-monitor.ts'
+import { CatchUpMonitor } from '../../../plugins/raft/runtime/catch-up-monitor.ts'
 import { waitFor } from '../../support/wait-for.ts'
 
 test('the newest read barrier determines whether the node has caught up', async (t) => {

@@ -1,6 +1,6 @@
 import { test } from 'tap'
 import { Problem } from '../../../model/problem.ts'
-import { ReadBarriers } from '../../../plugins/raft/replica/read-barriers.ts'
+import { ReadBarriers } from '../../../plugins/raft/runtime/read-barriers.ts'
 
 function build (timeoutMs: number) {
   const requests: string[] = []

@@ -1,5 +1,5 @@
 import { Problem } from '../../model/problem.ts'
-import { SharedLimit } from './shared-limit.ts'
+import { SharedLimit } from './fair-limit.ts'
 
 export interface FairSemaphoreOptions {
   /** Number of tasks that run at the same time, without the reserve. */

@@ -4,7 +4,7 @@ import { RawJson } from '../../model/json/raw-json.ts'
 import { Problem } from '../../model/problem.ts'
 import { mediaTypeOf } from '../http/raw-bodies.ts'
 import { heapBytes } from './heap.ts'
-import { SharedLimit } from './shared-limit.ts'
+import { SharedLimit } from './fair-limit.ts'
 
 declare module 'fastify' {
   interface FastifyRequest {

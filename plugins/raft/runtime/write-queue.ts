@@ -2,8 +2,8 @@ import { addTimestamp, encodeOwnCommand } from '../../../model/command.ts'
 import { needsExpiryClock } from '../../../model/expiry.ts'
 import { stepBytesOf } from '../../../model/proposal-record.ts'
 import type { Command, Operation, Outcome, WriteCommand, WriteProposal } from '../../../model/types.ts'
-import type { ProposalResult, WaitFor } from '../proposals/proposal-result.ts'
-import type { WriteTimer } from '../proposals/write-timer.ts'
+import type { ProposalResult, WaitFor } from '../requests/request-result.ts'
+import type { WriteTimer } from '../requests/write-timer.ts'
 
 export interface QueuedWrite {
   proposal: WriteProposal

@@ -3,7 +3,7 @@ import type { Database } from '../../../storage/database/database.ts'
 import { allVoters, type NodeId } from '../core/index.ts'
 import { DataDirectoryError } from '../data-directory.ts'
 import type { WriteAheadLog } from '../log/index.ts'
-import type { Replica } from './replica.ts'
+import type { Replica } from './runtime.ts'
 
 /** @throws DataDirectoryError if the log and the database do not match, because acknowledged writes may be lost */
 export function assertLogMatchesDatabase (database: Database, log: WriteAheadLog): void {

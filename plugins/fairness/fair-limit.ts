@@ -1,4 +1,4 @@
-import { hasRoom } from '../../model/shares.ts'
+import { hasRoom } from '../../model/fairness.ts'
 import { Tally } from '../../storage/rows/tally.ts'
 
 /** A limit that no owner can exhaust for the others (docs/decisions/0148). */

@@ -4,7 +4,7 @@ import { Problem } from '../../model/problem.ts'
 import { stepBytesOf } from '../../model/proposal-record.ts'
 import type { Operation, WriteProposal } from '../../model/types.ts'
 import { ownerOf } from './owner.ts'
-import { SharedLimit } from './shared-limit.ts'
+import { SharedLimit } from './fair-limit.ts'
 
 /** The least bytes that the Raft log needs for these parts of a write, without their texts and data. */
 const leastBytes = { write: 32, comparison: 8, operation: 2, text: 2, data: 4 }
