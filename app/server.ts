@@ -29,7 +29,7 @@ import proposals from '../plugins/proposals/index.ts'
 import queue from '../plugins/queue/index.ts'
 import raft, { assertDataPresent, assertNotRecovering, assertNotRestoring } from '../plugins/raft/index.ts'
 import schemas from '../plugins/schemas/index.ts'
-import shares from '../plugins/fairness/index.ts'
+import fairness from '../plugins/fairness/index.ts'
 import storage from '../plugins/storage/index.ts'
 import tls, { Tls } from '../plugins/tls/index.ts'
 import webhooks from '../plugins/webhooks/index.ts'
@@ -78,7 +78,7 @@ export async function buildServer (config: Config, logger: FastifyBaseLogger): P
     await app.register(raft)
     await app.register(replicatedAccess)
     await app.register(jwt)
-    await app.register(shares)
+    await app.register(fairness)
     await app.register(feed)
     await app.register(minRevision)
     await app.register(consumers)

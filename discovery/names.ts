@@ -66,13 +66,13 @@ export class NameResolver {
 }
 
 /** All system lookups of this process share this resolver, which runs one lookup at a time. */
-export const sharedResolver = new NameResolver()
+export const commonResolver = new NameResolver()
 
 /** Lookup function for `net.connect` that uses the shared resolver. */
-export const serialLookup = lookupFunction((name) => sharedResolver.addresses(name, AbortSignal.timeout(timeoutMs)))
+export const serialLookup = lookupFunction((name) => commonResolver.addresses(name, AbortSignal.timeout(timeoutMs)))
 
 /** Like `serialLookup`, for requests that have their own timeout. */
-export const serialLookupWithoutTimeout = lookupFunction((name) => sharedResolver.lookUp(name))
+export const serialLookupWithoutTimeout = lookupFunction((name) => commonResolver.lookUp(name))
 
 function lookupFunction (resolve: (name: string) => Promise<string[]>): LookupFunction {
   return (name, options, done) => {

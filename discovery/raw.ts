@@ -1,7 +1,7 @@
 import { isIP, isIPv6 } from 'node:net'
 import { isWildcard, joinAddress, splitAddress } from './address.ts'
 import { candidatesOf, readJoinList, mergeLookups } from './join-list.ts'
-import { sharedResolver, NameResolver, type NameSystem } from './names.ts'
+import { commonResolver, NameResolver, type NameSystem } from './names.ts'
 import { sourceAddressFor, isLoopback, rankedAddresses, type OwnAddress } from './own-address.ts'
 import {
   DiscoveryError, type Advertised, type Candidate, type Claim, type Listening, type Provider, type ProviderContext,
@@ -20,7 +20,7 @@ export default async function openRaw (
   { settings, logger }: ProviderContext<RawSettings>, system?: NameSystem
 ): Promise<Provider> {
   const entries = readJoinList(settings.join)
-  const names = system === undefined ? sharedResolver : new NameResolver(system)
+  const names = system === undefined ? commonResolver : new NameResolver(system)
   let reportedErrors = ''
 
   return {

@@ -1,6 +1,6 @@
 import type { AccessChange } from './access.ts'
 import { Problem } from './problem.ts'
-import type { Operation, Proposal } from './types.ts'
+import type { Operation, CommandDraft } from './types.ts'
 
 /*
  * The cluster version determines which commands the Raft log may contain, and how the state machine applies them. See
@@ -14,21 +14,21 @@ export const firstClusterVersion = 1
 export const supportedClusterVersion = 3
 
 /** Returns the lowest cluster version at which all members can apply a command. */
-function versionFor (proposal: Proposal): number {
+function versionFor (draft: CommandDraft): number {
   // Only `VersionRaiser` can raise the version, because it does not pass this check.
-  if (proposal.kind === 'cluster-version') return proposal.version
-  if (proposal.kind === 'access' && proposal.change.action === 'issuer-set' && 'userinfoKey' in proposal.change.issuer.settings) return 3
-  if (describesCredential(proposal) || 'expectedTokens' in proposal) return 3
-  if (proposal.kind === 'settings' && proposal.settings.webhooks?.some((hook) => 'inherit' in hook)) return 3
-  if (proposal.kind === 'settings' && (proposal.settings.healthChecks ?? proposal.settings.defaultStages)) return 3
-  if (proposal.kind === 'access' && proposal.change.action === 'token-expire') return 3
-  if (proposal.kind === 'access' && grantsLaterRole(proposal.change)) return 3
-  if (proposal.kind === 'access' && 'recipient' in proposal.change) return 3
-  if (proposal.kind === 'access' || proposal.kind === 'tokens-used') return 2
-  if (proposal.kind === 'expiry' || proposal.kind === 'lease-grant' || proposal.kind === 'lease-revoke') return 2
-  if (proposal.kind !== 'write') return 'author' in proposal ? 2 : firstClusterVersion
-  if (proposal.expectedCollections !== undefined || proposal.step !== undefined) return 3
-  const { skipsSchemas, then, else: otherwise = [] } = proposal
+  if (draft.kind === 'cluster-version') return draft.version
+  if (draft.kind === 'access' && draft.change.action === 'issuer-set' && 'userinfoKey' in draft.change.issuer.settings) return 3
+  if (describesCredential(draft) || 'expectedTokens' in draft) return 3
+  if (draft.kind === 'settings' && draft.settings.webhooks?.some((hook) => 'inherit' in hook)) return 3
+  if (draft.kind === 'settings' && (draft.settings.healthChecks ?? draft.settings.defaultStages)) return 3
+  if (draft.kind === 'access' && draft.change.action === 'token-expire') return 3
+  if (draft.kind === 'access' && grantsLaterRole(draft.change)) return 3
+  if (draft.kind === 'access' && 'recipient' in draft.change) return 3
+  if (draft.kind === 'access' || draft.kind === 'tokens-used') return 2
+  if (draft.kind === 'expiry' || draft.kind === 'lease-grant' || draft.kind === 'lease-revoke') return 2
+  if (draft.kind !== 'write') return 'author' in draft ? 2 : firstClusterVersion
+  if (draft.expectedCollections !== undefined || draft.step !== undefined) return 3
+  const { skipsSchemas, then, else: otherwise = [] } = draft
   if (then.some(needsVersion3) || otherwise.some(needsVersion3)) return 3
   return skipsSchemas === true || then.some(needsVersion2) || otherwise.some(needsVersion2) ? 2 : firstClusterVersion
 }
@@ -38,10 +38,10 @@ function grantsLaterRole (change: AccessChange): boolean {
   return 'propose' in rights || 'approve' in rights || 'audit' in rights
 }
 
-function describesCredential (proposal: Proposal): boolean {
-  if (proposal.kind === 'access') return 'token' in proposal.change && proposal.change.token.id !== undefined
-  if (proposal.kind === 'lease-grant') return proposal.lease.tokenId !== undefined || proposal.lease.actor !== undefined
-  return 'attribution' in proposal
+function describesCredential (draft: CommandDraft): boolean {
+  if (draft.kind === 'access') return 'token' in draft.change && draft.change.token.id !== undefined
+  if (draft.kind === 'lease-grant') return draft.lease.tokenId !== undefined || draft.lease.actor !== undefined
+  return 'attribution' in draft
 }
 
 function needsVersion3 ({ keepPrevious, ring }: Operation): boolean {
@@ -54,7 +54,7 @@ function needsVersion2 ({ type, promotedFrom, ttlSeconds, lease, keepsExpiry }: 
 }
 
 /** Returns the reason why a cluster with this version must not get the command, or null. */
-export function versionRefusal (proposal: Proposal, clusterVersion: number): Problem | null {
-  const required = versionFor(proposal)
+export function versionRefusal (draft: CommandDraft, clusterVersion: number): Problem | null {
+  const required = versionFor(draft)
   return required > clusterVersion ? new Problem('CLUSTER_VERSION_TOO_LOW', { required, clusterVersion }) : null
 }

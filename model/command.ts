@@ -6,7 +6,7 @@ import { receiptIdBytes } from './receipt.ts'
 import {
   changeTypes, type Command, type Compare, type Idempotency, type Operation, type Receipt, type RejectCommand,
   type Settings, type SingleCommand, type TenantLimits, type Webhook, type WriteCommand, type WritePart,
-  type Proposal, type WriteProposal, type LeaseGrant, type ExpectedCollection, type AccessCommand,
+  type CommandDraft, type WriteDraft, type LeaseGrant, type ExpectedCollection, type AccessCommand,
 } from './types.ts'
 
 /**
@@ -510,37 +510,37 @@ function readOperations (from: BinaryReader): Operation[] {
   return operations
 }
 
-/** Encodes a proposal for another node. The timestamps are 0 until the leader sets them. */
-export function encodeProposal (proposal: Proposal): Buffer {
-  return encodeCommand(addTimestamp(proposal, 0, 0))
+/** Encodes a draft for another node. The timestamps are 0 until the leader sets them. */
+export function encodeDraft (draft: CommandDraft): Buffer {
+  return encodeCommand(addTimestamp(draft, 0, 0))
 }
 
-/** Decodes a proposal. Also accepts an encoded command. The caller must ignore the timestamps in the result. */
-export function decodeProposal (bytes: Buffer): Proposal {
+/** Decodes a draft. Also accepts an encoded command. The caller must ignore the timestamps in the result. */
+export function decodeDraft (bytes: Buffer): CommandDraft {
   const command = decodeCommand(bytes)
-  if (command.kind === 'writes') throw new RangeError('a proposal is a single command')
+  if (command.kind === 'writes') throw new RangeError('a draft is a single command')
   return command
 }
 
 /**
- * Adds the leader's time and the expiry of the idempotency key to a proposal. Both times are in milliseconds since
+ * Adds the leader's time and the expiry of the idempotency key to a draft. Both times are in milliseconds since
  * 1970.
  */
-export function addTimestamp (proposal: WriteProposal, timestamp: number, expiresAt: number): WriteCommand
-export function addTimestamp (proposal: Proposal, timestamp: number, expiresAt: number): SingleCommand
-export function addTimestamp (proposal: Proposal, timestamp: number, expiresAt: number): SingleCommand {
-  if (proposal.kind !== 'write') return { ...proposal, timestamp }
+export function addTimestamp (draft: WriteDraft, timestamp: number, expiresAt: number): WriteCommand
+export function addTimestamp (draft: CommandDraft, timestamp: number, expiresAt: number): SingleCommand
+export function addTimestamp (draft: CommandDraft, timestamp: number, expiresAt: number): SingleCommand {
+  if (draft.kind !== 'write') return { ...draft, timestamp }
   // Fields are copied one by one: an object made by spreading takes several times as long to create and to read.
-  const { compare, then, else: otherwise, expectedTenantNames, idempotency, receipt, parts, author } = proposal
+  const { compare, then, else: otherwise, expectedTenantNames, idempotency, receipt, parts, author } = draft
   const command: WriteCommand = { kind: 'write', timestamp, compare, then }
   if (receipt !== undefined) command.receipt = receipt
   if (author !== undefined) command.author = author
-  if (proposal.attribution !== undefined) command.attribution = proposal.attribution
-  if (proposal.step !== undefined) command.step = proposal.step
-  if (proposal.skipsSchemas !== undefined) command.skipsSchemas = true
+  if (draft.attribution !== undefined) command.attribution = draft.attribution
+  if (draft.step !== undefined) command.step = draft.step
+  if (draft.skipsSchemas !== undefined) command.skipsSchemas = true
   if (otherwise !== undefined) command.else = otherwise
   if (expectedTenantNames !== undefined) command.expectedTenantNames = expectedTenantNames
-  if (proposal.expectedCollections !== undefined) command.expectedCollections = proposal.expectedCollections
+  if (draft.expectedCollections !== undefined) command.expectedCollections = draft.expectedCollections
   if (idempotency !== undefined) {
     const { key, fingerprint } = idempotency
     command.idempotency = { key, fingerprint, expiresAt }
@@ -554,17 +554,17 @@ export function addTimestamp (proposal: Proposal, timestamp: number, expiresAt: 
 }
 
 /** Returns the same write with a receipt. */
-export function addReceipt (proposal: WriteProposal, receipt: Receipt): WriteProposal {
-  const { compare, then, else: otherwise, expectedTenantNames, idempotency, parts, author } = proposal
+export function addReceipt (draft: WriteDraft, receipt: Receipt): WriteDraft {
+  const { compare, then, else: otherwise, expectedTenantNames, idempotency, parts, author } = draft
   const { id, deadline, keptUntil, isDeduplicated } = receipt
-  const write: WriteProposal = { kind: 'write', compare, then, receipt: { id, deadline, keptUntil, isDeduplicated } }
+  const write: WriteDraft = { kind: 'write', compare, then, receipt: { id, deadline, keptUntil, isDeduplicated } }
   if (author !== undefined) write.author = author
-  if (proposal.attribution !== undefined) write.attribution = proposal.attribution
-  if (proposal.step !== undefined) write.step = proposal.step
-  if (proposal.skipsSchemas !== undefined) write.skipsSchemas = true
+  if (draft.attribution !== undefined) write.attribution = draft.attribution
+  if (draft.step !== undefined) write.step = draft.step
+  if (draft.skipsSchemas !== undefined) write.skipsSchemas = true
   if (otherwise !== undefined) write.else = otherwise
   if (expectedTenantNames !== undefined) write.expectedTenantNames = expectedTenantNames
-  if (proposal.expectedCollections !== undefined) write.expectedCollections = proposal.expectedCollections
+  if (draft.expectedCollections !== undefined) write.expectedCollections = draft.expectedCollections
   if (idempotency !== undefined) write.idempotency = idempotency
   if (parts !== undefined) write.parts = parts
   return write

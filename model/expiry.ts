@@ -1,4 +1,4 @@
-import type { Operation, WriteProposal } from './types.ts'
+import type { Operation, WriteDraft } from './types.ts'
 
 /** Limits of keys that expire, and of leases. See docs/concepts/expiry.md. */
 
@@ -20,7 +20,7 @@ export const previousBytesMax = 64 * 1024
 export const previousBytesPerWriteMax = 4 * 1024 * 1024
 
 /** Returns true if the leader must add its expiry clock to a write. */
-export function needsExpiryClock ({ then, else: otherwise }: WriteProposal): boolean {
+export function needsExpiryClock ({ then, else: otherwise }: WriteDraft): boolean {
   return then.some(hasTtl) || otherwise?.some(hasTtl) === true
 }
 

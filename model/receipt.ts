@@ -1,7 +1,7 @@
 import { crc32c } from '@node-rs/crc32'
 import { BinaryReader, BinaryWriter } from '../lib/binary.ts'
 import { Problem } from './problem.ts'
-import type { Receipt, WriteProposal } from './types.ts'
+import type { Receipt, WriteDraft } from './types.ts'
 
 export const receiptIdBytes = 10
 
@@ -12,7 +12,7 @@ export interface DecodedReceipt extends Receipt {
   /** The Raft log can contain the write only after this index. */
   after: number
   /** The idempotency key and digest of the write. A retry has the same key and digest, but another receipt. */
-  idempotency?: WriteProposal['idempotency']
+  idempotency?: WriteDraft['idempotency']
   /** Place of the write in its command, if the command has several parts. */
   part?: number
 }

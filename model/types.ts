@@ -356,15 +356,15 @@ export interface StoredValue {
 type WithoutExpiry<W> = Omit<W, 'idempotency'> & { idempotency?: Omit<Idempotency, 'expiresAt'> }
 
 type WithoutTimestamp<C> = C extends WriteCommand
-  ? WithoutExpiry<Omit<C, 'timestamp' | 'parts' | 'expiryClock'>> & { parts?: PartProposal[] }
+  ? WithoutExpiry<Omit<C, 'timestamp' | 'parts' | 'expiryClock'>> & { parts?: PartDraft[] }
   : C extends SingleCommand ? Omit<C, 'timestamp'> : never
 
 /** A command to which the leader has not yet added a timestamp. */
-export type Proposal = WithoutTimestamp<SingleCommand>
+export type CommandDraft = WithoutTimestamp<SingleCommand>
 
-export type WriteProposal = WithoutTimestamp<WriteCommand>
+export type WriteDraft = WithoutTimestamp<WriteCommand>
 
-export type PartProposal = WithoutExpiry<WritePart>
+export type PartDraft = WithoutExpiry<WritePart>
 
 /**
  * The revisions after `after` and before `until`. The previous cluster may have assigned these revisions to changes

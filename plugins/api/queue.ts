@@ -48,10 +48,10 @@ async function queueRoute (instance: FastifyInstance): Promise<void> {
       writes: items.length,
       bytes,
       waitsFor,
-      first: items.slice(0, shownMax).map(({ acceptedAt, after, origin, proposal }) => ({
-        receipt: app.raft.receipts.textOf({ ...proposal.receipt, after }, proposal),
+      first: items.slice(0, shownMax).map(({ acceptedAt, after, origin, draft }) => ({
+        receipt: app.raft.receipts.textOf({ ...draft.receipt, after }, draft),
         acceptedAt: new Date(acceptedAt).toISOString(),
-        deadline: new Date(proposal.receipt.deadline).toISOString(),
+        deadline: new Date(draft.receipt.deadline).toISOString(),
         requestId: origin.requestId,
       })),
     }

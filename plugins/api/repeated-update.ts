@@ -33,16 +33,16 @@ export async function confirmRepeated (
 ): Promise<Static<typeof updated> | null> {
   const { server: app } = request
   const { database } = app
-  const proposal = app.prepareWrite(request, write)
+  const draft = app.prepareWrite(request, write)
   await app.raft.readBarrier()
-  const { idempotency } = proposal
+  const { idempotency } = draft
   // A retry gets the response to its first attempt.
   if (idempotency !== undefined && await database.store.get('requests', requestKey(idempotency.key)) !== null) return null
   if (!hasSetting(database.catalog, write.then[0]!)) return null
   // The tenant may have been renamed during the pauses.
   app.access.of(request).assert('write', write.then[0]!.tenant)
   const response = { revision: database.revision, timestamp: timestampText(database.timestamp), unchanged: true }
-  await app.schemas.dryRun(proposal, { isWanted: () => !request.socket.destroyed })
+  await app.schemas.dryRun(draft, { isWanted: () => !request.socket.destroyed })
   return response
 }
 

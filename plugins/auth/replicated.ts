@@ -3,7 +3,7 @@ import fp from 'fastify-plugin'
 import type { AccessChange } from '../../model/access.ts'
 import { firstClusterVersion } from '../../model/cluster-version.ts'
 import { Problem, type ProblemCode } from '../../model/problem.ts'
-import type { Audited, ExpectedToken, Proposal } from '../../model/types.ts'
+import type { Audited, ExpectedToken, CommandDraft } from '../../model/types.ts'
 
 declare module 'fastify' {
   interface FastifyInstance {
@@ -83,8 +83,8 @@ async function replicatedAccess (app: FastifyInstance): Promise<void> {
   })
 
   // A node that is behind may not know yet that authentication is on.
-  raft.checkForwarded((proposal) => {
-    const role = database.access.isEnabled ? anonymousRole(proposal) : null
+  raft.checkForwarded((draft) => {
+    const role = database.access.isEnabled ? anonymousRole(draft) : null
     if (role === null || access.permissions.ofLocal(null).rights.has(role)) return null
     return new Problem('UNAUTHENTICATED', { reason: `anonymous callers do not have the ${role} role`, schemes: ['Bearer'] })
   })
@@ -106,12 +106,12 @@ async function replicatedAccess (app: FastifyInstance): Promise<void> {
   app.addHook('preClose', async () => { for (const timer of timers) clearInterval(timer) })
 }
 
-/** Returns the role that a proposal needs, if it comes from an anonymous caller. */
-function anonymousRole (proposal: Proposal): 'write' | 'admin' | null {
-  if ('author' in proposal) return null
-  if (proposal.kind === 'write') return 'write'
-  if (proposal.kind === 'access' && 'recipient' in proposal.change) return 'admin'
-  return ['settings', 'node', 'node-remove'].includes(proposal.kind) ? 'admin' : null
+/** Returns the role that a draft needs, if it comes from an anonymous caller. */
+function anonymousRole (draft: CommandDraft): 'write' | 'admin' | null {
+  if ('author' in draft) return null
+  if (draft.kind === 'write') return 'write'
+  if (draft.kind === 'access' && 'recipient' in draft.change) return 'admin'
+  return ['settings', 'node', 'node-remove'].includes(draft.kind) ? 'admin' : null
 }
 
 /** Runs a task at intervals, unless it is still running. The next run repeats the work of a failed one. */

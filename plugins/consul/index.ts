@@ -60,5 +60,5 @@ function foreignPage (request: FastifyRequest): Problem | undefined {
 }
 
 export default fp(consul, {
-  name: 'consul', fastify: '5.x', encapsulate: true, dependencies: ['auth', 'cors', 'feed', 'problems', 'raft', 'storage', 'writes', 'shares'],
+  name: 'consul', fastify: '5.x', encapsulate: true, dependencies: ['auth', 'cors', 'feed', 'problems', 'raft', 'storage', 'writes', 'fairness'],
 })

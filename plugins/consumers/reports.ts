@@ -43,7 +43,7 @@ interface Entry {
 }
 
 /** The reports of one owner, or the anonymous reports of one tenant. The oldest report comes first. */
-interface Share {
+interface Portion {
   entries: Map<string, Entry>
   places: number
 }
@@ -86,14 +86,14 @@ export function keyOf ({ tenants, identity, tokenId, name, instance }: Report): 
 
 /**
  * The newest report that this node has received from each consumer. If the table is full, a new report displaces
- * reports of the largest share, so no caller can keep another one out.
+ * reports of the largest portion, so no caller can keep another one out.
  */
 export class Reports {
   /** Called with each new report that has `rejected`. */
   onRejection: (report: Report) => void = () => {}
   /** Called with the first report of each running consumer. */
   onNewConsumer: () => void = () => {}
-  readonly #shares = new Map<string | number, Share>()
+  readonly #portions = new Map<string | number, Portion>()
   /** By the id of each tenant that lacks a report: its path, and the time until which this matters. */
   readonly #incomplete = new Map<number, { tenants: number[], until: number }>()
   readonly #placesMax: number
@@ -114,29 +114,29 @@ export class Reports {
 
   /**
    * @param isAuthorized returns true while the credentials of the report can read the tenant
-   * @param root the identity for whose share the report counts
+   * @param root the identity for whose portion the report counts
    * @throws Problem TOO_MANY_READERS
    */
   add (report: Report, isAuthorized: () => boolean, root = report.identity): void {
     const key = keyOf(report)
     const owner = root ?? report.tenants.at(-1)!
     const places = Math.ceil(Buffer.byteLength(JSON.stringify(report)) / placeBytes)
-    const growth = (): number => places - (this.#shares.get(owner)?.entries.get(key)?.places ?? 0)
+    const growth = (): number => places - (this.#portions.get(owner)?.entries.get(key)?.places ?? 0)
     const isFull = (): boolean => this.#places + growth() > this.#placesMax
     if (isFull() || this.#now() - this.#prunedAt > pruneMs) this.#prune(isFull())
     while (isFull()) {
-      if (this.#displace((this.#shares.get(owner)?.places ?? 0) + growth())) continue
+      if (this.#displace((this.#portions.get(owner)?.places ?? 0) + growth())) continue
       this.#markIncomplete(report, refusedMs)
       throw new Problem('TOO_MANY_READERS', { setting: 'CHANGEWELL_CONSUMERS_MAX', limit: this.#placesMax })
     }
-    const share = this.#shares.get(owner) ?? { entries: new Map(), places: 0 }
-    const previous = share.entries.get(key)
+    const portion = this.#portions.get(owner) ?? { entries: new Map(), places: 0 }
+    const previous = portion.entries.get(key)
     const entry = { report: withFirstRejected(report, previous?.report), receivedAt: this.#now(), places, isAuthorized }
-    this.#remove(share, key)
-    share.entries.set(key, entry)
-    share.places += places
+    this.#remove(portion, key)
+    portion.entries.set(key, entry)
+    portion.places += places
     this.#places += places
-    this.#shares.set(owner, share)
+    this.#portions.set(owner, portion)
     if (previous === undefined && report.stopped !== true) this.onNewConsumer()
     if (report.rejected !== undefined) this.onRejection(entry.report)
   }
@@ -146,7 +146,7 @@ export class Reports {
     this.#prune(false)
     const now = this.#now()
     const found: AgedReport[] = []
-    for (const { entries } of this.#shares.values()) {
+    for (const { entries } of this.#portions.values()) {
       for (const { report, receivedAt, isAuthorized } of entries.values()) {
         if (tenant !== 0 && !report.tenants.includes(tenant)) continue
         // With the spread first, V8 would create a hidden class for each copy.
@@ -170,11 +170,11 @@ export class Reports {
       .map(([id, { until }]) => ({ tenant: id, remainingMs: until - now }))
   }
 
-  /** Removes the oldest report of the largest share, if that share has more than the given number of places. */
+  /** Removes the oldest report of the largest portion, if that portion has more than the given number of places. */
   #displace (places: number): boolean {
-    let largest: Share | undefined
-    for (const share of this.#shares.values()) {
-      if (share.places > (largest?.places ?? places)) largest = share
+    let largest: Portion | undefined
+    for (const portion of this.#portions.values()) {
+      if (portion.places > (largest?.places ?? places)) largest = portion
     }
     if (largest === undefined) return false
     const [key, { report }] = largest.entries.entries().next().value!
@@ -189,10 +189,10 @@ export class Reports {
     this.#incomplete.set(id, { tenants, until })
   }
 
-  #remove (share: Share, key: string): void {
-    const places = share.entries.get(key)?.places ?? 0
-    share.entries.delete(key)
-    share.places -= places
+  #remove (portion: Portion, key: string): void {
+    const places = portion.entries.get(key)?.places ?? 0
+    portion.entries.delete(key)
+    portion.places -= places
     this.#places -= places
   }
 
@@ -201,11 +201,11 @@ export class Reports {
     const now = this.#now()
     if (now - this.#prunedAt < 1000) return
     this.#prunedAt = now
-    for (const [owner, share] of this.#shares) {
-      for (const [key, entry] of share.entries) {
-        if (isObsolete(entry, now, needsRoom)) this.#remove(share, key)
+    for (const [owner, portion] of this.#portions) {
+      for (const [key, entry] of portion.entries) {
+        if (isObsolete(entry, now, needsRoom)) this.#remove(portion, key)
       }
-      if (share.entries.size === 0) this.#shares.delete(owner)
+      if (portion.entries.size === 0) this.#portions.delete(owner)
     }
     for (const [id, { until }] of this.#incomplete) {
       if (until <= now) this.#incomplete.delete(id)

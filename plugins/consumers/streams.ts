@@ -2,7 +2,7 @@
  * A stream that closes and does not return shows that a consumer has died. An open stream confirms nothing, because a
  * frozen process or a proxy can keep it open (docs/decisions/0175).
  */
-import { SharedLimit } from '../fairness/fair-limit.ts'
+import { FairLimit } from '../fairness/fair-limit.ts'
 import type { AgedReport } from './reports.ts'
 
 /** The streams of some consumers on one node, by their `streamKey`. */
@@ -42,14 +42,14 @@ export class Streams {
   readonly #open = new Map<string, { tenants: number[], count: number }>()
   /** The oldest comes first. */
   readonly #ended = new Map<string, Ending>()
-  readonly #places: SharedLimit
+  readonly #places: FairLimit
   readonly #now: () => number
   /** The last period in which consumers whose streams were cut can be waiting for each other. */
   readonly #rush = { from: 0, until: 0 }
 
   /** @param now a monotonic clock, in milliseconds */
   constructor (endedMax: number, now = () => performance.now()) {
-    this.#places = new SharedLimit(endedMax)
+    this.#places = new FairLimit(endedMax)
     this.#now = now
   }
 

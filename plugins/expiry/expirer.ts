@@ -1,5 +1,5 @@
 import { Problem } from '../../model/problem.ts'
-import type { Authored, ExpiringKey, Outcome, Proposal } from '../../model/types.ts'
+import type { Authored, ExpiringKey, Outcome, CommandDraft } from '../../model/types.ts'
 import type { Database, ExpiryNews } from '../../storage/database/database.ts'
 import { readExpiringKeys } from '../../storage/read/expiry.ts'
 import { isHeldBy } from '../../storage/rows/leases.ts'
@@ -11,7 +11,7 @@ export interface ExpirerOptions {
   /** Returns null until this node is the leader and has applied an entry of its term, and again after this term. */
   leaderTime: () => LeaderTime | null
   /** Resolves when this node has applied the command. */
-  propose: (proposal: Proposal) => Promise<Outcome>
+  propose: (draft: CommandDraft) => Promise<Outcome>
   /** Resolves when a quorum has confirmed the leader after the call, and this node has applied all earlier writes. */
   readBarrier: () => Promise<void>
   /** Called after each command with its numbers of keys and leases, and the delay of its oldest key. */
@@ -61,7 +61,7 @@ export class Expirer {
   /**
    * Proposes commands until nothing is due. Call this at short intervals on every node. Calls can overlap.
    *
-   * @throws the error of a read or a proposal. The next call tries again.
+   * @throws the error of a read or a write. The next call tries again.
    */
   async tick (): Promise<void> {
     for (;;) {

@@ -37,7 +37,7 @@ async function expiry (app: FastifyInstance): Promise<void> {
   const expirer = new Expirer({
     database,
     leaderTime: () => raft.leaderTime,
-    propose: (proposal) => raft.propose(proposal),
+    propose: (draft) => raft.propose(draft),
     readBarrier: () => raft.readBarrier(),
     onExpired: metrics.onExpired,
   })

@@ -4,7 +4,7 @@ import { RawJson } from '../../model/json/raw-json.ts'
 import { Problem } from '../../model/problem.ts'
 import { mediaTypeOf } from '../http/raw-bodies.ts'
 import { heapBytes } from './heap.ts'
-import { SharedLimit } from './fair-limit.ts'
+import { FairLimit } from './fair-limit.ts'
 
 declare module 'fastify' {
   interface FastifyRequest {
@@ -28,12 +28,12 @@ export const objectBytes = 128
 
 /** The memory that one request body counts for. */
 export class BodyMemory {
-  readonly #limit: SharedLimit
+  readonly #limit: FairLimit
   readonly #owner: string
   #bytes = 0
   #isReleased = false
 
-  constructor (limit: SharedLimit, owner: string) {
+  constructor (limit: FairLimit, owner: string) {
     this.#limit = limit
     this.#owner = owner
   }
@@ -64,7 +64,7 @@ export class BodyMemory {
 /** Refuses a request body for which its caller has no room. A body counts until its request has a response. */
 export function limitBodies (app: FastifyInstance): void {
   const { bodyBytesMax, requestTimeoutSeconds } = app.config
-  const limit = new SharedLimit(Math.max(bytesMin, Math.floor(heapBytes() / 2), 8 * bodyBytesMax))
+  const limit = new FairLimit(Math.max(bytesMin, Math.floor(heapBytes() / 2), 8 * bodyBytesMax))
   app.decorateRequest('bodyMemory', null)
 
   // An async hook would let a pipelined request overtake this one.

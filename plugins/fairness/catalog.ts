@@ -18,15 +18,15 @@ const collectionBytes = 500
  * On the leader, limits the memory for tenants, collections and schemas (docs/decisions/0147). They store no creator,
  * so they count for a branch of the tenant tree.
  */
-export function shareCatalog ({ database, raft }: FastifyInstance): void {
+export function limitCatalog ({ database, raft }: FastifyInstance): void {
   const max = Math.floor(heapBytes() / 3)
   /** The growth of the writes that are not applied yet, by the name of their branch. */
   let current = new Tally()
 
-  raft.addWriteStage({
+  raft.addWriteGate({
     phase: 'catalog',
     admit (write) {
-      const { author, then, else: otherwise } = write.proposal
+      const { author, then, else: otherwise } = write.draft
       const { catalog, clusterVersion } = database
       // Nodes of earlier versions do not know the error.
       if (clusterVersion < 3) return write.pass()

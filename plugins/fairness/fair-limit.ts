@@ -2,7 +2,7 @@ import { hasRoom } from '../../model/fairness.ts'
 import { Tally } from '../../storage/rows/tally.ts'
 
 /** A limit that no owner can exhaust for the others (docs/decisions/0148). */
-export class SharedLimit {
+export class FairLimit {
   readonly max: number
   readonly #held = new Tally()
 

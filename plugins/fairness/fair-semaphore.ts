@@ -1,5 +1,5 @@
 import { Problem } from '../../model/problem.ts'
-import { SharedLimit } from './fair-limit.ts'
+import { FairLimit } from './fair-limit.ts'
 
 export interface FairSemaphoreOptions {
   /** Number of tasks that run at the same time, without the reserve. */
@@ -16,14 +16,14 @@ const waitersMax = 20_000
 /** Runs a few tasks at a time. The other tasks wait, and their owners take turns. */
 export class FairSemaphore {
   readonly #options: FairSemaphoreOptions
-  readonly #running: SharedLimit
-  readonly #waiting = new SharedLimit(waitersMax)
+  readonly #running: FairLimit
+  readonly #waiting = new FairLimit(waitersMax)
   /** The functions that start the waiting tasks of each owner. The owners are in the order of their turns. */
   readonly #queues = new Map<string, Set<() => void>>()
 
   constructor (options: FairSemaphoreOptions) {
     this.#options = options
-    this.#running = new SharedLimit(options.turns)
+    this.#running = new FairLimit(options.turns)
   }
 
   /**

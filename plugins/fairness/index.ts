@@ -1,11 +1,11 @@
 import type { FastifyInstance, FastifyRequest } from 'fastify'
 import fp from 'fastify-plugin'
 import { limitBodies } from './bodies.ts'
-import { shareCatalog } from './catalog.ts'
+import { limitCatalog } from './catalog.ts'
 import { FairSemaphore } from './fair-semaphore.ts'
 import { ownerOf } from './owner.ts'
 import { Responses } from './responses.ts'
-import { shareUncommitted } from './uncommitted.ts'
+import { limitUncommitted } from './uncommitted.ts'
 
 declare module 'fastify' {
   interface FastifyInstance {
@@ -20,7 +20,7 @@ declare module 'fastify' {
 }
 
 /** Gives each caller a share of the memory and the work that all routes need (docs/decisions/0148). */
-async function shares (app: FastifyInstance): Promise<void> {
+async function fairness (app: FastifyInstance): Promise<void> {
   const { config, database } = app
   app.decorateRequest('owner', { getter (this: FastifyRequest) { return ownerOf(database, this.caller?.identity) } })
   app.decorate('responses', new Responses(app))
@@ -29,8 +29,8 @@ async function shares (app: FastifyInstance): Promise<void> {
   }))
   app.scheduleLargeBodies((request, parse) => app.parsing.run(request.owner, parse))
   limitBodies(app)
-  shareCatalog(app)
-  shareUncommitted(app)
+  limitCatalog(app)
+  limitUncommitted(app)
 }
 
-export default fp(shares, { name: 'shares', fastify: '5.x', dependencies: ['storage', 'auth', 'raft', 'problems', 'json'] })
+export default fp(fairness, { name: 'fairness', fastify: '5.x', dependencies: ['storage', 'auth', 'raft', 'problems', 'json'] })

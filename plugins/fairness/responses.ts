@@ -2,7 +2,7 @@ import type { FastifyInstance, FastifyReply, FastifyRequest, RouteHandlerMethod 
 import { Problem } from '../../model/problem.ts'
 import { FairSemaphore } from './fair-semaphore.ts'
 import { heapBytes } from './heap.ts'
-import { SharedLimit } from './fair-limit.ts'
+import { FairLimit } from './fair-limit.ts'
 
 declare module 'fastify' {
   interface FastifyRequest {
@@ -31,7 +31,7 @@ const turns = 8
 export class Responses {
   /** For work that several requests share. One request uses `inTurn`. */
   readonly turns: FairSemaphore
-  readonly #unread = new SharedLimit(Math.max(unreadBytesMin, Math.floor(heapBytes() / 2)))
+  readonly #unread = new FairLimit(Math.max(unreadBytesMin, Math.floor(heapBytes() / 2)))
   /** Several responses can send the same buffer, which then counts once. */
   readonly #sending = new Map<Buffer, { responses: number, release: () => void }>()
 

@@ -31,7 +31,7 @@ export interface Reader {
 }
 
 /** The chunks of one round of delivery. Streams with the same position, selection and format need the same bytes. */
-export class SharedChunks {
+export class ChunkCache {
   /** By the revision after which a chunk starts, and then by its format and selection. */
   readonly #chunks = new Map<number, Record<Framing, Map<string, Chunk>>>()
   readonly #tail: Tail

@@ -9,7 +9,7 @@ import { headOf, type Change } from '../../storage/rows/change.ts'
 import { isSourceOf, sourcesOf } from '../../storage/rows/sources.ts'
 import { effectiveChange } from './effective-change.ts'
 import { inheritanceChanges } from './inheritance-change.ts'
-import { SharedSlices } from './shared-slices.ts'
+import { JointSlices } from './joint-slices.ts'
 import { readTail, type ReadLimits, type Source } from './source.ts'
 import type { Tail } from './tail.ts'
 
@@ -36,7 +36,7 @@ interface Size {
 const changesPerStep = 32
 
 /** One write to a parent starts a read for each of its descendants. */
-const slices = new SharedSlices()
+const slices = new JointSlices()
 
 /** The running reads of each node. All readers of a tenant need the same page at the same time. */
 const runningReads = new WeakMap<Tail, Map<string, Promise<Page>>>()

@@ -2,8 +2,8 @@ import type { FastifyReply } from 'fastify'
 import type { Change, StoredChange } from '../../storage/rows/change.ts'
 import { Problem } from '../../model/problem.ts'
 import { nextTurn } from '../../lib/slices.ts'
-import { SharedLimit } from '../fairness/fair-limit.ts'
-import { SharedChunks } from './chunks.ts'
+import { FairLimit } from '../fairness/fair-limit.ts'
+import { ChunkCache } from './chunks.ts'
 import { FeedStream, type EndReason, type StreamOptions } from './stream.ts'
 import { Tail } from './tail.ts'
 import { Waiters } from './waiters.ts'
@@ -32,7 +32,7 @@ export class Feed {
   readonly ended: Record<EndReason, number> = { client: 0, stalled: 0, shutdown: 0, problem: 0 }
   readonly #options: FeedOptions
   readonly #streams = new Set<FeedStream>()
-  readonly #streamPlaces: SharedLimit
+  readonly #streamPlaces: FairLimit
   readonly #heartbeatTimer: NodeJS.Timeout
   /** Published changes whose delivery has not started yet. */
   #undelivered: Change[] = []
@@ -43,7 +43,7 @@ export class Feed {
     this.#options = options
     this.tail = new Tail(options.lastRevision, options.tailBytesMax)
     this.waiters = new Waiters(options.blockedReadersMax)
-    this.#streamPlaces = new SharedLimit(options.streamsMax)
+    this.#streamPlaces = new FairLimit(options.streamsMax)
     this.#heartbeatTimer = setInterval(() => {
       void this.#inTurns((stream) => stream.sendHeartbeat())
     }, options.streamHeartbeatSeconds * 1000)
@@ -84,11 +84,11 @@ export class Feed {
     let revision: number
     do {
       revision = this.tail.lastRevision
-      let shared = new SharedChunks(this.tail)
+      let shared = new ChunkCache(this.tail)
       await this.#inTurns((stream) => {
         if (shared.isOutdated) {
           shared.close()
-          shared = new SharedChunks(this.tail)
+          shared = new ChunkCache(this.tail)
         }
         stream.pump(shared)
       })

@@ -38,4 +38,4 @@ function renderInStream (body: string, framing: Framing): Buffer {
 }
 
 // Streams end after the leadership transfer of `raft`.
-export default fp(changeFeed, { name: 'feed', fastify: '5.x', dependencies: ['storage', 'raft', 'metrics', 'problems', 'auth', 'shares'] })
+export default fp(changeFeed, { name: 'feed', fastify: '5.x', dependencies: ['storage', 'raft', 'metrics', 'problems', 'auth', 'fairness'] })

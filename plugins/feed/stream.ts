@@ -3,9 +3,9 @@ import { Problem } from '../../model/problem.ts'
 import { TurnQueue } from '../../lib/turn-queue.ts'
 import type { Page } from '../../storage/read/history.ts'
 import { onStalled } from '../http/stalled-clients/index.ts'
-import { buildChunk, chunkBytes, type Chunk, type Reader, type SharedChunks } from './chunks.ts'
+import { buildChunk, chunkBytes, type Chunk, type Reader, type ChunkCache } from './chunks.ts'
 import { endAtAccessChange } from './page.ts'
-import { SharedSlices } from './shared-slices.ts'
+import { JointSlices } from './joint-slices.ts'
 import { encodeChanges, encodeProgress, type Framing } from './tail.ts'
 
 export interface StreamOptions extends Reader {
@@ -36,7 +36,7 @@ const endGraceMs = 1000
 const retryMs = 1000
 
 /** One read can end the wait of thousands of streams. */
-const slices = new SharedSlices()
+const slices = new JointSlices()
 
 /** The end of one token can end thousands of streams. */
 const endings = new TurnQueue(128)
@@ -79,7 +79,7 @@ export class FeedStream {
   }
 
   /** Sends new changes until the buffer is full. Call this function when there may be new changes. */
-  pump (shared?: SharedChunks): void {
+  pump (shared?: ChunkCache): void {
     const { tail, source } = this.#options
     while (this.#isReady() && this.#cursor < tail.lastRevision) {
       const since = this.#cursor
@@ -169,7 +169,7 @@ export class FeedStream {
     return Math.min(Math.max(bufferBytesMax - response.writableLength, chunkBytes), diskChunkBytesMax)
   }
 
-  async #readPage (shared?: SharedChunks): Promise<void> {
+  async #readPage (shared?: ChunkCache): Promise<void> {
     const { tail, framing } = this.#options
     const { restarts } = tail
     this.#isReading = true

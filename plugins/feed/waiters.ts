@@ -2,7 +2,7 @@ import type { FastifyReply } from 'fastify'
 import type { Change } from '../../storage/rows/change.ts'
 import { Problem } from '../../model/problem.ts'
 import { TurnQueue } from '../../lib/turn-queue.ts'
-import { SharedLimit } from '../fairness/fair-limit.ts'
+import { FairLimit } from '../fairness/fair-limit.ts'
 
 interface Waiter {
   matches: (change: Change) => boolean
@@ -16,12 +16,12 @@ const wakeupsPerTurn = 128
 /** Requests that wait for a matching change. */
 export class Waiters {
   readonly #waiters = new Set<Waiter>()
-  readonly #places: SharedLimit
+  readonly #places: FairLimit
   readonly #wakeups = new TurnQueue(wakeupsPerTurn)
   #closed = false
 
   constructor (max: number) {
-    this.#places = new SharedLimit(max)
+    this.#places = new FairLimit(max)
   }
 
   get size (): number {

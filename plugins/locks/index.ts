@@ -17,10 +17,10 @@ async function locks (app: FastifyInstance): Promise<void> {
     catalog: () => database.catalog,
     waitSeconds: config.lockWaitSeconds,
     waitersMax: config.lockWaitersMax,
-    shareOf: ({ author }) => ownerOf(database, author),
+    accountOf: ({ author }) => ownerOf(database, author),
     onWaited: lockMetrics(app.metrics.registry, () => manager),
   })
-  raft.addWriteStage({
+  raft.addWriteGate({
     phase: 'locks',
     admit: (write) => manager.acquire(write),
     abandon: () => manager.abandon(),

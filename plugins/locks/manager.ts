@@ -2,8 +2,8 @@ import { performance } from 'node:perf_hooks'
 import type { Catalog } from '../../storage/rows/catalog.ts'
 import { segmentsMax } from '../../model/names.ts'
 import { Problem } from '../../model/problem.ts'
-import type { WriteProposal, Operation } from '../../model/types.ts'
-import { SharedLimit } from '../fairness/fair-limit.ts'
+import type { WriteDraft, Operation } from '../../model/types.ts'
+import { FairLimit } from '../fairness/fair-limit.ts'
 import { LockTable, modes, type Hold, type Lock, type LockedResource } from './table.ts'
 
 export interface LockManagerOptions {
@@ -11,7 +11,7 @@ export interface LockManagerOptions {
   waitSeconds: number
   waitersMax: number
   /** Returns the name under which a write counts for `waitersMax`. By default, all writes count together. */
-  shareOf?: (write: WriteProposal) => string
+  accountOf?: (write: WriteDraft) => string
   /** Called when a write stops waiting, with the total wait time. */
   onWaited?: (event: { result: WaitResult, seconds: number }) => void
 }
@@ -26,7 +26,7 @@ export interface Owner {
 }
 
 export interface LockRequest {
-  readonly proposal: WriteProposal
+  readonly draft: WriteDraft
   readonly requestId: string
   /** Called when the write holds all its locks. Call `release` when the outcome of the write is known. */
   pass (release: () => void): void
@@ -42,7 +42,7 @@ interface Waiter {
   locks: Lock[]
   hold: Hold<Owner>
   deadline: number
-  share: string
+  account: string
 }
 
 const timeoutCheckMs = 50
@@ -55,12 +55,12 @@ export class LockManager {
   readonly #options: LockManagerOptions
   readonly #table = new LockTable<Owner>()
   readonly #waiters = new Set<Waiter>()
-  readonly #places: SharedLimit
+  readonly #places: FairLimit
   #timer: NodeJS.Timeout | null = null
 
   constructor (options: LockManagerOptions) {
     this.#options = options
-    this.#places = new SharedLimit(options.waitersMax)
+    this.#places = new FairLimit(options.waitersMax)
   }
 
   /** Number of writes that hold their locks. */
@@ -98,21 +98,21 @@ export class LockManager {
   /** @param since start of the wait, or of the first wait if the write has to queue again */
   #acquire (request: LockRequest, since: number, isRetry: boolean): void {
     const { catalog, waitersMax, waitSeconds } = this.#options
-    const locks = requiredLocks(request.proposal, catalog())
+    const locks = requiredLocks(request.draft, catalog())
     let waiter: Waiter | null = null
     const hold = this.#table.acquire(locks, { requestId: request.requestId, since }, () => { this.#onGranted(waiter!) })
     if (hold.blocked === 0) {
       if (isRetry) this.#recordWait(hold, 'granted')
       return this.#grant(request, hold)
     }
-    const share = this.#options.shareOf?.(request.proposal) ?? ''
-    if (!isRetry && !this.#places.hasRoom(share)) {
+    const account = this.#options.accountOf?.(request.draft) ?? ''
+    if (!isRetry && !this.#places.hasRoom(account)) {
       this.#table.release(hold)
       return request.refuse(new Problem('TOO_MANY_WAITERS', { limit: waitersMax }))
     }
-    waiter = { request, locks, hold, deadline: since + waitSeconds * 1000, share }
+    waiter = { request, locks, hold, deadline: since + waitSeconds * 1000, account }
     this.#waiters.add(waiter)
-    this.#places.add(share)
+    this.#places.add(account)
     this.#timer ??= setInterval(() => this.#expire(), timeoutCheckMs).unref()
   }
 
@@ -120,7 +120,7 @@ export class LockManager {
     const { request, locks, hold } = waiter
     this.#remove(waiter)
     // If the write refers to a tenant by id, the tenant may have been renamed during the wait.
-    if (!haveSameTenants(locks, requiredLocks(request.proposal, this.#options.catalog()))) {
+    if (!haveSameTenants(locks, requiredLocks(request.draft, this.#options.catalog()))) {
       this.#table.release(hold)
       return this.#acquire(request, hold.owner.since, true)
     }
@@ -129,7 +129,7 @@ export class LockManager {
   }
 
   #remove (waiter: Waiter): void {
-    if (this.#waiters.delete(waiter)) this.#places.remove(waiter.share)
+    if (this.#waiters.delete(waiter)) this.#places.remove(waiter.account)
   }
 
   #grant (request: LockRequest, hold: Hold<Owner>): void {
@@ -164,7 +164,7 @@ export class LockManager {
  * Includes the locks for both branches of a transaction, because the result of the comparison is not known yet.
  * A lock contains the current name of the tenant, or the name in the write if the tenant does not exist.
  */
-function requiredLocks ({ compare, then, else: otherwise }: WriteProposal, catalog: Catalog): Lock[] {
+function requiredLocks ({ compare, then, else: otherwise }: WriteDraft, catalog: Catalog): Lock[] {
   const locks: Lock[] = []
   for (const { tenant, collection, key } of compare) {
     locks.push({ tenant: segmentsOf(tenant, catalog), collection, key, mode: modes.S })

@@ -4,7 +4,7 @@ import { Problem } from '../../model/problem.ts'
 import {
   approvalOf, proposalLimits, type NewEvent, type ProposalContent, type ProposalRecord, type ProposalState,
 } from '../../model/proposal-record.ts'
-import type { AccessCheck, WriteProposal } from '../../model/types.ts'
+import type { AccessCheck, WriteDraft } from '../../model/types.ts'
 import { findInheritedConflict, findProposalConflict } from '../../storage/plan/proposal-conflict.ts'
 import { readProposalContent } from '../../storage/read/proposals.ts'
 import { assertNoOtherRollout, finishedRollout } from './rollouts/stages.ts'
@@ -99,7 +99,7 @@ function heldOrReleased (app: FastifyInstance, record: ProposalRecord, decision:
 /** Returns the write that applies a proposal, finishes a rollout, or starts the rollout of an approved proposal. */
 async function applyingWrite (
   app: FastifyInstance, request: FastifyRequest, record: ProposalRecord, decided: Transition
-): Promise<WriteProposal> {
+): Promise<WriteDraft> {
   const { database, diskSpace: { isLow, freeBytes, neededBytes } } = app
   const { id, rollout } = record
   const refusal = authorRefusal(app.access, record)

@@ -1,5 +1,5 @@
 import type { FastifyInstance, FastifyRequest } from 'fastify'
-import type { WriteProposal } from '../../model/types.ts'
+import type { WriteDraft } from '../../model/types.ts'
 import { boundValuesOf } from '../schemas/bindings.ts'
 import { inputFor } from '../webhooks/payload.ts'
 
@@ -12,7 +12,7 @@ export interface Check {
 }
 
 /** Returns the checks that the write of a proposal would have to pass now. Call this after a read barrier. */
-export function checksOf (app: FastifyInstance, request: FastifyRequest, write: WriteProposal): Check[] {
+export function checksOf (app: FastifyInstance, request: FastifyRequest, write: WriteDraft): Check[] {
   const { config, database, schemas, webhooks } = app
   const deadline = performance.now() + (config.requestTimeoutSeconds + config.writeTimeoutSeconds) * 1000
   const isWanted = (): boolean => !request.socket.destroyed && performance.now() < deadline

@@ -1,5 +1,5 @@
 import { isRolling, proposalLimits, type ProposalContent, type ProposalRecord } from '../../model/proposal-record.ts'
-import type { Outcome, WriteProposal } from '../../model/types.ts'
+import type { Outcome, WriteDraft } from '../../model/types.ts'
 import type { Database } from '../../storage/database/database.ts'
 import { findProposalConflict } from '../../storage/plan/proposal-conflict.ts'
 import { readProposalContent } from '../../storage/read/proposals.ts'
@@ -13,7 +13,7 @@ export interface LeaderContext extends Clocks {
   /** Returns null until this node is the leader and has applied an entry of its term, and again after this term. */
   leaderTerm: () => number | null
   /** Resolves when this node has applied the write. */
-  propose: (write: WriteProposal) => Promise<Outcome>
+  propose: (write: WriteDraft) => Promise<Outcome>
   /** The time of the cluster, in milliseconds since 1970. */
   time: () => number
 }
@@ -129,7 +129,7 @@ export class ProposalKeeper {
 }
 
 /** Returns the write that ends a proposal whose data has changed. */
-export function conflictWrite (record: ProposalRecord, reason: string): WriteProposal {
+export function conflictWrite (record: ProposalRecord, reason: string): WriteDraft {
   return isRolling(record) ? abortWrite(record, reason) : stepWrite(record, { state: 'outdated', event: { type: 'outdated', reason } })
 }
 

@@ -5,7 +5,7 @@ import {
   approvalOf, proposalLimits, type NewEvent, type Party, type ProposalContent, type ProposalRecord, type ProposedChange,
   type Review, type Update,
 } from '../../model/proposal-record.ts'
-import type { Authored, Operation, Outcome, WriteProposal } from '../../model/types.ts'
+import type { Authored, Operation, Outcome, WriteDraft } from '../../model/types.ts'
 
 /** A step without the version that it expects. */
 export type Transition = Omit<Update, 'id' | 'version'>
@@ -21,7 +21,7 @@ export const conflictCodes: readonly ProblemCode[] = [
  *
  * @param caller undefined if the cluster has decided on the step
  */
-export function stepWrite (record: ProposalRecord, transition: Transition, caller?: Authored): WriteProposal {
+export function stepWrite (record: ProposalRecord, transition: Transition, caller?: Authored): WriteDraft {
   const { author, attribution } = caller ?? authorOf(record)
   const event = transition.event?.reason === undefined ? {} : { event: withShortReason(transition.event) }
   const review = reviewOf(record, transition.event)
@@ -38,19 +38,19 @@ export function stepWrite (record: ProposalRecord, transition: Transition, calle
 /** Returns a write that is conditional on the data of the proposal, in the name of its author. */
 export function conditionalWrite (
   record: ProposalRecord, content: ProposalContent, transition: Transition, then: Operation[]
-): WriteProposal {
+): WriteDraft {
   const { compare, expectedTenantNames, expectedCollections } = content
   return { ...stepWrite(record, transition), compare, then, expectedTenantNames, expectedCollections }
 }
 
 /** Returns the write that makes all changes of a proposal. */
-export function finalWrite (record: ProposalRecord, content: ProposalContent, transition: Transition): WriteProposal {
+export function finalWrite (record: ProposalRecord, content: ProposalContent, transition: Transition): WriteDraft {
   const then = content.changes.map((change) => operationOf(change, record.message))
   return { ...conditionalWrite(record, content, transition, then), ...content.skipsSchemas && { skipsSchemas: true } }
 }
 
 /** Returns the write that ends a rollout without its changes. Any node may send it at any time. */
-export function abortWrite (record: ProposalRecord, reason: string): WriteProposal {
+export function abortWrite (record: ProposalRecord, reason: string): WriteDraft {
   return stepWrite(record, { state: 'aborted', event: { type: 'aborted', reason } })
 }
 

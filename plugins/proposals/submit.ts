@@ -4,7 +4,7 @@ import { isDecimal } from '../../model/names.ts'
 import { Problem } from '../../model/problem.ts'
 import { proposalLimits, type Creation, type NewProposal, type ProposalContent } from '../../model/proposal-record.ts'
 import type { StageRequest } from '../../model/rollout.ts'
-import type { Operation, WriteProposal } from '../../model/types.ts'
+import type { Operation, WriteDraft } from '../../model/types.ts'
 import { contentTooLarge, planProposalContent } from '../../storage/plan/proposal-content.ts'
 import type { Catalog } from '../../storage/rows/catalog.ts'
 import { assertNoOtherRollout, defaultStagesFor, planRollout } from './rollouts/stages.ts'
@@ -101,7 +101,7 @@ function parentOf (tenant: string): string {
 }
 
 /** The conditions of the request must hold now. Only those of the content must still hold at the approval. */
-function creationWrite (prepared: WriteProposal, step: Creation): WriteProposal {
+function creationWrite (prepared: WriteDraft, step: Creation): WriteDraft {
   const { content: { compare, expectedTenantNames, expectedCollections }, proposal: { needsApproval, rollout } } = step
   const write = {
     ...prepared, compare: [...prepared.compare, ...compare], then: [], expectedTenantNames, expectedCollections, step,

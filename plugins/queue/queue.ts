@@ -2,10 +2,10 @@ import { setTimeout as delay } from 'node:timers/promises'
 import type { FastifyInstance } from 'fastify'
 import { BinaryReader, BinaryWriter } from '../../lib/binary.ts'
 import { Problem } from '../../model/problem.ts'
-import { decodeProposal, encodeProposal, UnknownCommandError } from '../../model/command.ts'
-import type { Outcome, Receipt, WriteProposal } from '../../model/types.ts'
+import { decodeDraft, encodeDraft, UnknownCommandError } from '../../model/command.ts'
+import type { Outcome, Receipt, WriteDraft } from '../../model/types.ts'
 import { ownerOf } from '../fairness/owner.ts'
-import { SharedLimit } from '../fairness/fair-limit.ts'
+import { FairLimit } from '../fairness/fair-limit.ts'
 import type { QueueFile } from './file.ts'
 
 type Origin = NonNullable<Parameters<FastifyInstance['raft']['propose']>[1]>
@@ -16,7 +16,7 @@ export interface QueuedWrite {
   /** Index of the last Raft log entry that this node had applied when it accepted the write. */
   after: number
   origin: Origin
-  proposal: WriteProposal & { receipt: Receipt }
+  draft: WriteDraft & { receipt: Receipt }
 }
 
 export interface QueueOptions {
@@ -24,7 +24,7 @@ export interface QueueOptions {
   raft: Pick<FastifyInstance['raft'], 'propose' | 'receipts' | 'refusalOf'>
   database: Pick<FastifyInstance['database'], 'timestamp' | 'access'>
   /** Resolves to the reason why the author of a write cannot write anymore, or null. */
-  authorProblem: (proposal: WriteProposal) => Promise<Problem | null>
+  authorProblem: (draft: WriteDraft) => Promise<Problem | null>
   writesMax: number
   bytesMax: number
   /** Time after which a write is rejected if no leader has accepted it. */
@@ -62,7 +62,7 @@ export class Queue {
   #items: Item[] = []
   #bytes = 0
   /** They also count the writes that are not on disk yet. */
-  readonly #limits: Record<'writes' | 'bytes', SharedLimit>
+  readonly #limits: Record<'writes' | 'bytes', FairLimit>
   #nextNumber: number
   #isSending = false
   /** Reason why the first write cannot be sent. */
@@ -72,7 +72,7 @@ export class Queue {
 
   constructor (options: QueueOptions) {
     this.#options = options
-    this.#limits = { writes: new SharedLimit(options.writesMax), bytes: new SharedLimit(options.bytesMax) }
+    this.#limits = { writes: new FairLimit(options.writesMax), bytes: new FairLimit(options.bytesMax) }
     for (const [number, bytes] of options.file.writes) this.#push(number, bytes.length, decodeQueuedWrite(bytes))
     this.#nextNumber = (this.#items.at(-1)?.number ?? 0) + 1
     const { length } = this.#items
@@ -102,24 +102,24 @@ export class Queue {
    * @throws Problem QUEUE_FULL; OUTCOME_UNKNOWN if the disk failed and may have stored the write; or the reason why
    * this node accepts no writes
    */
-  async add (proposal: WriteProposal, { onTimed, ...origin }: Origin): Promise<string> {
+  async add (draft: WriteDraft, { onTimed, ...origin }: Origin): Promise<string> {
     const startedAt = performance.now()
     const { file, raft, seconds, idempotencySeconds } = this.#options
     if (this.#closing.signal.aborted) throw new Problem('DRAINING', { reason: 'the node is shutting down' })
     // The queue file must stay readable for the previous release until the cluster version rises.
-    const refusal = raft.refusalOf(proposal)
+    const refusal = raft.refusalOf(draft)
     if (refusal !== null) throw refusal
     if (file.failure !== null) throw new Problem('STORAGE_FAILED', { reason: reasonOf(file.failure) })
     // The write must leave the queue before its idempotency key expires. After the key expires, the write could be
     // applied a second time.
-    const timeoutSeconds = proposal.idempotency === undefined ? seconds : Math.min(seconds, idempotencySeconds)
+    const timeoutSeconds = draft.idempotency === undefined ? seconds : Math.min(seconds, idempotencySeconds)
     const { after, ...receipt } = raft.receipts.issue(timeoutSeconds * 1000, true)
-    const write: QueuedWrite = { acceptedAt: Date.now(), after, origin, proposal: { ...proposal, receipt } }
+    const write: QueuedWrite = { acceptedAt: Date.now(), after, origin, draft: { ...draft, receipt } }
     const bytes = encodeQueuedWrite(write)
-    const owner = ownerOf(this.#options.database, proposal.author)
+    const owner = ownerOf(this.#options.database, draft.author)
     this.#assertSpace(owner, bytes.length)
     const number = this.#nextNumber++
-    const text = raft.receipts.textOf({ ...receipt, after }, proposal)
+    const text = raft.receipts.textOf({ ...receipt, after }, draft)
     this.#count(owner, 1, bytes.length)
     try {
       await file.add(number, bytes)
@@ -157,7 +157,7 @@ export class Queue {
   }
 
   #push (number: number, bytes: number, write: QueuedWrite): void {
-    const owner = ownerOf(this.#options.database, write.proposal.author)
+    const owner = ownerOf(this.#options.database, write.draft.author)
     this.#items.push({ ...write, number, bytes, owner, queuedAt: performance.now() })
     this.#count(owner, 1, bytes)
     this.#bytes += bytes
@@ -200,7 +200,7 @@ export class Queue {
    * Returns true if the clock of the database has passed the deadline. The outcome is then final. The clock of this
    * node may be wrong, so it only triggers a `forget` command, which advances the clock of the database.
    */
-  async #isExpired ({ proposal: { receipt: { deadline } } }: Item): Promise<boolean> {
+  async #isExpired ({ draft: { receipt: { deadline } } }: Item): Promise<boolean> {
     const { raft, database } = this.#options
     const isDue = performance.now() >= this.#nextExpire
     if (isDue && database.timestamp <= deadline && raft.receipts.clock > deadline) {
@@ -214,17 +214,17 @@ export class Queue {
    * Proposes the write. If its token has ended, or a schema or a hook rejects it, proposes a `reject` command, which
    * stores the rejection. The receipt then reports the reason, and delayed duplicates of the write have no effect.
    */
-  async #propose ({ proposal, origin, queuedAt }: Item): Promise<Outcome> {
+  async #propose ({ draft, origin, queuedAt }: Item): Promise<Outcome> {
     const { raft, log, authorProblem } = this.#options
     const reject = (problem: Problem): Promise<Outcome> => {
       log.info({ err: problem, ...origin }, 'queued write rejected')
       const { code, params } = problem
-      return raft.propose({ kind: 'reject', receipt: proposal.receipt, code, params }, origin)
+      return raft.propose({ kind: 'reject', receipt: draft.receipt, code, params }, origin)
     }
-    const problem = await authorProblem(proposal)
+    const problem = await authorProblem(draft)
     if (problem !== null) return await reject(problem)
     try {
-      return await raft.propose(proposal, { ...origin, queuedAt })
+      return await raft.propose(draft, { ...origin, queuedAt })
     } catch (error) {
       if (!isFinalRefusal(error)) throw error
       return await reject(error)
@@ -264,8 +264,8 @@ function reasonOf (error: Error): string {
   return hook === undefined ? reason : `validation hook "${hook}" failed: ${reason}`
 }
 
-function encodeQueuedWrite ({ acceptedAt, after, origin, proposal }: QueuedWrite): Buffer {
-  const command = encodeProposal(proposal)
+function encodeQueuedWrite ({ acceptedAt, after, origin, draft }: QueuedWrite): Buffer {
+  const command = encodeDraft(draft)
   return new BinaryWriter().u64(acceptedAt).u64(after).text(origin.requestId).text(origin.traceparent ?? '').bytes(command).finish()
 }
 
@@ -273,7 +273,7 @@ function decodeQueuedWrite (bytes: Buffer): QueuedWrite {
   const from = new BinaryReader(bytes)
   const [acceptedAt, after, requestId] = [from.u64(), from.u64(), from.text()]
   const origin = { requestId, traceparent: from.text() || undefined }
-  const proposal = decodeProposal(from.bytes()) as QueuedWrite['proposal']
+  const draft = decodeDraft(from.bytes()) as QueuedWrite['draft']
   if (!from.done) throw new UnknownCommandError('with unknown fields at its end')
-  return { acceptedAt, after, origin, proposal }
+  return { acceptedAt, after, origin, draft }
 }

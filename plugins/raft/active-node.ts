@@ -8,7 +8,7 @@ import { PeerLocator } from './membership/peer-locator.ts'
 import { MembershipReconciler } from './membership/reconciler.ts'
 import type { RaftNodeOptions } from './node-options.ts'
 import type { Identify } from './peer-api/identity.ts'
-import { Replica } from './runtime/runtime.ts'
+import { Runtime } from './runtime/runtime.ts'
 import type { Snapshots } from './snapshot-transfer/index.ts'
 import type { Transport } from './transport/index.ts'
 
@@ -28,7 +28,7 @@ export interface ActiveNodeOptions extends RaftNodeOptions {
 
 /** The parts of a node that exist only while it participates in a cluster. */
 export class ActiveNode {
-  readonly replica: Replica
+  readonly runtime: Runtime
   readonly #reconciler: MembershipReconciler
   readonly #peerLocator: PeerLocator
 
@@ -40,7 +40,7 @@ export class ActiveNode {
       nodeId, hasPeers: () => transport.peers().length > 0, logger: withNodeNames(logger, database),
     })
     let leader: NodeId | null = null
-    this.replica = new Replica({
+    this.runtime = new Runtime({
       ...options,
       noLeaderReason: () => availability.noLeaderReason,
       send: (message) => transport.send(message),
@@ -53,7 +53,7 @@ export class ActiveNode {
       onSoftState: (state) => {
         if (state.leader !== leader) onLeader?.()
         leader = state.leader
-        leadership.changed(state, this.replica.status.term)
+        leadership.changed(state, this.runtime.status.term)
       },
       onTrace: (event) => leadership.trace(event),
       onDiskRefusal: (error) => {
@@ -63,7 +63,7 @@ export class ActiveNode {
     })
     this.#reconciler = new MembershipReconciler({
       database,
-      replica: this.replica,
+      runtime: this.runtime,
       nodeId,
       onChange: (changes: readonly MemberChange[]) => logger.info({ changes }, 'changing raft configuration'),
     })
@@ -72,7 +72,7 @@ export class ActiveNode {
     database.onRestore(onPeersChange)
   }
 
-  /** After this call, this node proposes no membership changes. The replica can still finish its writes. */
+  /** After this call, this node proposes no membership changes. The runtime can still finish its writes. */
   stopMembership (): void {
     this.#reconciler.close()
     this.#peerLocator.close()

@@ -81,7 +81,7 @@ async function raft (app: FastifyInstance): Promise<void> {
     database,
     clock: node.clock,
     isLeader: () => node.isLeader,
-    propose: (proposal) => node.propose(proposal),
+    propose: (draft) => node.propose(draft),
     log: app.log,
   })
   const lostMembers = config.removeGoneSeconds === 0
@@ -91,7 +91,7 @@ async function raft (app: FastifyInstance): Promise<void> {
       isGone: (id, signal) => app.discovery.isGone(id, signal),
       isLeader: () => node.isLeader,
       members: () => node.members,
-      propose: (proposal) => node.propose(proposal),
+      propose: (draft) => node.propose(draft),
       log: app.log,
     })
   const clockMonitor = watchClock(node, app.log)
@@ -107,7 +107,7 @@ async function raft (app: FastifyInstance): Promise<void> {
   app.readiness.registerWarning('voters', () => node.unreachableVoters)
   app.readiness.registerWarning('clock', () => node.clock.fault?.reason ?? null)
   app.decorate('raft', node)
-  // Later plugins add the stages that each write must pass.
+  // Later plugins add the gates that each write must pass.
   app.addHook('onReady', async () => node.start())
   // Transfer leadership first, so that clients can write while this node completes its remaining requests.
   app.addHook('preClose', async () => { await node.transferLeadership(null) })

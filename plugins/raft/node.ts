@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto'
 import type { Listening } from '../../discovery/provider.ts'
 import { Problem } from '../../model/problem.ts'
-import type { Outcome, Proposal, WriteProposal } from '../../model/types.ts'
+import type { Outcome, CommandDraft, WriteDraft } from '../../model/types.ts'
 import { ActiveNode } from './active-node.ts'
 import { ClusterClock } from './cluster-clock.ts'
 import type { NodeId } from './core/index.ts'
@@ -26,10 +26,10 @@ import { ReceiptIssuer } from './requests/receipts.ts'
 import { ReadPacer } from './read-pacer.ts'
 import { Router } from './requests/router.ts'
 import { SlowWrites } from './requests/slow-writes.ts'
-import type { WriteStage } from './requests/write-pipeline.ts'
+import type { WriteGate } from './requests/write-pipeline.ts'
 import { assertLogMatchesDatabase, replayLog } from './runtime/startup.ts'
 import type { LeaderTime } from './runtime/expiry-clock.ts'
-import type { Replica } from './runtime/runtime.ts'
+import type { Runtime } from './runtime/runtime.ts'
 import { openSnapshots, type Snapshots } from './snapshot-transfer/index.ts'
 import { hostOf, Transport, type Caller } from './transport/index.ts'
 import { connectOf } from './transport/security.ts'
@@ -42,7 +42,7 @@ const instanceProbeMs = 1000
 /** Timeout for asking the leader about the members. */
 const reportTimeoutMs = 1000
 
-/** A node of the cluster. Connects the replica with its peers, snapshots and the member list. */
+/** A node of the cluster. Connects the runtime with its peers, snapshots and the member list. */
 export class RaftNode implements Consensus {
   /** Queries that only the leader can answer. */
   readonly leaderQueries: LeaderQueries
@@ -114,8 +114,8 @@ export class RaftNode implements Consensus {
       advertisedAddress: () => this.#addresses?.peerAddress ?? null,
       onMessage: (message) => this.#dispatcher.receive(message),
       onUnreachable: (id) => {
-        this.#active?.replica.reportUnreachable(id)
-        this.#active?.replica.reportSnapshot(id, false)
+        this.#active?.runtime.reportUnreachable(id)
+        this.#active?.runtime.reportSnapshot(id, false)
       },
       onAddress: (id, address) => addressBook.learn(id, address),
       onClock: (id, time) => clock.observe(id, time),
@@ -134,10 +134,10 @@ export class RaftNode implements Consensus {
     const { receipts, slowWrites } = this
     this.#router = new Router({ ...options, clock, transport: this.#transport, receipts, slowWrites, noLeaderReason })
     this.leaderQueries = new LeaderQueries({
-      transport: this.#transport, nodeId, leader: () => this.#active?.replica.leader ?? null, noLeaderReason,
+      transport: this.#transport, nodeId, leader: () => this.#active?.runtime.leader ?? null, noLeaderReason,
     })
     this.leaderQueries.handle('best-transferee', () => (
-      bestTransferee(this.#active!.replica.status.members, database.nodes, this.#nodeId)))
+      bestTransferee(this.#active!.runtime.status.members, database.nodes, this.#nodeId)))
     this.leaderQueries.handle('members', (): MemberReport => ({ reportedBy: this.#nodeId, members: this.members }))
     this.#admission = new Admission({
       identify: this.#identify,
@@ -145,12 +145,12 @@ export class RaftNode implements Consensus {
       database,
       addresses: addressBook,
       transport: this.#transport,
-      replica: () => this.#availability.phase === 'active' ? this.#availability.replica : null,
-      propose: (proposal) => this.propose(proposal),
+      runtime: () => this.#availability.phase === 'active' ? this.#availability.runtime : null,
+      propose: (draft) => this.propose(draft),
       noLeaderReason,
     })
     this.#dispatcher = new PeerDispatcher({
-      replica: () => this.#availability.replica,
+      runtime: () => this.#availability.runtime,
       appliedIndex: () => database.applied.index,
       router: this.#router,
       admission: this.#admission,
@@ -165,7 +165,7 @@ export class RaftNode implements Consensus {
       images: snapshots.images,
       imageAt: (index, term) => snapshots.creator.file(index, term),
       addressOf,
-      isMember: (id) => this.#active !== null && this.#peerIds(this.#active.replica).has(id),
+      isMember: (id) => this.#active !== null && this.#peerIds(this.#active.runtime).has(id),
       join: (request) => this.#admission.admit(request),
       identity: () => {
         // If another process uses this node id, peers must not mistake this process for the member.
@@ -207,18 +207,18 @@ export class RaftNode implements Consensus {
     return this.#availability.isLeader
   }
 
-  /** See `Replica.leaderTime`. */
+  /** See `Runtime.leaderTime`. */
   get leaderTime (): LeaderTime | null {
-    return this.#active?.replica.leaderTime ?? null
+    return this.#active?.runtime.leaderTime ?? null
   }
 
   get status (): ConsensusStatus {
     const { database, log } = this.#options
-    const replica = this.#active?.replica
-    const status = replica?.status
+    const runtime = this.#active?.runtime
+    const status = runtime?.status
     return {
       nodeId: this.#nodeId,
-      leader: replica?.leader ?? null,
+      leader: runtime?.leader ?? null,
       term: status?.term ?? log.hardState.term,
       lastIndex: log.lastIndex,
       commitIndex: status?.commit ?? log.hardState.commit,
@@ -226,13 +226,13 @@ export class RaftNode implements Consensus {
     }
   }
 
-  /** Number of proposals whose callers wait for a result. */
+  /** Number of requests whose callers wait for a result. */
   get pending (): number {
     return this.#router.pending
   }
 
   get failure (): Error | null {
-    return this.#active?.replica.failure ?? null
+    return this.#active?.runtime.failure ?? null
   }
 
   /** Why the node is not ready to serve, or null. */
@@ -240,9 +240,9 @@ export class RaftNode implements Consensus {
     return this.#availability.notReadyReason
   }
 
-  /** Returns why this node cannot accept a proposal, or null. */
-  refusalOf (proposal: Proposal): Problem | null {
-    return this.#availability.writeRefusal ?? this.#router.refusalOf(proposal)
+  /** Returns why this node cannot accept a request, or null. */
+  refusalOf (draft: CommandDraft): Problem | null {
+    return this.#availability.writeRefusal ?? this.#router.refusalOf(draft)
   }
 
   /** Which voters are missing, or null while a majority of the voters is reachable. */
@@ -261,7 +261,7 @@ export class RaftNode implements Consensus {
 
   /** The member list, with what this node knows about each member. */
   get members (): MemberView[] {
-    const status = this.#active?.replica.status
+    const status = this.#active?.runtime.status
     const peers = new Map(this.#transport.peers().map((peer) => [peer.id, peer]))
     return [...this.#options.database.nodes.values()].filter(({ state }) => state !== 'removed').map((node) => {
       // A new leader starts with 0 and does not know the index until the member responds.
@@ -291,13 +291,13 @@ export class RaftNode implements Consensus {
     return { reportedBy: report.reportedBy, members: members.map((member) => ({ ...member, ...known.get(member.id) })) }
   }
 
-  /** The leader passes each write through all stages. */
-  addWriteStage (stage: WriteStage): void {
-    this.#router.pipeline.add(stage)
+  /** The leader passes each write through all gates. */
+  addWriteGate (gate: WriteGate): void {
+    this.#router.pipeline.add(gate)
   }
 
-  /** The leader refuses a proposal from another node if this function returns a problem. */
-  checkForwarded (check: (proposal: Proposal) => Problem | null): void {
+  /** The leader refuses a request from another node if this function returns a problem. */
+  checkForwarded (check: (draft: CommandDraft) => Problem | null): void {
     this.#router.forwardedRefusal = check
   }
 
@@ -306,31 +306,31 @@ export class RaftNode implements Consensus {
     return this.#addressBook.joinResponse?.isSecured === true
   }
 
-  /** Call this when all stages are added. Until then, proposals wait for a leader, and the node connects to no peer. */
+  /** Call this when all gates are added. Until then, requests wait for a leader, and the node connects to no peer. */
   start (): void {
     this.#isStarted = true
     this.#router.pipeline.open()
     if (this.#active !== null) this.#updatePeers()
   }
 
-  propose (proposal: Proposal, origin?: Origin): Promise<Outcome> {
-    return this.#router.propose(proposal, origin)
+  propose (draft: CommandDraft, origin?: Origin): Promise<Outcome> {
+    return this.#router.propose(draft, origin)
   }
 
-  async append (proposal: WriteProposal, origin?: Origin): Promise<string> {
-    return this.receipts.textOf(await this.#router.append(proposal, origin), proposal)
+  async append (draft: WriteDraft, origin?: Origin): Promise<string> {
+    return this.receipts.textOf(await this.#router.append(draft, origin), draft)
   }
 
   /** True if a read on this node needs no barrier, because this node is the only voter. */
   get isCurrent (): boolean {
-    const { replica, inactiveReason } = this.#availability
-    return inactiveReason === null && replica?.isSoleLeader === true
+    const { runtime, inactiveReason } = this.#availability
+    return inactiveReason === null && runtime?.isSoleLeader === true
   }
 
   async readBarrier (): Promise<void> {
-    const { replica, inactiveReason } = this.#availability
-    if (replica === null || inactiveReason !== null) throw new Problem('NO_LEADER', { reason: this.noLeaderReason })
-    await replica.readBarrier()
+    const { runtime, inactiveReason } = this.#availability
+    if (runtime === null || inactiveReason !== null) throw new Problem('NO_LEADER', { reason: this.noLeaderReason })
+    await runtime.readBarrier()
   }
 
   /** True if `pacedReadBarrier` would not wait. */
@@ -375,14 +375,14 @@ export class RaftNode implements Consensus {
    */
   async transferLeadership (to: NodeId | null): Promise<boolean> {
     const { database } = this.#options
-    const replica = this.#active?.replica
-    return replica !== undefined && await transferLeadership({ replica, database, nodeId: this.#nodeId, to })
+    const runtime = this.#active?.runtime
+    return runtime !== undefined && await transferLeadership({ runtime, database, nodeId: this.#nodeId, to })
   }
 
   /** Waits until the node has its assigned role. Resolves to false on timeout. */
   async waitForRole (id: NodeId, timeoutMs: number): Promise<boolean> {
     if (this.#active === null) return false
-    return await this.#active.replica.waitFor(() => {
+    return await this.#active.runtime.waitFor(() => {
       const node = this.#options.database.nodes.get(id)
       return node === undefined || node.state === node.role || node.state === 'removed'
     }, timeoutMs)
@@ -391,16 +391,16 @@ export class RaftNode implements Consensus {
   /** Transfers leadership, finishes pending writes, and closes the node. */
   async close (): Promise<void> {
     this.#closing.abort()
-    if (this.#active?.replica.isLeader === true) await this.transferLeadership(null)
+    if (this.#active?.runtime.isLeader === true) await this.transferLeadership(null)
     await this.#router.drain(this.#options.writeTimeoutSeconds * 1000)
-    await this.#active?.replica.flushLearners()
+    await this.#active?.runtime.flushLearners()
     this.#active?.stopMembership()
     this.#snapshots.fetcher.close()
     this.#router.close()
     // The listener waits for open connections, so close the transport first.
     await this.#transport.close()
     await this.#listener.close()
-    await this.#active?.replica.close()
+    await this.#active?.runtime.close()
     await this.#snapshots.creator.close()
   }
 
@@ -420,12 +420,12 @@ export class RaftNode implements Consensus {
     // Restored data has no Raft configuration, nor has the data of the first single-node builds.
     if (database.clusterId !== null && database.configuration === null) await formCluster(log, this.#nodeId, null)
     await this.#bootstrap.done()
-    // Read the commit index first, because the replica may commit more entries as soon as it starts.
+    // Read the commit index first, because the runtime may commit more entries as soon as it starts.
     const { commit } = log.hardState
-    await replayLog({ nodeId: this.#nodeId, replica: this.#activate(), database, log, logger, commit })
+    await replayLog({ nodeId: this.#nodeId, runtime: this.#activate(), database, log, logger, commit })
   }
 
-  #activate (): Replica {
+  #activate (): Runtime {
     const { logger } = this.#options
     this.#active = new ActiveNode({
       ...this.#options,
@@ -443,21 +443,21 @@ export class RaftNode implements Consensus {
         this.#router.failAll(error.message, error)
       },
     })
-    const { replica } = this.#active
-    this.#availability.activate(replica)
-    this.#router.attach(replica, () => this.#availability.writeRefusal)
+    const { runtime } = this.#active
+    this.#availability.activate(runtime)
+    this.#router.attach(runtime, () => this.#availability.writeRefusal)
     this.#updatePeers()
-    replica.start()
-    return replica
+    runtime.start()
+    return runtime
   }
 
-  #peerIds (replica: Replica): Set<NodeId> {
-    return this.#addressBook.peers(replica.configuration, this.#nodeId)
+  #peerIds (runtime: Runtime): Set<NodeId> {
+    return this.#addressBook.peers(runtime.configuration, this.#nodeId)
   }
 
   #updatePeers (): void {
     if (this.#availability.phase === 'duplicate') return this.#transport.setPeers([])
-    if (this.#isStarted) this.#transport.setPeers(this.#peerIds(this.#active!.replica))
+    if (this.#isStarted) this.#transport.setPeers(this.#peerIds(this.#active!.runtime))
     if (this.#addressBook.isRemoved(this.#nodeId)) this.#leave('removed', 'this node was removed from the cluster')
   }
 
@@ -496,10 +496,10 @@ export class RaftNode implements Consensus {
       }
     }
     this.#publish()
-    const { replica } = this.#active!
-    const peers = (): Set<NodeId> => this.#peerIds(replica)
+    const { runtime } = this.#active!
+    const peers = (): Set<NodeId> => this.#peerIds(runtime)
     const queries = this.leaderQueries
-    void new VersionRaiser({ database, replica, queries, clusterVersionMax, peers, logger }).run(signal)
+    void new VersionRaiser({ database, runtime, queries, clusterVersionMax, peers, logger }).run(signal)
     await announceAddresses({
       nodeId: this.#nodeId,
       nodeName: this.#options.nodeName,

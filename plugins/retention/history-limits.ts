@@ -1,6 +1,6 @@
 import type { Database } from '../../storage/database/database.ts'
 import { readU64 } from '../../lib/binary.ts'
-import type { Proposal } from '../../model/types.ts'
+import type { CommandDraft } from '../../model/types.ts'
 import { decodeChange, timestampOf } from '../../storage/rows/change.ts'
 import { changeRange } from '../../storage/rows/keys.ts'
 
@@ -16,7 +16,7 @@ const [changesPerCommand, bytesPerCommand] = [1000, 4 * 1024 * 1024]
  */
 export async function nextTrim (
   { settings, usage, firstRevision, store }: Pick<Database, 'settings' | 'usage' | 'firstRevision' | 'store'>, now: number
-): Promise<Proposal | null> {
+): Promise<CommandDraft | null> {
   const { historyDays, historyChanges, historyBytes } = settings
   const total = usage.total()
   const oldest = historyDays === null ? -Infinity : now - historyDays * dayMs

@@ -5,7 +5,7 @@ import { expiredRange } from '../../storage/rows/keys.ts'
 import { retentionStepMsMax } from '../../storage/rows/meta.ts'
 import { closedChunks, expiredChunks } from '../../storage/rows/outcomes.ts'
 import type { Range, Row } from '../../storage/rows/store.ts'
-import type { Outcome, Proposal } from '../../model/types.ts'
+import type { Outcome, CommandDraft } from '../../model/types.ts'
 import type { ClusterClock } from '../raft/cluster-clock.ts'
 import { nextTrim } from './history-limits.ts'
 import { TenantHistoryLimits } from './tenant-history-limits.ts'
@@ -15,7 +15,7 @@ export interface HousekeepingOptions {
   database: Database
   clock: Pick<ClusterClock, 'timestamp'>
   isLeader: () => boolean
-  propose: (proposal: Proposal) => Promise<Outcome>
+  propose: (draft: CommandDraft) => Promise<Outcome>
   log: FastifyBaseLogger
 }
 

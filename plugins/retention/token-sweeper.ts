@@ -1,5 +1,5 @@
 import { expiredTokenKeptMs, tokensMax } from '../../model/access.ts'
-import type { Proposal } from '../../model/types.ts'
+import type { CommandDraft } from '../../model/types.ts'
 import type { Database } from '../../storage/database/database.ts'
 
 /** Each search reads all tokens. */
@@ -23,7 +23,7 @@ export class TokenSweeper {
   }
 
   /** Returns the next command, or null if there is nothing to delete. */
-  next (now: number): Proposal | null {
+  next (now: number): CommandDraft | null {
     const { access, clusterVersion } = this.#database
     const isCrowded = access.places.total > crowdedSize
     if (clusterVersion < 3 || now < (isCrowded ? this.#nextCrowdedSearchAt : this.#nextSearchAt)) return null

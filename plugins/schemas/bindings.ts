@@ -1,6 +1,6 @@
 import { isDecimal, segmentsMax } from '../../model/names.ts'
 import { Problem } from '../../model/problem.ts'
-import type { Operation, WriteProposal } from '../../model/types.ts'
+import type { Operation, WriteDraft } from '../../model/types.ts'
 import type { Catalog, SchemaRow, TenantNode } from '../../storage/rows/catalog.ts'
 import { schemaEditsOf } from './edits.ts'
 
@@ -21,7 +21,7 @@ export interface BoundValue {
   sources: readonly SchemaSource[]
 }
 
-type Write = Pick<WriteProposal, 'then' | 'else'>
+type Write = Pick<WriteDraft, 'then' | 'else'>
 
 const none: readonly never[] = []
 const nullData = Buffer.from('null')

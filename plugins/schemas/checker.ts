@@ -9,7 +9,7 @@ import { CodeCache } from './code-cache.ts'
 import { jobBytesMax, linesOf, type JobResult } from './job.ts'
 import { Lane } from './lane.ts'
 import { requiresSealing, sealingViolation } from './sealing.ts'
-import { SharedJobs } from './shared-jobs.ts'
+import { JointJobs } from './joint-jobs.ts'
 import { parseExactly } from './validator/exact-json.ts'
 import { loadValidator, type Validator } from './validator/runtime.ts'
 
@@ -67,7 +67,7 @@ const batchedValuesMax = 100_000
 export class SchemaChecker {
   readonly #options: CheckerOptions
   readonly #lanes: { quick: Lane, slow: Lane }
-  readonly #shared: SharedJobs
+  readonly #joint: JointJobs
   readonly #validators = new CodeCache<InlineValidator>(16 * 1024 * 1024)
   readonly #slowUntil = new WeakMap<SchemaRow, number>()
   /** Time of the checks on the main thread in this turn of the event loop. */
@@ -76,7 +76,7 @@ export class SchemaChecker {
   constructor (options: CheckerOptions) {
     this.#options = options
     this.#lanes = { quick: new Lane(options.heapMegabytesMax), slow: new Lane(options.heapMegabytesMax) }
-    this.#shared = new SharedJobs(this.#lanes.quick, quickLaneMs)
+    this.#joint = new JointJobs(this.#lanes.quick, quickLaneMs)
   }
 
   /** Number of running and waiting jobs. */
@@ -182,8 +182,8 @@ export class SchemaChecker {
       lane.run(reader === undefined ? path : ['readers', reader], () => (
         canStart() ? { schema: text, values: linesOf(data), limitMs, wantsCode: wantsCode() } : null)))
     const isSlow = performance.now() < (this.#slowUntil.get(schema) ?? 0)
-    const canShare = this.#shared.isUseful && !isSlow && reader === undefined && data.length > 0 && !wantsCode()
-    if (canShare && await this.#shared.accepts(schema, path, { values: data, bytes, isWanted: canStart })) {
+    const canJoin = this.#joint.isUseful && !isSlow && reader === undefined && data.length > 0 && !wantsCode()
+    if (canJoin && await this.#joint.accepts(schema, path, { values: data, bytes, isWanted: canStart })) {
       return { result: 'checked', faults: [], isTruncated: false, code: null }
     }
     let result = isSlow ? null : await runIn(this.#lanes.quick, quickLaneMs)

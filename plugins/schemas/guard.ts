@@ -1,6 +1,6 @@
 import { Problem } from '../../model/problem.ts'
 import type { Violations } from '../../model/schema-violation.ts'
-import type { WriteProposal } from '../../model/types.ts'
+import type { WriteDraft } from '../../model/types.ts'
 import type { Database } from '../../storage/database/database.ts'
 import { boundValuesOf, haveSameSchemas, type BoundValue } from './bindings.ts'
 import type { SchemaChecker } from './checker.ts'
@@ -13,16 +13,16 @@ export interface SchemaGuardOptions {
   /** Resolves when this leader has applied everything that earlier leaders committed. */
   catchUp: () => Promise<void>
   /** Returns true if the state machine will return an earlier outcome instead of applying the write. */
-  isRetry: (proposal: WriteProposal) => Promise<boolean>
+  isRetry: (draft: WriteDraft) => Promise<boolean>
   /** Time for checking the existing values of a new schema. Writes to its collections wait in the meantime. */
   existingSeconds: number
   onRefused: (problem: Problem) => void
   onFailure: (error: Error, requestId: string) => void
 }
 
-/** The parts of `StagedWrite` that this file uses. */
+/** The parts of `GatedWrite` that this file uses. */
 export interface GuardedWrite {
-  readonly proposal: WriteProposal
+  readonly draft: WriteDraft
   readonly requestId: string
   isWanted (): boolean
   pass (release?: () => void, isStillValid?: (write: GuardedWrite) => boolean): void
@@ -49,7 +49,7 @@ interface Gate {
 }
 
 /**
- * The two stages that keep invalid values out (docs/decisions/0101). `checkValues` runs before the hooks, and confirms
+ * The two gates that keep invalid values out (docs/decisions/0101). `checkValues` runs before the hooks, and confirms
  * its result just before the write is proposed. `checkNewSchemas` runs last, when the write holds its locks.
  */
 export class SchemaGuard {
@@ -69,8 +69,8 @@ export class SchemaGuard {
     if (!this.#isCaughtUp) {
       return this.#wait(write, this.#catchUp(), () => this.checkValues(write), () => write.refuse(null))
     }
-    if (write.proposal.skipsSchemas === true) return write.pass()
-    const earlier = this.#order.earlierThan(write.proposal)
+    if (write.draft.skipsSchemas === true) return write.pass()
+    const earlier = this.#order.earlierThan(write.draft)
     if (earlier !== null) return this.#waitInOrder(write, earlier, () => this.checkValues(write))
     const values = this.#valuesOf(write)
     if (values instanceof Problem) return write.refuse(values)
@@ -86,9 +86,9 @@ export class SchemaGuard {
     const isWanted = (): boolean => this.#isWanted(write)
     const checking = this.#options.checker.check(values, isWanted).then(async (found) => {
       // The refusal also lists the stored values that violate a new schema.
-      if (found.violations.length > 0) await this.#assertExistingValues(write.proposal, { isWanted }, { found })
+      if (found.violations.length > 0) await this.#assertExistingValues(write.draft, { isWanted }, { found })
     }).then(() => false, async (error: Error) => {
-      if (await this.#options.isRetry(write.proposal)) return true
+      if (await this.#options.isRetry(write.draft)) return true
       throw error
     })
     this.#waitInOrder(write, checking, (isRetry) => write.pass(undefined, isRetry ? undefined : isStillValid))
@@ -110,10 +110,10 @@ export class SchemaGuard {
       this.#gates.delete(gate)
       resolve()
     }
-    if (write.proposal.skipsSchemas === true) return write.pass(open)
+    if (write.draft.skipsSchemas === true) return write.pass(open)
     const checking = write.earlierWrites().then(async () => {
-      if (await this.#options.isRetry(write.proposal)) return
-      await this.#assertExistingValues(write.proposal, { isWanted: () => this.#isWanted(write) })
+      if (await this.#options.isRetry(write.draft)) return
+      await this.#assertExistingValues(write.draft, { isWanted: () => this.#isWanted(write) })
     })
     this.#wait(write, checking, () => write.pass(open), (error) => {
       open()
@@ -122,18 +122,18 @@ export class SchemaGuard {
   }
 
   /**
-   * Makes the checks of both stages for a write that will not be made. Any node can do this after a read barrier.
+   * Makes the checks of both gates for a write that will not be made. Any node can do this after a read barrier.
    *
    * @param seconds time for checking the existing values of a new schema
    * @throws Problem if the write would be refused
    */
-  async dryRun (proposal: WriteProposal, options: DryRunOptions, seconds: number): Promise<void> {
-    if (proposal.skipsSchemas === true) return
+  async dryRun (draft: WriteDraft, options: DryRunOptions, seconds: number): Promise<void> {
+    if (draft.skipsSchemas === true) return
     const { isWanted, reader } = options
-    const bound = boundValuesOf(this.#options.database.catalog, proposal)
+    const bound = boundValuesOf(this.#options.database.catalog, draft)
     const values = reader === undefined ? bound : bound.map((value) => reader.rights.withVisibleSchemas(value))
     const found = await this.#options.checker.check(values, isWanted, reader?.owner)
-    await this.#assertExistingValues(proposal, options, { found, seconds })
+    await this.#assertExistingValues(draft, options, { found, seconds })
   }
 
   /** Refuses all waiting writes, because this node is no longer the leader or shuts down. */
@@ -144,7 +144,7 @@ export class SchemaGuard {
     const waiting = [...this.#waiting]
     this.#waiting.clear()
     for (const write of waiting) {
-      this.#order.leave(write.proposal)
+      this.#order.leave(write.draft)
       write.refuse(null)
     }
   }
@@ -162,13 +162,13 @@ export class SchemaGuard {
     const resume = (step: () => void): void => {
       if (!this.#waiting.delete(write)) return
       step()
-      if (!this.#waiting.has(write)) this.#order.leave(write.proposal)
+      if (!this.#waiting.has(write)) this.#order.leave(write.draft)
     }
     promise.then((result) => resume(() => next(result)), (error: unknown) => resume(() => fail(error)))
   }
 
   #waitInOrder<Result> (write: GuardedWrite, promise: Promise<Result>, next: (result: Result) => void): void {
-    this.#order.enter(write.proposal)
+    this.#order.enter(write.draft)
     this.#wait(write, promise, next)
   }
 
@@ -179,7 +179,7 @@ export class SchemaGuard {
       return write.refuse(new Problem('INTERNAL', { requestId: write.requestId }))
     }
     // The problem contains the current names of tenants, which the caller may not be allowed to see.
-    const { expectedTenantNames = [] } = write.proposal
+    const { expectedTenantNames = [] } = write.draft
     const renamed = expectedTenantNames.find(({ id, name }) => (catalog.tenant(id)?.name ?? null) !== name)
     if (renamed !== undefined) return write.refuse(new Problem('TENANT_RENAMED', { tenant: renamed.id }))
     onRefused(error)
@@ -197,9 +197,9 @@ export class SchemaGuard {
   }
 
   /** Returns the values that a schema binds or that a gate holds back. */
-  #valuesOf ({ proposal }: GuardedWrite): readonly BoundValue[] | Problem {
+  #valuesOf ({ draft }: GuardedWrite): readonly BoundValue[] | Problem {
     const isWanted = this.#gates.size === 0 ? undefined : this.#hasGate
-    return resultOrProblem(() => boundValuesOf(this.#options.database.catalog, proposal, isWanted))
+    return resultOrProblem(() => boundValuesOf(this.#options.database.catalog, draft, isWanted))
   }
 
   readonly #isStillUnbound = (write: GuardedWrite): boolean => {
@@ -229,12 +229,12 @@ export class SchemaGuard {
     return undefined
   }
 
-  #newSchemasOf ({ proposal }: GuardedWrite): NewSchema[] | Problem {
-    return resultOrProblem(() => newSchemasOf(this.#options.database.catalog, proposal.then))
+  #newSchemasOf ({ draft }: GuardedWrite): NewSchema[] | Problem {
+    return resultOrProblem(() => newSchemasOf(this.#options.database.catalog, draft.then))
   }
 
   #assertExistingValues (
-    { then }: WriteProposal, { isWanted, reader }: DryRunOptions,
+    { then }: WriteDraft, { isWanted, reader }: DryRunOptions,
     options: { found?: Violations, seconds?: number } = {}
   ): Promise<void> {
     const { database, checker, existingSeconds } = this.#options

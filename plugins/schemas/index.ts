@@ -1,7 +1,7 @@
 import type { FastifyInstance } from 'fastify'
 import fp from 'fastify-plugin'
 import { Counter } from 'prom-client'
-import type { WriteProposal } from '../../model/types.ts'
+import type { WriteDraft } from '../../model/types.ts'
 import { requestKey } from '../../storage/rows/keys.ts'
 import { decodeRequest } from '../../storage/rows/outcomes.ts'
 import { gauge } from '../metrics/collectors.ts'
@@ -17,7 +17,7 @@ declare module 'fastify' {
        *
        * @throws Problem if a schema refuses the write
        */
-      dryRun: (proposal: WriteProposal, options: DryRunOptions) => Promise<void>
+      dryRun: (draft: WriteDraft, options: DryRunOptions) => Promise<void>
     }
   }
 }
@@ -44,7 +44,7 @@ async function schemas (app: FastifyInstance): Promise<void> {
     onFailure: (err, reqId) => app.log.error({ err, reqId }, 'schema check failed'),
   })
 
-  async function isRetry ({ idempotency, receipt }: WriteProposal): Promise<boolean> {
+  async function isRetry ({ idempotency, receipt }: WriteDraft): Promise<boolean> {
     const row = idempotency === undefined ? null : await database.store.get('requests', requestKey(idempotency.key))
     if (row === null) return false
     const { expiresAt, fingerprint } = decodeRequest(row)
@@ -52,10 +52,10 @@ async function schemas (app: FastifyInstance): Promise<void> {
     return expiresAt > (receipt?.deadline ?? Infinity) && fingerprint.equals(idempotency!.fingerprint)
   }
 
-  raft.addWriteStage({ phase: 'schemas', admit: (write) => guard.checkValues(write), abandon: () => guard.abandon() })
-  raft.addWriteStage({ phase: 'new-schemas', admit: (write) => guard.checkNewSchemas(write), abandon: () => guard.abandon() })
+  raft.addWriteGate({ phase: 'schemas', admit: (write) => guard.checkValues(write), abandon: () => guard.abandon() })
+  raft.addWriteGate({ phase: 'new-schemas', admit: (write) => guard.checkNewSchemas(write), abandon: () => guard.abandon() })
   app.decorate('schemas', {
-    checker, dryRun: (proposal, options) => guard.dryRun(proposal, options, config.requestTimeoutSeconds),
+    checker, dryRun: (draft, options) => guard.dryRun(draft, options, config.requestTimeoutSeconds),
   })
   app.addHook('onClose', () => checker.close())
 }

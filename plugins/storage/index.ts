@@ -87,7 +87,7 @@ async function storage (app: FastifyInstance): Promise<void> {
 async function prepareIndexes (app: FastifyInstance, database: Database, signal: AbortSignal): Promise<void> {
   await buildMissingIndex(app, database, signal)
   try {
-    while (!signal.aborted && !database.undoIndex.covers(0)) await database.undoIndex.loadOlder(database.store)
+    while (!signal.aborted && !database.inverseIndex.covers(0)) await database.inverseIndex.loadOlder(database.store)
   } catch {
     // The first query that needs the rest tries again, and reports the error.
   }

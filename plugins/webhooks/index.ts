@@ -47,7 +47,7 @@ async function webhooks (app: FastifyInstance): Promise<void> {
   }
 
   app.decorate('webhooks', validator)
-  raft.addWriteStage({
+  raft.addWriteGate({
     phase: 'hooks',
     admit: (write) => validator.validate(write),
     abandon: () => validator.abandon(),

@@ -4,7 +4,7 @@ import type { Catalog } from '../../storage/rows/catalog.ts'
 import { Problem } from '../../model/problem.ts'
 import { receiptRequestKey } from '../../model/receipt.ts'
 import type { Webhook, WriteCommand } from '../../model/types.ts'
-import { SharedLimit } from '../fairness/fair-limit.ts'
+import { FairLimit } from '../fairness/fair-limit.ts'
 import { callHook, type Verdict } from './call.ts'
 import { inputFor, renderPayload } from './payload.ts'
 
@@ -35,7 +35,7 @@ export interface WriteIdentity {
 }
 
 export interface PendingWrite {
-  readonly proposal: Pick<WriteCommand, 'compare' | 'then' | 'else' | 'expectedTenantNames' | 'receipt' | 'author'> & { idempotency?: { key: string, fingerprint: Buffer } }
+  readonly draft: Pick<WriteCommand, 'compare' | 'then' | 'else' | 'expectedTenantNames' | 'receipt' | 'author'> & { idempotency?: { key: string, fingerprint: Buffer } }
   readonly requestId: string
   /** Returns false if the caller no longer waits for the outcome. */
   isWanted (): boolean
@@ -57,7 +57,7 @@ export class HookValidator {
   /** Maps each pending write to the function that refuses the write. */
   readonly #pending = new Map<PendingWrite, (problem: Problem | null) => void>()
   /** Size of the payloads of all pending calls. */
-  readonly #bytes: SharedLimit
+  readonly #bytes: FairLimit
   #sweep: NodeJS.Timeout | null = null
   #isCaughtUp = false
   /** The pending call of `catchUp`, shared by all waiting writes. */
@@ -65,7 +65,7 @@ export class HookValidator {
 
   constructor (options: HookValidatorOptions) {
     this.#options = options
-    this.#bytes = new SharedLimit(options.bytesMax)
+    this.#bytes = new FairLimit(options.bytesMax)
   }
 
   /** Number of writes that wait for hooks. */
@@ -85,10 +85,10 @@ export class HookValidator {
    *
    * @throws Problem if a hook refuses the write
    */
-  async dryRun (proposal: PendingWrite['proposal'], requestId: string, marks: { proposed?: true } = {}): Promise<void> {
+  async dryRun (draft: PendingWrite['draft'], requestId: string, marks: { proposed?: true } = {}): Promise<void> {
     const calls = new AbortController()
     await Promise.all(this.#options.hooks().map(async (hook) => {
-      const input = inputFor(hook, proposal, this.#options.catalog())
+      const input = inputFor(hook, draft, this.#options.catalog())
       if (input === null) return
       const payload = renderPayload(hook.name, requestId, { ...input, ...marks, dryRun: true })
       const problem = await this.#callHook(hook, payload, requestId, calls.signal)
@@ -113,12 +113,12 @@ export class HookValidator {
   readonly #hasNoHooks = (): boolean => this.#options.hooks().length === 0
 
   /** Returns the payload for each hook that matches the write. */
-  #payloadsFor ({ proposal, requestId }: PendingWrite): Map<Webhook, Buffer> {
+  #payloadsFor ({ draft, requestId }: PendingWrite): Map<Webhook, Buffer> {
     const payloads = new Map<Webhook, Buffer>()
     const hooks = this.#options.hooks()
     const catalog = this.#options.catalog()
     for (const hook of hooks) {
-      const input = inputFor(hook, proposal, catalog)
+      const input = inputFor(hook, draft, catalog)
       if (input !== null) payloads.set(hook, renderPayload(hook.name, requestId, input))
     }
     return payloads
@@ -128,14 +128,14 @@ export class HookValidator {
    * Returns true if the results of the hook calls are still valid. A hook, a tenant name or the sharing may have
    * changed since the calls.
    */
-  #isValidated (payloads: ReadonlyMap<Webhook, Buffer>, { proposal, requestId }: PendingWrite): boolean {
+  #isValidated (payloads: ReadonlyMap<Webhook, Buffer>, { draft, requestId }: PendingWrite): boolean {
     const hooks = this.#options.hooks()
     if (hooks.length === 0) return true
     const catalog = this.#options.catalog()
     // A payload changes only if the write refers to a renamed tenant by id, or if the hook depends on the sharing.
-    const usesIds = expectedTenantNames(proposal, catalog).length > 0
+    const usesIds = expectedTenantNames(draft, catalog).length > 0
     return hooks.every((hook) => {
-      const input = inputFor(hook, proposal, catalog)
+      const input = inputFor(hook, draft, catalog)
       const isStable = !usesIds && hook.inherit !== true
       return input === null || [...payloads].some(([calledHook, payload]) => (
         isDeepStrictEqual(calledHook, hook) &&
@@ -149,12 +149,12 @@ export class HookValidator {
    */
   #confirm (payloads: ReadonlyMap<Webhook, Buffer>, write: PendingWrite): boolean {
     if (!this.#isValidated(payloads, write)) return false
-    const { proposal } = write
-    if (this.#options.hooks().length === 0 || proposal.expectedTenantNames !== undefined) return true
+    const { draft } = write
+    if (this.#options.hooks().length === 0 || draft.expectedTenantNames !== undefined) return true
     // If no tenant has this id yet, there is no name that a hook could match. If such a tenant is created before the
     // write is applied, the state machine rejects the write.
-    const unknown = expectedTenantNames(proposal, this.#options.catalog()).filter(({ name }) => name === null)
-    if (unknown.length > 0) proposal.expectedTenantNames = unknown
+    const unknown = expectedTenantNames(draft, this.#options.catalog()).filter(({ name }) => name === null)
+    if (unknown.length > 0) draft.expectedTenantNames = unknown
     return true
   }
 
@@ -172,9 +172,9 @@ export class HookValidator {
 
   /** @param known the payloads, or null if this leader has to catch up first */
   async #callHooks (write: PendingWrite, known: Map<Webhook, Buffer> | null): Promise<void> {
-    const { proposal, requestId } = write
+    const { draft, requestId } = write
     const calls = new AbortController()
-    const owner = this.#options.ownerOf(proposal.author)
+    const owner = this.#options.ownerOf(draft.author)
     let bytes = 0
     let isSettled = false
     const settle = (respond: () => void): void => {
@@ -201,7 +201,7 @@ export class HookValidator {
     }
     bytes = payloadBytes
     this.#bytes.add(owner, bytes)
-    const identities = identitiesOf(proposal)
+    const identities = identitiesOf(draft)
     // A retry returns the outcome of the first attempt, even if a hook would now decide differently.
     if (identities.length > 0 && await this.#options.hasOutcome(identities).catch(() => false)) {
       return settle(() => write.pass())
@@ -232,7 +232,7 @@ export class HookValidator {
 }
 
 /** Returns the identities by which the state machine detects a retry of the write. */
-function identitiesOf ({ idempotency, receipt }: PendingWrite['proposal']): WriteIdentity[] {
+function identitiesOf ({ idempotency, receipt }: PendingWrite['draft']): WriteIdentity[] {
   const identities: WriteIdentity[] = []
   if (idempotency !== undefined) identities.push({ name: idempotency.key, fingerprint: idempotency.fingerprint })
   if (receipt?.isDeduplicated === true) identities.push({ name: receiptRequestKey(receipt.id) })

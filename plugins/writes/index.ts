@@ -5,10 +5,10 @@ import fp from 'fastify-plugin'
 import { expectedTenantNames } from '../../storage/rows/catalog.ts'
 import { Problem, type OperationPlace } from '../../model/problem.ts'
 import { versionRefusal } from '../../model/cluster-version.ts'
-import { encodeProposal } from '../../model/command.ts'
+import { encodeDraft } from '../../model/command.ts'
 import type { ProposalRecord } from '../../model/proposal-record.ts'
 import type {
-  Compare, ExpectedCollection, ExpectedTenantName, Operation, Outcome, WriteProposal,
+  Compare, ExpectedCollection, ExpectedTenantName, Operation, Outcome, WriteDraft,
 } from '../../model/types.ts'
 import { validateCollectionName, validateMessage, validateReference, validateTenantName } from '../../model/names.ts'
 import { rejectConditions, checkFault, checkKey, checkTag, keyFault } from '../http/checks.ts'
@@ -70,11 +70,11 @@ type Ack = 'commit' | 'leader' | 'queue'
 declare module 'fastify' {
   interface FastifyInstance {
     /**
-     * Checks permissions, names and limits of an atomic write, and converts it to a proposal.
+     * Checks permissions, names and limits of an atomic write, and converts it to a draft.
      *
      * @throws Problem if the write is rejected
      */
-    prepareWrite: (request: Pick<FastifyRequest, 'headers' | 'caller'>, write: WriteRequest) => WriteProposal
+    prepareWrite: (request: Pick<FastifyRequest, 'headers' | 'caller'>, write: WriteRequest) => WriteDraft
     /** Returns the problem for a write that the database has rejected. */
     rejectionOf: (request: Pick<FastifyRequest, 'caller'>, write: WriteRequest, outcome: RejectedOutcome) => Problem
     /**
@@ -127,7 +127,7 @@ async function writes (app: FastifyInstance): Promise<void> {
     if (otherwise !== undefined) checkOperations(otherwise, 'else', place, limits)
     const message = messageOf(request)
     if (message !== null) for (const operation of [...then, ...otherwise ?? []]) operation.message ??= message
-    const write: WriteProposal = { kind: 'write', compare, then }
+    const write: WriteDraft = { kind: 'write', compare, then }
     if (otherwise !== undefined) write.else = otherwise
     // A cluster of version 1 has no schemas, and its nodes do not know the flag.
     if (skipsSchemas && app.database.clusterVersion >= 2) write.skipsSchemas = true
@@ -161,7 +161,7 @@ async function writes (app: FastifyInstance): Promise<void> {
     request: FastifyRequest, reply: Reply, write: WriteRequest, toResponse: (outcome: SuccessfulOutcome) => Result
   ) => {
     if (write.allowsReaders === true) throw new Error('only a dry run can allow readers')
-    const proposal = app.prepareWrite(request, write)
+    const draft = app.prepareWrite(request, write)
     const origin = {
       requestId: request.id,
       traceparent: request.traceparent ?? undefined,
@@ -170,12 +170,12 @@ async function writes (app: FastifyInstance): Promise<void> {
     }
     const ack = ackOf(request)
     if (ack !== 'commit') {
-      const receipt = await (ack === 'queue' ? app.queue.add(proposal, origin) : app.raft.append(proposal, origin))
+      const receipt = await (ack === 'queue' ? app.queue.add(draft, origin) : app.raft.append(draft, origin))
       reply.code(202)
       reply.header('location', referenceTo(`/receipts/${receipt}`, request.url))
       return { receipt }
     }
-    const outcome = await app.raft.propose(proposal, origin)
+    const outcome = await app.raft.propose(draft, origin)
     if (!outcome.ok) throw app.rejectionOf(request, write, outcome)
     return toResponse(outcome)
   })
@@ -186,19 +186,19 @@ async function writes (app: FastifyInstance): Promise<void> {
   })
 
   app.decorate('tryWrite', async (request, write) => {
-    const proposal = app.prepareWrite(request, write)
+    const draft = app.prepareWrite(request, write)
     await app.raft.readBarrier()
-    const refusal = versionRefusal(proposal, app.database.clusterVersion)
+    const refusal = versionRefusal(draft, app.database.clusterVersion)
     if (refusal !== null) throw refusal
     const rights = rightsOf(app.access.of(request))
     const isReader = write.allowsReaders === true && !app.canWrite(request, write.then)
     const deadline = performance.now() + (config.requestTimeoutSeconds + config.writeTimeoutSeconds) * 1000
-    await app.schemas.dryRun(proposal, {
+    await app.schemas.dryRun(draft, {
       isWanted: () => !request.socket.destroyed && performance.now() < deadline,
       reader: isReader ? { owner: request.owner, rights } : undefined,
     })
-    if (!isReader) await app.webhooks.dryRun(proposal, request.id, write.isProposed === true ? { proposed: true } : {})
-    const outcome = await app.database.tryWrite(proposal)
+    if (!isReader) await app.webhooks.dryRun(draft, request.id, write.isProposed === true ? { proposed: true } : {})
+    const outcome = await app.database.tryWrite(draft)
     // The quotas are the last check. A reader may not see them, or the usage of an ancestor.
     const isSkipped = !outcome.ok && outcome.code === 'QUOTA_EXCEEDED' && isReader
     if (!outcome.ok && !isSkipped) throw app.rejectionOf(request, write, outcome)
@@ -206,7 +206,7 @@ async function writes (app: FastifyInstance): Promise<void> {
   })
 }
 
-export default fp(writes, { name: 'writes', fastify: '5.x', dependencies: ['storage', 'raft', 'queue', 'auth', 'trace', 'schemas', 'webhooks', 'shares'] })
+export default fp(writes, { name: 'writes', fastify: '5.x', dependencies: ['storage', 'raft', 'queue', 'auth', 'trace', 'schemas', 'webhooks', 'fairness'] })
 
 type Headed = Pick<FastifyRequest, 'headers'>
 
@@ -238,9 +238,9 @@ function assertPermissions (
 }
 
 /** Returns a 16-byte hash of the content of a write. A retry has the same fingerprint, even through another route. */
-function fingerprintOf (write: WriteProposal): Buffer {
+function fingerprintOf (write: WriteDraft): Buffer {
   // A digest as a buffer would allocate native memory, which takes longer than the hash.
-  return Buffer.from(hash('sha256', encodeProposal(write), 'binary').slice(0, 16), 'latin1')
+  return Buffer.from(hash('sha256', encodeDraft(write), 'binary').slice(0, 16), 'latin1')
 }
 
 function ackOf ({ query }: FastifyRequest): Ack {

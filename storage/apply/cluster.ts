@@ -9,7 +9,7 @@ import { metaKeys, nodeRowKey } from '../rows/keys.ts'
 import { reconfiguredNodes, leavingNode, updatedNode, type NodeRecord } from './nodes.ts'
 import { firstClusterVersion } from '../../model/cluster-version.ts'
 import { Problem } from '../../model/problem.ts'
-import type { Staging } from './workspace.ts'
+import type { Workspace } from './workspace.ts'
 import type {
   AccessCommand, Audited, BootstrapCommand, ClusterVersionCommand, LostRange, NodeCommand, NodeRemoveCommand, Settings,
   SettingsCommand, TokensUsedCommand,
@@ -42,7 +42,7 @@ export interface ClusterState {
   audit: AuditIndex
 }
 
-interface Staged {
+interface Tentative {
   state: Partial<Omit<ClusterState, 'nodes'>>
   nodes: NodeRecord[]
   access?: AccessEffects
@@ -62,7 +62,7 @@ export class Cluster {
   readonly nodes = new Map<string, NodeRecord>()
   access: AccessRecords
   audit: AuditIndex
-  #staged: Staged = { state: {}, nodes: [] }
+  #tentative: Tentative = { state: {}, nodes: [] }
 
   constructor (state: ClusterState) {
     this.access = state.access
@@ -80,46 +80,46 @@ export class Cluster {
   }
 
   /** @throws Problem NODE_REMOVED, MEMBER_NOT_FOUND, LAST_VOTER, INVALID_FIELD, and those of `accessEffects` */
-  execute (staging: Staging, command: ClusterCommand): void {
+  execute (workspace: Workspace, command: ClusterCommand): void {
     const { nodes, configuration } = this
     switch (command.kind) {
       case 'bootstrap': {
         if (this.clusterId !== null) return
-        this.#staged.state.clusterId = command.clusterId
-        return staging.put('meta', metaKeys.clusterId, Buffer.from(command.clusterId))
+        this.#tentative.state.clusterId = command.clusterId
+        return workspace.put('meta', metaKeys.clusterId, Buffer.from(command.clusterId))
       }
       case 'settings': {
         const settings = { ...this.settings, ...command.settings }
         assertTimeouts(settings)
-        this.#staged.state.settings = settings
-        this.#audit(staging, command, settingsEvents(this.settings, settings))
-        return staging.put('meta', metaKeys.settings, Buffer.from(JSON.stringify(settings)))
+        this.#tentative.state.settings = settings
+        this.#audit(workspace, command, settingsEvents(this.settings, settings))
+        return workspace.put('meta', metaKeys.settings, Buffer.from(JSON.stringify(settings)))
       }
       case 'cluster-version': {
         // A leader can propose the same version twice.
         if (command.version <= this.version) return
-        this.#staged.state.version = command.version
-        staging.put('meta', metaKeys.format, Buffer.from(String(formatOf(command.version))))
-        return staging.put('meta', metaKeys.clusterVersion, Buffer.from(String(command.version)))
+        this.#tentative.state.version = command.version
+        workspace.put('meta', metaKeys.format, Buffer.from(String(formatOf(command.version))))
+        return workspace.put('meta', metaKeys.clusterVersion, Buffer.from(String(command.version)))
       }
-      case 'node': return this.#changeMember(staging, command, updatedNode(nodes, configuration, command, staging.position))
+      case 'node': return this.#changeMember(workspace, command, updatedNode(nodes, configuration, command, workspace.position))
       case 'node-remove':
-        return this.#changeMember(staging, command, leavingNode(nodes, configuration, command.id, staging.position))
-      case 'access': return this.#changeAccess(staging, command, accessEffects(this, command))
-      case 'tokens-used': return this.#changeAccess(staging, {}, useEffects(this.access, command))
+        return this.#changeMember(workspace, command, leavingNode(nodes, configuration, command.id, workspace.position))
+      case 'access': return this.#changeAccess(workspace, command, accessEffects(this, command))
+      case 'tokens-used': return this.#changeAccess(workspace, {}, useEffects(this.access, command))
     }
   }
 
-  setConfiguration (staging: Staging, configuration: AppliedConfiguration): void {
-    this.#staged.state.configuration = configuration
-    staging.put('meta', metaKeys.configuration, encodeConfiguration(configuration))
-    for (const node of reconfiguredNodes(this.nodes, configuration, staging.position)) this.#put(staging, node)
+  setConfiguration (workspace: Workspace, configuration: AppliedConfiguration): void {
+    this.#tentative.state.configuration = configuration
+    workspace.put('meta', metaKeys.configuration, encodeConfiguration(configuration))
+    for (const node of reconfiguredNodes(this.nodes, configuration, workspace.position)) this.#put(workspace, node)
   }
 
-  /** Makes staged changes visible. Returns whether the node list, the configuration or the version changed. */
+  /** Makes tentative changes visible. Returns whether the node list, the configuration or the version changed. */
   publish (): boolean {
-    const { state, nodes, access, audit } = this.#staged
-    this.#staged = { state: {}, nodes: [] }
+    const { state, nodes, access, audit } = this.#tentative
+    this.#tentative = { state: {}, nodes: [] }
     Object.assign(this, state)
     for (const item of access?.deletes ?? []) this.access.delete(item)
     for (const item of access?.puts ?? []) this.access.put(item)
@@ -136,23 +136,23 @@ export class Cluster {
     for (const id of [...byId.keys()].sort()) this.nodes.set(id, byId.get(id)!)
   }
 
-  #changeMember (staging: Staging, command: Audited, node: NodeRecord | null): void {
+  #changeMember (workspace: Workspace, command: Audited, node: NodeRecord | null): void {
     if (node === null) return
-    this.#put(staging, node)
-    this.#audit(staging, command, [memberEvent(this.nodes.get(node.id), node)])
+    this.#put(workspace, node)
+    this.#audit(workspace, command, [memberEvent(this.nodes.get(node.id), node)])
   }
 
-  #changeAccess (staging: Staging, command: Audited, effects: AccessEffects): void {
-    this.#staged.access = effects
-    for (const item of effects.deletes) staging.delete('catalog', accessKey(item))
-    for (const item of effects.puts) staging.put('catalog', accessKey(item), encodeAccessItem(item))
-    this.#audit(staging, command, effects.events)
+  #changeAccess (workspace: Workspace, command: Audited, effects: AccessEffects): void {
+    this.#tentative.access = effects
+    for (const item of effects.deletes) workspace.delete('catalog', accessKey(item))
+    for (const item of effects.puts) workspace.put('catalog', accessKey(item), encodeAccessItem(item))
+    this.#audit(workspace, command, effects.events)
   }
 
-  #audit (staging: Staging, { author }: Audited, events: readonly AuditEvent[]): void {
+  #audit (workspace: Workspace, { author }: Audited, events: readonly AuditEvent[]): void {
     // Nodes of version 1 would not store the records.
     if (this.version === firstClusterVersion || events.length === 0) return
-    const { timestamp, revision } = staging.position
+    const { timestamp, revision } = workspace.position
     const hasShares = this.version >= 3
     const added = events.map(({ action, target, details, isAutomatic }, at): AuditRecord => {
       const id = this.lastAuditId + 1 + at
@@ -162,20 +162,20 @@ export class Cluster {
       return root === null || root === identity ? record : { ...record, root }
     })
     const dropped = hasShares ? this.audit.displacedBy(added.length) : []
-    for (const id of dropped) staging.delete('catalog', auditKey(id))
+    for (const id of dropped) workspace.delete('catalog', auditKey(id))
     for (const audit of added) {
-      staging.put('catalog', auditKey(audit.id), encodeAccessItem({ audit }))
+      workspace.put('catalog', auditKey(audit.id), encodeAccessItem({ audit }))
       if (hasShares || audit.id <= auditRecordsMax) continue
       // The checksum depends on the order of these operations.
-      staging.delete('catalog', auditKey(audit.id - auditRecordsMax))
+      workspace.delete('catalog', auditKey(audit.id - auditRecordsMax))
       dropped.push(audit.id - auditRecordsMax)
     }
-    this.#staged.audit = { added, dropped }
+    this.#tentative.audit = { added, dropped }
   }
 
-  #put (staging: Staging, node: NodeRecord): void {
-    this.#staged.nodes.push(node)
-    staging.put('catalog', nodeRowKey(node.id), Buffer.from(JSON.stringify(node)))
+  #put (workspace: Workspace, node: NodeRecord): void {
+    this.#tentative.nodes.push(node)
+    workspace.put('catalog', nodeRowKey(node.id), Buffer.from(JSON.stringify(node)))
   }
 }
 

@@ -3,7 +3,7 @@ import type { Command, Outcome, SingleCommand, WriteCommand } from '../../model/
 import type { AppliedConfiguration } from '../rows/meta.ts'
 import type { Cluster } from './cluster.ts'
 import { tryExecute } from './command.ts'
-import { MissingRows, type Staging } from './workspace.ts'
+import { MissingRows, type Workspace } from './workspace.ts'
 
 /** After commands with this many row operations, other work runs before the batch continues. */
 const effectsPerTurn = 4096
@@ -49,46 +49,46 @@ export function splitRuns (batch: CommittedEntry[]): CommittedEntry[][] {
 
 /** Executes a run of entries, and loads the rows that they need. Returns the outcome of each entry. */
 export async function executeEntries (
-  staging: Staging, cluster: Cluster, batch: CommittedEntry[]
+  workspace: Workspace, cluster: Cluster, batch: CommittedEntry[]
 ): Promise<Array<Outcome | null>> {
   const outcomes: Array<Outcome | null> = []
   let pausedAt = 0
   for (const { index, term, command, configuration } of batch) {
-    if (index !== staging.position.index + 1) {
-      throw new Error(`cannot apply entry ${index} after entry ${staging.position.index}`)
+    if (index !== workspace.position.index + 1) {
+      throw new Error(`cannot apply entry ${index} after entry ${workspace.position.index}`)
     }
-    staging.position.index = index
-    staging.position.term = term
-    if (configuration !== undefined) cluster.setConfiguration(staging, configuration)
+    workspace.position.index = index
+    workspace.position.term = term
+    if (configuration !== undefined) cluster.setConfiguration(workspace, configuration)
     if (command === null) {
       outcomes.push(null)
-      staging.commit()
+      workspace.commit()
       continue
     }
     const parts: Outcome[] = []
     for (const one of command.kind === 'writes' ? command.writes : [command]) {
-      let outcome = tryExecute(staging, cluster, one)
+      let outcome = tryExecute(workspace, cluster, one)
       while (outcome instanceof MissingRows) {
-        await staging.load(outcome)
-        outcome = tryExecute(staging, cluster, one)
+        await workspace.load(outcome)
+        outcome = tryExecute(workspace, cluster, one)
       }
       parts.push(outcome)
-      if (staging.effects.length - pausedAt < effectsPerTurn) continue
-      pausedAt = staging.effects.length
+      if (workspace.effects.length - pausedAt < effectsPerTurn) continue
+      pausedAt = workspace.effects.length
       await nextTurn()
     }
     outcomes.push(command.kind === 'writes'
-      ? { ok: true, branch: 'then', written: [], revision: staging.position.revision, parts }
+      ? { ok: true, branch: 'then', written: [], revision: workspace.position.revision, parts }
       : parts[0]!)
   }
   return outcomes
 }
 
 /** Returns the outcome that a write would have. Its effects are discarded, like those of a rejected write. */
-export async function executeDryRun (staging: Staging, cluster: Cluster, write: WriteCommand): Promise<Outcome> {
+export async function executeDryRun (workspace: Workspace, cluster: Cluster, write: WriteCommand): Promise<Outcome> {
   for (;;) {
-    const outcome = tryExecute(staging, cluster, write, true)
+    const outcome = tryExecute(workspace, cluster, write, true)
     if (!(outcome instanceof MissingRows)) return outcome
-    await staging.load(outcome)
+    await workspace.load(outcome)
   }
 }

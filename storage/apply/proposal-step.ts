@@ -10,7 +10,7 @@ import { sourcesOf } from '../rows/sources.ts'
 import { isCurrent } from './access.ts'
 import { assertRoomFor, dropClosedProposals, setCounters, setProposal } from './proposal-table.ts'
 import { setLease } from './set-lease.ts'
-import type { Staging } from './workspace.ts'
+import type { Workspace } from './workspace.ts'
 import { executeWrite } from './write.ts'
 
 type Result = ReturnType<typeof executeWrite>
@@ -22,21 +22,21 @@ type Result = ReturnType<typeof executeWrite>
  * @throws Problem if the write is rejected
  * @throws MissingRows if rows must be loaded first
  */
-export function executeStep (staging: Staging, command: WriteCommand, step: ProposalStep): Result {
-  return 'content' in step ? create(staging, command, step) : update(staging, command, step)
+export function executeStep (workspace: Workspace, command: WriteCommand, step: ProposalStep): Result {
+  return 'content' in step ? create(workspace, command, step) : update(workspace, command, step)
 }
 
 /** The command has the conditions of the proposal, but no operations. The result has the new id. */
-function create (staging: Staging, command: WriteCommand, { proposal, content, replaces }: Creation): Result {
-  executeWrite(staging, command)
-  const { proposals, position: { revision, timestamp } } = staging
+function create (workspace: Workspace, command: WriteCommand, { proposal, content, replaces }: Creation): Result {
+  executeWrite(workspace, command)
+  const { proposals, position: { revision, timestamp } } = workspace
   const id = proposals.counters.lastId + 1
   const { identity, root } = proposal.author
   const party = { ...identity !== undefined && { identity }, ...root !== undefined && { root } }
   if (replaces !== undefined) {
-    const replaced = currentRecord(staging, replaces)
-    const event = stamp(staging, { type: 'withdrawn', ...party, reason: `proposed again as ${id}` })
-    setProposal(staging, replaced.id, { ...advanced(staging, replaced, event), state: 'withdrawn', replacedBy: id })
+    const replaced = currentRecord(workspace, replaces)
+    const event = stamp(workspace, { type: 'withdrawn', ...party, reason: `proposed again as ${id}` })
+    setProposal(workspace, replaced.id, { ...advanced(workspace, replaced, event), state: 'withdrawn', replacedBy: id })
   }
   const record: ProposalRecord = {
     id,
@@ -44,41 +44,41 @@ function create (staging: Staging, command: WriteCommand, { proposal, content, r
     state: proposal.needsApproval ? 'open' : 'running',
     updatedAt: timestamp,
     ...proposal,
-    events: [stamp(staging, { type: proposal.needsApproval ? 'proposed' : 'started', ...party })],
+    events: [stamp(workspace, { type: proposal.needsApproval ? 'proposed' : 'started', ...party })],
   }
   assertRoomFor(proposals, record)
-  dropClosedProposals(staging)
-  setCounters(staging, { lastId: id })
-  setProposal(staging, id, record)
-  staging.put('catalog', proposalContentKey(id), Buffer.from(JSON.stringify(content)))
+  dropClosedProposals(workspace)
+  setCounters(workspace, { lastId: id })
+  setProposal(workspace, id, record)
+  workspace.put('catalog', proposalContentKey(id), Buffer.from(JSON.stringify(content)))
   const written: OperationResult[] = [{ revision, timestamp, created: true, id }]
   return { branch: 'then', written }
 }
 
-function update (staging: Staging, command: WriteCommand, step: Update): Result {
-  const { position, leases, access } = staging
-  const record = currentRecord(staging, step)
+function update (workspace: Workspace, command: WriteCommand, step: Update): Result {
+  const { position, leases, access } = workspace
+  const record = currentRecord(workspace, step)
   // A later leader may know of a failure that the earlier one has missed.
   if (step.term !== undefined && step.term !== position.term) throw new Problem('NO_LEADER', { reason: 'the leader has changed' })
   if (step.access !== undefined && !isCurrent(access, step.access)) throw new Problem('ACCESS_CHANGED', { epoch: access.epoch })
   const previous = position.revision
   const result = isRolling(record)
-    ? executeRolloutWrite(staging, command, record, step)
-    : executeWrite(staging, command)
-  const event = step.event && stamp(staging, step.event, previous)
-  const next = { ...advanced(staging, record, event), state: step.state }
+    ? executeRolloutWrite(workspace, command, record, step)
+    : executeWrite(workspace, command)
+  const event = step.event && stamp(workspace, step.event, previous)
+  const next = { ...advanced(workspace, record, event), state: step.state }
   if (record.rollout !== undefined) {
     const { lease, overrides } = record.rollout
     const hasAdded = isRolling(step) && command.then.length > 0
     next.rollout = { ...step.rollout ?? record.rollout, overrides: hasAdded ? leases.keyCountOf(lease) : overrides }
   }
-  setProposal(staging, record.id, next)
+  setProposal(workspace, record.id, next)
   return result
 }
 
 /** The overrides of a rollout are the keys of its lease. Each step that ends the rollout deletes them. */
-function executeRolloutWrite (staging: Staging, command: WriteCommand, record: ProposalRecord, step: Update): Result {
-  const { leases, position } = staging
+function executeRolloutWrite (workspace: Workspace, command: WriteCommand, record: ProposalRecord, step: Update): Result {
+  const { leases, position } = workspace
   const { id, rollout, message } = record
   const { lease, overrides } = rollout!
   const hasOperations = command.then.length > 0
@@ -87,20 +87,20 @@ function executeRolloutWrite (staging: Staging, command: WriteCommand, record: P
   if (isRolling(step)) {
     const isFirstStage = hasOperations && !leases.byId.has(lease)
     const grant = { id: lease, ttlSeconds: 0, term: position.term, root: ownerOfProposal(record), rollout: id }
-    if (isFirstStage) setLease(staging, lease, grant)
-    return executeWrite(staging, command)
+    if (isFirstStage) setLease(workspace, lease, grant)
+    return executeWrite(workspace, command)
   }
   const isAbort = step.state === 'aborted'
-  const removals = [...overrideDeletions(staging, rollout!), ...isAbort ? collectionDeletions(staging, record) : []]
+  const removals = [...overrideDeletions(workspace, rollout!), ...isAbort ? collectionDeletions(workspace, record) : []]
   const note = isAbort ? `Abort rollout ${id}${step.event?.reason === undefined ? '' : `: ${step.event.reason}`}` : message
   if (note !== undefined) for (const removal of removals) removal.message = note
   // The values of the parent come first, so a ring never shows an old value in between.
-  const result = executeWrite(staging, { ...command, then: [...command.then, ...removals] })
-  if (leases.byId.has(lease)) setLease(staging, lease, undefined)
+  const result = executeWrite(workspace, { ...command, then: [...command.then, ...removals] })
+  if (leases.byId.has(lease)) setLease(workspace, lease, undefined)
   return result
 }
 
-function overrideDeletions ({ catalog, leases }: Staging, { lease }: Rollout): Operation[] {
+function overrideDeletions ({ catalog, leases }: Workspace, { lease }: Rollout): Operation[] {
   const namesOf = collectionNames(catalog)
   return leases.keysOf(lease).map((ids) => ({ type: 'delete', ...namesOf(ids)!, key: ids.key, lease }))
 }
@@ -109,7 +109,7 @@ function overrideDeletions ({ catalog, leases }: Staging, { lease }: Rollout): O
  * A stage creates a collection in its ring if the parent gets it only with the last write. Other empty collections
  * stay, because their deletion would make the readers of the ring rebuild their copies.
  */
-function collectionDeletions ({ catalog, leases, usage }: Staging, { rollout, events }: ProposalRecord): Operation[] {
+function collectionDeletions ({ catalog, leases, usage }: Workspace, { rollout, events }: ProposalRecord): Operation[] {
   const counts = new Map<number, { tenant: number, keys: number }>()
   for (const { tenant, collection } of leases.keysOf(rollout!.lease)) {
     counts.set(collection, { tenant, keys: (counts.get(collection)?.keys ?? 0) + 1 })
@@ -125,21 +125,21 @@ function collectionDeletions ({ catalog, leases, usage }: Staging, { rollout, ev
   })
 }
 
-function currentRecord ({ proposals }: Staging, { id, version }: Pick<Update, 'id' | 'version'>): ProposalRecord {
+function currentRecord ({ proposals }: Workspace, { id, version }: Pick<Update, 'id' | 'version'>): ProposalRecord {
   const record = proposals.byId.get(id)
   if (record?.version !== version) throw new Problem('PROPOSAL_CHANGED', { id })
   return record
 }
 
-function advanced ({ position }: Staging, record: ProposalRecord, event: ProposalEvent | undefined): ProposalRecord {
+function advanced ({ position }: Workspace, record: ProposalRecord, event: ProposalEvent | undefined): ProposalRecord {
   const events = event === undefined ? record.events : [...record.events, event]
   return { ...record, version: record.version + 1, updatedAt: position.timestamp, events }
 }
 
 /** @param previous the revision before the operations of the step */
-function stamp (staging: Staging, event: NewEvent, previous = staging.position.revision): ProposalEvent {
-  const { timestamp, revision } = staging.position
-  const sequence = Math.max(staging.proposals.counters.lastSequence + 1, timestamp)
-  setCounters(staging, { lastSequence: sequence })
+function stamp (workspace: Workspace, event: NewEvent, previous = workspace.position.revision): ProposalEvent {
+  const { timestamp, revision } = workspace.position
+  const sequence = Math.max(workspace.proposals.counters.lastSequence + 1, timestamp)
+  setCounters(workspace, { lastSequence: sequence })
   return { ...event, sequence, timestamp, revision, ...previous < revision && { previous } }
 }

@@ -5,27 +5,27 @@ import {
   bytesOfProposal, ownerOfProposal, proposalContentKey, proposalCountersKey, proposalRecordKey, type ProposalCounters,
   type Proposals,
 } from '../rows/proposals.ts'
-import type { Staging } from './workspace.ts'
+import type { Workspace } from './workspace.ts'
 
 /* Stores proposals in their rows and in memory, within the limits of the table. */
 
 /** @param record undefined deletes the proposal */
-export function setProposal (staging: Staging, id: number, record: ProposalRecord | undefined): void {
-  const { proposals } = staging
+export function setProposal (workspace: Workspace, id: number, record: ProposalRecord | undefined): void {
+  const { proposals } = workspace
   const before = proposals.byId.get(id)
   proposals.set(id, record)
-  staging.onRollback(() => proposals.set(id, before))
-  if (record !== undefined) return staging.put('catalog', proposalRecordKey(id), Buffer.from(JSON.stringify(record)))
-  staging.delete('catalog', proposalRecordKey(id))
-  staging.delete('catalog', proposalContentKey(id))
+  workspace.onRollback(() => proposals.set(id, before))
+  if (record !== undefined) return workspace.put('catalog', proposalRecordKey(id), Buffer.from(JSON.stringify(record)))
+  workspace.delete('catalog', proposalRecordKey(id))
+  workspace.delete('catalog', proposalContentKey(id))
 }
 
-export function setCounters (staging: Staging, changed: Partial<ProposalCounters>): void {
-  const { proposals } = staging
+export function setCounters (workspace: Workspace, changed: Partial<ProposalCounters>): void {
+  const { proposals } = workspace
   const before = proposals.counters
   proposals.counters = { ...before, ...changed }
-  staging.onRollback(() => { proposals.counters = before })
-  staging.put('catalog', proposalCountersKey, Buffer.from(JSON.stringify(proposals.counters)))
+  workspace.onRollback(() => { proposals.counters = before })
+  workspace.put('catalog', proposalCountersKey, Buffer.from(JSON.stringify(proposals.counters)))
 }
 
 /** @throws Problem PROPOSAL_LIMIT_REACHED */
@@ -43,23 +43,23 @@ export function assertRoomFor ({ activeCount, activeBytes }: Proposals, record: 
 const droppedMax = 512
 
 /** Deletes closed proposals that are too old. In a full table, the owner with the most bytes loses its oldest ones. */
-export function dropClosedProposals (staging: Staging): void {
-  const { proposals, position } = staging
+export function dropClosedProposals (workspace: Workspace): void {
+  const { proposals, position } = workspace
   const closed = [...proposals.byId.values()].filter((record) => !isActive(record))
   const keptSince = position.timestamp - limits.closedDays * 86_400_000
   const old = closed.filter(({ updatedAt }) => updatedAt < keptSince).sort(byId)
-  for (const record of old.slice(0, droppedMax)) drop(staging, record)
+  for (const record of old.slice(0, droppedMax)) drop(workspace, record)
   const isFull = (): boolean => proposals.closedBytes.total > limits.closedBytes
   if (!isFull()) return
   const owner = proposals.closedBytes.largest
   const owned = closed.filter((record) => ownerOfProposal(record) === owner && proposals.byId.has(record.id))
-  for (const record of owned.sort(byId).slice(0, droppedMax)) if (isFull()) drop(staging, record)
+  for (const record of owned.sort(byId).slice(0, droppedMax)) if (isFull()) drop(workspace, record)
 }
 
-function drop (staging: Staging, { id, events }: ProposalRecord): void {
-  setProposal(staging, id, undefined)
-  const droppedSequence = Math.max(staging.proposals.counters.droppedSequence, events.at(-1)!.sequence)
-  setCounters(staging, { droppedSequence })
+function drop (workspace: Workspace, { id, events }: ProposalRecord): void {
+  setProposal(workspace, id, undefined)
+  const droppedSequence = Math.max(workspace.proposals.counters.droppedSequence, events.at(-1)!.sequence)
+  setCounters(workspace, { droppedSequence })
 }
 
 function byId (a: ProposalRecord, b: ProposalRecord): number {

@@ -1,9 +1,9 @@
 import { Problem } from '../../model/problem.ts'
 import type { TenantLimits } from '../../model/types.ts'
 import { schemaBytesOf } from '../rows/catalog.ts'
-import type { Staging } from './workspace.ts'
+import type { Workspace } from './workspace.ts'
 
-type Savepoint = ReturnType<Staging['savepoint']>
+type Savepoint = ReturnType<Workspace['savepoint']>
 
 const quotas = [['keysMax', 'keys'], ['bytesMax', 'bytes']] as const
 
@@ -20,14 +20,14 @@ const byTenant = new WeakMap<readonly TenantLimits[], Map<string, TenantLimits>>
  * @param start the start of the write
  * @throws Problem QUOTA_EXCEEDED
  */
-export function assertQuotas (staging: Staging, start: Savepoint): void {
-  const { limits, usage, catalog } = staging
+export function assertQuotas (workspace: Workspace, start: Savepoint): void {
+  const { limits, usage, catalog } = workspace
   if (limits.length === 0) return
   let limitsOf = byTenant.get(limits)
   if (limitsOf === undefined) byTenant.set(limits, limitsOf = new Map(limits.map((one) => [one.tenant, one])))
-  const countsSchemas = staging.clusterVersion >= 3
-  const changesCatalog = staging.mutations.length > start.mutations
-  const schemaGrowth = countsSchemas && changesCatalog ? schemaGrowthSince(staging, start) : null
+  const countsSchemas = workspace.clusterVersion >= 3
+  const changesCatalog = workspace.mutations.length > start.mutations
+  const schemaGrowth = countsSchemas && changesCatalog ? schemaGrowthSince(workspace, start) : null
   // Each change of a tenant adds to the usage of its history, so the loop visits all changed tenants.
   for (const [id, { keys, bytes }] of usage.growthSince(start.usage)) {
     const tenant = catalog.tenantById(id)
@@ -48,13 +48,13 @@ export function assertQuotas (staging: Staging, start: Savepoint): void {
 }
 
 /** Returns, by tenant id, the bytes that a write has added to the schemas of the tenant and its descendants. */
-function schemaGrowthSince (staging: Staging, start: Savepoint): Map<number, number> {
-  const inverses = staging.undoSince(start)
+function schemaGrowthSince (workspace: Workspace, start: Savepoint): Map<number, number> {
+  const inverses = workspace.inversesSince(start)
   // The catalog lacks the tenants that the write has deleted.
   const parents = new Map(inverses.flatMap(({ kind, row }) => kind === 'tenant' && row !== null ? [[row.id, row.parent]] : []))
-  const parentOf = (id: number): number => staging.catalog.tenantById(id)?.parent ?? parents.get(id)!
+  const parentOf = (id: number): number => workspace.catalog.tenantById(id)?.parent ?? parents.get(id)!
   const growth = new Map<number, number>()
-  for (const [mutations, sign] of [[staging.mutations.slice(start.mutations), 1], [inverses, -1]] as const) {
+  for (const [mutations, sign] of [[workspace.mutations.slice(start.mutations), 1], [inverses, -1]] as const) {
     for (const mutation of mutations) {
       if (mutation.kind !== 'collection') continue
       const bytes = sign * schemaBytesOf(mutation.row)

@@ -1,7 +1,7 @@
 import type { TenantLimits } from '../../model/types.ts'
 import type { AccessRecords } from '../rows/access-records.ts'
 import type { Catalog, Mutation, TenantRow } from '../rows/catalog.ts'
-import { PendingValue, type PendingValues, type StagedValue } from '../engine/pending-values.ts'
+import { PendingValue, type PendingValues, type TentativeValue } from '../engine/pending-values.ts'
 import { releaseChanges, type StoredChange } from '../rows/change.ts'
 import { putChange } from '../rows/change-rows.ts'
 import { encodeValue, keyStateOf, valueData, type KeyState } from '../rows/value.ts'
@@ -33,7 +33,7 @@ interface Savepoint {
   effects: number
   changes: number
   mutations: number
-  undo: number
+  inverses: number
   replaced: number
   values: number
   dropped: number
@@ -42,7 +42,7 @@ interface Savepoint {
   usage: number
 }
 
-interface StagingOptions {
+interface WorkspaceOptions {
   store: Store
   cache: RowCache
   pending: PendingValues
@@ -98,7 +98,7 @@ export class MissingRows {
  * The state during a batch: the stored rows, overlaid with the effects of the commands executed so far. The effects of
  * the running command can be rolled back until `commit`.
  */
-export class Staging {
+export class Workspace {
   readonly catalog: Catalog
   readonly usage: UsageCounters
   /** Only for reading. `Cluster` changes the records at the end of a batch. */
@@ -118,7 +118,7 @@ export class Staging {
   readonly lastOutcomes: number
   readonly changes: StoredChange[] = []
   /** All puts and deletes of keys. They become pending values at the end of the batch. */
-  readonly values: StagedValue[] = []
+  readonly values: TentativeValue[] = []
   /** Ids of the deleted collections. */
   readonly droppedCollections: number[] = []
   readonly mutations: Mutation[] = []
@@ -137,7 +137,7 @@ export class Staging {
   readonly #ranges = new Map<string, RangeRow[]>()
   /** Previous values of the cached rows that the running command has written. */
   readonly #replaced: Array<{ row: CachedKey, value: Buffer | null }> = []
-  readonly #undo: Mutation[] = []
+  readonly #inverses: Mutation[] = []
   readonly #rollbacks: Array<() => void> = []
   /** The outcome to store for the running command. */
   #outcome: StoredReceipt | null = null
@@ -147,7 +147,7 @@ export class Staging {
   constructor ({
     store, cache, pending, catalog, position, lastOutcomes, tenantLists, usage, gaps, limits, clusterVersion,
     leases, proposals, access, neededRows,
-  }: StagingOptions) {
+  }: WorkspaceOptions) {
     this.#pending = pending
     this.#store = store
     this.#cache = cache
@@ -169,13 +169,13 @@ export class Staging {
   /** Returns the current state of a key, including effects of this batch. */
   keyState (row: CachedKey): KeyState {
     const pending = this.#pending.get(row)
-    return pending === undefined ? keyStateOf(this.cached(row)) : pending.staged ?? pending
+    return pending === undefined ? keyStateOf(this.cached(row)) : pending.tentative ?? pending
   }
 
   /** Returns the current value of an existing key, including effects of this batch. */
   keyData (row: CachedKey): Buffer {
     const pending = this.#pending.get(row)
-    return valueData(pending === undefined ? this.cached(row)! : encodeValue((pending.staged ?? pending).change))
+    return valueData(pending === undefined ? this.cached(row)! : encodeValue((pending.tentative ?? pending).change))
   }
 
   /**
@@ -188,8 +188,8 @@ export class Staging {
     const known = before instanceof PendingValue ? before : this.#pending.get(row)
     const pending = known ?? this.#pending.add(row, before.revision)
     const { revision, scope: { expiry } } = change
-    pending.staged = { revision, dataBytes, expiry, pending, change, replaced: pending.staged }
-    this.values.push(pending.staged)
+    pending.tentative = { revision, dataBytes, expiry, pending, change, replaced: pending.tentative }
+    this.values.push(pending.tentative)
   }
 
   /** Returns the current value of a cached row, including the effects of `putCached`. */
@@ -266,18 +266,18 @@ export class Staging {
   }
 
   mutate (mutation: Mutation): void {
-    this.#undo.push(this.catalog.mutate(mutation))
+    this.#inverses.push(this.catalog.mutate(mutation))
     this.mutations.push(mutation)
   }
 
   /** Registers the step that undoes a change to the memory. */
-  onRollback (undo: () => void): void {
-    this.#rollbacks.push(undo)
+  onRollback (rollback: () => void): void {
+    this.#rollbacks.push(rollback)
   }
 
   /** Returns the mutations that undo all mutations of the running command since a savepoint, in the order to apply. */
-  undoSince ({ undo }: Savepoint): Mutation[] {
-    return this.#undo.slice(undo).reverse()
+  inversesSince ({ inverses }: Savepoint): Mutation[] {
+    return this.#inverses.slice(inverses).reverse()
   }
 
   /** Stores the outcome of the running command for its receipt. The command must not fail after this call. */
@@ -291,7 +291,7 @@ export class Staging {
     if (this.#outcome !== null) this.outcomes.push(this.#outcome)
     this.#outcome = null
     if (this.#replaced.length > 0) this.#replaced.length = 0
-    if (this.#undo.length > 0) this.#undo.length = 0
+    if (this.#inverses.length > 0) this.#inverses.length = 0
     if (this.#rollbacks.length > 0) this.#rollbacks.length = 0
     this.#checkpoint = this.savepoint()
   }
@@ -308,7 +308,7 @@ export class Staging {
       effects: this.effects.length,
       changes: this.changes.length,
       mutations: this.mutations.length,
-      undo: this.#undo.length,
+      inverses: this.#inverses.length,
       replaced: this.#replaced.length,
       values: this.values.length,
       dropped: this.droppedCollections.length,
@@ -320,10 +320,10 @@ export class Staging {
 
   /** Discards the effects that the running command added after the savepoint. */
   rollbackTo (savepoint: Savepoint): void {
-    const { effects, changes, mutations, undo, replaced, values, dropped, rollbacks, revision, usage } = savepoint
+    const { effects, changes, mutations, inverses, replaced, values, dropped, rollbacks, revision, usage } = savepoint
     while (this.#rollbacks.length > rollbacks) this.#rollbacks.pop()!()
     this.usage.rollbackTo(usage)
-    while (this.#undo.length > undo) this.catalog.mutate(this.#undo.pop()!)
+    while (this.#inverses.length > inverses) this.catalog.mutate(this.#inverses.pop()!)
     while (this.#replaced.length > replaced) {
       const { row, value } = this.#replaced.pop()!
       this.#cache.set(row, value)

@@ -15,7 +15,7 @@ import { tenantBytesMax } from '../../model/names.ts'
 import { Problem, type OperationPlace } from '../../model/problem.ts'
 import { addToIndex, expiryAfter, removeFromIndex } from './expiry-index.ts'
 import { assertQuotas } from './quotas.ts'
-import type { Staging } from './workspace.ts'
+import type { Workspace } from './workspace.ts'
 import type { CachedKey } from '../engine/row-cache.ts'
 import { timestampText } from '../../model/json/raw-json.ts'
 import type { Authored, Compare, Expiry, Operation, WriteCommand, OperationResult } from '../../model/types.ts'
@@ -25,7 +25,7 @@ import { noUsage } from '../rows/usage.ts'
 const feedRowsMax = 1000
 
 /**
- * Executes a write against the staged state. The result depends only on the state and the command, which contains the
+ * Executes a write against the tentative state. The result depends only on the state and the command, which contains the
  * timestamp and all random values.
  *
  * This function checks all preconditions again, because the state may have changed since the command was proposed. It
@@ -35,24 +35,24 @@ const feedRowsMax = 1000
  * @throws Problem if the write is rejected
  * @throws MissingRows if rows must be loaded first
  */
-export function executeWrite (staging: Staging, command: WriteCommand): { branch: 'then' | 'else', written: OperationResult[] } {
-  const { catalog } = staging
-  assertTokenIsValid(staging, command)
+export function executeWrite (workspace: Workspace, command: WriteCommand): { branch: 'then' | 'else', written: OperationResult[] } {
+  const { catalog } = workspace
+  assertTokenIsValid(workspace, command)
   const renamed = command.expectedTenantNames?.find(({ id, name }) => (catalog.tenant(id)?.name ?? null) !== name)
   if (renamed !== undefined) throw new Problem('TENANT_RENAMED', { tenant: renamed.id })
   if (command.expectedCollections?.every((expected) => isAsExpected(catalog, expected)) === false) {
-    throw new Problem('PLAN_OUTDATED', { revision: staging.position.revision })
+    throw new Problem('PLAN_OUTDATED', { revision: workspace.position.revision })
   }
-  const failed = command.compare.findIndex((compare) => !holds(staging, compare))
+  const failed = command.compare.findIndex((compare) => !holds(workspace, compare))
   if (failed !== -1 && command.else === undefined) {
-    throw withPlace(comparisonProblem(staging, command.compare[failed]!), 'compare', failed)
+    throw withPlace(comparisonProblem(workspace, command.compare[failed]!), 'compare', failed)
   }
   const branch = failed === -1 ? 'then' : 'else'
   const operations = failed === -1 ? command.then : command.else ?? []
-  const start = staging.savepoint()
-  const timestamp = timestampText(staging.position.timestamp)
+  const start = workspace.savepoint()
+  const timestamp = timestampText(workspace.position.timestamp)
   const overriding = firstOverrides(catalog, operations)
-  const writer = new Writer(staging, timestamp, command, endOf(staging, operations) + (overriding?.size ?? 0))
+  const writer = new Writer(workspace, timestamp, command, endOf(workspace, operations) + (overriding?.size ?? 0))
   let place = 0
   try {
     for (; place < operations.length; place++) {
@@ -62,12 +62,12 @@ export function executeWrite (staging: Staging, command: WriteCommand): { branch
   } catch (error) {
     throw error instanceof Problem ? withPlace(error, branch, place) : error
   }
-  assertQuotas(staging, start)
+  assertQuotas(workspace, start)
   return { branch, written: writer.written }
 }
 
 /** A write can wait for a long time after its node has checked the token: in a queue, for a hook, or for a leader. */
-function assertTokenIsValid ({ access }: Staging, { author, attribution, timestamp }: WriteCommand): void {
+function assertTokenIsValid ({ access }: Workspace, { author, attribution, timestamp }: WriteCommand): void {
   if (attribution?.tokenId === undefined) return
   const problem = access.endProblem(author!, attribution.tokenId, timestamp)
   if (problem !== null) throw problem
@@ -94,7 +94,7 @@ function firstOverrides (catalog: Catalog, operations: readonly Operation[]): Se
 }
 
 /** Returns the revision that the last change of a write will have. Returns 0 before cluster version 2. */
-function endOf ({ catalog, position, clusterVersion }: Staging, operations: readonly Operation[]): number {
+function endOf ({ catalog, position, clusterVersion }: Workspace, operations: readonly Operation[]): number {
   if (clusterVersion < 2) return 0
   let end = position.revision
   for (const { type, tenant, recursive } of operations) {
@@ -112,18 +112,18 @@ function withPlace (problem: Problem, branch: OperationPlace['branch'], place: n
 }
 
 /** A missing tenant or collection takes precedence over a failed precondition (RFC 9110, section 13.2.1). */
-function comparisonProblem (staging: Staging, failed: Compare): Problem {
+function comparisonProblem (workspace: Workspace, failed: Compare): Problem {
   const { collection, key } = failed
-  const tenant = staging.catalog.tenant(failed.tenant)
+  const tenant = workspace.catalog.tenant(failed.tenant)
   if (tenant === null) return new Problem('TENANT_NOT_FOUND', { tenant: failed.tenant })
-  if (sourcesOf(staging.catalog, tenant, collection).length === 0) {
+  if (sourcesOf(workspace.catalog, tenant, collection).length === 0) {
     return new Problem('COLLECTION_NOT_FOUND', { tenant: tenant.name, collection })
   }
-  return new Problem('PRECONDITION_FAILED', { tenant: tenant.name, collection, key, revision: revisionOf(staging, failed) })
+  return new Problem('PRECONDITION_FAILED', { tenant: tenant.name, collection, key, revision: revisionOf(workspace, failed) })
 }
 
-function holds (staging: Staging, compare: Compare): boolean {
-  const revision = revisionOf(staging, compare)
+function holds (workspace: Workspace, compare: Compare): boolean {
+  const revision = revisionOf(workspace, compare)
   return compare.revision === 'exists' ? revision > 0 : revision === compare.revision
 }
 
@@ -131,14 +131,14 @@ function holds (staging: Staging, compare: Compare): boolean {
  * Returns 0 if the key, its collection or its tenant does not exist. Only a comparison with a particular revision sees
  * an inherited value: the revision identifies the tenant that has the value.
  */
-function revisionOf (staging: Staging, { tenant, collection, key, revision: wanted }: Compare): number {
-  const node = staging.catalog.tenant(tenant)
+function revisionOf (workspace: Workspace, { tenant, collection, key, revision: wanted }: Compare): number {
+  const node = workspace.catalog.tenant(tenant)
   if (node === null) return 0
   const seesInherited = wanted !== 0 && wanted !== 'exists'
-  const nearest = nearestValue(sourcesOf(staging.catalog, node, collection), (source) => {
+  const nearest = nearestValue(sourcesOf(workspace.catalog, node, collection), (source) => {
     if (source.tenant !== node && !seesInherited) return null
     const row = { tenant: source.tenant.id, collection: source.collection.id, key }
-    const { revision, dataBytes } = staging.keyState(row)
+    const { revision, dataBytes } = workspace.keyState(row)
     return dataBytes > 0 ? revision : null
   })
   return nearest?.value ?? 0
@@ -147,7 +147,7 @@ function revisionOf (staging: Staging, { tenant, collection, key, revision: want
 /** Executes the operations of one write. */
 export class Writer {
   readonly written: OperationResult[] = []
-  readonly #staging: Staging
+  readonly #workspace: Workspace
   readonly #timestamp: string
   readonly #caller: Authored
   readonly #end: number
@@ -156,8 +156,8 @@ export class Writer {
   /** Number of rows that the deletions of collections have read. */
   #feedRows = 0
 
-  constructor (staging: Staging, timestamp: string, caller: Authored, end: number) {
-    this.#staging = staging
+  constructor (workspace: Workspace, timestamp: string, caller: Authored, end: number) {
+    this.#workspace = workspace
     this.#timestamp = timestamp
     this.#caller = caller
     this.#end = end
@@ -194,21 +194,21 @@ export class Writer {
   #writeKey (operation: Operation): void {
     const { type, collection: name = '', key = '', data } = operation
     const tenant = this.#tenant(operation)
-    if (type === 'delete' && !tenant.collections.has(name) && sourcesOf(this.#staging.catalog, tenant, name).length > 0) {
+    if (type === 'delete' && !tenant.collections.has(name) && sourcesOf(this.#workspace.catalog, tenant, name).length > 0) {
       throw new Problem('KEY_NOT_FOUND', { tenant: tenant.name, collection: name, key })
     }
     const collection = this.#collection(operation, tenant)
     const row = { tenant: tenant.id, collection: collection.id, key }
-    const before = this.#staging.keyState(row)
+    const before = this.#workspace.keyState(row)
     const isNew = before.dataBytes === 0
     if (type === 'delete' && isNew) throw new Problem('KEY_NOT_FOUND', { tenant: tenant.name, collection: collection.name, key })
     const keys = type === 'delete' ? -1 : Number(isNew)
-    const expiry = type === 'delete' ? undefined : expiryAfter(this.#staging, operation, row, this.#caller)
+    const expiry = type === 'delete' ? undefined : expiryAfter(this.#workspace, operation, row, this.#caller)
     const dataBytes = type === 'delete' ? 0 : (data ?? nullData).length + this.#countPrevious(key, expiry)
-    if (before.expiry !== undefined) removeFromIndex(this.#staging, row, before.expiry)
-    if (expiry !== undefined) addToIndex(this.#staging, row, expiry)
+    if (before.expiry !== undefined) removeFromIndex(this.#workspace, row, before.expiry)
+    if (expiry !== undefined) addToIndex(this.#workspace, row, expiry)
     const change = this.#append(operation, tenant, collection, isNew, keys, dataBytes - before.dataBytes, expiry)
-    this.#staging.setValue(row, before, change, dataBytes)
+    this.#workspace.setValue(row, before, change, dataBytes)
   }
 
   /** Returns the size of the previous value that a put keeps. */
@@ -224,18 +224,18 @@ export class Writer {
 
   #createTenant (operation: Operation): void {
     const name = operation.tenant ?? ''
-    const { catalog } = this.#staging
+    const { catalog } = this.#workspace
     if (catalog.tenantByName(name) !== null) throw new Problem('TENANT_EXISTS', { tenant: name })
     const { parent: parentName, segment } = splitName(name)
     const parent = parentName === '' ? null : catalog.tenantByName(parentName)
     if (parentName !== '' && parent === null) throw new Problem('TENANT_NOT_FOUND', { tenant: parentName })
-    const id = this.#staging.position.revision + 1
-    const before = this.#staging.savepoint()
+    const id = this.#workspace.position.revision + 1
+    const before = this.#workspace.savepoint()
     const flags = operation.ring === true && parent !== null ? { ring: operation.ring } : {}
-    this.#staging.setTenant({ id, parent: parent?.id ?? 0, segment, revision: id, trimmedRevision: 0, ...flags })
+    this.#workspace.setTenant({ id, parent: parent?.id ?? 0, segment, revision: id, trimmedRevision: 0, ...flags })
     const data = json({ id: String(id), ...flags })
     this.#append({ type: operation.type, data, ...notesOf(operation) }, catalog.tenantById(id), null, true)
-    this.#recordUndo(before)
+    this.#recordInverses(before)
   }
 
   #renameTenant (operation: Operation): void {
@@ -244,14 +244,14 @@ export class Writer {
     const previous = tenant.name
     const { parent, segment } = splitName(name)
     if (parent !== splitName(previous).parent) throw new Problem('TENANT_MOVED', { tenant: previous, name })
-    const existing = this.#staging.catalog.tenantByName(name)
+    const existing = this.#workspace.catalog.tenantByName(name)
     if (existing !== null && existing !== tenant) throw new Problem('TENANT_EXISTS', { tenant: name })
     this.#assertNameLengths(tenant, name)
-    const before = this.#staging.savepoint()
-    this.#staging.setTenant({ ...rowOf(tenant), segment, revision: this.#staging.position.revision + 1 })
+    const before = this.#workspace.savepoint()
+    this.#workspace.setTenant({ ...rowOf(tenant), segment, revision: this.#workspace.position.revision + 1 })
     const data = json({ id: String(tenant.id), previous, ring: tenant.ring })
     this.#append({ type: operation.type, data, ...notesOf(operation) }, tenant, null, false)
-    this.#recordUndo(before)
+    this.#recordInverses(before)
     this.written.at(-1)!.id = tenant.id
   }
 
@@ -259,7 +259,7 @@ export class Writer {
   #assertNameLengths (tenant: TenantNode, name: string): void {
     const addedBytes = Buffer.byteLength(name) - Buffer.byteLength(tenant.name)
     if (addedBytes <= 0) return
-    for (const { name: descendant } of this.#staging.catalog.tenants(tenant)) {
+    for (const { name: descendant } of this.#workspace.catalog.tenants(tenant)) {
       const bytes = Buffer.byteLength(descendant) + addedBytes
       if (bytes > tenantBytesMax) throw new Problem('TENANT_NAME_TOO_LONG', { tenant: descendant, bytes, limitBytes: tenantBytesMax })
     }
@@ -268,7 +268,7 @@ export class Writer {
   /** A recursive deletion appends a change for each tenant, children first. Range deletions remove the rows. */
   #deleteTenant (operation: Operation): void {
     const top = this.#tenant(operation)
-    const { catalog } = this.#staging
+    const { catalog } = this.#workspace
     const tenants = [...catalog.tenants(top)]
     if (operation.recursive !== true && (tenants.length > 1 || top.collections.size > 0)) {
       throw new Problem('TENANT_NOT_EMPTY', {
@@ -276,14 +276,14 @@ export class Writer {
       })
     }
     for (const tenant of tenants.reverse()) {
-      const before = this.#staging.savepoint()
+      const before = this.#workspace.savepoint()
       for (const collection of [...catalog.collections(tenant)]) this.#dropCollection(tenant, collection)
       this.#append({ type: operation.type, ...notesOf(operation) }, tenant, null, false)
-      this.#staging.deleteRange('entries', tenantRange(tenant.id))
-      this.#staging.deleteRange('tenant_changes', tenantRange(tenant.id))
-      this.#staging.delete('catalog', tenantRowKey(tenant.id))
-      this.#staging.mutate({ kind: 'tenant', id: tenant.id, row: null })
-      this.#recordUndo(before)
+      this.#workspace.deleteRange('entries', tenantRange(tenant.id))
+      this.#workspace.deleteRange('tenant_changes', tenantRange(tenant.id))
+      this.#workspace.delete('catalog', tenantRowKey(tenant.id))
+      this.#workspace.mutate({ kind: 'tenant', id: tenant.id, row: null })
+      this.#recordInverses(before)
     }
   }
 
@@ -291,15 +291,15 @@ export class Writer {
     const tenant = this.#tenant(operation)
     const name = operation.collection ?? ''
     if (tenant.collections.has(name)) throw new Problem('COLLECTION_EXISTS', { tenant: tenant.name, collection: name })
-    const id = this.#staging.position.revision + 1
+    const id = this.#workspace.position.revision + 1
     const { continues } = operation
     const row: CollectionRow = { id, tenant: tenant.id, name, revision: id }
     if (continues !== undefined) row.continues = continues
-    const before = this.#staging.savepoint()
+    const before = this.#workspace.savepoint()
     this.#setCollection(row)
     const data = json({ id: String(id), ...(continues === undefined ? {} : { continues }) })
     this.#append({ type: operation.type, data, ...notesOf(operation) }, tenant, row, true)
-    this.#recordUndo(before)
+    this.#recordInverses(before)
   }
 
   #updateCollection (operation: Operation): void {
@@ -311,32 +311,32 @@ export class Writer {
       const exists = collection.schemas?.some((schema) => schema.pattern === pattern) === true
       if (!exists) throw new Problem('SCHEMA_NOT_FOUND', { tenant: tenant.name, collection: collection.name, pattern })
     }
-    const row = updatedCollection(collection, update, this.#staging.position.revision + 1)
+    const row = updatedCollection(collection, update, this.#workspace.position.revision + 1)
     assertSchemaLimits(row)
-    const before = this.#staging.savepoint()
+    const before = this.#workspace.savepoint()
     this.#setCollection(row)
     this.#append(operation, tenant, row, false)
-    this.#recordUndo(before)
+    this.#recordInverses(before)
   }
 
   #setCollection (row: CollectionRow): void {
-    this.#staging.mutate({ kind: 'collection', tenant: row.tenant, name: row.name, row })
-    this.#staging.put('catalog', collectionRowKey(row.tenant, row.id), json(row))
+    this.#workspace.mutate({ kind: 'collection', tenant: row.tenant, name: row.name, row })
+    this.#workspace.put('catalog', collectionRowKey(row.tenant, row.id), json(row))
   }
 
   #deleteCollection (operation: Operation): void {
     const tenant = this.#tenant(operation)
     const collection = this.#collection(operation, tenant)
-    if (operation.recursive !== true && this.#staging.usage.collection(tenant.id, collection.id).keys > 0) {
+    if (operation.recursive !== true && this.#workspace.usage.collection(tenant.id, collection.id).keys > 0) {
       throw new Problem('COLLECTION_NOT_EMPTY', { tenant: tenant.name, collection: collection.name })
     }
     this.#removeKeysFromFeed(collection)
-    const before = this.#staging.savepoint()
+    const before = this.#workspace.savepoint()
     this.#append({ type: operation.type, ...notesOf(operation) }, tenant, collection, false)
-    this.#staging.delete('tenant_changes', tenantChangeKey(tenant.id, collection.revision))
-    this.#staging.deleteRange('entries', collectionRange(tenant.id, collection.id))
+    this.#workspace.delete('tenant_changes', tenantChangeKey(tenant.id, collection.revision))
+    this.#workspace.deleteRange('entries', collectionRange(tenant.id, collection.id))
     this.#dropCollection(tenant, collection)
-    this.#recordUndo(before)
+    this.#recordInverses(before)
   }
 
   /**
@@ -344,33 +344,33 @@ export class Writer {
    * they stay as leftovers. Nodes can decide differently, because pending values have no rows.
    */
   #removeKeysFromFeed ({ tenant, id }: CollectionRow): void {
-    const staging = this.#staging
+    const workspace = this.#workspace
     // An earlier release would show leftovers to its readers.
-    const canLeave = staging.clusterVersion >= 3
+    const canLeave = workspace.clusterVersion >= 3
     const isTooMany = (): boolean => canLeave && this.#feedRows > feedRowsMax
     const limits = canLeave ? { limit: feedRowsMax + 1 } : {}
-    const rows = isTooMany() ? [] : staging.range('entries', collectionRange(tenant, id), headerBytes, limits)
+    const rows = isTooMany() ? [] : workspace.range('entries', collectionRange(tenant, id), headerBytes, limits)
     this.#feedRows += rows.length
-    if (isTooMany()) return staging.put('history', leftoverMarkerKey(tenant, id), Buffer.alloc(0))
-    for (const { value } of rows) staging.delete('tenant_changes', tenantChangeKey(tenant, valueRevision(value)))
+    if (isTooMany()) return workspace.put('history', leftoverMarkerKey(tenant, id), Buffer.alloc(0))
+    for (const { value } of rows) workspace.delete('tenant_changes', tenantChangeKey(tenant, valueRevision(value)))
   }
 
   #dropCollection (tenant: TenantNode, collection: CollectionRow): void {
-    this.#staging.mutate({ kind: 'collection', tenant: tenant.id, name: collection.name, row: null })
-    this.#staging.droppedCollections.push(collection.id)
+    this.#workspace.mutate({ kind: 'collection', tenant: tenant.id, name: collection.name, row: null })
+    this.#workspace.droppedCollections.push(collection.id)
     // The rows of deadlines stay until they are due, because only a scan of the values would find them.
-    for (const leased of this.#staging.leases.keysIn(collection.id)) removeFromIndex(this.#staging, leased, leased)
-    this.#staging.delete('catalog', collectionRowKey(tenant.id, collection.id))
-    const { keys, bytes } = this.#staging.usage.collection(tenant.id, collection.id)
-    this.#staging.usage.add(tenant.path, collection.id, { ...noUsage, keys: -keys, bytes: -bytes })
+    for (const leased of this.#workspace.leases.keysIn(collection.id)) removeFromIndex(this.#workspace, leased, leased)
+    this.#workspace.delete('catalog', collectionRowKey(tenant.id, collection.id))
+    const { keys, bytes } = this.#workspace.usage.collection(tenant.id, collection.id)
+    this.#workspace.usage.add(tenant.path, collection.id, { ...noUsage, keys: -keys, bytes: -bytes })
   }
 
   /**
    * Stores how to undo the last change to the catalog. Reads at an earlier revision need the tenants and collections of
    * that time.
    */
-  #recordUndo (before: ReturnType<Staging['savepoint']>): void {
-    this.#staging.put('history', catalogRevisionKey(this.#staging.position.revision), json(this.#staging.undoSince(before)))
+  #recordInverses (before: ReturnType<Workspace['savepoint']>): void {
+    this.#workspace.put('history', catalogRevisionKey(this.#workspace.position.revision), json(this.#workspace.inversesSince(before)))
   }
 
   /**
@@ -383,7 +383,7 @@ export class Writer {
     operation: Operation, tenant: TenantNode | null, collection: CollectionRow | null, created: boolean,
     keys = 0, bytes = 0, expiry?: Expiry
   ): StoredChange {
-    const { position } = this.#staging
+    const { position } = this.#workspace
     const revision = ++position.revision
     const tags = operation.tags === undefined ? noTags : [...new Set(operation.tags)]
     const scope: Scope = {
@@ -409,21 +409,21 @@ export class Writer {
       expired: operation.expired,
       data: operation.data,
     })
-    this.#staging.addChange(change)
+    this.#workspace.addChange(change)
     const growth = { keys, bytes, historyChanges: 1, historyBytes: change.end - change.start }
-    this.#staging.usage.add(scope.tenants, scope.collection, growth)
+    this.#workspace.usage.add(scope.tenants, scope.collection, growth)
     this.written.push({ revision, timestamp: position.timestamp, created })
     return change
   }
 
   #tenant ({ tenant = '' }: Operation): TenantNode {
-    const node = this.#staging.catalog.tenant(tenant)
+    const node = this.#workspace.catalog.tenant(tenant)
     if (node === null) throw new Problem('TENANT_NOT_FOUND', { tenant })
     return node
   }
 
   #collection ({ collection = '' }: Operation, tenant: TenantNode): CollectionRow {
-    const row = this.#staging.catalog.collection(tenant, collection)
+    const row = this.#workspace.catalog.collection(tenant, collection)
     if (row === null) throw new Problem('COLLECTION_NOT_FOUND', { tenant: tenant.name, collection })
     return row
   }

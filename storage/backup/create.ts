@@ -162,7 +162,7 @@ async function * toMembers (
  */
 async function * allLines (
   view: View, header: BackupHeader, gaps: HistoryGap[], catalog: Catalog, top: TenantNode | null,
-  undoSteps: ViewHistory['steps']
+  inverseSteps: ViewHistory['steps']
 ): Lines {
   const parents = (top?.path ?? []).slice(0, -1).map((id) => catalog.tenantById(id)!)
   const isIncluded = ({ scope }: Change): boolean => top === null || scope.tenants.includes(top.id) ||
@@ -197,7 +197,7 @@ async function * allLines (
   if (header.statesSince !== undefined && (header.firstRevision > 1 || gaps.length > 0)) {
     const idsOf = (nodes: Iterable<TenantNode>): Set<number> => new Set([...nodes].map(({ id }) => id))
     const selection = top === null ? null : { tenants: idsOf(catalog.tenants(top)), parents: idsOf(parents) }
-    for await (const pieces of earlierStates(view, undoSteps, selection, current)) yield { pieces, changes: 0 }
+    for await (const pieces of earlierStates(view, inverseSteps, selection, current)) yield { pieces, changes: 0 }
   }
   // A backup of one tenant has no idempotency keys, because the outcome of a write can contain data of other tenants.
   if (top === null) yield * clusterLines(view, 0)

@@ -22,9 +22,9 @@ export interface Selection {
  * @param current the revisions of the current values, which the backup already contains
  */
 export async function * earlierStates (
-  view: View, undoSteps: ViewHistory['steps'], selection: Selection | null, current: RevisionSet
+  view: View, inverseSteps: ViewHistory['steps'], selection: Selection | null, current: RevisionSet
 ): AsyncGenerator<Buffer[]> {
-  for await (const steps of undoSteps) {
+  for await (const steps of inverseSteps) {
     yield steps
       .filter(({ mutations }) => selection === null || mutations.every((mutation) => select(selection, mutation)))
       .map((undo) => encodeLine('undo', undo))

@@ -55,7 +55,7 @@ export interface BackupRequest extends Omit<StoredRequest, 'fingerprint' | 'outc
 }
 
 /** How to undo a change to tenants and collections. */
-export interface BackupUndo {
+export interface BackupInverse {
   revision: number
   mutations: Mutation[]
 }
@@ -65,7 +65,7 @@ interface Lines {
   tenant: BackupTenant
   collection: BackupCollection
   gap: HistoryGap
-  undo: BackupUndo
+  undo: BackupInverse
   request: BackupRequest
   lease: Omit<Lease, 'term'>
   proposalCounters: ProposalCounters

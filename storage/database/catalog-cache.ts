@@ -6,13 +6,13 @@ import { readFile, rm, writeFile } from 'node:fs/promises'
 import { crc32c } from '@node-rs/crc32'
 import { Catalog, rowOf, type CollectionRow, type TenantRow } from '../rows/catalog.ts'
 import { encodePosition, type Position } from '../rows/meta.ts'
-import { UndoIndex, type UndoIndexContent } from '../rows/inverse-index.ts'
+import { InverseIndex, type InverseIndexContent } from '../rows/inverse-index.ts'
 import { UsageCounters } from '../rows/usage-counters.ts'
 
 export interface CachedState {
   catalog: Catalog
   usage: UsageCounters
-  undoIndex: UndoIndex
+  inverseIndex: InverseIndex
 }
 
 /** Identifies the rows of a database. */
@@ -26,7 +26,8 @@ interface Content {
   tenants: TenantRow[]
   collections: CollectionRow[]
   usage: Array<[readonly number[], number, number, number, number, number]>
-  undoIndex: UndoIndexContent
+  /** The inverse index, under its name in the file. */
+  undoIndex: InverseIndexContent
 }
 
 /** Raise this number with each change of `Content`. */
@@ -40,7 +41,7 @@ export async function writeCatalogCache (path: string, id: StateId, state: Cache
     collections: tenants.flatMap(({ collections }) => [...collections.values()]),
     usage: Array.from(state.usage.rows(), ({ tenants, collection, usage }) => (
       [tenants, collection, usage.keys, usage.bytes, usage.historyChanges, usage.historyBytes])),
-    undoIndex: state.undoIndex.content,
+    undoIndex: state.inverseIndex.content,
   }
   const body = Buffer.from(JSON.stringify(content))
   await writeFile(path, [headerOf(id, body), body], { mode: 0o600 })
@@ -59,7 +60,7 @@ export async function takeCatalogCache (path: string, id: StateId): Promise<Cach
   for (const row of content.collections) catalog.mutate({ kind: 'collection', tenant: row.tenant, name: row.name, row })
   const usage = content.usage.map(([tenants, collection, keys, bytes, historyChanges, historyBytes]) => (
     { tenants, collection, usage: { keys, bytes, historyChanges, historyBytes } }))
-  return { catalog, usage: new UsageCounters(usage), undoIndex: new UndoIndex(content.undoIndex) }
+  return { catalog, usage: new UsageCounters(usage), inverseIndex: new InverseIndex(content.undoIndex) }
 }
 
 /** The position includes the checksum of all row operations. */

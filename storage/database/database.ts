@@ -22,11 +22,11 @@ import type { TenantLists } from '../rows/tenant-lists.ts'
 import { Problem } from '../../model/problem.ts'
 import { CatalogWatch } from '../read/catalog-watch.ts'
 import { RowCache } from '../engine/row-cache.ts'
-import { Staging, type ExpiryNews } from '../apply/workspace.ts'
+import { Workspace, type ExpiryNews } from '../apply/workspace.ts'
 import { PendingValues } from '../engine/pending-values.ts'
 import { RowOperations, type Store } from '../rows/store.ts'
-import type { Outcome, Settings, SingleCommand, WriteCommand, WriteProposal } from '../../model/types.ts'
-import { UndoIndex } from '../rows/inverse-index.ts'
+import type { Outcome, Settings, SingleCommand, WriteCommand, WriteDraft } from '../../model/types.ts'
+import { InverseIndex } from '../rows/inverse-index.ts'
 import type { UsageCounters } from '../rows/usage-counters.ts'
 
 export type { AppliedConfiguration } from '../rows/meta.ts'
@@ -73,7 +73,7 @@ export class Database {
   /** Number and size of keys and changes. Can be ahead of `catalog`: see `betweenBatches`. A restore replaces it. */
   usage!: UsageCounters
   /** A restore replaces this object. */
-  undoIndex!: UndoIndex
+  inverseIndex!: InverseIndex
   /** Gaps in the history of each tenant, by tenant id. A restore replaces this object. */
   gaps!: Map<number, HistoryGap>
   /** A restore replaces this object. */
@@ -297,14 +297,14 @@ export class Database {
    *
    * @throws Problem NOT_READY while `isIncomplete` is true
    */
-  tryWrite ({ compare, then, author, attribution }: WriteProposal): Promise<Outcome> {
+  tryWrite ({ compare, then, author, attribution }: WriteDraft): Promise<Outcome> {
     return this.#runExclusively(() => {
       const write: WriteCommand = { kind: 'write', compare, then, timestamp: this.timestamp }
       // Only its holder can use a lease.
       if (author !== undefined) write.author = author
       if (attribution !== undefined) write.attribution = attribution
       this.cache.pin()
-      return executeDryRun(this.#stage(() => [write]), this.#cluster, write).finally(() => this.cache.unpin())
+      return executeDryRun(this.#newWorkspace(() => [write]), this.#cluster, write).finally(() => this.cache.unpin())
     })
   }
 
@@ -370,7 +370,7 @@ export class Database {
       if (this.catalog !== content) return
       const wasTrimmedSince = this.firstRevision - 1 > since
       this.#position = { ...this.#position, indexedSince: wasTrimmedSince ? this.revision : since }
-      this.undoIndex = UndoIndex.after(this.revision)
+      this.inverseIndex = InverseIndex.after(this.revision)
       const batch = this.store.batch()
       batch.put('meta', metaKeys.applied, encodePosition(this.#position))
       await batch.write()
@@ -429,34 +429,34 @@ export class Database {
     // A recovery needs the changes of all pending values.
     const trimmed = lastTrimmed(batch[0]!)
     if (this.#pending.since <= trimmed) await this.storeValues(trimmed)
-    const staging = this.#stage(() => batch.flatMap(commandsOf))
+    const workspace = this.#newWorkspace(() => batch.flatMap(commandsOf))
     let outcomes: Array<Outcome | null>
     this.#isStaging = true
     this.cache.pin()
     try {
-      outcomes = await executeEntries(staging, this.#cluster, batch)
+      outcomes = await executeEntries(workspace, this.#cluster, batch)
     } finally {
       this.cache.unpin()
     }
-    staging.finish()
+    workspace.finish()
     this.#isStaging = false
-    this.#position = staging.position
-    if (staging.mutations.length > 0) this.undoIndex.add(staging.effects)
-    this.undoIndex.trim(this.firstRevision)
-    this.#store(staging)
-    for (const mutation of staging.mutations) this.catalogWatch.mutate(this.catalog, mutation)
+    this.#position = workspace.position
+    if (workspace.mutations.length > 0) this.inverseIndex.add(workspace.effects)
+    this.inverseIndex.trim(this.firstRevision)
+    this.#store(workspace)
+    for (const mutation of workspace.mutations) this.catalogWatch.mutate(this.catalog, mutation)
     const { epoch } = this.access
     const hasNodesChanged = this.#cluster.publish()
     if (this.access.epoch !== epoch) for (const listener of this.#accessListeners) listener()
-    if (staging.changes.length > 0) for (const listener of this.#changesListeners) listener(staging.changes)
-    const { expiryNews } = staging
+    if (workspace.changes.length > 0) for (const listener of this.#changesListeners) listener(workspace.changes)
+    const { expiryNews } = workspace
     if (expiryNews.deadline < Infinity || expiryNews.leases.length > 0) this.#expiryListener(expiryNews)
     if (hasNodesChanged) for (const listener of this.#nodesListeners) listener()
     return outcomes
   }
 
-  #stage (commands: () => SingleCommand[]): Staging {
-    const staging: Staging = new Staging({
+  #newWorkspace (commands: () => SingleCommand[]): Workspace {
+    const workspace: Workspace = new Workspace({
       store: this.#gate.inner,
       pending: this.#pending,
       cache: this.cache,
@@ -472,18 +472,18 @@ export class Database {
       limits: this.settings.tenants,
       clusterVersion: this.clusterVersion,
       neededRows: () => {
-        this.#missedAt = staging.position.revision
+        this.#missedAt = workspace.position.revision
         return commands().flatMap((command) => neededRows(this.#working, command))
       },
     })
-    return staging
+    return workspace
   }
 
-  #store (staging: Staging): void {
-    for (const outcome of staging.outcomes) this.#outcomes.add(outcome)
-    this.#tenantLists.add(new RowOperations(staging.effects), staging.changes)
+  #store (workspace: Workspace): void {
+    for (const outcome of workspace.outcomes) this.#outcomes.add(outcome)
+    this.#tenantLists.add(new RowOperations(workspace.effects), workspace.changes)
     this.usage.commit()
-    this.#writer.storeBatch(staging)
+    this.#writer.storeBatch(workspace)
   }
 
   /** Adds the rows that almost every batch changes, as of the last batch. */
@@ -536,7 +536,7 @@ export class Database {
   }
 
   #setState ({
-    catalogs, position, outcomes, tenantLists, usage, undoIndex, gaps, leases, proposals, cluster, isIncomplete,
+    catalogs, position, outcomes, tenantLists, usage, inverseIndex, gaps, leases, proposals, cluster, isIncomplete,
   }: DatabaseState): void {
     this.catalog = catalogs[0]
     this.#working = catalogs[1]
@@ -544,7 +544,7 @@ export class Database {
     this.#outcomes = outcomes
     this.#tenantLists = tenantLists
     this.usage = usage
-    this.undoIndex = undoIndex
+    this.inverseIndex = inverseIndex
     this.gaps = gaps
     this.leases = leases
     this.proposals = proposals
@@ -553,7 +553,7 @@ export class Database {
   }
 
   /** Starts to read the rows that a command needs, before the command is committed. */
-  prefetch (command: WriteProposal): void {
+  prefetch (command: WriteDraft): void {
     // If all values are in memory, the lookups only cost time.
     const needsValues = this.revision <= this.#missedAt + prefetchChanges
     for (const row of needsValues ? neededRows(this.catalog, command) : neededRequests(command)) {

@@ -98,8 +98,8 @@ export async function buildHistoryIndex (
     for (const change of changes) {
       if (!isRestore) putChange(batch.list, change, ['history'])
       if (isTrimmed() || !isCatalogChange(change.scope.type) || change.revision > last) continue
-      const undo = mutationsOf(change, past).map((mutation) => past.mutate(mutation)).reverse()
-      batch.put('history', catalogRevisionKey(change.revision), Buffer.from(JSON.stringify(undo)))
+      const inverses = mutationsOf(change, past).map((mutation) => past.mutate(mutation)).reverse()
+      batch.put('history', catalogRevisionKey(change.revision), Buffer.from(JSON.stringify(inverses)))
     }
   })
   return isTrimmed() ? position().revision : 0

@@ -23,7 +23,7 @@ import { chunksUntil, OutcomeChunks } from '../rows/outcomes.ts'
 import { Proposals } from '../rows/proposals.ts'
 import { firstRow, type Store, type View } from '../rows/store.ts'
 import { firstListed, TenantLists } from '../rows/tenant-lists.ts'
-import { UndoIndex } from '../rows/inverse-index.ts'
+import { InverseIndex } from '../rows/inverse-index.ts'
 import { UsageCounters } from '../rows/usage-counters.ts'
 import { takeCatalogCache } from './catalog-cache.ts'
 
@@ -35,7 +35,7 @@ export interface DatabaseState {
   outcomes: OutcomeChunks
   tenantLists: TenantLists
   usage: UsageCounters
-  undoIndex: UndoIndex
+  inverseIndex: InverseIndex
   /** By tenant id. */
   gaps: Map<number, HistoryGap>
   leases: Leases
@@ -67,7 +67,7 @@ export async function readState (
     catalogs: [catalog, catalog.copy()],
     position: { ...position, hasUsage: true, indexedSince: await readOldestState(store, position) },
     usage,
-    undoIndex: cached?.undoIndex ?? UndoIndex.after(position.revision),
+    inverseIndex: cached?.inverseIndex ?? InverseIndex.after(position.revision),
     gaps: await readGapsWithWriteEnds(store, position),
     leases: await readLeases(store),
     proposals: await readProposals(store),
@@ -99,7 +99,7 @@ export function incompleteState (access = new AccessRecords()): DatabaseState {
     outcomes: new OutcomeChunks(null),
     tenantLists: new TenantLists([]),
     usage: new UsageCounters([]),
-    undoIndex: UndoIndex.after(0),
+    inverseIndex: InverseIndex.after(0),
     gaps: new Map(),
     leases: new Leases(),
     proposals: new Proposals(),

@@ -1,4 +1,4 @@
-import type { Staging } from '../apply/workspace.ts'
+import type { Workspace } from '../apply/workspace.ts'
 import type { PendingValues } from '../engine/pending-values.ts'
 import type { RowCache } from '../engine/row-cache.ts'
 import { StoredChange } from '../rows/change.ts'
@@ -14,7 +14,7 @@ const pendingBytesMax = 16 * 1024 * 1024
 const valuesPerStep = 512
 
 /** A batch counts as a bulk load if it has more values than this share of `pendingValuesMax`. */
-const bulkShare = 1 / 32
+const bulkFraction = 1 / 32
 
 export interface WriteBehindOptions {
   store: Store
@@ -44,12 +44,12 @@ export class WriteBehind {
     return this.#writingBytes > writingBytesMax
   }
 
-  storeBatch ({ effects, changes, values, droppedCollections, position }: Staging): void {
+  storeBatch ({ effects, changes, values, droppedCollections, position }: Workspace): void {
     const { pending, pendingValuesMax, cache } = this.#options
     pending.publish(values, changes.reduce((bytes, { start, end }) => bytes + end - start, 0))
     for (const collection of droppedCollections) pending.dropCollection(collection)
     // A bulk load writes each key only once, so a delay would save no rows.
-    if (values.length > pendingValuesMax * bulkShare) pending.storeNewKeys(values, new RowOperations(effects), cache)
+    if (values.length > pendingValuesMax * bulkFraction) pending.storeNewKeys(values, new RowOperations(effects), cache)
     this.#write(effects, this.valueReaders > 0 ? values.length + valuesPerStep : 0, position.revision)
   }
 

@@ -8,11 +8,11 @@ import { changeKey, changeRange, metaKeys, revisionOfKey, tenantChangeKey, value
 import { encodeValue, valueRevision, type KeyState } from '../rows/value.ts'
 
 /** A put or delete that the running batch has executed. */
-export interface StagedValue extends KeyState {
+export interface TentativeValue extends KeyState {
   pending: PendingValue
   change: StoredChange
   /** The previous write of this key in the same batch. */
-  replaced: StagedValue | null
+  replaced: TentativeValue | null
 }
 
 type ValueCache = Pick<RowCache, 'set'>
@@ -30,7 +30,7 @@ export class PendingValue implements CachedKey, KeyState {
   /** Revision of the value in the store, or 0 if the store has no row for this key. */
   readonly storedRevision: number
   /** A newer change that readers must not see yet. */
-  staged: StagedValue | null = null
+  tentative: TentativeValue | null = null
   /** 0 until the first change is published. */
   revision = 0
   dataBytes = 0
@@ -95,16 +95,16 @@ export class PendingValues {
     return this.#values.get(row)
   }
 
-  /** Adds a key. The caller must stage a change for it. */
+  /** Adds a key. The caller must add a tentative change for it. */
   add (row: CachedKey, storedRevision: number): PendingValue {
     const value = new PendingValue(row, storedRevision)
     this.#values.set(row, value)
     return value
   }
 
-  /** Discards the newest staged change of a key. */
-  rollback ({ pending, replaced }: StagedValue): void {
-    pending.staged = replaced
+  /** Discards the newest tentative change of a key. */
+  rollback ({ pending, replaced }: TentativeValue): void {
+    pending.tentative = replaced
     if (replaced === null && pending.revision === 0) this.#values.delete(pending)
   }
 
@@ -113,10 +113,10 @@ export class PendingValues {
    *
    * @param bytes size of all changes in the batch
    */
-  publish (staged: readonly StagedValue[], bytes: number): void {
-    for (const { pending, change, dataBytes, expiry } of staged) {
+  publish (tentative: readonly TentativeValue[], bytes: number): void {
+    for (const { pending, change, dataBytes, expiry } of tentative) {
       if (pending.revision !== 0) this.#unlink(pending)
-      pending.staged = null
+      pending.tentative = null
       pending.revision = change.revision
       pending.dataBytes = dataBytes
       pending.expiry = expiry
@@ -144,8 +144,8 @@ export class PendingValues {
   }
 
   /** Like `storeOldest`, but for all keys of a published batch that have no row yet. */
-  storeNewKeys (staged: readonly StagedValue[], operations: RowOperations, cache: ValueCache): void {
-    for (const { pending } of staged) {
+  storeNewKeys (tentative: readonly TentativeValue[], operations: RowOperations, cache: ValueCache): void {
+    for (const { pending } of tentative) {
       // The batch can write a key twice, or delete its collection.
       if (pending.storedRevision === 0 && this.#values.get(pending) === pending) this.#store(pending, operations, cache)
     }

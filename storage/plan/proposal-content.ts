@@ -2,12 +2,12 @@ import { decodeCollectionUpdate, encodeCollectionUpdate } from '../../model/coll
 import { Problem } from '../../model/problem.ts'
 import { proposalLimits as limits, type ProposalContent, type ProposedChange } from '../../model/proposal-record.ts'
 import { Slices } from '../../lib/slices.ts'
-import type { Compare, ExpectedCollection, Operation, WriteProposal } from '../../model/types.ts'
+import type { Compare, ExpectedCollection, Operation, WriteDraft } from '../../model/types.ts'
 import { expectedCollection, type Catalog, type CollectionRow, type TenantNode } from '../rows/catalog.ts'
 import { readNewestEffectiveValue, sourcesOf, type CachedDatabase } from '../read/inheritance.ts'
 import { currentValues } from '../read/values.ts'
 
-type Write = Pick<WriteProposal, 'then' | 'expectedTenantNames' | 'expectedCollections' | 'skipsSchemas'>
+type Write = Pick<WriteDraft, 'then' | 'expectedTenantNames' | 'expectedCollections' | 'skipsSchemas'>
 
 /** Number of keys to load together. */
 const chunkSize = 64

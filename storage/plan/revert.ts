@@ -7,7 +7,7 @@ import { revisionOfKey, versionKeyName } from '../rows/keys.ts'
 import type { Leases } from '../rows/leases.ts'
 import { sourcesOf } from '../rows/sources.ts'
 import { decodeTenantList, tenantListRange } from '../rows/tenant-lists.ts'
-import { readCatalogHistory, undo } from '../read/branch.ts'
+import { readCatalogHistory, rewind } from '../read/branch.ts'
 import { ChangedKeys } from '../read/changed-keys.ts'
 import { inheritedDifferences } from './inherited-differences.ts'
 import { findPastTenant } from '../read/past-catalog.ts'
@@ -49,7 +49,7 @@ export async function planRevert (database: Database, target: RevertTarget, revi
   const isDeletedId = isDecimal(tenant) && database.catalog.tenant(tenant) === null
   const branches = isDeletedId ? null : { references: [tenant], descendants }
   const { catalog: now, revision: current, steps } = await readCatalogHistory(database, branches, revision + 1)
-  const past = undo(now.copy(), steps)
+  const past = rewind(now.copy(), steps)
   const planner = new Planner(database, { now, current, past, revision })
   await planner.add(target)
   const { changes, compare, notes } = planner.plan

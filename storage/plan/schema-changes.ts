@@ -1,5 +1,5 @@
 import type { Catalog, CollectionRow } from '../rows/catalog.ts'
-import type { UndoStep } from '../read/branch.ts'
+import type { InverseStep } from '../read/branch.ts'
 
 /** Finds the last change that gave each pattern of the current collections another schema. Keeps no schema. */
 export class SchemaChanges {
@@ -7,7 +7,7 @@ export class SchemaChanges {
   readonly #revisions = new Map<string, number>()
 
   /** Call this method for each step, newest first. */
-  add ({ revision, mutations }: UndoStep, now: Catalog): void {
+  add ({ revision, mutations }: InverseStep, now: Catalog): void {
     for (const mutation of mutations) {
       if (mutation.kind !== 'collection' || mutation.row === null) continue
       const current = now.tenantById(mutation.tenant)?.collections.get(mutation.name)

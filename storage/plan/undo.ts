@@ -7,7 +7,7 @@ import {
 } from '../rows/catalog.ts'
 import type { Leases } from '../rows/leases.ts'
 import type { UsageCounters } from '../rows/usage-counters.ts'
-import { readCatalogHistory, undo, type UndoStep } from '../read/branch.ts'
+import { readCatalogHistory, rewind, type InverseStep } from '../read/branch.ts'
 import { allChanges } from '../read/history.ts'
 import { assertReadableAt } from '../read/past-catalog.ts'
 import { nameNow, PlannedChanges, type Place } from './planned-changes.ts'
@@ -57,7 +57,7 @@ export async function planUndo (database: Database, write: WholeWrite, caller: U
   })
   const { catalog: now, revision: current, steps } = history
   const later = steps.filter(({ revision }) => revision > write.revision)
-  const states = { now, current, later, schemaChanges, left: undo(now.copy(), later), past: undo(now.copy(), steps) }
+  const states = { now, current, later, schemaChanges, left: rewind(now.copy(), later), past: rewind(now.copy(), steps) }
   // The history can be trimmed during the reads.
   const assertReadable = (): void => {
     for (const tenant of touched.keys()) assertReadableAt(database, write.previous, { ...allChanges, tenant })
@@ -71,7 +71,7 @@ async function earlierNames (database: Database, { previous, scopes }: WholeWrit
   const ids = scopes.filter(({ type }) => type === 'tenant-delete' || type === 'tenant-rename').map(({ tenants }) => tenants.at(-1)!)
   if (ids.length === 0) return []
   const { catalog: now, steps } = await readCatalogHistory(database, { references: ids.map(String) }, previous + 1)
-  const past = undo(now.copy(), steps)
+  const past = rewind(now.copy(), steps)
   return ids.flatMap((id) => past.tenantById(id) ?? []).map(({ parent, segment }) => (
     parent === 0 ? segment : `${nameNow({ now, past }, past.tenantById(parent)!)}/${segment}`))
 }
@@ -103,7 +103,7 @@ interface States {
   /** The revision of `now`. */
   current: number
   /** The changes from `left` to `now`, newest first. */
-  later: UndoStep[]
+  later: InverseStep[]
   schemaChanges: SchemaChanges
 }
 

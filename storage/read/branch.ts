@@ -17,7 +17,7 @@ export interface Branches {
 }
 
 /** The mutations that undo one change to the catalog. */
-export interface UndoStep {
+export interface InverseStep {
   revision: number
   mutations: Mutation[]
 }
@@ -28,11 +28,11 @@ export interface CatalogHistory {
   /** The revision of `catalog`. */
   revision: number
   /** The changes to these tenants, newest first. */
-  steps: UndoStep[]
+  steps: InverseStep[]
 }
 
 /**
- * The revisions of the states that must have their schemas, or `all`. Each undo row contains all schemas of its
+ * The revisions of the states that must have their schemas, or `all`. Each inverse row contains all schemas of its
  * collection, so the rows of a few hundred changes can fill the heap (docs/decisions/0149).
  */
 type SchemasAt = readonly number[] | 'all'
@@ -41,10 +41,10 @@ export interface SchemaOptions {
   /** By default, only the state after all steps has its schemas. */
   at?: SchemasAt
   /** Gets each step with all its schemas, and the current catalog. The steps of a collection come newest first. */
-  inspect?: (step: UndoStep, now: Catalog) => void
+  inspect?: (step: InverseStep, now: Catalog) => void
 }
 
-/** Number of undo rows that one request reads. Each can have several hundred KiB. */
+/** Number of inverse rows that one request reads. Each can have several hundred KiB. */
 const rowsPerRead = 32
 
 /**
@@ -55,14 +55,14 @@ const rowsPerRead = 32
 export async function readCatalogHistory (
   database: ReadableDatabase, branches: Branches | null, from: number, schemas: SchemaOptions = {}
 ): Promise<CatalogHistory> {
-  while (!database.undoIndex.covers(from)) await database.undoIndex.loadOlder(database.store)
+  while (!database.inverseIndex.covers(from)) await database.inverseIndex.loadOlder(database.store)
   const { catalog: now, revision, store } = database
-  const replacements = database.undoIndex.since(from)
+  const replacements = database.inverseIndex.since(from)
   const ids = branches === null ? null : selectTenants(now, replacements, branches)
   const catalog = ids === null ? now.copy() : copyTenants(now, ids)
   const dropSchemas = schemaDropper(schemas.at ?? [from - 1])
-  const readSteps = async (revisions: number[]): Promise<UndoStep[]> => {
-    const steps: UndoStep[] = []
+  const readSteps = async (revisions: number[]): Promise<InverseStep[]> => {
+    const steps: InverseStep[] = []
     for (let at = 0; at < revisions.length; at += rowsPerRead) {
       const wanted = revisions.slice(at, at + rowsPerRead)
       const rows = await store.getMany(wanted.map((one) => ({ family: 'history', key: catalogRevisionKey(one) })))
@@ -88,7 +88,7 @@ export async function readCatalogHistory (
 }
 
 /** Returns a function that removes the unneeded schemas from steps. It must get the steps newest first. */
-function schemaDropper (schemasAt: SchemasAt): (step: UndoStep) => UndoStep {
+function schemaDropper (schemasAt: SchemasAt): (step: InverseStep) => InverseStep {
   if (schemasAt === 'all') return (step) => step
   /** The oldest row so far, by the id of its collection and the state that it belongs to. */
   const kept = new Map<string, CollectionRow>()
@@ -107,7 +107,7 @@ function schemaDropper (schemasAt: SchemasAt): (step: UndoStep) => UndoStep {
 }
 
 /** Applies steps to a catalog, and returns this catalog. */
-export function undo (catalog: Catalog, steps: readonly UndoStep[]): Catalog {
+export function rewind (catalog: Catalog, steps: readonly InverseStep[]): Catalog {
   for (const { mutations } of steps) for (const mutation of mutations) catalog.mutate(mutation)
   return catalog
 }
@@ -115,7 +115,7 @@ export function undo (catalog: Catalog, steps: readonly UndoStep[]): Catalog {
 /** Like `CatalogHistory`, but at the revision of a view. It can include other tenants. */
 export interface ViewHistory {
   readCatalog: () => Promise<Catalog>
-  steps: Iterable<UndoStep[]> | AsyncIterable<UndoStep[]>
+  steps: Iterable<InverseStep[]> | AsyncIterable<InverseStep[]>
 }
 
 /**
@@ -134,21 +134,21 @@ export async function readViewHistory (
   if (database !== undefined && branches !== null && (indexedSince ?? Infinity) <= newest) {
     const { catalog, revision, steps } = await readCatalogHistory(database, branches, first, schemas)
     if (revision >= newest && database.firstRevision <= first) {
-      undo(catalog, steps.filter((step) => step.revision > newest))
+      rewind(catalog, steps.filter((step) => step.revision > newest))
       return { readCatalog: async () => catalog, steps: [steps.filter((step) => step.revision <= newest)] }
     }
   }
   return { readCatalog: () => readCatalog(view), steps: scanSteps(view, first, newest) }
 }
 
-async function * scanSteps (view: View, from: number, until: number): AsyncGenerator<UndoStep[]> {
+async function * scanSteps (view: View, from: number, until: number): AsyncGenerator<InverseStep[]> {
   if (from > until) return
   for await (const rows of view.scanChunks('history', catalogRevisionRange(from, until + 1), { reverse: true })) {
     yield rows.map(({ key, value }) => stepOf(revisionOfKey(key), value))
   }
 }
 
-function stepOf (revision: number, row: Buffer): UndoStep {
+function stepOf (revision: number, row: Buffer): InverseStep {
   return { revision, mutations: JSON.parse(row.toString()) as Mutation[] }
 }
 

@@ -259,11 +259,11 @@ const indexesPerRead = 16
 
 /** Finds the revisions of matching changes in the indexes, and reads only these changes. */
 async function readIndexed (store: Store, indexes: Index[], query: PageQuery): Promise<Page> {
-  const share = { ...query, scanMax: Math.ceil(query.scanMax / indexes.length) }
+  const part = { ...query, scanMax: Math.ceil(query.scanMax / indexes.length) }
   const found: IndexedRevisions[] = []
   for (let at = 0; at < indexes.length; at += indexesPerRead) {
     const group = indexes.slice(at, at + indexesPerRead)
-    found.push(...await Promise.all(group.map((index) => readIndex(store, index, share))))
+    found.push(...await Promise.all(group.map((index) => readIndex(store, index, part))))
   }
   // If the search in an index stops at the row limit, its later revisions are unknown. The page must then end at the
   // last known revision.

@@ -1,5 +1,5 @@
 import type { Catalog, CollectionRow, TenantNode } from '../rows/catalog.ts'
-import { readCatalogHistory, undo } from './branch.ts'
+import { readCatalogHistory, rewind } from './branch.ts'
 import type { ReadableDatabase } from './readable-database.ts'
 import { isDecimal, segmentsMax } from '../../model/names.ts'
 import { Problem } from '../../model/problem.ts'
@@ -20,7 +20,7 @@ export async function readPastCatalog (
 ): Promise<Catalog> {
   const branches = reference === undefined ? null : { references: [reference] }
   const { catalog, steps } = await readCatalogHistory(database, branches, revision + 1)
-  return undo(catalog, steps)
+  return rewind(catalog, steps)
 }
 
 interface Found {
@@ -49,7 +49,7 @@ export async function findDeleted (
     return exists ? null : { tenant: node, collection: row }
   }
   for (const step of steps) {
-    undo(past, [step])
+    rewind(past, [step])
     const found = find()
     if (found !== null) return found
   }

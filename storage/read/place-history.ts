@@ -2,7 +2,7 @@ import type { CollectionRow, TenantNode } from '../rows/catalog.ts'
 import { headOf, type Change } from '../rows/change.ts'
 import { revisionOfKey } from '../rows/keys.ts'
 import { decodeTenantList, tenantListRange, type ListedChange } from '../rows/tenant-lists.ts'
-import { readCatalogHistory, undo } from './branch.ts'
+import { readCatalogHistory, rewind } from './branch.ts'
 import { readEach } from './history.ts'
 import { findPastTenant, firstChange } from './past-catalog.ts'
 import type { ReadableDatabase } from './readable-database.ts'
@@ -39,7 +39,7 @@ export async function * placesNamed (
   yield * ifOlder(database.catalog.tenant(reference), Infinity)
   const { catalog, steps } = await readCatalogHistory(database, { references: [reference] }, database.firstRevision)
   for (const step of steps) {
-    yield * ifOlder(findPastTenant(database.catalog, undo(catalog, [step]), reference), step.revision)
+    yield * ifOlder(findPastTenant(database.catalog, rewind(catalog, [step]), reference), step.revision)
   }
 }
 

@@ -1,13 +1,13 @@
 import type { Catalog } from '../rows/catalog.ts'
 import type { HistoryGap } from '../rows/history-gap.ts'
 import type { Store } from '../rows/store.ts'
-import type { UndoIndex } from '../rows/inverse-index.ts'
+import type { InverseIndex } from '../rows/inverse-index.ts'
 
 /** The members of `Database` that queries use. */
 export interface ReadableDatabase {
   readonly store: Store
   readonly catalog: Catalog
-  readonly undoIndex: UndoIndex
+  readonly inverseIndex: InverseIndex
   readonly gaps: ReadonlyMap<number, HistoryGap>
   readonly revision: number
   readonly firstRevision: number

@@ -34,7 +34,7 @@ export class AuditIndex {
     const excess = this.#owners.size + count - auditRecordsMax
     if (excess <= 0) return []
     const displaced: number[] = []
-    for (const id of this.#largestShare() ?? this.#owners.keys()) {
+    for (const id of this.#largestPortion() ?? this.#owners.keys()) {
       displaced.push(id)
       if (displaced.length === excess) break
     }
@@ -42,7 +42,7 @@ export class AuditIndex {
   }
 
   /** Returns null if no share is large. The order of the owners differs between nodes, so names decide a tie. */
-  #largestShare (): Set<number> | null {
+  #largestPortion (): Set<number> | null {
     const large: Array<{ owner: string, ids: Set<number> }> = []
     for (const [owner, ids] of this.#byOwner) if (ids.size > protectedRecords) large.push({ owner, ids })
     large.sort((a, b) => b.ids.size - a.ids.size || (a.owner < b.owner ? -1 : 1))

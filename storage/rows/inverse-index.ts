@@ -10,7 +10,7 @@ export interface Replacement {
   before?: { parent: number, segment: string }
 }
 
-export interface UndoIndexContent {
+export interface InverseIndexContent {
   /** The index is complete from this revision on. */
   from: number
   /** Ordered by revision. */
@@ -21,23 +21,23 @@ export interface UndoIndexContent {
 const rowsPerLoad = 2000
 const bytesPerLoad = 8 * 1024 * 1024
 
-const undoRows = catalogRevisionRange(0, Number.MAX_SAFE_INTEGER)
+const inverseRows = catalogRevisionRange(0, Number.MAX_SAFE_INTEGER)
 
 /**
- * Lists the changes to the catalog in the history, so that a query reads only the undo rows of its own tenants
+ * Lists the changes to the catalog in the history, so that a query reads only the inverse rows of its own tenants
  * (docs/decisions/0131). Creations are not listed, because an id is the revision of the creation.
  */
-export class UndoIndex {
-  readonly content: UndoIndexContent
+export class InverseIndex {
+  readonly content: InverseIndexContent
   #loading: Promise<void> | null = null
 
-  constructor (content: UndoIndexContent) {
+  constructor (content: InverseIndexContent) {
     this.content = content
   }
 
   /** Returns an index for a database at this revision. `loadOlder` adds the changes up to this revision. */
-  static after (revision: number): UndoIndex {
-    return new UndoIndex({ from: revision + 1, replacements: [] })
+  static after (revision: number): InverseIndex {
+    return new InverseIndex({ from: revision + 1, replacements: [] })
   }
 
   covers (revision: number): boolean {
@@ -67,11 +67,11 @@ export class UndoIndex {
     content.replacements = found.reverse().concat(content.replacements)
   }
 
-  /** Adds the undo rows among the effects of a batch. */
+  /** Adds the inverse rows among the effects of a batch. */
   add (effects: readonly RowOperation[]): void {
     for (const effect of effects) {
       if (effect.family !== 'history' || 'range' in effect || effect.value === null) continue
-      if (!isInRange(effect.key, undoRows)) continue
+      if (!isInRange(effect.key, inverseRows)) continue
       this.content.replacements.push(...replacementOf({ key: effect.key, value: effect.value }))
     }
   }
@@ -91,7 +91,7 @@ export class UndoIndex {
   }
 }
 
-/** An undo row concerns one tenant. If it restores the tenant, this is its first mutation. */
+/** An inverse row concerns one tenant. If it restores the tenant, this is its first mutation. */
 function replacementOf ({ key, value }: Row): Replacement[] {
   const [first] = JSON.parse(value.toString()) as Mutation[]
   if (first?.row == null) return []

@@ -1,4 +1,4 @@
-import { readViewHistory, undo } from '../read/branch.ts'
+import { readViewHistory, rewind } from '../read/branch.ts'
 import { findPastTenant } from '../read/past-catalog.ts'
 import type { ReadableDatabase } from '../read/readable-database.ts'
 import type { Catalog, TenantNode } from '../rows/catalog.ts'
@@ -33,6 +33,6 @@ export async function readDumpCatalog (
   const history = await readViewHistory(view, database, branches, revision + 1)
   const catalog = await history.readCatalog()
   const now = revision === newest ? catalog : catalog.copy()
-  for await (const steps of history.steps) undo(catalog, steps)
+  for await (const steps of history.steps) rewind(catalog, steps)
   return { catalog, top: findPastTenant(now, catalog, tenant ?? '') ?? undefined }
 }

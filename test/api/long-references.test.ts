@@ -15,7 +15,7 @@ test('looks up only the possible ancestors of a tenant to check a permission', a
 
 test('locks only the possible ancestors of a tenant', async (t) => {
   const manager = new LockManager({ catalog: () => new Catalog(), waitSeconds: 1, waitersMax: 1 })
-  const proposal = { kind: 'write' as const, compare: [], then: [{ type: 'put' as const, tenant: segments(256) }] }
-  manager.acquire({ proposal, requestId: 'request', pass: () => {}, refuse: () => {} })
+  const draft = { kind: 'write' as const, compare: [], then: [{ type: 'put' as const, tenant: segments(256) }] }
+  manager.acquire({ draft, requestId: 'request', pass: () => {}, refuse: () => {} })
   t.equal(manager.resources().length, 17)
 })

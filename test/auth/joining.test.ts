@@ -1,6 +1,6 @@
 import { test, type Test } from 'tap'
 import type { Config } from '../../app/config.ts'
-import type { Proposal } from '../../model/types.ts'
+import type { CommandDraft } from '../../model/types.ts'
 import { convertToNewCluster } from '../support/convert-to-new-cluster.ts'
 import { startNode, type TestNode } from '../support/node.ts'
 import { secure } from './secured.ts'
@@ -40,7 +40,7 @@ test('is never open while it joins a secured cluster, and gets the tokens with a
   t.equal((await node.get('/whoami', admin)).body.identity, 'token:admin')
   t.equal((await node.get('/changes')).status, 401)
   // A node that has missed the first token would forward these proposals.
-  const proposals: Proposal[] = [{ kind: 'write', compare: [], then: [{ type: 'put', data: Buffer.from('1') }] }, { kind: 'settings', settings: {} }]
+  const proposals: CommandDraft[] = [{ kind: 'write', compare: [], then: [{ type: 'put', data: Buffer.from('1') }] }, { kind: 'settings', settings: {} }]
   for (const proposal of proposals) await t.rejects(node.app.raft.propose(proposal), /UNAUTHENTICATED/)
   t.equal((await node.post('/changes', { data: 1 }, admin)).status, 201)
 })

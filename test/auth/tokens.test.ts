@@ -3,7 +3,7 @@ import { Agent, get } from 'node:http'
 import { join } from 'node:path'
 import pino from 'pino'
 import t from 'tap'
-import type { Proposal } from '../../model/types.ts'
+import type { CommandDraft } from '../../model/types.ts'
 import { StreamReader } from '../feeds/stream-reader.ts'
 import { matches } from '../support/matches.ts'
 import { keysPath, startNode, type ApiResponse } from '../support/node.ts'
@@ -100,7 +100,7 @@ t.test('refuses a grant if its author is revoked between the check and the commi
   const team = await create('racing', acme)
   const { raft } = node.app
   const propose = raft.propose.bind(raft)
-  raft.propose = async (proposal: Proposal) => {
+  raft.propose = async (proposal: CommandDraft) => {
     if (proposal.kind !== 'access') return propose(proposal)
     raft.propose = propose
     await node.delete('/tokens/racing', admin)

@@ -1,6 +1,6 @@
 import { test } from 'tap'
 import { addTimestamp } from '../../model/command.ts'
-import type { Command, Operation, Outcome, Proposal } from '../../model/types.ts'
+import type { Command, Operation, Outcome, CommandDraft } from '../../model/types.ts'
 import { Expirer } from '../../plugins/expiry/expirer.ts'
 import { ExpiryClock } from '../../plugins/raft/runtime/expiry-clock.ts'
 import { Database } from '../../storage/database/database.ts'
@@ -38,9 +38,9 @@ class Leader {
       database,
       leaderTime: () => this.#clock.read(this.term),
       readBarrier: async () => {},
-      propose: async (proposal) => {
+      propose: async (draft) => {
         await this.beforeExpiry()
-        return await this.propose(proposal)
+        return await this.propose(draft)
       },
     })
     await this.elect()
@@ -51,8 +51,8 @@ class Leader {
     await this.#apply(null)
   }
 
-  propose (proposal: Proposal): Promise<Outcome> {
-    return this.#apply(addTimestamp(proposal, 1, 1))
+  propose (draft: CommandDraft): Promise<Outcome> {
+    return this.#apply(addTimestamp(draft, 1, 1))
   }
 
   write (...then: Operation[]): Promise<Outcome> {

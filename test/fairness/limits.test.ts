@@ -4,13 +4,13 @@ import { connect } from 'node:net'
 import { setImmediate } from 'node:timers/promises'
 import { test, type Test } from 'tap'
 import type { Config } from '../../app/config.ts'
-import { PendingProposals } from '../../plugins/raft/requests/pending-requests.ts'
+import { PendingRequests } from '../../plugins/raft/requests/pending-requests.ts'
 import { FairSemaphore } from '../../plugins/fairness/fair-semaphore.ts'
-import { SharedLimit } from '../../plugins/fairness/fair-limit.ts'
+import { FairLimit } from '../../plugins/fairness/fair-limit.ts'
 import { readCatalogHistory } from '../../storage/read/branch.ts'
 import { readLineage } from '../../storage/read/lineage.ts'
 import { catalogRevisionKey } from '../../storage/rows/keys.ts'
-import { UndoIndex } from '../../storage/rows/inverse-index.ts'
+import { InverseIndex } from '../../storage/rows/inverse-index.ts'
 import { bearer, files } from '../auth/files.ts'
 import { pass, startHook } from '../webhooks/hook.ts'
 import { stallDisk } from '../support/disks/stalled-disk.ts'
@@ -30,14 +30,14 @@ async function startShared (t: Test, overrides: Partial<Config>): Promise<TestNo
 }
 
 test('gives one owner the whole limit, and each later owner half of the free reserve', async (t) => {
-  const limit = new SharedLimit(100)
+  const limit = new FairLimit(100)
   const taken = [...'abcdefg'].map((owner) => {
     let count = 0
     for (; limit.hasRoom(owner); count++) limit.add(owner)
     return count
   })
   t.strictSame(taken, [100, 13, 6, 3, 2, 1, 0])
-  t.equal(new SharedLimit(0).hasRoom('a'), false)
+  t.equal(new FairLimit(0).hasRoom('a'), false)
 })
 
 test('lets waiting owners take turns, and refuses a task that gets none', async (t) => {
@@ -153,9 +153,9 @@ test('counts a large write once, and limits the pending changes by the heap', as
   const then = Array.from({ length: 1000 }, () => ({ type: 'put' as const }))
   function accepted (heapMiB: number): number {
     pretendHeap(t, heapMiB * 1024 * 1024)
-    const pending = new PendingProposals({ writesMax: 10_000, ownerOf: () => '', receiptText: () => '', onSettled: () => {} })
+    const pending = new PendingRequests({ writesMax: 10_000, ownerOf: () => '', receiptText: () => '', onSettled: () => {} })
     pending.close()
-    const write = { proposal: { kind: 'write' as const, compare: [], then }, origin: undefined, receipt: null, timeoutMs: 1, leaderDeadline: 1 }
+    const write = { draft: { kind: 'write' as const, compare: [], then }, origin: undefined, receipt: null, timeoutMs: 1, leaderDeadline: 1 }
     t.throws(() => { for (;;) pending.add({ ...write, waitFor: 'applied' }) }, { code: 'TOO_MANY_WRITES' })
     return pending.size
   }
@@ -199,7 +199,7 @@ test('loads the index of catalog changes in steps of a limited size', async (t) 
   const value = Buffer.from(JSON.stringify([{ kind: 'collection', tenant: 1, name: 'c', row }]))
   for (let revision = 1; revision <= 40; revision++) batch.put('history', catalogRevisionKey(revision), value)
   await batch.write()
-  const index = UndoIndex.after(40)
+  const index = InverseIndex.after(40)
   await index.loadOlder(store)
   t.equal(index.content.from, 9)
   await index.loadOlder(store)

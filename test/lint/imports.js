@@ -2,13 +2,14 @@
 import { existsSync, readFileSync } from 'node:fs'
 import { posix, relative, sep } from 'node:path'
 
-const responses = 'presentation/responses.ts'
+/** The lowest layers, which the server and the programs both use. */
+const base = ['formats/', 'model/', 'lib/']
 
 const server = ['app/', 'plugins/', 'discovery/', 'storage/']
 
 /** Returns the layers that a part of the command line may import: the named parts, and none of the server. */
 function cli (...parts) {
-  const shared = ['app/config.ts', 'app/read-settings.ts', 'app/version.ts', 'clients/node/src/', 'model/']
+  const shared = ['app/config.ts', 'app/read-settings.ts', 'app/version.ts', 'clients/node/src/', 'presentation/', ...base]
   return [...parts.map((part) => `app/cli/${part}/`), ...shared]
 }
 
@@ -16,7 +17,8 @@ const forCommands = cli('transfer', 'tree', 'sealing', 'writes', 'files', 'optio
 
 /**
  * Maps each layer to the other layers that it may import. A file belongs to the longest path that it starts with. In
- * the lists, a path also stands for the layers in its subfolders, and `!` excludes a layer.
+ * the lists, a path also stands for the layers in its subfolders. `!` excludes a layer, and `type` allows only
+ * `import type`, which loads no code.
  */
 const layers = {
   'app/main.ts': cli('commands', 'options', 'terminal'),
@@ -36,49 +38,58 @@ const layers = {
   'app/cli/certificates/': cli(),
   'app/cli/failures/': cli(),
   'app/cli/terminal/': cli(),
-  'app/config.ts': ['app/read-settings.ts', 'model/'],
-  'app/read-settings.ts': ['model/'],
+  'app/config.ts': ['app/read-settings.ts', ...base],
+  'app/read-settings.ts': base,
   'app/version.ts': [],
-  'app/': ['app/config.ts', 'app/read-settings.ts', 'app/version.ts', 'plugins/', 'discovery/', 'storage/', 'model/'],
-  'plugins/api/': ['plugins/', '!plugins/console/', 'discovery/', 'storage/', 'model/'],
-  'plugins/console/': ['model/'],
-  'plugins/': ['plugins/http/', 'plugins/raft/core/', 'discovery/', 'storage/', 'model/'],
+  'app/': ['app/config.ts', 'app/read-settings.ts', 'app/version.ts', 'plugins/', 'discovery/', 'storage/', ...base],
+  'plugins/api/': ['plugins/', '!plugins/console/', 'discovery/', 'storage/', ...base],
+  'plugins/console/': base,
+  'plugins/': ['plugins/http/', 'plugins/connections/', 'plugins/raft/core/', 'discovery/', 'storage/', ...base],
   'plugins/raft/core/': [],
-  'plugins/http/': ['storage/', 'model/'],
-  'discovery/': ['model/'],
-  'storage/backup/': ['storage/', 'model/'],
-  'storage/snapshots/': ['storage/database/', 'storage/read/', 'storage/engine/', 'storage/rows/', 'model/'],
-  'storage/salvage/': ['storage/database/', 'storage/apply/', 'storage/read/', 'storage/engine/', 'storage/rows/', 'model/'],
-  'storage/database/': ['storage/apply/', 'storage/read/', 'storage/engine/', 'storage/rows/', 'model/'],
-  'storage/apply/': ['storage/engine/', 'storage/rows/', 'model/'],
-  'storage/read/': ['storage/engine/', 'storage/rows/', 'model/'],
-  'storage/engine/': ['storage/rows/', 'model/'],
-  'storage/rows/': ['model/'],
+  'plugins/http/': ['plugins/connections/', 'storage/', ...base],
+  'plugins/connections/': base,
+  'discovery/': base,
+  'storage/backup/': ['storage/', ...base],
+  'storage/snapshots/': ['storage/database/', 'storage/read/', 'storage/engine/', 'storage/rows/', ...base],
+  'storage/salvage/': ['storage/database/', 'storage/apply/', 'storage/read/', 'storage/engine/', 'storage/rows/', ...base],
+  'storage/database/': ['storage/apply/', 'storage/read/', 'storage/engine/', 'storage/rows/', ...base],
+  'storage/plan/': ['storage/read/', 'storage/engine/', 'storage/rows/', ...base],
+  'storage/apply/': ['storage/engine/', 'storage/rows/', ...base],
+  'storage/read/': ['storage/engine/', 'storage/rows/', ...base],
+  'storage/engine/': ['storage/rows/', ...base],
+  'storage/rows/': base,
   'storage/': [],
-  'model/': [responses],
-  // Derives the types of responses from the schemas of the routes.
-  [responses]: ['plugins/api/', 'plugins/http/', 'model/'],
+  // The types of responses are derived from the schemas of the routes.
+  'presentation/': ['type plugins/api/', 'type plugins/http/', ...base],
+  'formats/': ['model/', 'lib/'],
+  'model/': ['lib/', '!lib/disk/'],
+  'lib/disk/': ['lib/'],
+  'lib/': [],
   'clients/node/src/': [],
-  'console/': ['console/', 'model/'],
-  'console/pages/': ['console/parts/', 'console/api/', 'model/'],
-  'console/parts/': ['console/api/', 'model/'],
-  'console/api/': ['model/'],
-  'console/manual/': ['model/'],
+  'console/': ['console/', 'presentation/', ...base],
+  'console/pages/': ['console/parts/', 'console/api/', 'presentation/', ...base],
+  'console/parts/': ['console/api/', 'presentation/', ...base],
+  'console/api/': ['presentation/', ...base],
+  'console/manual/': ['presentation/', ...base],
   // This program starts a node with the helpers of the tests.
   'console/screenshots.ts': ['console/', 'test/'],
 }
 
-const withoutFastify = /^(discovery|storage|model)\//
+const withoutFastify = /^(discovery|storage|presentation|formats|model|lib)\//
+
+/** The model has no I/O and no parsers of files, so it imports only these modules from outside the project. */
+const modelPackages = /^(node:(buffer|string_decoder)|@node-rs\/crc32|jose\/.*)$/
 
 function layerOf (file) {
   return Object.keys(layers).filter((path) => file.startsWith(path)).sort((a, b) => b.length - a.length)[0]
 }
 
-function isAllowed (from, file) {
+function isAllowed (from, file, isType) {
   const to = layerOf(file) ?? file
   // `app/` is a layer of its own, and does not stand for the command line.
   const includesTarget = (path) => path === 'app/' ? to === path : to.startsWith(path)
-  return to === from || (layers[from].some(includesTarget) && !layers[from].includes(`!${to}`))
+  const allowed = isType ? layers[from].map((path) => path.replace(/^type /, '')) : layers[from]
+  return to === from || (allowed.some(includesTarget) && !allowed.includes(`!${to}`))
 }
 
 /** The commands are the files that `app/main.ts` registers. */
@@ -124,10 +135,9 @@ export default {
     function faultOf (name, isType) {
       if (name.includes('fastify') && withoutFastify.test(file)) return `${layer} must not use Fastify.`
       if (name === 'typebox' && !isType && file !== 'lib/schema-type.ts') return 'Import Type from lib/schema-type.ts, which the build bundles.'
-      if (file === responses && !isType) return `${responses} must import only types.`
-      if (!name.startsWith('.')) return null
+      if (!name.startsWith('.')) return layer === 'model/' && !modelPackages.test(name) ? `model/ must not import ${name}.` : null
       const imported = posix.join(file, '..', name)
-      if (!isAllowed(layer, imported)) return `${layer} must not import ${imported}. Move the shared code to a lower layer.`
+      if (!isAllowed(layer, imported, isType)) return `${layer} must not import ${imported}. Move the shared code to a lower layer.`
       const isForeign = isCommand(imported) || (groupOf(imported) !== undefined && groupOf(imported) !== groupOf(file))
       if (isForeign && file !== 'app/main.ts') return `A command must not import ${imported}. Move the shared code to a lower layer.`
       const cycle = pathTo(file, imported)

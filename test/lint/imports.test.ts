@@ -22,6 +22,14 @@ test('refuses each kind of import from a higher layer', async (t) => {
     ['app/cli/commands/data/new.ts', "import '../../../server.ts'"],
     ['app/cli/api/new.ts', "import '../transfer/apply.ts'"],
     ['model/new.ts', "import '../storage/rows/keys.ts'"],
+    ['model/new.ts', "import type {} from '../presentation/responses.ts'"],
+    ['model/new.ts', "import '../lib/disk/directory.ts'"],
+    ['model/new.ts', "import 'node:fs'"],
+    ['model/new.ts', "import 'yaml'"],
+    ['lib/new.ts', "import '../model/names.ts'"],
+    ['formats/new.ts', "import '../storage/rows/keys.ts'"],
+    ['storage/read/new.ts', "import '../plan/undo.ts'"],
+    ['plugins/api/new.ts', "import '../../presentation/stages.ts'"],
     ['clients/node/src/new.ts', "import '../../../model/names.ts'"],
     ['console/new.ts', "import '../app/version.ts'"],
     ['console/api/new.ts', "import '../parts/notice.tsx'"],
@@ -35,8 +43,9 @@ test('refuses each kind of import from a higher layer', async (t) => {
 
 test('lets the types of responses load no code of the server', async (t) => {
   const file = 'presentation/responses.ts'
-  t.strictSame(await faultsOf(file, "import type { usage } from '../../plugins/api/usage.ts'"), [])
-  t.strictSame(await faultsOf(file, "import { type usage } from '../../plugins/api/usage.ts'"), [`${file} must import only types.`])
+  t.strictSame(await faultsOf(file, "import type { usage } from '../plugins/api/usage.ts'"), [])
+  t.strictSame(await faultsOf(file, "import { type usage } from '../plugins/api/usage.ts'"),
+    ['presentation/ must not import plugins/api/usage.ts. Move the shared code to a lower layer.'])
 })
 
 test('accepts imports from the same and from lower layers', async (t) => {

@@ -16,9 +16,9 @@ function build (t: { teardown: (end: () => void) => void }, options: Partial<Loc
   t.teardown(() => { manager.abandon() })
   const events: string[] = []
   const releases = new Map<string, () => void>()
-  const acquire = (request: string, then: Operation[], more: Partial<LockRequest['proposal']> = {}): void => {
+  const acquire = (request: string, then: Operation[], more: Partial<LockRequest['draft']> = {}): void => {
     manager.acquire({
-      proposal: { kind: 'write', compare: [], then, ...more },
+      draft: { kind: 'write', compare: [], then, ...more },
       requestId: request,
       pass: (release) => {
         events.push(request)
@@ -53,7 +53,7 @@ test('serializes writes of one key, and runs writes of other keys concurrently',
 
 test('does not overflow the stack if many waiting writes finish immediately', (t) => {
   const { manager, acquire, release } = build(t, { waitersMax: 20_000 })
-  const proposal = { kind: 'write' as const, compare: [], then: [put] }
+  const draft = { kind: 'write' as const, compare: [], then: [put] }
   const refuse = (): void => { t.fail('unexpected refusal') }
   let granted = 0
   acquire('first', [put])
@@ -62,7 +62,7 @@ test('does not overflow the stack if many waiting writes finish immediately', (t
       granted++
       release()
     }
-    manager.acquire({ proposal, requestId: `${n}`, pass, refuse })
+    manager.acquire({ draft, requestId: `${n}`, pass, refuse })
   }
   release('first')
   t.equal(granted, 20_000)

@@ -77,7 +77,7 @@ t.test('rejects settings and cluster versions of a later release', async (t) => 
 })
 
 t.test('rejects unknown bytes in a forwarded proposal', async (t) => {
-  const bytes = encodeForwarded({ proposal: { kind: 'forget' }, waitFor: 'appended', origin: undefined })
+  const bytes = encodeForwarded({ draft: { kind: 'forget' }, waitFor: 'appended', origin: undefined })
   t.equal(decodeForwarded(bytes).waitFor, 'appended')
   t.throws(() => decodeForwarded(Buffer.concat([bytes, Buffer.of(0)])), /unknown fields/)
   t.throws(() => decodeForwarded(Buffer.concat([bytes.subarray(0, -1), Buffer.of(2)])), /unknown fields/)

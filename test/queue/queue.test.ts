@@ -138,8 +138,8 @@ test('loses no queued write while the clock of the leader is ahead', async (t) =
   let refusals = 0
   // Simulates a leader whose clock is ahead during three attempts. The leader rejects the write, but appends nothing to
   // the Raft log. The database clock therefore does not pass the deadline, and the queue must retry the write.
-  raft.propose = async (proposal, origin) => {
-    if (proposal.kind !== 'write' || refusals > 2) return propose.call(raft, proposal, origin)
+  raft.propose = async (draft, origin) => {
+    if (draft.kind !== 'write' || refusals > 2) return propose.call(raft, draft, origin)
     refusals++
     return { ok: false, code: 'WRITE_EXPIRED', params: { deadline: '' }, revision: 0 }
   }

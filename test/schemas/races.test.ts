@@ -4,7 +4,7 @@ import type { Problem } from '../../model/problem.ts'
 import type { Operation } from '../../model/types.ts'
 import { SchemaGuard, type GuardedWrite } from '../../plugins/schemas/guard.ts'
 import type { SchemaChecker } from '../../plugins/schemas/checker.ts'
-import type { StagedWrite } from '../../plugins/raft/requests/write-pipeline.ts'
+import type { GatedWrite } from '../../plugins/raft/requests/write-pipeline.ts'
 import { Cluster } from '../support/cluster/cluster.ts'
 import { waitFor } from '../support/wait-for.ts'
 import { startHook } from '../webhooks/hook.ts'
@@ -16,8 +16,8 @@ const rounds = Number(process.env.ROUNDS ?? 12)
 const node = await startSchemaNode(t)
 
 /** A stage after the locks that holds the writes whose request ids start with `held`. */
-const held: StagedWrite[] = []
-node.app.raft.addWriteStage({
+const held: GatedWrite[] = []
+node.app.raft.addWriteGate({
   phase: 'locks', admit: (write) => write.requestId.startsWith('held') && held.length === 0 ? held.push(write) : write.pass(), abandon () {},
 })
 
@@ -82,7 +82,7 @@ test('checks nothing until a new leader has applied the entries of earlier leade
     onFailure: (error) => t.error(error),
   })
   const check = (key: string): Promise<string | undefined> => new Promise((resolve) => guard.checkValues({
-    proposal: { kind: 'write', compare: [], then: [{ type: 'put', tenant: 'late', collection: 'config', key, data: Buffer.from('"no"') }] },
+    draft: { kind: 'write', compare: [], then: [{ type: 'put', tenant: 'late', collection: 'config', key, data: Buffer.from('"no"') }] },
     isWanted: () => true,
     pass: () => resolve('passed'),
     refuse: (problem: Problem | null) => resolve(problem?.code),

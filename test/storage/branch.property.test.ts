@@ -5,7 +5,7 @@ import { test } from 'tap'
 import type { Command, Operation } from '../../model/types.ts'
 import { createBackup } from '../../storage/backup/create.ts'
 import { Database } from '../../storage/database/database.ts'
-import { readCatalogHistory, undo } from '../../storage/read/branch.ts'
+import { readCatalogHistory, rewind } from '../../storage/read/branch.ts'
 import { readLineage } from '../../storage/read/lineage.ts'
 import { findDeleted, findPastTenant } from '../../storage/read/past-catalog.ts'
 import { placesNamed } from '../../storage/read/place-history.ts'
@@ -39,7 +39,7 @@ test('finds the same earlier tenants in a branch as in the whole catalog', async
         return top && (descendants ? [...past.tenants(top)] : [top]).map((node) => (
           [node.id, node.name, effectiveCollections(past, node).map(({ collection }) => collection)]))
       }
-      assert.deepEqual(describe(undo(catalog, steps)), describe(whole))
+      assert.deepEqual(describe(rewind(catalog, steps)), describe(whole))
     }
   }), { numRuns })
 })

@@ -1,6 +1,6 @@
 import { test } from 'tap'
 import { versionRefusal } from '../../model/cluster-version.ts'
-import type { Proposal } from '../../model/types.ts'
+import type { CommandDraft } from '../../model/types.ts'
 import { stallDisk } from '../support/disks/stalled-disk.ts'
 import { matches } from '../support/matches.ts'
 import { keysPath, startNodeWithCollection } from '../support/node.ts'
@@ -51,7 +51,7 @@ test('hooks for inherited changes', async (t) => {
     const rejected = await node.put('/cluster/settings', { webhooks: [{ name: 'all', url: hook.url, inherit: true }] })
     matches(t, rejected, { body: { code: 'INVALID_FIELD', field: '/webhooks/0/inherit' } })
     const codes = node.app.database.settings.webhooks.map((one) => (
-      versionRefusal({ kind: 'settings', settings: { webhooks: [one] } } as Proposal, 2)?.code))
+      versionRefusal({ kind: 'settings', settings: { webhooks: [one] } } as CommandDraft, 2)?.code))
     t.strictSame(codes, ['CLUSTER_VERSION_TOO_LOW', undefined])
   })
 })

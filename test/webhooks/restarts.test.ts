@@ -58,7 +58,7 @@ test('passes no waiting write during shutdown while another write holds its lock
   const admitted: unknown[] = []
   let abandon = (): void => {}
   // This stage keeps the first write, which therefore keeps its lock.
-  app.raft.addWriteStage({
+  app.raft.addWriteGate({
     phase: 'locks',
     admit (write) {
       if (admitted.push(write.requestId) > 1) write.pass()

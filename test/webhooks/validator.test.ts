@@ -15,7 +15,7 @@ function build (hooks: () => readonly Webhook[], catchUp: HookValidatorOptions['
   const events: string[] = []
   const validate = (requestId: string): void => {
     validator.validate({
-      proposal: { compare: [], then: [{ type: 'put' }] },
+      draft: { compare: [], then: [{ type: 'put' }] },
       requestId,
       isWanted: () => true,
       pass: () => { events.push(requestId) },

@@ -1,7 +1,7 @@
 import type { ServerResponse } from 'node:http'
 import { createServer, type AddressInfo } from 'node:net'
 import { test } from 'tap'
-import type { Proposal } from '../../model/types.ts'
+import type { CommandDraft } from '../../model/types.ts'
 import { matches } from '../support/matches.ts'
 import { keysPath, startNodeWithCollection, type ApiResponse, type TestNode } from '../support/node.ts'
 import { waitFor } from '../support/wait-for.ts'
@@ -231,7 +231,7 @@ test('releases the locks of a write before the call of a newly added hook', asyn
   const client = await startNodeWithCollection(t)
   const held: (() => void)[] = []
   // This stage delays each write that has received its locks, until the test calls `pass`.
-  client.app.raft.addWriteStage({ phase: 'locks', admit: (write) => { held.push(() => write.pass()) }, abandon: () => {} })
+  client.app.raft.addWriteGate({ phase: 'locks', admit: (write) => { held.push(() => write.pass()) }, abandon: () => {} })
   const waiting: ServerResponse[] = []
   const hook = await startHook(t, (response) => { waiting.push(response) })
   const write = client.put(`${keysPath}/k`, { data: 1 })
@@ -326,12 +326,12 @@ test('stores the rejection of a queued write, so that a duplicate is not applied
   const client = await startNodeWithCollection(t)
   const hook = await startHook(t, refuse('not today'))
   await set(client, { name: 'naming', url: hook.url, tag: 'checked' })
-  const sent: Proposal[] = []
+  const sent: CommandDraft[] = []
   const { raft } = client.app
   const { propose } = raft
-  raft.propose = (proposal, origin) => {
-    sent.push(proposal)
-    return propose.call(raft, proposal, origin)
+  raft.propose = (draft, origin) => {
+    sent.push(draft)
+    return propose.call(raft, draft, origin)
   }
   const { body: { receipt } } = await client.put(`${keysPath}/k?ack=queue`, { data: 1, tags: ['checked'] })
   const next = await client.put(`${keysPath}/l?ack=queue`, { data: 1 })

@@ -41,7 +41,7 @@ export function sendSignal (pid: number, signal: NodeJS.Signals | 0): boolean {
 }
 
 /** Makes Ctrl-Z also suspend a process group in another session. Returns a function that ends this. */
-export function shareSuspension (group: number): () => void {
+export function forwardSuspension (group: number): () => void {
   function suspend (): void {
     // The kernel discards SIGTSTP for a group whose parent is in another session.
     sendSignal(-group, 'SIGSTOP')

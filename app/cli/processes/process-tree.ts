@@ -16,7 +16,7 @@ interface Status extends Member {
 }
 
 /** Identifies the processes of a program that has no session of its own. */
-export interface SharedSession {
+export interface JointSession {
   session: number
   /** A unique text in the environment of the program. */
   marker: string
@@ -33,12 +33,12 @@ const killMs = 1000
 /** A child process and all processes that it has started, except those that have left its session. */
 export class ProcessTree {
   readonly #main: ChildProcess
-  readonly #shared: SharedSession | undefined
+  readonly #shared: JointSession | undefined
   readonly #signalled = new Set<number>()
   readonly #known = new Set<number>()
 
   /** @param shared omit it for a process that leads its own session */
-  constructor (main: ChildProcess, shared?: SharedSession) {
+  constructor (main: ChildProcess, shared?: JointSession) {
     this.#main = main
     this.#shared = shared
   }

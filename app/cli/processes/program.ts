@@ -2,8 +2,8 @@ import { spawn, type ChildProcess } from 'node:child_process'
 import { randomUUID } from 'node:crypto'
 import { once } from 'node:events'
 import { ExplainedError } from '../../../lib/explained-error.ts'
-import { exitWith, sendSignal, shareSuspension, startWatchdog } from './process-group.ts'
-import { ProcessTree, terminalSession, type SharedSession } from './process-tree.ts'
+import { exitWith, sendSignal, forwardSuspension, startWatchdog } from './process-group.ts'
+import { ProcessTree, terminalSession, type JointSession } from './process-tree.ts'
 
 export interface Exit {
   code: number | null
@@ -35,15 +35,15 @@ export class Program {
   readonly #hasOwnGroup: boolean
   #stopped: Promise<void> | undefined
 
-  private constructor (child: ChildProcess, shared: SharedSession | undefined, release: () => void) {
+  private constructor (child: ChildProcess, shared: JointSession | undefined, release: () => void) {
     this.#child = child
     this.#tree = new ProcessTree(child, shared)
     this.#hasOwnGroup = shared === undefined
-    const endSharing = this.#hasOwnGroup ? shareSuspension(this.pid) : undefined
+    const endForwarding = this.#hasOwnGroup ? forwardSuspension(this.pid) : undefined
     this.exited = once(child, 'exit').then(([code, signal]) => ({ code, signal }))
     this.ended = this.exited.then(async (exit) => {
       await (this.#stopped ?? this.#tree.end(leftoverMs))
-      endSharing?.()
+      endForwarding?.()
       release()
       return exit
     })

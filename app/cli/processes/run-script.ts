@@ -2,7 +2,7 @@ import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { stderr } from 'node:process'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { exitWith, shareSuspension, startWatchdog, stopSignals } from './process-group.ts'
+import { exitWith, forwardSuspension, startWatchdog, stopSignals } from './process-group.ts'
 import { ProcessTree } from './process-tree.ts'
 import { startOutputRelay } from './output-relay.ts'
 
@@ -66,7 +66,7 @@ export async function runScript (script: string, options: ScriptOptions): Promis
   const child = spawn('/bin/sh', ['-c', input === undefined ? launcher : launcherWithInput, script],
     { detached: true, stdio: [input === undefined ? 'ignore' : 'pipe', output, output, watchdog] })
   tree = new ProcessTree(child)
-  const endSharing = shareSuspension(child.pid!)
+  const endForwarding = forwardSuspension(child.pid!)
   const outputEnded = relay?.closeInput()
   // The shell can be killed before it has read its input.
   child.stdin?.on('error', () => {}).end(input)
@@ -82,7 +82,7 @@ export async function runScript (script: string, options: ScriptOptions): Promis
 
   // The remaining processes are services that the script has started.
   tree = undefined
-  endSharing()
+  endForwarding()
   watchdog.end('\n')
   await waitAtMost(outputMs, outputEnded)
   if (stopping !== undefined) await stopping

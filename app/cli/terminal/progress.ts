@@ -52,11 +52,11 @@ function describe ({ label, unit, total }: Task, done: number, seconds: number):
   const items = unit === 'bytes' ? '' : ` ${unit}`
   const rate = `${amount(perSecond)}${items}/s`
   if (total === null) return `${start}${amount(done)}${items}, ${rate}`
-  const share = total === 0 ? 1 : Math.min(done / total, 1)
-  const filled = Math.round(share * barWidth)
+  const fraction = total === 0 ? 1 : Math.min(done / total, 1)
+  const filled = Math.round(fraction * barWidth)
   const bar = '█'.repeat(filled) + '░'.repeat(barWidth - filled)
-  const left = done === 0 || share === 1 ? '' : `, ${duration((total - done) / perSecond)} left`
-  return `${start}${bar} ${Math.floor(share * 100)} %  ${amount(done)} of ${amount(total)}${items}, ${rate}${left}`
+  const left = done === 0 || fraction === 1 ? '' : `, ${duration((total - done) / perSecond)} left`
+  return `${start}${bar} ${Math.floor(fraction * 100)} %  ${amount(done)} of ${amount(total)}${items}, ${rate}${left}`
 }
 
 /** Formats a duration, such as `1:05` or `2:01:05`. */

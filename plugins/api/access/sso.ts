@@ -5,7 +5,7 @@ import { Type } from '../../../lib/schema-type.ts'
 import { clientNetwork } from '../../auth/credentials/failure-limiter.ts'
 import { SignIn, type Proof } from '../../auth/jwt/sign-in.ts'
 import { missing, problems } from '../../http/route-schemas.ts'
-import { SharedLimit } from '../../fairness/fair-limit.ts'
+import { FairLimit } from '../../fairness/fair-limit.ts'
 import { issuerParams } from './issuers.ts'
 
 const text = (description: string) => Type.String({ minLength: 1, maxLength: 16_384, description, examples: [missing] })
@@ -67,7 +67,7 @@ export function ssoRoutes (instance: FastifyInstance): void {
   const signIn = new SignIn(app.jwt)
   const open = { config: { role: 'open' as const } }
   const common = { tags: ['access'], params: issuerParams }
-  const running = new SharedLimit(runningMax)
+  const running = new FairLimit(runningMax)
 
   /** The callers have no identity yet, so each network has a share. */
   async function limited<Result> ({ ip }: Pick<FastifyRequest, 'ip'>, step: () => Promise<Result>): Promise<Result> {

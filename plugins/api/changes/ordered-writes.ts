@@ -1,7 +1,7 @@
 import type { FastifyInstance } from 'fastify'
 import { Problem, type ProblemCode } from '../../../model/problem.ts'
 import { decodeReceipt, encodeReceipt } from '../../../model/receipt.ts'
-import type { ExpectedTenantName, Outcome, WriteProposal } from '../../../model/types.ts'
+import type { ExpectedTenantName, Outcome, WriteDraft } from '../../../model/types.ts'
 
 type App = Pick<FastifyInstance, 'raft' | 'database'>
 type Origin = NonNullable<Parameters<App['raft']['propose']>[1]>
@@ -16,7 +16,7 @@ const uncertainCodes: readonly ProblemCode[] = ['WRITE_TIMEOUT', 'OUTCOME_UNKNOW
  * @throws Problem if nothing was written
  */
 export async function proposeInOrder (
-  { raft, database }: App, writes: WriteProposal[], origin: Origin
+  { raft, database }: App, writes: WriteDraft[], origin: Origin
 ): Promise<Array<Outcome | Problem>> {
   try {
     const outcome = await raft.propose(writes.length === 1 ? writes[0]! : combine(writes), origin)
@@ -31,10 +31,10 @@ export async function proposeInOrder (
   }
 }
 
-function combine (writes: WriteProposal[]): WriteProposal {
+function combine (writes: WriteDraft[]): WriteDraft {
   const expected = new Map<string, ExpectedTenantName>()
-  const parts: NonNullable<WriteProposal['parts']> = []
-  const combined: WriteProposal = { kind: 'write', compare: [], then: [], parts }
+  const parts: NonNullable<WriteDraft['parts']> = []
+  const combined: WriteDraft = { kind: 'write', compare: [], then: [], parts }
   for (const { compare, then, idempotency, expectedTenantNames = [] } of writes) {
     for (const each of expectedTenantNames) expected.set(`${each.id} ${each.name}`, each)
     for (const each of compare) combined.compare.push(each)
@@ -51,7 +51,7 @@ function combine (writes: WriteProposal[]): WriteProposal {
 }
 
 /** Replaces the receipt in a problem. The new receipt identifies one part of the combined write. */
-function withOwnReceipt (problem: Problem, { idempotency }: WriteProposal, part: number, clusterId: string): Problem {
+function withOwnReceipt (problem: Problem, { idempotency }: WriteDraft, part: number, clusterId: string): Problem {
   const { receipt } = problem.params as { receipt?: string }
   if (receipt === undefined) return problem
   const own = { ...decodeReceipt(receipt, clusterId), part, ...(idempotency === undefined ? {} : { idempotency }) }

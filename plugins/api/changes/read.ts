@@ -334,4 +334,4 @@ function firstOf (header: string | string[] | undefined): string | undefined {
   return Array.isArray(header) ? header[0] : header
 }
 
-export default fp(readRoutes, { name: 'api/read-changes', fastify: '5.x', encapsulate: true, dependencies: ['storage', 'raft', 'feed', 'auth', 'metrics', 'shares', 'consumers'] })
+export default fp(readRoutes, { name: 'api/read-changes', fastify: '5.x', encapsulate: true, dependencies: ['storage', 'raft', 'feed', 'auth', 'metrics', 'fairness', 'consumers'] })

@@ -4,7 +4,7 @@ import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
 import { Counter } from 'prom-client'
 import type { Static } from 'typebox'
 import { Problem } from '../../../model/problem.ts'
-import type { WriteProposal } from '../../../model/types.ts'
+import type { WriteDraft } from '../../../model/types.ts'
 import { allowLongUpload } from '../../http/long-uploads.ts'
 import { LargeBody, parseIfSmall } from '../../http/json/large-body.ts'
 import { envelopeLimits } from '../../http/json/limits.ts'
@@ -18,7 +18,7 @@ import { Upload, type LineResult } from './upload.ts'
 
 /** A valid line. */
 export interface LineWrite {
-  proposal: WriteProposal
+  draft: WriteDraft
   request: WriteRequest
   isBatch: boolean
 }
@@ -83,8 +83,8 @@ export class Uploads {
           return toProblem(error, request)
         }
       },
-      rowsOf: ({ proposal }) => proposal.then.reduce((rows, { tags }) => rows + 1 + (tags?.length ?? 0), 0),
-      apply: (writes) => proposeInOrder(this.#app, writes.map(({ proposal }) => proposal), origin),
+      rowsOf: ({ draft }) => draft.then.reduce((rows, { tags }) => rows + 1 + (tags?.length ?? 0), 0),
+      apply: (writes) => proposeInOrder(this.#app, writes.map(({ draft }) => draft), origin),
       renderReply: ({ isBatch }, outcome) => toReply(outcome, isBatch),
       rejectionOf: (line, outcome) => this.#app.rejectionOf(request, line.request, outcome),
       renderProblem: this.#app.renderProblem,
@@ -117,7 +117,7 @@ export class Uploads {
     if (!this.#validate(line)) throw new Problem('INVALID_FIELD', explain(this.#validate.errors as ErrorObject[], 'body'))
     const write = toWrite(line, this.#app.config.batchChangesMax)
     write.supportsConditions = true
-    return { request: write, proposal: this.#app.prepareWrite(request, write), isBatch: line.changes !== undefined }
+    return { request: write, draft: this.#app.prepareWrite(request, write), isBatch: line.changes !== undefined }
   }
 }
 

@@ -3,7 +3,7 @@ import type { TypeBoxTypeProvider } from '@fastify/type-provider-typebox'
 import { Type } from '../../../lib/schema-type.ts'
 import type { Static } from 'typebox'
 import { Problem } from '../../../model/problem.ts'
-import type { Proposal } from '../../../model/types.ts'
+import type { CommandDraft } from '../../../model/types.ts'
 import { consistencyQuery, problems } from '../../http/route-schemas.ts'
 import { checkAddresses } from './check-addresses.ts'
 import {
@@ -166,8 +166,8 @@ export function memberRoutes (instance: FastifyInstance): void {
     return ids[0]!
   }
 
-  async function propose (proposal: Proposal): Promise<void> {
-    const outcome = await withMajority(raft.propose(proposal))
+  async function propose (draft: CommandDraft): Promise<void> {
+    const outcome = await withMajority(raft.propose(draft))
     if (!outcome.ok) throw new Problem(outcome.code, outcome.params)
   }
 

@@ -185,5 +185,5 @@ async function consumerRoutes (instance: FastifyInstance): Promise<void> {
 }
 
 export default fp(consumerRoutes, {
-  name: 'api/consumers', fastify: '5.x', encapsulate: true, dependencies: ['storage', 'feed', 'auth', 'consumers', 'shares', 'fast-path', 'tls', 'metrics'],
+  name: 'api/consumers', fastify: '5.x', encapsulate: true, dependencies: ['storage', 'feed', 'auth', 'consumers', 'fairness', 'fast-path', 'tls', 'metrics'],
 })

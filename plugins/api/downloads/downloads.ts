@@ -2,7 +2,7 @@ import { Readable } from 'node:stream'
 import type { FastifyInstance, FastifyRequest } from 'fastify'
 import { Problem } from '../../../model/problem.ts'
 import type { View } from '../../../storage/rows/store.ts'
-import { SharedLimit } from '../../fairness/fair-limit.ts'
+import { FairLimit } from '../../fairness/fair-limit.ts'
 
 /** An export of the database at one revision. */
 interface Export {
@@ -15,11 +15,11 @@ interface Export {
 /** Streams exports of the database to clients, and limits their number. */
 export class Downloads {
   readonly #app: FastifyInstance
-  readonly #running: SharedLimit
+  readonly #running: FairLimit
 
   constructor (app: FastifyInstance) {
     this.#app = app
-    this.#running = new SharedLimit(app.config.snapshotsMax)
+    this.#running = new FairLimit(app.config.snapshotsMax)
   }
 
   /**

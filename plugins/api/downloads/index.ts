@@ -11,4 +11,4 @@ async function downloadRoutes (app: FastifyInstance, options: BackupRouteOptions
   backupRoute(app, downloads, options)
 }
 
-export default fp(downloadRoutes, { name: 'api/downloads', fastify: '5.x', encapsulate: true, dependencies: ['storage', 'raft', 'auth', 'metrics', 'shares'] })
+export default fp(downloadRoutes, { name: 'api/downloads', fastify: '5.x', encapsulate: true, dependencies: ['storage', 'raft', 'auth', 'metrics', 'fairness'] })

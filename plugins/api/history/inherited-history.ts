@@ -1,5 +1,5 @@
 import { reviewOf } from '../../../model/proposal-record.ts'
-import { readCatalogHistory, undo, type UndoStep } from '../../../storage/read/branch.ts'
+import { readCatalogHistory, rewind, type InverseStep } from '../../../storage/read/branch.ts'
 import { firstRevisionOf } from '../../../storage/read/history-gaps.ts'
 import { allChanges, readEach } from '../../../storage/read/history.ts'
 import { readEffectiveValue, type CachedDatabase } from '../../../storage/read/inheritance.ts'
@@ -45,7 +45,7 @@ interface Branch {
   path: number[]
   catalog: Catalog
   /** Newest first. */
-  steps: UndoStep[]
+  steps: InverseStep[]
 }
 
 /** Reads one page. It moves its catalog back to the revision of each change. */
@@ -55,7 +55,7 @@ class InheritedHistory {
   readonly #path: number[]
   readonly #catalog: Catalog
   /** The steps that `#catalog` still contains, oldest first. */
-  readonly #steps: UndoStep[]
+  readonly #steps: InverseStep[]
   /** Has the id of each selected collection that the tenant inherited at some revision. */
   readonly #switches = new Map<number, Switch[]>()
   /** Ids of the tenants of these collections. */
@@ -120,7 +120,7 @@ class InheritedHistory {
   async #entryOf (change: Change): Promise<HistoryEntry | null> {
     const { revision, scope } = change
     if (revision <= this.#previous) this.#previous = await revisionBeforeWrite(this.#database, change)
-    while ((this.#steps.at(-1)?.revision ?? 0) > revision) undo(this.#catalog, [this.#steps.pop()!])
+    while ((this.#steps.at(-1)?.revision ?? 0) > revision) rewind(this.#catalog, [this.#steps.pop()!])
     const tenant = this.#catalog.tenantById(this.#path.at(-1)!)
     if (tenant === null) return null
     const switches = this.#switches.get(scope.collection) ?? []

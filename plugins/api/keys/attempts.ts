@@ -1,9 +1,9 @@
 import type { FastifyInstance } from 'fastify'
-import type { Outcome, WriteProposal } from '../../../model/types.ts'
+import type { Outcome, WriteDraft } from '../../../model/types.ts'
 import { requestOf } from '../../../storage/engine/row-cache.ts'
 import { decodeRequest } from '../../../storage/rows/outcomes.ts'
 
-type Idempotency = NonNullable<WriteProposal['idempotency']>
+type Idempotency = NonNullable<WriteDraft['idempotency']>
 
 /**
  * The idempotency keys of the attempts of one patch. The database stores a conflict under the key of its attempt, so

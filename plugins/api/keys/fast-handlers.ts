@@ -1,7 +1,7 @@
 import type { FastifyInstance, FastifyRequest } from 'fastify'
 import type { Static } from 'typebox'
 import { RawJson, writtenText } from '../../../model/json/raw-json.ts'
-import type { Compare, WriteProposal } from '../../../model/types.ts'
+import type { Compare, WriteDraft } from '../../../model/types.ts'
 import { peekEffectiveValue } from '../../../storage/read/inheritance.ts'
 import type { FastHandler, FastRequest, FastResponse } from '../../http/fast-path/connection.ts'
 import type { CheckedRequest } from '../../http/fast-path/index.ts'
@@ -49,9 +49,9 @@ export function fastWrites (app: FastifyInstance, template: FastifyRequest): Fas
   const limits = envelopeLimits(config)
   const conditions = { 'if-none-match': template.headers['if-none-match'] }
 
-  async function write (request: KeyRequest, proposal: WriteProposal): Promise<FastResponse> {
-    const outcome = await raft.propose(proposal, { requestId: request.id, traceparent: undefined })
-    if (!outcome.ok) throw app.rejectionOf(request, proposal, outcome)
+  async function write (request: KeyRequest, draft: WriteDraft): Promise<FastResponse> {
+    const outcome = await raft.propose(draft, { requestId: request.id, traceparent: undefined })
+    if (!outcome.ok) throw app.rejectionOf(request, draft, outcome)
     const written = outcome.written[0]!
     const { revision, created } = written
     const text = writtenText(written)

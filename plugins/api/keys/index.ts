@@ -169,4 +169,4 @@ async function keys (instance: FastifyInstance): Promise<void> {
   await app.register(textRoutes)
 }
 
-export default fp(keys, { name: 'api/keys', fastify: '5.x', encapsulate: true, dependencies: ['storage', 'raft', 'auth', 'writes', 'metrics', 'tls', 'fast-path', 'shares'] })
+export default fp(keys, { name: 'api/keys', fastify: '5.x', encapsulate: true, dependencies: ['storage', 'raft', 'auth', 'writes', 'metrics', 'tls', 'fast-path', 'fairness'] })

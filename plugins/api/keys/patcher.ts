@@ -3,7 +3,7 @@ import type { FastifyInstance, FastifyRequest } from 'fastify'
 import { Counter } from 'prom-client'
 import { readPatch, type Patch, type PatchLimits, type PatchType } from '../../../model/json/patch/index.ts'
 import { Problem } from '../../../model/problem.ts'
-import type { Compare, Operation, Outcome, WriteProposal } from '../../../model/types.ts'
+import type { Compare, Operation, Outcome, WriteDraft } from '../../../model/types.ts'
 import { readNewestEffectiveValue } from '../../../storage/read/inheritance.ts'
 import type { Origin } from '../../raft/requests/consensus.ts'
 import { FairSemaphore } from '../../fairness/fair-semaphore.ts'
@@ -22,7 +22,7 @@ export interface PatchRequest {
   /** True if the patch can start from an inherited value. */
   inherits: boolean
   /** Checks the permissions, and returns a proposal with one put. Each attempt sets its own condition and value. */
-  prepare: () => WriteProposal
+  prepare: () => WriteDraft
 }
 
 /** Larger values and patches are opened one at a time, because an opened value can need 20 times its size in memory. */
@@ -90,19 +90,19 @@ export class Patcher {
   }
 
   async #attempt (task: PatchRequest, attempts: Attempts | null): Promise<Outcome> {
-    const proposal = task.prepare()
+    const draft = task.prepare()
     const [patched] = await Promise.allSettled([this.#values.run(task.request.owner, () => this.#patched(task))])
     // The value may already contain an earlier attempt, so the patch may no longer fit. Look for this attempt after the
     // value is read: an attempt that is applied later causes a conflict, or has the same idempotency key.
     const known = await attempts?.findOutcome() ?? null
     if (known !== null) return known
     if (patched.status === 'rejected') throw patched.reason
-    proposal.compare = [{ ...task.names, revision: patched.value.revision }]
-    const put = proposal.then[0]!
+    draft.compare = [{ ...task.names, revision: patched.value.revision }]
+    const put = draft.then[0]!
     put.data = patched.value.data
     if (put.ttlSeconds === undefined && put.lease === undefined) Object.assign(put, patched.value.kept)
-    if (attempts !== null) proposal.idempotency = attempts.next
-    return await this.#app.raft.propose(proposal, task.origin)
+    if (attempts !== null) draft.idempotency = attempts.next
+    return await this.#app.raft.propose(draft, task.origin)
   }
 
   /** Returns the new value, the revision that it is based on, and the fields that keep the expiry of the key. */

@@ -82,4 +82,4 @@ async function textRoutes (instance: FastifyInstance): Promise<void> {
   })
 }
 
-export default fp(textRoutes, { name: 'api/keys/text', fastify: '5.x', encapsulate: true, dependencies: ['storage', 'raft', 'auth', 'writes', 'shares'] })
+export default fp(textRoutes, { name: 'api/keys/text', fastify: '5.x', encapsulate: true, dependencies: ['storage', 'raft', 'auth', 'writes', 'fairness'] })

@@ -1,5 +1,5 @@
 import { Problem } from '../../../model/problem.ts'
-import { SharedLimit } from '../../fairness/fair-limit.ts'
+import { FairLimit } from '../../fairness/fair-limit.ts'
 
 export interface TurnsOptions {
   waitSeconds: number
@@ -11,11 +11,11 @@ export class Turns {
   readonly #options: TurnsOptions
   /** The waiting tasks of each name that is in use. */
   readonly #queues = new Map<string, Set<() => void>>()
-  readonly #waiting: SharedLimit
+  readonly #waiting: FairLimit
 
   constructor (options: TurnsOptions) {
     this.#options = options
-    this.#waiting = new SharedLimit(options.waitersMax)
+    this.#waiting = new FairLimit(options.waitersMax)
   }
 
   /**

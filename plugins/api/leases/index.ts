@@ -8,7 +8,7 @@ import { validateMessage } from '../../../model/names.ts'
 import { Problem } from '../../../model/problem.ts'
 import { Type } from '../../../lib/schema-type.ts'
 import { Slices } from '../../../lib/slices.ts'
-import type { Outcome, Proposal } from '../../../model/types.ts'
+import type { Outcome, CommandDraft } from '../../../model/types.ts'
 import { collectionNames } from '../../../storage/rows/catalog.ts'
 import { isHeldBy, type Lease } from '../../../storage/rows/leases.ts'
 import type { Access } from '../../auth/rights/caller.ts'
@@ -214,8 +214,8 @@ async function leases (instance: FastifyInstance): Promise<void> {
     return app.access.of(request)
   }
 
-  async function propose (proposal: Proposal): Promise<Outcome & { ok: true }> {
-    const outcome = await raft.propose(proposal)
+  async function propose (draft: CommandDraft): Promise<Outcome & { ok: true }> {
+    const outcome = await raft.propose(draft)
     if (!outcome.ok) throw new Problem(outcome.code, outcome.params)
     return outcome
   }

@@ -156,5 +156,5 @@ export default fp(proposalRoutes, {
   name: 'api/proposals',
   fastify: '5.x',
   encapsulate: true,
-  dependencies: ['storage', 'raft', 'auth', 'consumers', 'shares', 'schemas', 'webhooks', 'writes', 'trace', 'problems'],
+  dependencies: ['storage', 'raft', 'auth', 'consumers', 'fairness', 'schemas', 'webhooks', 'writes', 'trace', 'problems'],
 })

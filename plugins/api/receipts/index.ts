@@ -53,4 +53,4 @@ async function receipts (instance: FastifyInstance): Promise<void> {
   })
 }
 
-export default fp(receipts, { name: 'api/receipts', fastify: '5.x', encapsulate: true, dependencies: ['storage', 'raft', 'auth', 'problems', 'shares'] })
+export default fp(receipts, { name: 'api/receipts', fastify: '5.x', encapsulate: true, dependencies: ['storage', 'raft', 'auth', 'problems', 'fairness'] })

@@ -2,7 +2,7 @@ import { gapsOf, type Consumer, type ConsumerList } from '../../../model/consume
 import { Problem, type ProblemCode } from '../../../model/problem.ts'
 import { proposalLimits, type NewEvent, type ProposalContent, type ProposalRecord } from '../../../model/proposal-record.ts'
 import { hasStarted, type Rollout, type Stage } from '../../../model/rollout.ts'
-import type { WriteProposal } from '../../../model/types.ts'
+import type { WriteDraft } from '../../../model/types.ts'
 import { findProposalConflict } from '../../../storage/plan/proposal-conflict.ts'
 import { readProposalContent } from '../../../storage/read/proposals.ts'
 import { ownerOfProposal } from '../../../storage/rows/proposals.ts'
@@ -178,7 +178,7 @@ export class RolloutRun {
   }
 
   /** Returns the reason for a pause if there is no such write. */
-  async #nextWrite (content: ProposalContent): Promise<WriteProposal | string> {
+  async #nextWrite (content: ProposalContent): Promise<WriteDraft | string> {
     const { database, time } = this.#context
     const { stages, lease } = this.#rollout
     for (const [at, stage] of stages.entries()) {
@@ -200,7 +200,7 @@ export class RolloutRun {
 
   #stageWrite (
     content: ProposalContent, { compare, then }: Overrides, event: NewEvent, stages: Stage[]
-  ): WriteProposal {
+  ): WriteDraft {
     const { id, message = `Stage ${event.ring} of rollout ${id}` } = this.#record
     const transition = this.#transition(event, { ...this.#rollout, stages })
     const operations = then.map((operation) => ({ ...operation, message }))
@@ -235,7 +235,7 @@ export class RolloutRun {
     await this.#send(stepWrite(this.#record, this.#transition(event, rollout)))
   }
 
-  async #send (write: WriteProposal): Promise<void> {
+  async #send (write: WriteDraft): Promise<void> {
     const { database, propose } = this.#context
     assertApplied(await propose(write))
     const record = database.proposals.byId.get(this.#record.id)

@@ -4,7 +4,7 @@ import {
   applyConfiguration, handleReadIndex, handleSnapshotReport, handleUnreachable, leaveJointIfReady, propose,
   startTransfer, stepLeader, tickLeader,
 } from './leader.ts'
-import type { ProposalRefusal, ProposalResult } from './leader.ts'
+import type { ProposeRefusal, ProposeResult } from './leader.ts'
 import { markBusy } from './learner-batching.ts'
 import { totalBytes } from './log.ts'
 import type { Message, MessageType } from './messages.ts'
@@ -123,7 +123,7 @@ export class Core {
   }
 
   /** Proposes entries. The core accepts either all entries or none. */
-  propose (entries: readonly ProposedEntry[]): ProposalResult {
+  propose (entries: readonly ProposedEntry[]): ProposeResult {
     return propose(this.#raft, entries, this.#raft.id)
   }
 
@@ -146,7 +146,7 @@ export class Core {
     campaign(this.#raft)
   }
 
-  /** Becomes a follower if this node is the leader. The next leader may still commit earlier proposals. */
+  /** Becomes a follower if this node is the leader. The next leader may still commit earlier requests. */
   stepDown (): void {
     if (this.#raft.isLeader) this.#raft.becomeFollower(this.#raft.term, null)
   }
@@ -289,7 +289,7 @@ export class Core {
 }
 
 /** 'unknown-member': a response from a node that is not a member. */
-export type StepRefusal = 'unknown-member' | ProposalRefusal
+export type StepRefusal = 'unknown-member' | ProposeRefusal
 
 /** Handles a message from another node, or a message in `Ready.responses` from this node to itself. */
 function step (raft: RaftState, message: Message): StepRefusal | null {
@@ -349,7 +349,7 @@ function hasLeaderContact (raft: RaftState): boolean {
   return options.leaseReads && ticks - leaderContactAt < electionTicks
 }
 
-/** Forwarded proposals and reads have no term: any leader may handle them. */
+/** Forwarded requests and reads have no term: any leader may handle them. */
 function isForwarded ({ type, term }: Message): boolean {
   return term === 0 && (type === 'propose' || type === 'read-index')
 }

@@ -3,7 +3,7 @@ export type { PersistReceipt, Ready, StepRefusal } from './core.ts'
 export type { CoreOptions, CoreSettings } from './options.ts'
 export { entryBytes } from './log.ts'
 export type { LogStorage } from './log.ts'
-export type { ProposalRefusal, ProposalResult } from './leader.ts'
+export type { ProposeRefusal, ProposeResult } from './leader.ts'
 export {
   allMembers, allVoters, ConfigurationError, decodeChange, emptyConfiguration, encodeChange, isJoint, isVoter,
   leaveJoint,

@@ -5,7 +5,7 @@ import { applyChange } from './progress.ts'
 import type { Progress } from './progress.ts'
 import { voteResult } from './quorum.ts'
 import {
-  advanceCommit, appendProposals, broadcastAppend, broadcastEntries, broadcastHeartbeat, broadcastProposal,
+  advanceCommit, appendProposed, broadcastAppend, broadcastEntries, broadcastHeartbeat, broadcastProposed,
   requestConfirmation, sendAppend, sendDeferred, sendEntries,
 } from './replication.ts'
 import type { RaftState, ReadRequest } from './state.ts'
@@ -25,7 +25,7 @@ export function becomeLeader (raft: RaftState): void {
   own.recentlyActive = true
   // The log may contain a configuration change that is not applied yet. The next change must wait for that change.
   raft.pendingChangeIndex = raft.log.lastIndex
-  appendProposals(raft, [{ type: entryTypes.command, data: Buffer.alloc(0) }])
+  appendProposed(raft, [{ type: entryTypes.command, data: Buffer.alloc(0) }])
 }
 
 export function tickLeader (raft: RaftState): void {
@@ -67,51 +67,51 @@ export function stepLeader (raft: RaftState, message: Message): void {
 }
 
 /**
- * A refused proposal had no effect and can be retried.
+ * A refused request had no effect and can be retried.
  *
  * - no-leader: no leader is known, or an election is in progress
- * - not-leader: another node is the leader, and `forwardProposals` is off
+ * - not-leader: another node is the leader, and `forwardToLeader` is off
  * - removed: this leader is no longer a member
  * - transferring: a leadership transfer is in progress
  * - too-much-uncommitted: `uncommittedBytesMax` is reached
  */
-export type ProposalRefusal = 'no-leader' | 'not-leader' | 'removed' | 'transferring' | 'too-much-uncommitted'
+export type ProposeRefusal = 'no-leader' | 'not-leader' | 'removed' | 'transferring' | 'too-much-uncommitted'
 
 /**
  * - `appended`: the log contains the entries from `index` on, but they are not committed yet. A proposed entry is
  *   committed if the applied entry at its index has the same term. The proposed entry is lost if the applied entry has
  *   another term.
- * - `forwarded`: the proposal was sent to the leader. The core does not report its outcome.
- * - `refused`: the proposal had no effect.
+ * - `forwarded`: the request was sent to the leader. The core does not report its outcome.
+ * - `refused`: the request had no effect.
  */
-export type ProposalResult =
+export type ProposeResult =
   { result: 'appended', term: number, index: number } |
   { result: 'forwarded', to: NodeId } |
-  { result: 'refused', reason: ProposalRefusal }
+  { result: 'refused', reason: ProposeRefusal }
 
-/** Appends the entries if this node is the leader. A follower forwards the entries if `forwardProposals` is true. */
-export function propose (raft: RaftState, entries: readonly ProposedEntry[], from: NodeId): ProposalResult {
+/** Appends the entries if this node is the leader. A follower forwards the entries if `forwardToLeader` is true. */
+export function propose (raft: RaftState, entries: readonly ProposedEntry[], from: NodeId): ProposeResult {
   if (raft.isLeader) return proposeAsLeader(raft, entries)
   if (raft.role !== 'follower' || raft.leader === null) return refused('no-leader')
-  if (!raft.options.forwardProposals) return refused('not-leader')
+  if (!raft.options.forwardToLeader) return refused('not-leader')
   raft.send({ type: 'propose', from, to: raft.leader, term: 0, entries })
   return { result: 'forwarded', to: raft.leader }
 }
 
-function proposeAsLeader (raft: RaftState, entries: readonly ProposedEntry[]): ProposalResult {
+function proposeAsLeader (raft: RaftState, entries: readonly ProposedEntry[]): ProposeResult {
   if (raft.ownProgress === undefined) return refused('removed')
   if (raft.transferee !== null) return refused('transferring')
   const index = raft.log.lastIndex + 1
   const { pendingChangeIndex } = raft
-  if (!appendProposals(raft, replaceInvalidChanges(raft, entries))) {
+  if (!appendProposed(raft, replaceInvalidChanges(raft, entries))) {
     raft.pendingChangeIndex = pendingChangeIndex
     return refused('too-much-uncommitted')
   }
-  broadcastProposal(raft)
+  broadcastProposed(raft)
   return { result: 'appended', term: raft.term, index }
 }
 
-function refused (reason: ProposalRefusal): ProposalResult {
+function refused (reason: ProposeRefusal): ProposeResult {
   return { result: 'refused', reason }
 }
 
@@ -182,7 +182,7 @@ export function handleSnapshotReport (raft: RaftState, from: NodeId, progress: P
 }
 
 /**
- * Starts a leadership transfer (Raft thesis, section 3.10). The leader refuses proposals, sends all missing entries to
+ * Starts a leadership transfer (Raft thesis, section 3.10). The leader refuses requests, sends all missing entries to
  * the transferee, and then asks the transferee to start an election. The leader aborts the transfer after an election
  * timeout.
  */
@@ -287,7 +287,7 @@ export function leaveJointIfReady (raft: RaftState): void {
   if (!autoLeave || !raft.isLeader || raft.log.applied < raft.pendingChangeIndex) return
   if (raft.ownProgress === undefined || raft.transferee !== null) return
   raft.pendingChangeIndex = raft.log.lastIndex + 1
-  appendProposals(raft, [{ type: entryTypes.configuration, data: Buffer.alloc(0) }])
+  appendProposed(raft, [{ type: entryTypes.configuration, data: Buffer.alloc(0) }])
   broadcastAppend(raft)
 }
 

@@ -84,7 +84,7 @@ export interface TransferLeader extends Envelope {
   type: 'transfer-leader'
 }
 
-/** A proposal forwarded to the leader. */
+/** A request forwarded to the leader. */
 export interface Propose extends Envelope {
   type: 'propose'
   entries: readonly ProposedEntry[]

@@ -19,8 +19,8 @@ export interface CoreSettings {
    * must have the same value on every node.
    */
   leaseReads: boolean
-  /** Followers forward proposals to the leader instead of refusing them. */
-  forwardProposals: boolean
+  /** Followers forward requests to the leader instead of refusing them. */
+  forwardToLeader: boolean
   /**
    * A leader that is no longer a voter steps down at once. If this option is false, the removed leader continues until
    * another node becomes leader.
@@ -52,7 +52,7 @@ export interface CoreSettings {
    * learners get the same messages as voters.
    */
   learnerAppendsMax: number
-  /** Limit for proposed data that is not applied yet. Further proposals are refused. */
+  /** Limit for proposed data that is not applied yet. Further requests are refused. */
   uncommittedBytesMax: number
   /** Maximum size of the entries that are being applied. */
   applyingBytesMax: number
@@ -86,7 +86,7 @@ const defaults: CoreSettings = {
   preVote: true,
   checkQuorum: true,
   leaseReads: false,
-  forwardProposals: false,
+  forwardToLeader: false,
   stepDownOnRemoval: true,
   checkChanges: true,
   emptyMayVote: false,

@@ -11,15 +11,15 @@ import type { Entry, NodeId, ProposedEntry } from './types.ts'
  * InstallSnapshot (paper, section 7) and heartbeats.
  */
 
-/** Appends the proposals to the leader's log. If too much data is uncommitted, returns false and appends nothing. */
-export function appendProposals (raft: RaftState, proposals: readonly ProposedEntry[]): boolean {
-  const bytes = proposals.reduce((sum, { data }) => sum + data.length, 0)
-  // Always accept entries without data. Accept a proposal above the limit if there is no other uncommitted data.
+/** Appends the requests to the leader's log. If too much data is uncommitted, returns false and appends nothing. */
+export function appendProposed (raft: RaftState, entries: readonly ProposedEntry[]): boolean {
+  const bytes = entries.reduce((sum, { data }) => sum + data.length, 0)
+  // Always accept entries without data. Accept a request above the limit if there is no other uncommitted data.
   const { uncommittedBytesMax } = raft.options
   if (raft.uncommittedBytes > 0 && bytes > 0 && raft.uncommittedBytes + bytes > uncommittedBytesMax) return false
   raft.uncommittedBytes += bytes
   const first = raft.log.lastIndex + 1
-  raft.log.append(proposals.map(({ type, data }, offset) => ({ index: first + offset, term: raft.term, type, data })))
+  raft.log.append(entries.map(({ type, data }, offset) => ({ index: first + offset, term: raft.term, type, data })))
   // The leader counts towards the quorum only after its own disk has stored the entries.
   raft.acknowledge(raft.id, raft.log.lastIndex)
   return true
@@ -48,7 +48,7 @@ export function broadcastAppend (raft: RaftState): void {
 }
 
 /** Sends proposed entries. If the limit allows only one append for each learner, it is saved for the commit. */
-export function broadcastProposal (raft: RaftState): void {
+export function broadcastProposed (raft: RaftState): void {
   const { learners } = raft.membership.configuration
   broadcast(raft, raft.learnerAppends + learners.length < raft.options.learnerAppendsMax)
 }

@@ -1,11 +1,11 @@
 import { firstClusterVersion } from '../../../model/cluster-version.ts'
 import { Problem } from '../../../model/problem.ts'
-import type { Outcome, Proposal } from '../../../model/types.ts'
+import type { Outcome, CommandDraft } from '../../../model/types.ts'
 import type { Database } from '../../../storage/database/database.ts'
 import { isVoter, type NodeId } from '../core/index.ts'
 import type { Identify } from '../peer-api/identity.ts'
 import { methods } from '../requests/forwarding.ts'
-import type { Replica } from '../runtime/runtime.ts'
+import type { Runtime } from '../runtime/runtime.ts'
 import type { Transport } from '../transport/index.ts'
 import type { AddressBook } from './address-book.ts'
 import type { JoinRequest, JoinResponse } from './join.ts'
@@ -18,8 +18,8 @@ export interface AdmissionOptions {
   nodeId: () => NodeId
   identify: Identify
   /** Null while this node does not participate in a cluster. */
-  replica: () => Replica | null
-  propose: (proposal: Proposal) => Promise<Outcome>
+  runtime: () => Runtime | null
+  propose: (draft: CommandDraft) => Promise<Outcome>
   noLeaderReason: () => string
 }
 
@@ -51,17 +51,17 @@ export class Admission {
    */
   async admit (request: JoinRequest): Promise<JoinResponse> {
     const { database, addresses, propose, noLeaderReason } = this.#options
-    const replica = this.#options.replica()
-    if (replica === null) throw new Problem('NO_LEADER', { reason: noLeaderReason() })
-    if (!replica.isLeader) return await this.#forward(replica.leader, request)
+    const runtime = this.#options.runtime()
+    if (runtime === null) throw new Problem('NO_LEADER', { reason: noLeaderReason() })
+    if (!runtime.isLeader) return await this.#forward(runtime.leader, request)
     const { id, role, peerAddress, apiAddress, name, isEmpty, clusterId } = request
     if (clusterId !== undefined && clusterId !== database.clusterId) {
       throw new Problem('WRONG_CLUSTER', { wanted: clusterId, clusterId: database.clusterId ?? '' })
     }
     const known = database.nodes.get(id)
-    const hadEntries = (replica.status.members.get(id)?.match ?? 0) > 0
+    const hadEntries = (runtime.status.members.get(id)?.match ?? 0) > 0
     const isMember = known !== undefined && known.state !== 'removed'
-    if (isEmpty && isMember && (hadEntries || isVoter(replica.configuration, id))) {
+    if (isEmpty && isMember && (hadEntries || isVoter(runtime.configuration, id))) {
       throw new Problem('NODE_LOST_DATA', { id })
     }
     if (known?.state === 'removed' || known?.state === 'leaving') throw new Problem('NODE_REMOVED', { id })

@@ -1,7 +1,7 @@
 import { Problem } from '../../../model/problem.ts'
 import type { NodeRecord } from '../../../storage/database/database.ts'
 import { allVoters, type NodeId } from '../core/index.ts'
-import type { Replica } from '../runtime/runtime.ts'
+import type { Runtime } from '../runtime/runtime.ts'
 import type { PeerStatus } from '../transport/index.ts'
 
 export interface AvailabilityOptions {
@@ -28,7 +28,7 @@ export class Availability {
   #phase: Phase = 'joining'
   /** The reason why the node does not participate in its cluster. Null if the node participates. */
   #inactiveReason: string | null = 'the node is starting'
-  #replica: Replica | null = null
+  #runtime: Runtime | null = null
   /** The reason why the Raft log rejects appends. Null while the log accepts appends. */
   diskError: Error | null = null
 
@@ -45,8 +45,8 @@ export class Availability {
   }
 
   /** Null while the node is joining. */
-  get replica (): Replica | null {
-    return this.#replica
+  get runtime (): Runtime | null {
+    return this.#runtime
   }
 
   /** Sets the reason why a joining node has to wait. */
@@ -54,10 +54,10 @@ export class Availability {
     if (this.#phase === 'joining') this.#inactiveReason = reason
   }
 
-  activate (replica: Replica): void {
+  activate (runtime: Runtime): void {
     this.#phase = 'active'
     this.#inactiveReason = null
-    this.#replica = replica
+    this.#runtime = runtime
   }
 
   /** Ends the participation in the cluster until this node restarts. Returns false if the phase does not change. */
@@ -69,18 +69,18 @@ export class Availability {
   }
 
   get isLeader (): boolean {
-    return this.#phase === 'active' && this.#replica!.isLeader
+    return this.#phase === 'active' && this.#runtime!.isLeader
   }
 
   /** Why the node is not ready to serve, or null. */
   get notReadyReason (): string | null {
-    const replica = this.#replica
-    if (this.#inactiveReason !== null || replica === null) return this.#inactiveReason
-    if (replica.failure !== null) return `storage failed: ${replica.failure.message}`
+    const runtime = this.#runtime
+    if (this.#inactiveReason !== null || runtime === null) return this.#inactiveReason
+    if (runtime.failure !== null) return `storage failed: ${runtime.failure.message}`
     if (this.diskError !== null) return this.diskError.message
-    if (replica.diskHangs) return 'the disk does not respond'
-    if (replica.leader === null) return `no leader: ${this.noLeaderReason}`
-    if (!replica.isCaughtUp) return replica.lagReason ?? 'the leader has not confirmed yet that this node is up to date'
+    if (runtime.diskHangs) return 'the disk does not respond'
+    if (runtime.leader === null) return `no leader: ${this.noLeaderReason}`
+    if (!runtime.isCaughtUp) return runtime.lagReason ?? 'the leader has not confirmed yet that this node is up to date'
     const { role, state } = this.#options.member() ?? {}
     if (role === 'voter' && (state === 'joining' || state === 'catching up')) return 'the node is not a voter yet'
     return null
@@ -88,7 +88,7 @@ export class Availability {
 
   /** Why no leader responds: too few reachable voters, an election in progress, or a problem of the leader. */
   get noLeaderReason (): string {
-    const leader = this.#replica?.leader ?? null
+    const leader = this.#runtime?.leader ?? null
     return this.#inactiveReason ?? this.noMajorityReason ?? (leader === null || leader === this.#options.nodeId()
       ? 'an election is in progress'
       : `the leader ${leader} at ${this.#options.addressOf(leader) ?? 'an unknown address'} does not respond`)
@@ -116,15 +116,15 @@ export class Availability {
    */
   get #voters (): { voters: NodeId[], unreachable: NodeId[] } {
     const { nodeId, peers } = this.#options
-    if (this.#inactiveReason !== null || this.#replica === null) return { voters: [], unreachable: [] }
-    const voters = allVoters(this.#replica.configuration)
+    if (this.#inactiveReason !== null || this.#runtime === null) return { voters: [], unreachable: [] }
+    const voters = allVoters(this.#runtime.configuration)
     const connected = new Set(peers().filter((peer) => peer.connected).map(({ id }) => id))
     return { voters, unreachable: voters.filter((id) => id !== nodeId() && !connected.has(id)) }
   }
 
-  /** Why the node accepts no proposals, or null. */
+  /** Why the node accepts no requests, or null. */
   get writeRefusal (): Problem | null {
-    const failure = this.#replica?.failure ?? null
+    const failure = this.#runtime?.failure ?? null
     if (failure !== null) return new Problem('STORAGE_FAILED', { reason: failure.message })
     if (this.#inactiveReason !== null) return new Problem('NO_LEADER', { reason: this.#inactiveReason })
     return null

@@ -1,9 +1,9 @@
 import type { Database, NodeRecord } from '../../../storage/database/database.ts'
 import type { MemberStatus, NodeId } from '../core/index.ts'
-import { waitFor, type Replica } from '../runtime/runtime.ts'
+import { waitFor, type Runtime } from '../runtime/runtime.ts'
 
 export interface LeadershipTransferOptions {
-  replica: Pick<Replica, 'leader' | 'isLeader' | 'status' | 'failure' | 'watch' | 'transferLeadership'>
+  runtime: Pick<Runtime, 'leader' | 'isLeader' | 'status' | 'failure' | 'watch' | 'transferLeadership'>
   database: Pick<Database, 'nodes' | 'settings'>
   nodeId: NodeId
   /** Null to choose the best follower. */
@@ -15,17 +15,17 @@ export interface LeadershipTransferOptions {
  * next leader must apply the newest configuration change before it can start an election (Raft thesis, section 3.10).
  */
 export async function transferLeadership (
-  { replica, database, nodeId, to }: LeadershipTransferOptions
+  { runtime, database, nodeId, to }: LeadershipTransferOptions
 ): Promise<boolean> {
-  if (replica.leader === null) return false
-  const transferee = to ?? bestTransferee(replica.status.members, database.nodes, nodeId)
+  if (runtime.leader === null) return false
+  const transferee = to ?? bestTransferee(runtime.status.members, database.nodes, nodeId)
   if (transferee === null) return false
-  if (replica.leader === transferee) return true
-  const isDone = (): boolean => to === null ? !replica.isLeader : replica.leader === to
-  for (let attempt = 0; attempt < 2 && replica.failure === null; attempt++) {
+  if (runtime.leader === transferee) return true
+  const isDone = (): boolean => to === null ? !runtime.isLeader : runtime.leader === to
+  for (let attempt = 0; attempt < 2 && runtime.failure === null; attempt++) {
     // Does nothing while a transfer to the same node is in progress.
-    replica.transferLeadership(transferee)
-    if (await waitFor(replica, isDone, database.settings.electionMs * 1.5)) return true
+    runtime.transferLeadership(transferee)
+    if (await waitFor(runtime, isDone, database.settings.electionMs * 1.5)) return true
   }
   return false
 }

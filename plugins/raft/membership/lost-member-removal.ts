@@ -1,5 +1,5 @@
 import type { FastifyBaseLogger } from 'fastify'
-import type { Outcome, Proposal } from '../../../model/types.ts'
+import type { Outcome, CommandDraft } from '../../../model/types.ts'
 import type { NodeId } from '../core/index.ts'
 import type { MemberView } from '../node-options.ts'
 
@@ -10,7 +10,7 @@ export interface MemberRemovalOptions {
   isGone: (id: NodeId, signal: AbortSignal) => Promise<boolean>
   isLeader: () => boolean
   members: () => readonly MemberView[]
-  propose: (proposal: Proposal) => Promise<Outcome>
+  propose: (draft: CommandDraft) => Promise<Outcome>
   log: Pick<FastifyBaseLogger, 'warn'>
 }
 

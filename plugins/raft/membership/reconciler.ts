@@ -1,11 +1,11 @@
 import type { Database, NodeRecord } from '../../../storage/database/database.ts'
 import { isJoint, isVoter, type Configuration, type MemberChange, type MemberStatus, type NodeId } from '../core/index.ts'
-import type { Replica } from '../runtime/runtime.ts'
+import type { Runtime } from '../runtime/runtime.ts'
 import { bestTransferee } from './leadership-transfer.ts'
 
 export interface MembershipReconcilerOptions {
   database: Database
-  replica: Replica
+  runtime: Runtime
   nodeId: NodeId
   /** Called before a configuration change is proposed. */
   onChange: (changes: readonly MemberChange[]) => void
@@ -34,9 +34,9 @@ export class MembershipReconciler {
   }
 
   #reconcile (): void {
-    const { database, replica, nodeId, onChange } = this.#options
-    if (!replica.isLeader) return this.#rounds.clear()
-    const { configuration, members, lastIndex, applied, transferee } = replica.status
+    const { database, runtime, nodeId, onChange } = this.#options
+    if (!runtime.isLeader) return this.#rounds.clear()
+    const { configuration, members, lastIndex, applied, transferee } = runtime.status
     if (isJoint(configuration) || transferee !== null) return
     this.#rounds.update(members, lastIndex, database.settings.electionMs)
     const changes = [...database.nodes.values()].flatMap((node) => (
@@ -44,13 +44,13 @@ export class MembershipReconciler {
     if (changes.length === 0) return
     if (changes.some(({ type, node }) => node === nodeId && type !== 'voter')) {
       const to = bestTransferee(members, database.nodes, nodeId)
-      if (to !== null) replica.transferLeadership(to)
+      if (to !== null) runtime.transferLeadership(to)
       return
     }
     // A new leader first applies the entries of earlier leaders, because the member list may be outdated until then.
-    if (applied < replica.status.commit) return
+    if (applied < runtime.status.commit) return
     onChange(changes)
-    replica.proposeChange({ transition: 'auto', changes })
+    runtime.proposeChange({ transition: 'auto', changes })
   }
 }
 

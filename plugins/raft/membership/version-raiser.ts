@@ -5,11 +5,11 @@ import type { Database } from '../../../storage/database/database.ts'
 import type { NodeId } from '../core/index.ts'
 import type { LeaderQueries } from '../requests/leader-queries.ts'
 import { WriteTimer } from '../requests/write-timer.ts'
-import type { Replica } from '../runtime/runtime.ts'
+import type { Runtime } from '../runtime/runtime.ts'
 
 export interface VersionRaiserOptions {
   database: Pick<Database, 'clusterVersion' | 'applied'>
-  replica: Pick<Replica, 'isLeader' | 'status' | 'propose'>
+  runtime: Pick<Runtime, 'isLeader' | 'status' | 'propose'>
   queries: Pick<LeaderQueries, 'handleOnNode' | 'askNode'>
   /** The highest cluster version that this node supports. */
   clusterVersionMax: number
@@ -47,7 +47,7 @@ export class VersionRaiser {
   }
 
   async #raise (signal: AbortSignal): Promise<void> {
-    const { database, replica, peers, clusterVersionMax, logger } = this.#options
+    const { database, runtime, peers, clusterVersionMax, logger } = this.#options
     if (!this.#knowsAllMembers) return
     const answers = new Map(await Promise.all([...peers()].map(async (id) => [id, await this.#ask(id)] as const)))
     // A node may have joined in the meantime.
@@ -55,13 +55,13 @@ export class VersionRaiser {
     if (version <= database.clusterVersion || !this.#knowsAllMembers || signal.aborted) return
     logger.info({ from: database.clusterVersion, to: version }, 'raising the cluster version')
     // The router is not used, because it would send the command to a later leader, which may have other members.
-    replica.propose({ kind: 'cluster-version', version }, 'applied', new WriteTimer(), () => {})
+    runtime.propose({ kind: 'cluster-version', version }, 'applied', new WriteTimer(), () => {})
   }
 
   /** A new leader first applies the entries of earlier leaders. Until then, its member list may be outdated. */
   get #knowsAllMembers (): boolean {
-    const { database, replica } = this.#options
-    return replica.isLeader && database.applied.term === replica.status.term
+    const { database, runtime } = this.#options
+    return runtime.isLeader && database.applied.term === runtime.status.term
   }
 
   /** A member that does not respond, or does not know the query, counts as old. */

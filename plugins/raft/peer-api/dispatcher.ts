@@ -6,14 +6,14 @@ import type { Admission } from '../membership/admission.ts'
 import { decodeForwarded, encodeResult, methods } from '../requests/forwarding.ts'
 import type { LeaderQueries } from '../requests/leader-queries.ts'
 import type { Router } from '../requests/router.ts'
-import type { Replica } from '../runtime/runtime.ts'
+import type { Runtime } from '../runtime/runtime.ts'
 import { damageFix } from '../snapshot-transfer/create.ts'
 import type { SnapshotFetcher } from '../snapshot-transfer/fetch.ts'
 import type { Transport } from '../transport/index.ts'
 
 export interface PeerDispatcherOptions {
   /** Null while this node does not participate in a cluster. */
-  replica: () => Pick<Replica, 'leader' | 'step' | 'flushNow' | 'reportBusy' | 'reportSnapshot'> | null
+  runtime: () => Pick<Runtime, 'leader' | 'step' | 'flushNow' | 'reportBusy' | 'reportSnapshot'> | null
   appliedIndex: () => number
   router: Pick<Router, 'answer'>
   admission: Pick<Admission, 'answer'> & { reachability: Pick<Admission['reachability'], 'answer'> }
@@ -44,12 +44,12 @@ export class PeerDispatcher {
 
   receive (message: Message): void {
     const { fetched } = this.#options
-    const replica = this.#options.replica()
-    if (replica === null) return
-    if (message.type !== 'snapshot') return replica.step(message)
+    const runtime = this.#options.runtime()
+    if (runtime === null) return
+    if (message.type !== 'snapshot') return runtime.step(message)
     // The core gets this message only after the snapshot has been downloaded.
     fetched.receive(message).then(
-      (received) => { if (received !== null) replica.step(received) },
+      (received) => { if (received !== null) runtime.step(received) },
       (error: Error) => this.#reportFailure(message.from, error))
   }
 
@@ -76,7 +76,7 @@ export class PeerDispatcher {
   async reportInstalled (index: number, signal: AbortSignal): Promise<void> {
     const { appliedIndex, transport } = this.#options
     while (!signal.aborted && appliedIndex() <= index) {
-      const leader = this.#options.replica()?.leader ?? null
+      const leader = this.#options.runtime()?.leader ?? null
       try {
         if (leader !== null) {
           await transport.request(leader, methods.snapshotInstalled, empty, reportTimeoutMs)
@@ -96,18 +96,18 @@ export class PeerDispatcher {
       case methods.propose: {
         const forwarded = decodeForwarded(body)
         log.debug({ from, ...forwarded.origin }, 'received forwarded proposal')
-        this.#options.replica()?.reportBusy(from)
+        this.#options.runtime()?.reportBusy(from)
         const result = encodeResult(await router.answer(forwarded))
         // Send delayed messages now. The peer needs the commit index to apply the write and respond to its client.
-        this.#options.replica()?.flushNow(from)
+        this.#options.runtime()?.flushNow(from)
         return result
       }
       case methods.snapshotFailed:
         if (body.equals(sourceDamaged)) log.error({ from }, `a follower found damage in the database of this node. ${damageFix}`)
-        this.#options.replica()?.reportSnapshot(from, false)
+        this.#options.runtime()?.reportSnapshot(from, false)
         return empty
       case methods.snapshotInstalled:
-        this.#options.replica()?.reportSnapshot(from, true)
+        this.#options.runtime()?.reportSnapshot(from, true)
         return empty
       case methods.join:
         return await admission.answer(body)

@@ -1,9 +1,9 @@
 import type { Problem } from '../../../model/problem.ts'
-import type { Outcome, Proposal, WriteProposal } from '../../../model/types.ts'
+import type { Outcome, CommandDraft, WriteDraft } from '../../../model/types.ts'
 import type { WriteTimes } from '../../../model/write-phases.ts'
 
 /**
- * Identifies the client request that caused a proposal. If another node forwards the proposal, the leader logs the
+ * Identifies the client request that caused a request. If another node forwards the request, the leader logs the
  * request id and the trace context.
  */
 export interface Origin {
@@ -30,13 +30,13 @@ export interface Consensus {
    * @throws Problem TOO_MANY_WRITES or NO_LEADER if nothing was done; WRITE_TIMEOUT or OUTCOME_UNKNOWN if the command
    * may still be applied; STORAGE_FAILED if this node can no longer write
    */
-  propose (proposal: Proposal, origin?: Origin): Promise<Outcome>
+  propose (draft: CommandDraft, origin?: Origin): Promise<Outcome>
   /**
    * Resolves to a receipt once the command is in the leader's log. The command can still be lost if the leader fails.
    *
    * @throws Problem as `propose`
    */
-  append (proposal: WriteProposal, origin?: Origin): Promise<string>
+  append (draft: WriteDraft, origin?: Origin): Promise<string>
   /**
    * Resolves when this node has applied every write that any node acknowledged before the call.
    *

@@ -1,43 +1,43 @@
 import { BinaryReader, BinaryWriter } from '../../../lib/binary.ts'
 import { Problem, type ProblemCode, type Problems } from '../../../model/problem.ts'
-import { decodeProposal, encodeProposal } from '../../../model/command.ts'
-import type { Proposal } from '../../../model/types.ts'
+import { decodeDraft, encodeDraft } from '../../../model/command.ts'
+import type { CommandDraft } from '../../../model/types.ts'
 import type { Origin } from './consensus.ts'
-import type { ProposalResult, WaitFor } from './request-result.ts'
+import type { RequestResult, WaitFor } from './request-result.ts'
 
 /** The number that identifies each type of request between nodes. Raft messages are not requests. */
 export const methods = {
   propose: 1, snapshotFailed: 2, join: 3, snapshotInstalled: 4, query: 8, checkReachability: 16,
 } as const
 
-export interface ForwardedProposal {
-  proposal: Proposal
+export interface ForwardedRequest {
+  draft: CommandDraft
   waitFor: WaitFor
   origin: Origin | undefined
 }
 
 /** Encodes the origin, the command without a timestamp, and `waitFor`. */
-export function encodeForwarded ({ proposal, origin, waitFor }: ForwardedProposal): Buffer {
-  const command = encodeProposal(proposal)
+export function encodeForwarded ({ draft, origin, waitFor }: ForwardedRequest): Buffer {
+  const command = encodeDraft(draft)
   return new BinaryWriter().text(origin?.requestId ?? '').text(origin?.traceparent ?? '').bytes(command)
     .u8(waitFor === 'appended' ? 1 : 0).finish()
 }
 
 /** @throws RangeError for invalid bytes */
-export function decodeForwarded (bytes: Buffer): ForwardedProposal {
+export function decodeForwarded (bytes: Buffer): ForwardedRequest {
   const from = new BinaryReader(bytes)
   const requestId = from.text()
   const traceparent = from.text() || undefined
-  const proposal = decodeProposal(from.bytes())
+  const draft = decodeDraft(from.bytes())
   const waitFor = (['applied', 'appended'] as const)[from.u8()]
-  if (waitFor === undefined || !from.done) throw new RangeError('the forwarded proposal has unknown fields')
-  return { proposal, waitFor, origin: requestId === '' ? undefined : { requestId, traceparent } }
+  if (waitFor === undefined || !from.done) throw new RangeError('the forwarded request has unknown fields')
+  return { draft, waitFor, origin: requestId === '' ? undefined : { requestId, traceparent } }
 }
 
 /** `microseconds` contains the duration of each phase on the leader. See `WriteTimer`. */
-export type ForwardedResult = ProposalResult & { microseconds?: number[] | undefined }
+export type ForwardedResult = RequestResult & { microseconds?: number[] | undefined }
 
-/** Results are JSON, because they are small compared with the proposals. */
+/** Results are JSON, because they are small compared with the requests. */
 export function encodeResult (result: ForwardedResult): Buffer {
   if (result.result !== 'refused') return Buffer.from(JSON.stringify(result))
   const { problem: { code, params }, microseconds } = result
@@ -46,7 +46,7 @@ export function encodeResult (result: ForwardedResult): Buffer {
 
 export function decodeResult (bytes: Buffer): ForwardedResult {
   const result = JSON.parse(bytes.toString()) as { microseconds?: number[] } & (
-    Exclude<ProposalResult, { result: 'refused' }> |
+    Exclude<RequestResult, { result: 'refused' }> |
     { result: 'refused', problem: { code: ProblemCode, params: Problems[ProblemCode] } })
   if (result.result !== 'refused') return result
   return { ...result, problem: new Problem(result.problem.code, result.problem.params) }

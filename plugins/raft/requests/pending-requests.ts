@@ -1,23 +1,23 @@
 import { performance } from 'node:perf_hooks'
 import { Problem } from '../../../model/problem.ts'
-import type { Operation, Outcome, Proposal, WriteProposal } from '../../../model/types.ts'
+import type { Operation, Outcome, CommandDraft, WriteDraft } from '../../../model/types.ts'
 import { heapBytes } from '../../fairness/heap.ts'
-import { SharedLimit } from '../../fairness/fair-limit.ts'
+import { FairLimit } from '../../fairness/fair-limit.ts'
 import type { Origin } from './consensus.ts'
 import type { WaitFor } from './request-result.ts'
 import type { IssuedReceipt } from './receipts.ts'
 import { WriteTimer } from './write-timer.ts'
 
-export interface PendingProposalsOptions {
+export interface PendingRequestsOptions {
   writesMax: number
-  ownerOf: (write: WriteProposal) => string
-  receiptText: (receipt: IssuedReceipt, write: WriteProposal) => string
+  ownerOf: (write: WriteDraft) => string
+  receiptText: (receipt: IssuedReceipt, write: WriteDraft) => string
   /** Called just before the caller gets the result. Not called if the write queue will send the write again. */
-  onSettled: (pending: PendingProposal) => void
+  onSettled: (pending: PendingRequest) => void
 }
 
-export interface NewProposal {
-  proposal: Proposal
+export interface NewRequest {
+  draft: CommandDraft
   origin: Origin | undefined
   waitFor: WaitFor
   /** Null if the caller provided a receipt, or if the command has no receipt. */
@@ -27,14 +27,14 @@ export interface NewProposal {
   leaderDeadline: number
 }
 
-/** A proposal whose caller waits for the result. */
-export interface PendingProposal extends NewProposal {
+/** A request whose caller waits for the result. */
+export interface PendingRequest extends NewRequest {
   /** Resolves to null if the caller waits only for `appended`. */
   readonly outcome: Promise<Outcome | null>
   /** A value of `performance.now()`. */
   readonly deadline: number
   /**
-   * Number of attempts to forward the proposal. A response to an earlier attempt counts only if it contains the
+   * Number of attempts to forward the request. A response to an earlier attempt counts only if it contains the
    * outcome.
    */
   attempts: number
@@ -44,7 +44,7 @@ export interface PendingProposal extends NewProposal {
   isReceiptRenewed: boolean
   /** The node that received the last attempt. Null if this node has not found a leader. */
   leader: string | null
-  /** Index in the list of pending proposals, or -1 after the caller has received the result. */
+  /** Index in the list of pending requests, or -1 after the caller has received the result. */
   place: number
   readonly owner: string
   /** Number of changes, conditions and tags that count towards their limit. */
@@ -61,23 +61,23 @@ const heapBytesPerRow = 2048
 const rowsMin = 200_000
 
 /**
- * The proposals whose callers wait for a result. One interval timer checks all timeouts, because a separate timer for
+ * The requests whose callers wait for a result. One interval timer checks all timeouts, because a separate timer for
  * each write would be slow.
  */
-export class PendingProposals {
+export class PendingRequests {
   /**
    * Not a `Set`: V8 often replaces the table of a set whose members change quickly. The old tables would keep each
    * finished write in memory until the next full garbage collection.
    */
-  readonly #all: PendingProposal[] = []
-  readonly #options: PendingProposalsOptions
-  readonly #writes: SharedLimit
-  readonly #rows = new SharedLimit(Math.max(rowsMin, Math.floor(heapBytes() / heapBytesPerRow)))
+  readonly #all: PendingRequest[] = []
+  readonly #options: PendingRequestsOptions
+  readonly #writes: FairLimit
+  readonly #rows = new FairLimit(Math.max(rowsMin, Math.floor(heapBytes() / heapBytesPerRow)))
   readonly #sweep: NodeJS.Timeout
 
-  constructor (options: PendingProposalsOptions) {
+  constructor (options: PendingRequestsOptions) {
     this.#options = options
-    this.#writes = new SharedLimit(options.writesMax)
+    this.#writes = new FairLimit(options.writesMax)
     this.#sweep = setInterval(() => this.#expire(), sweepIntervalMs)
     this.#sweep.unref()
   }
@@ -87,17 +87,17 @@ export class PendingProposals {
   }
 
   /** @throws Problem TOO_MANY_WRITES */
-  add ({ proposal, origin, waitFor, receipt, timeoutMs, leaderDeadline }: NewProposal): PendingProposal {
+  add ({ draft, origin, waitFor, receipt, timeoutMs, leaderDeadline }: NewRequest): PendingRequest {
     // The limit applies only to client writes, so that cluster commands still work when clients reach the limit.
-    const isWrite = proposal.kind === 'write'
-    const owner = isWrite ? this.#options.ownerOf(proposal) : ''
-    const rows = isWrite ? this.#rowsOf(proposal) : 0
+    const isWrite = draft.kind === 'write'
+    const owner = isWrite ? this.#options.ownerOf(draft) : ''
+    const rows = isWrite ? this.#rowsOf(draft) : 0
     if (isWrite) this.#admit(owner, rows)
-    let resolve!: PendingProposal['resolve']
-    let reject!: PendingProposal['reject']
+    let resolve!: PendingRequest['resolve']
+    let reject!: PendingRequest['reject']
     const outcome = new Promise<Outcome | null>((_resolve, _reject) => { resolve = _resolve; reject = _reject })
-    const pending: PendingProposal = {
-      proposal,
+    const pending: PendingRequest = {
+      draft,
       origin,
       waitFor,
       receipt,
@@ -120,24 +120,24 @@ export class PendingProposals {
     return pending
   }
 
-  has (pending: PendingProposal): boolean {
+  has (pending: PendingRequest): boolean {
     return pending.place !== -1
   }
 
-  resolve (pending: PendingProposal, outcome: Outcome | null): void {
+  resolve (pending: PendingRequest, outcome: Outcome | null): void {
     if (!this.#remove(pending)) return
     this.#options.onSettled(pending)
     pending.resolve(outcome)
   }
 
-  reject (pending: PendingProposal, error: Error): void {
+  reject (pending: PendingRequest, error: Error): void {
     if (!this.#remove(pending)) return
     if (pending.origin?.queuedAt === undefined) this.#options.onSettled(pending)
     pending.reject(error)
   }
 
   /** Rejects with OUTCOME_UNKNOWN and the receipt: the command may already be in a log. */
-  rejectUnknown (pending: PendingProposal, reason: string, options?: ErrorOptions): void {
+  rejectUnknown (pending: PendingRequest, reason: string, options?: ErrorOptions): void {
     this.reject(pending, new Problem('OUTCOME_UNKNOWN', { reason, ...this.#receiptOf(pending) }, options))
   }
 
@@ -156,8 +156,8 @@ export class PendingProposals {
     this.#rows.add(owner, rows)
   }
 
-  /** Returns false if the proposal is no longer pending. */
-  #remove (pending: PendingProposal): boolean {
+  /** Returns false if the request is no longer pending. */
+  #remove (pending: PendingRequest): boolean {
     if (!this.has(pending)) return false
     const last = this.#all.pop()!
     if (last !== pending) {
@@ -165,13 +165,13 @@ export class PendingProposals {
       last.place = pending.place
     }
     pending.place = -1
-    if (pending.proposal.kind === 'write') this.#writes.remove(pending.owner)
+    if (pending.draft.kind === 'write') this.#writes.remove(pending.owner)
     this.#rows.remove(pending.owner, pending.rows)
     return true
   }
 
   /** A write above the limit is accepted if it is the only one. */
-  #rowsOf ({ compare, then, else: otherwise }: WriteProposal): number {
+  #rowsOf ({ compare, then, else: otherwise }: WriteDraft): number {
     return Math.min(compare.length + rowsOf(then) + rowsOf(otherwise), this.#rows.max)
   }
 
@@ -183,9 +183,9 @@ export class PendingProposals {
     }
   }
 
-  #receiptOf ({ receipt, proposal }: PendingProposal): { receipt?: string } {
-    if (receipt === null || proposal.kind !== 'write') return {}
-    return { receipt: this.#options.receiptText(receipt, proposal) }
+  #receiptOf ({ receipt, draft }: PendingRequest): { receipt?: string } {
+    if (receipt === null || draft.kind !== 'write') return {}
+    return { receipt: this.#options.receiptText(receipt, draft) }
   }
 }
 

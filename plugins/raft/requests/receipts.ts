@@ -1,7 +1,7 @@
 import { randomFillSync } from 'node:crypto'
 import type { Database } from '../../../storage/database/database.ts'
 import { encodeReceipt, receiptIdBytes, type DecodedReceipt } from '../../../model/receipt.ts'
-import type { Receipt, WriteProposal } from '../../../model/types.ts'
+import type { Receipt, WriteDraft } from '../../../model/types.ts'
 import type { ClusterClock } from '../cluster-clock.ts'
 
 export interface ReceiptIssuerOptions {
@@ -56,7 +56,7 @@ export class ReceiptIssuer {
   }
 
   /** Returns the receipt as text for the client. */
-  textOf (receipt: IssuedReceipt, { idempotency }: Pick<WriteProposal, 'idempotency'> = {}): string {
+  textOf (receipt: IssuedReceipt, { idempotency }: Pick<WriteDraft, 'idempotency'> = {}): string {
     const decoded: DecodedReceipt = { ...receipt, clusterId: this.#options.database.clusterId ?? noCluster }
     if (idempotency !== undefined) decoded.idempotency = idempotency
     return encodeReceipt(decoded)

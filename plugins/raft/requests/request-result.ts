@@ -2,7 +2,7 @@ import type { Problem } from '../../../model/problem.ts'
 import type { Outcome } from '../../../model/types.ts'
 
 /**
- * The result of a proposal. The leader returns this result to the node that received the write from a client.
+ * The result of a request. The leader returns this result to the node that received the write from a client.
  *
  * - `appended`: the leader's log contains the command, perhaps not yet on disk. Only callers with `waitFor` set to
  *   `appended` receive this result.
@@ -12,7 +12,7 @@ import type { Outcome } from '../../../model/types.ts'
  * - `expired`: nothing was done, because the leader's clock is past the deadline of the write.
  * - `unknown`: the command may or may not take effect. The receipt of the command reports the outcome.
  */
-export type ProposalResult =
+export type RequestResult =
   { result: 'appended' } |
   { result: 'applied', index: number, outcome: Outcome } |
   { result: 'refused', problem: Problem } |

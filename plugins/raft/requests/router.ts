@@ -3,15 +3,15 @@ import type { Database } from '../../../storage/database/database.ts'
 import { Problem } from '../../../model/problem.ts'
 import { versionRefusal } from '../../../model/cluster-version.ts'
 import { addReceipt } from '../../../model/command.ts'
-import type { Outcome, Proposal, WriteProposal } from '../../../model/types.ts'
+import type { Outcome, CommandDraft, WriteDraft } from '../../../model/types.ts'
 import { ownerOf } from '../../fairness/owner.ts'
 import type { ClusterClock } from '../cluster-clock.ts'
-import type { Replica } from '../runtime/runtime.ts'
+import type { Runtime } from '../runtime/runtime.ts'
 import { PeerError, type Transport } from '../transport/index.ts'
 import type { Origin } from './consensus.ts'
-import { decodeResult, encodeForwarded, methods, type ForwardedProposal, type ForwardedResult } from './forwarding.ts'
-import { PendingProposals, type PendingProposal } from './pending-requests.ts'
-import type { ProposalResult, WaitFor } from './request-result.ts'
+import { decodeResult, encodeForwarded, methods, type ForwardedRequest, type ForwardedResult } from './forwarding.ts'
+import { PendingRequests, type PendingRequest } from './pending-requests.ts'
+import type { RequestResult, WaitFor } from './request-result.ts'
 import type { IssuedReceipt, ReceiptIssuer } from './receipts.ts'
 import type { SlowWrites } from './slow-writes.ts'
 import { WritePipeline } from './write-pipeline.ts'
@@ -24,34 +24,34 @@ export interface RouterOptions {
   receipts: ReceiptIssuer
   writesPendingMax: number
   writeTimeoutSeconds: number
-  /** Timeout for a proposal that waits for a leader. */
+  /** Timeout for a request that waits for a leader. */
   leaderWaitSeconds: number
   noLeaderReason: () => string
   slowWrites: Pick<SlowWrites, 'limitMs' | 'add'>
 }
 
 /**
- * The timeout of a forwarded request is this much longer than the timeout of its proposal. The client therefore gets
- * the specific error of the proposal instead of a general timeout.
+ * The timeout of a forwarded request is this much longer than the timeout of its request. The client therefore gets
+ * the specific error of the request instead of a general timeout.
  */
 const forwardGraceMs = 1000
 
 const retryMs = 20
 
 /**
- * Sends each proposal to the leader, which is this node or a peer. Retries a proposal that has certainly not reached a
+ * Sends each request to the leader, which is this node or a peer. Retries a request that has certainly not reached a
  * log. After a lost response, retries only writes that the state machine deduplicates.
  */
 export class Router {
   readonly pipeline = new WritePipeline()
-  forwardedRefusal: (proposal: Proposal) => Problem | null = () => null
+  forwardedRefusal: (draft: CommandDraft) => Problem | null = () => null
   readonly #options: RouterOptions
-  readonly #pending: PendingProposals
-  #replica: Replica | null = null
-  /** Proposals that wait for a leader. */
-  #parked: PendingProposal[] = []
-  /** Proposals that were forwarded to another node and have no response yet, with the id of that node. */
-  readonly #forwarded = new Map<PendingProposal, string>()
+  readonly #pending: PendingRequests
+  #runtime: Runtime | null = null
+  /** Requests that wait for a leader. */
+  #parked: PendingRequest[] = []
+  /** Requests that were forwarded to another node and have no response yet, with the id of that node. */
+  readonly #forwarded = new Map<PendingRequest, string>()
   #leader: string | null = null
   #retry: NodeJS.Timeout | null = null
   /** Outcomes from the leader for commands that this node has not applied yet. */
@@ -61,7 +61,7 @@ export class Router {
 
   constructor (options: RouterOptions) {
     this.#options = options
-    this.#pending = new PendingProposals({
+    this.#pending = new PendingRequests({
       writesMax: options.writesPendingMax,
       ownerOf: ({ author }) => ownerOf(options.database, author),
       receiptText: (receipt, write) => options.receipts.textOf(receipt, write),
@@ -69,15 +69,15 @@ export class Router {
     })
   }
 
-  /** @param writeRefusal returns the reason why this node accepts no proposals, or null */
-  attach (replica: Replica, writeRefusal: () => Problem | null): void {
-    this.#replica = replica
+  /** @param writeRefusal returns the reason why this node accepts no requests, or null */
+  attach (runtime: Runtime, writeRefusal: () => Problem | null): void {
+    this.#runtime = runtime
     this.#writeRefusal = writeRefusal
-    this.pipeline.setLeader(replica.isLeader)
-    replica.watch(() => {
-      this.pipeline.setLeader(replica.isLeader)
+    this.pipeline.setLeader(runtime.isLeader)
+    runtime.watch(() => {
+      this.pipeline.setLeader(runtime.isLeader)
       this.#resolveApplied()
-      this.#retryAtNewLeader(replica.leader)
+      this.#retryAtNewLeader(runtime.leader)
       this.#routeParked()
     })
   }
@@ -86,47 +86,47 @@ export class Router {
     return this.#pending.size
   }
 
-  /** Returns why this node cannot accept a proposal, or null. */
-  refusalOf (proposal: Proposal): Problem | null {
+  /** Returns why this node cannot accept a request, or null. */
+  refusalOf (draft: CommandDraft): Problem | null {
     // The leader checks the version too, but it may run a release that cannot decode the command.
-    const refusal = this.#writeRefusal() ?? versionRefusal(proposal, this.#options.database.clusterVersion)
-    const isCurrent = this.#replica !== null && (this.#replica.isLeader || this.#replica.isCaughtUp)
+    const refusal = this.#writeRefusal() ?? versionRefusal(draft, this.#options.database.clusterVersion)
+    const isCurrent = this.#runtime !== null && (this.#runtime.isLeader || this.#runtime.isCaughtUp)
     if (refusal?.code !== 'CLUSTER_VERSION_TOO_LOW' || isCurrent) return refusal
     return new Problem('NOT_READY', { reason: 'it has not caught up, so it does not know the cluster version' })
   }
 
   /** Resolves when this node has applied the command. */
-  propose (proposal: Proposal, origin?: Origin): Promise<Outcome> {
+  propose (draft: CommandDraft, origin?: Origin): Promise<Outcome> {
     try {
-      return this.#begin(proposal, origin, 'applied').outcome as Promise<Outcome>
+      return this.#begin(draft, origin, 'applied').outcome as Promise<Outcome>
     } catch (error) {
       return Promise.reject(error)
     }
   }
 
   /** Resolves to the receipt once the write is in the leader's log. */
-  async append (proposal: WriteProposal, origin?: Origin): Promise<IssuedReceipt> {
-    const pending = this.#begin(proposal, origin, 'appended')
+  async append (draft: WriteDraft, origin?: Origin): Promise<IssuedReceipt> {
+    const pending = this.#begin(draft, origin, 'appended')
     const outcome = await pending.outcome
     if (outcome !== null && !outcome.ok) throw new Problem(outcome.code, outcome.params)
     return pending.receipt!
   }
 
-  /** On the leader, handles a proposal that another node forwarded. */
-  async answer ({ proposal, waitFor, origin }: ForwardedProposal): Promise<ForwardedResult> {
+  /** On the leader, handles a request that another node forwarded. */
+  async answer ({ draft, waitFor, origin }: ForwardedRequest): Promise<ForwardedResult> {
     const refusal = this.#writeRefusal()
     if (refusal !== null) return { result: 'refused', problem: refusal }
-    const replica = this.#replica
-    if (replica === null || !replica.isLeader || this.#closed) return { result: 'not-leader' }
+    const runtime = this.#runtime
+    if (runtime === null || !runtime.isLeader || this.#closed) return { result: 'not-leader' }
     const { clock, database } = this.#options
-    const problem = versionRefusal(proposal, database.clusterVersion) ?? this.forwardedRefusal(proposal)
+    const problem = versionRefusal(draft, database.clusterVersion) ?? this.forwardedRefusal(draft)
     if (problem !== null) return { result: 'refused', problem }
-    const deadline = proposal.kind === 'write' ? proposal.receipt?.deadline ?? Infinity : Infinity
+    const deadline = draft.kind === 'write' ? draft.receipt?.deadline ?? Infinity : Infinity
     // The forwarding node does not report when its caller gives up, so this check uses the deadline of the write.
     const isWanted = (): boolean => !this.#closed && clock.timestamp <= deadline
     const timer = new WriteTimer()
     let result = await new Promise<ForwardedResult>((resolve) => {
-      this.pipeline.propose(replica, { proposal, origin, isWanted, waitFor, timer, onResult: resolve })
+      this.pipeline.propose(runtime, { draft, origin, isWanted, waitFor, timer, onResult: resolve })
     })
     timer.enter('forward')
     const now = clock.timestamp
@@ -135,7 +135,7 @@ export class Router {
     return result
   }
 
-  /** Rejects all pending proposals with OUTCOME_UNKNOWN. */
+  /** Rejects all pending requests with OUTCOME_UNKNOWN. */
   failAll (reason: string, cause?: Error): void {
     this.#pending.rejectAllUnknown(reason, cause === undefined ? {} : { cause })
     this.#parked = []
@@ -143,7 +143,7 @@ export class Router {
   }
 
   /**
-   * Refuses new proposals, and writes that wait for hooks or locks. Resolves when no proposal is pending, or after the
+   * Refuses new requests, and writes that wait for hooks or locks. Resolves when no request is pending, or after the
    * timeout.
    */
   async drain (timeoutMs: number): Promise<void> {
@@ -162,19 +162,19 @@ export class Router {
     this.#pending.close()
   }
 
-  #begin (proposal: Proposal, origin: Origin | undefined, waitFor: WaitFor): PendingProposal {
+  #begin (draft: CommandDraft, origin: Origin | undefined, waitFor: WaitFor): PendingRequest {
     if (this.#closed) throw draining()
-    const refusal = this.refusalOf(proposal)
+    const refusal = this.refusalOf(draft)
     if (refusal !== null) throw refusal
     const { leaderWaitSeconds } = this.#options
-    const needsReceipt = proposal.kind === 'write' && proposal.receipt === undefined
-    const receipt = needsReceipt ? this.#issueReceipt(proposal) : null
+    const needsReceipt = draft.kind === 'write' && draft.receipt === undefined
+    const receipt = needsReceipt ? this.#issueReceipt(draft) : null
     const pending = this.#pending.add({
-      proposal: withReceipt(proposal, receipt),
+      draft: withReceipt(draft, receipt),
       origin,
       waitFor,
       receipt,
-      timeoutMs: this.#timeoutMs(proposal),
+      timeoutMs: this.#timeoutMs(draft),
       leaderDeadline: performance.now() + leaderWaitSeconds * 1000,
     })
     this.#route(pending)
@@ -185,29 +185,29 @@ export class Router {
    * For a write with several parts, the state machine uses the receipt to detect duplicates. Such a write can therefore
    * be sent again after a change of the leader. All parts share the cost of one receipt.
    */
-  #issueReceipt ({ parts }: WriteProposal): IssuedReceipt {
+  #issueReceipt ({ parts }: WriteDraft): IssuedReceipt {
     const { receipts, writeTimeoutSeconds } = this.#options
     return receipts.issue(writeTimeoutSeconds * 1000, parts !== undefined)
   }
 
   /** The timeout of a queued write includes the time for its validation hooks, because no client waits for it. */
-  #timeoutMs (proposal: Proposal): number {
+  #timeoutMs (draft: CommandDraft): number {
     const { database: { settings: { webhooks } }, writeTimeoutSeconds } = this.#options
-    const hooksMs = isQueued(proposal) ? Math.max(0, ...webhooks.map(({ timeoutMs }) => timeoutMs)) : 0
+    const hooksMs = isQueued(draft) ? Math.max(0, ...webhooks.map(({ timeoutMs }) => timeoutMs)) : 0
     return writeTimeoutSeconds * 1000 + hooksMs
   }
 
-  #route (pending: PendingProposal): void {
+  #route (pending: PendingRequest): void {
     const refusal = pending.origin?.refusal?.() ?? null
     if (refusal !== null) return this.#refuse(pending, refusal)
-    const replica = this.#replica
-    const leader = replica?.leader ?? null
-    if (replica === null || leader === null) return this.#park(pending)
+    const runtime = this.#runtime
+    const leader = runtime?.leader ?? null
+    if (runtime === null || leader === null) return this.#park(pending)
     pending.leader = leader
-    if (!replica.isLeader) return void this.#forward(leader, pending)
-    const { proposal, origin, waitFor, timer } = pending
-    this.pipeline.propose(replica, {
-      proposal,
+    if (!runtime.isLeader) return void this.#forward(leader, pending)
+    const { draft, origin, waitFor, timer } = pending
+    this.pipeline.propose(runtime, {
+      draft,
       origin,
       isWanted: () => this.#pending.has(pending) && origin?.refusal?.() == null,
       waitFor,
@@ -216,7 +216,7 @@ export class Router {
     })
   }
 
-  async #forward (leader: string, pending: PendingProposal): Promise<void> {
+  async #forward (leader: string, pending: PendingRequest): Promise<void> {
     const attempt = ++pending.attempts
     this.#forwarded.set(pending, leader)
     try {
@@ -237,7 +237,7 @@ export class Router {
     }
   }
 
-  #finish (pending: PendingProposal, result: ProposalResult): void {
+  #finish (pending: PendingRequest, result: RequestResult): void {
     switch (result.result) {
       case 'appended': return this.#pending.resolve(pending, null)
       case 'applied': return this.#resolve(pending, result.outcome)
@@ -255,7 +255,7 @@ export class Router {
     if (leader === null || leader === this.#leader) return
     this.#leader = leader
     for (const [pending, forwardedTo] of this.#forwarded) {
-      if (forwardedTo === leader || !isDeduplicated(pending.proposal)) continue
+      if (forwardedTo === leader || !isDeduplicated(pending.draft)) continue
       this.#forwarded.delete(pending)
       pending.attempts++
       pending.isUncertain = true
@@ -263,45 +263,45 @@ export class Router {
     }
   }
 
-  #resolve (pending: PendingProposal, outcome: Outcome): void {
+  #resolve (pending: PendingRequest, outcome: Outcome): void {
     if (isExpired(outcome) && pending.isUncertain) this.#rejectUncertain(pending)
     else this.#pending.resolve(pending, outcome)
   }
 
-  #refuse (pending: PendingProposal, problem: Problem): void {
+  #refuse (pending: PendingRequest, problem: Problem): void {
     if (pending.isUncertain) this.#rejectUncertain(pending)
     else this.#pending.reject(pending, problem)
   }
 
   /** The last attempt failed, but an earlier one may have succeeded. The receipt reports the outcome. */
-  #rejectUncertain (pending: PendingProposal): void {
+  #rejectUncertain (pending: PendingRequest): void {
     this.#pending.rejectUnknown(pending, 'an earlier leader did not respond and may have applied the write')
   }
 
-  #retryUncertain (pending: PendingProposal, reason: string): void {
+  #retryUncertain (pending: PendingRequest, reason: string): void {
     pending.isUncertain = true
-    if (isDeduplicated(pending.proposal)) this.#park(pending)
+    if (isDeduplicated(pending.draft)) this.#park(pending)
     else this.#pending.rejectUnknown(pending, reason)
   }
 
   /** Handles a write whose deadline has passed on the leader's clock. Retries the write once with a new receipt. */
-  #retryExpired (pending: PendingProposal, leaderNow: number): void {
+  #retryExpired (pending: PendingRequest, leaderNow: number): void {
     const { receipts } = this.#options
-    const { proposal } = pending
+    const { draft } = pending
     receipts.observeLeaderClock(leaderNow)
     const isOver = !this.#pending.has(pending) || pending.deadline < performance.now()
-    if (isOver || proposal.kind !== 'write') return
+    if (isOver || draft.kind !== 'write') return
     if (pending.receipt === null || pending.isReceiptRenewed || pending.isUncertain) {
-      const deadline = new Date(proposal.receipt!.deadline).toISOString()
+      const deadline = new Date(draft.receipt!.deadline).toISOString()
       return this.#resolve(pending, { ok: false, code: 'WRITE_EXPIRED', params: { deadline }, revision: 0 })
     }
     pending.isReceiptRenewed = true
-    pending.receipt = this.#issueReceipt(proposal)
-    pending.proposal = withReceipt(proposal, pending.receipt)
+    pending.receipt = this.#issueReceipt(draft)
+    pending.draft = withReceipt(draft, pending.receipt)
     this.#route(pending)
   }
 
-  #park (pending: PendingProposal): void {
+  #park (pending: PendingRequest): void {
     if (!this.#pending.has(pending)) return
     pending.timer.enter('forward')
     if (this.#closed) return this.#refuse(pending, draining())
@@ -315,14 +315,14 @@ export class Router {
     }, retryMs)
   }
 
-  #reportTimes ({ proposal, origin, leader, timer }: PendingProposal): void {
-    if (proposal.kind !== 'write' || origin === undefined) return
+  #reportTimes ({ draft, origin, leader, timer }: PendingRequest): void {
+    if (draft.kind !== 'write' || origin === undefined) return
     // The write has timed out in the Raft log.
-    if (timer.phase === 'disk') timer.phase = this.#replica!.delayedPhase
+    if (timer.phase === 'disk') timer.phase = this.#runtime!.delayedPhase
     timer.enter('forward')
     origin.onTimed?.(timer.times)
     const { slowWrites } = this.#options
-    if (timer.total >= slowWrites.limitMs) slowWrites.add(proposal, origin.requestId, leader, timer.times)
+    if (timer.total >= slowWrites.limitMs) slowWrites.add(draft, origin.requestId, leader, timer.times)
   }
 
   #routeParked (): void {
@@ -352,18 +352,18 @@ function draining (): Problem {
 }
 
 /** Returns true if the state machine applies the write only once, even if it is sent several times. */
-function isDeduplicated (proposal: Proposal): boolean {
-  return proposal.kind === 'write' && (proposal.idempotency !== undefined || isQueued(proposal))
+function isDeduplicated (draft: CommandDraft): boolean {
+  return draft.kind === 'write' && (draft.idempotency !== undefined || isQueued(draft))
 }
 
-function isQueued (proposal: Proposal): boolean {
-  return proposal.kind === 'write' && proposal.receipt?.isDeduplicated === true
+function isQueued (draft: CommandDraft): boolean {
+  return draft.kind === 'write' && draft.receipt?.isDeduplicated === true
 }
 
 function isExpired (outcome: Outcome): boolean {
   return !outcome.ok && outcome.code === 'WRITE_EXPIRED'
 }
 
-function withReceipt (proposal: Proposal, receipt: IssuedReceipt | null): Proposal {
-  return receipt === null || proposal.kind !== 'write' ? proposal : addReceipt(proposal, receipt)
+function withReceipt (draft: CommandDraft, receipt: IssuedReceipt | null): CommandDraft {
+  return receipt === null || draft.kind !== 'write' ? draft : addReceipt(draft, receipt)
 }

@@ -1,5 +1,5 @@
 import type { FastifyBaseLogger } from 'fastify'
-import type { WriteProposal } from '../../../model/types.ts'
+import type { WriteDraft } from '../../../model/types.ts'
 import { writePhases, type WritePhase, type WriteTimes } from '../../../model/write-phases.ts'
 import type { NodeId } from '../core/index.ts'
 
@@ -51,15 +51,15 @@ export class SlowWrites {
     this.limitMs = options.limitMs === 0 ? Infinity : options.limitMs
   }
 
-  add (proposal: WriteProposal, requestId: string, leader: NodeId | null, times: WriteTimes): void {
+  add (draft: WriteDraft, requestId: string, leader: NodeId | null, times: WriteTimes): void {
     const { nodeId, logger } = this.#options
-    const { tenant, collection, key } = proposal.then[0] ?? proposal.else?.[0] ?? {}
+    const { tenant, collection, key } = draft.then[0] ?? draft.else?.[0] ?? {}
     const write = {
       requestId,
       tenant,
       collection,
       key,
-      changes: proposal.then.length,
+      changes: draft.then.length,
       node: nodeId(),
       leader,
       durationMs: Math.round(Object.values(times).reduce((sum, duration) => sum + duration)),

@@ -1,65 +1,65 @@
 import type { Problem } from '../../../model/problem.ts'
-import type { Proposal, WriteProposal } from '../../../model/types.ts'
-import type { Replica } from '../runtime/runtime.ts'
+import type { CommandDraft, WriteDraft } from '../../../model/types.ts'
+import type { Runtime } from '../runtime/runtime.ts'
 import type { Origin } from './consensus.ts'
-import type { ProposalResult, WaitFor } from './request-result.ts'
+import type { RequestResult, WaitFor } from './request-result.ts'
 import { ProposedWrites } from './proposed-writes.ts'
 import type { WriteTimer } from './write-timer.ts'
 
 /**
- * The stages in their order, and the phases to which their times count. Hooks come before locks, so that a slow hook
+ * The gates in their order, and the phases to which their times count. Hooks come before locks, so that a slow hook
  * holds no locks (docs/decisions/0043).
  */
 const timedPhases = {
   schemas: 'hooks', hooks: 'hooks', locks: 'locks', 'new-schemas': 'locks', catalog: 'locks', uncommitted: 'locks',
 } as const
-const stageOrder = Object.keys(timedPhases)
+const gateOrder = Object.keys(timedPhases)
 
 /**
- * A step that each write passes on the leader, such as validation hooks or locks. A write that waits in a stage does
+ * A step that each write passes on the leader, such as validation hooks or locks. A write that waits in a gate does
  * not block other writes.
  */
-export interface WriteStage {
-  /** Determines the position of the stage, and the phase to which its time counts. */
+export interface WriteGate {
+  /** Determines the position of the gate, and the phase to which its time counts. */
   phase: keyof typeof timedPhases
   /** Calls `pass` or `refuse` of the write once, now or later. */
-  admit (write: StagedWrite): void
+  admit (write: GatedWrite): void
   /** Called when this node loses leadership or shuts down. Must call `refuse(null)` for each waiting write. */
   abandon (): void
 }
 
 export interface PipelineRequest {
-  proposal: Proposal
+  draft: CommandDraft
   origin: Origin | undefined
   /** Returns false if the caller no longer waits. */
   isWanted: () => boolean
   waitFor: WaitFor
   timer: WriteTimer
   /** Called with the final result. If `waitFor` is `appended`, a call with the result `appended` comes first. */
-  onResult: (result: ProposalResult) => void
+  onResult: (result: RequestResult) => void
 }
 
 /**
- * Passes each write through all stages on the leader, then proposes it. Before `open` and after `close`, a stage may be
- * missing. The pipeline then treats each proposal as if this node were not the leader, so that its sender retries.
+ * Passes each write through all gates on the leader, then proposes it. Before `open` and after `close`, a gate may be
+ * missing. The pipeline then treats each request as if this node were not the leader, so that its sender retries.
  */
 export class WritePipeline {
-  readonly #stages: WriteStage[] = []
+  readonly #gates: WriteGate[] = []
   #proposed = new ProposedWrites()
   #isLeader = false
   #isOpen = false
 
-  add (stage: WriteStage): void {
-    this.#stages.push(stage)
-    this.#stages.sort((a, b) => stageOrder.indexOf(a.phase) - stageOrder.indexOf(b.phase))
+  add (gate: WriteGate): void {
+    this.#gates.push(gate)
+    this.#gates.sort((a, b) => gateOrder.indexOf(a.phase) - gateOrder.indexOf(b.phase))
   }
 
-  /** Call this when all stages are added. */
+  /** Call this when all gates are added. */
   open (): void {
     this.#isOpen = true
   }
 
-  /** Refuses the writes that wait in a stage, and all later proposals. */
+  /** Refuses the writes that wait in a gate, and all later requests. */
   close (): void {
     this.#isOpen = false
     this.setLeader(false)
@@ -67,42 +67,42 @@ export class WritePipeline {
 
   setLeader (isLeader: boolean): void {
     if (this.#isLeader && !isLeader) {
-      for (const stage of this.#stages) stage.abandon()
+      for (const gate of this.#gates) gate.abandon()
       // The results of these writes may never arrive.
       this.#proposed = new ProposedWrites()
     }
     this.#isLeader = isLeader
   }
 
-  propose (replica: Replica, request: PipelineRequest): void {
-    const { proposal, waitFor, timer, onResult } = request
+  propose (runtime: Runtime, request: PipelineRequest): void {
+    const { draft, waitFor, timer, onResult } = request
     if (!this.#isOpen) return onResult({ result: 'not-leader' })
     // Commands of the cluster itself, such as retention, contain no keys that a hook or lock could refer to.
-    if (proposal.kind !== 'write') replica.propose(proposal, waitFor, timer, onResult)
-    else new StagedWrite(this.#stages, this.#proposed, replica, proposal, request).start()
+    if (draft.kind !== 'write') runtime.propose(draft, waitFor, timer, onResult)
+    else new GatedWrite(this.#gates, this.#proposed, runtime, draft, request).start()
   }
 }
 
-/** A write on its way through the stages. */
-export class StagedWrite {
-  readonly proposal: WriteProposal
-  readonly #stages: readonly WriteStage[]
+/** A write on its way through the gates. */
+export class GatedWrite {
+  readonly draft: WriteDraft
+  readonly #gates: readonly WriteGate[]
   readonly #proposed: ProposedWrites
-  readonly #replica: Replica
+  readonly #runtime: Runtime
   readonly #request: PipelineRequest
-  /** The number of the current stage. */
-  #stage = 0
+  /** The number of the current gate. */
+  #gate = 0
   #releases: Array<() => void> = []
-  #checks: Array<(write: StagedWrite) => boolean> = []
+  #checks: Array<(write: GatedWrite) => boolean> = []
 
   constructor (
-    stages: readonly WriteStage[], proposed: ProposedWrites, replica: Replica, proposal: WriteProposal,
+    gates: readonly WriteGate[], proposed: ProposedWrites, runtime: Runtime, draft: WriteDraft,
     request: PipelineRequest
   ) {
     this.#proposed = proposed
-    this.proposal = proposal
-    this.#stages = stages
-    this.#replica = replica
+    this.draft = draft
+    this.#gates = gates
+    this.#runtime = runtime
     this.#request = request
   }
 
@@ -110,32 +110,32 @@ export class StagedWrite {
     return this.#request.origin?.requestId ?? ''
   }
 
-  /** Returns false if the caller no longer waits. A stage then drops the write. */
+  /** Returns false if the caller no longer waits. A gate then drops the write. */
   isWanted (): boolean {
     return this.#request.isWanted()
   }
 
-  /** Resolves when all writes that have passed the last stage so far are applied or have failed. */
+  /** Resolves when all writes that have passed the last gate so far are applied or have failed. */
   earlierWrites (): Promise<void> {
     return this.#proposed.finished()
   }
 
   start (): void {
-    this.#stage = 0
+    this.#gate = 0
     this.#enter()
   }
 
   /**
-   * Passes the write to the next stage.
+   * Passes the write to the next gate.
    *
    * @param release called when the result of the write is known, for example to release its locks
    * @param isStillValid called just before the write is proposed. If this function returns false, the write starts
-   * again at the first stage.
+   * again at the first gate.
    */
-  pass (release?: () => void, isStillValid?: (write: StagedWrite) => boolean): void {
+  pass (release?: () => void, isStillValid?: (write: GatedWrite) => boolean): void {
     if (release !== undefined) this.#releases = withItem(this.#releases, release)
     if (isStillValid !== undefined) this.#checks = withItem(this.#checks, isStillValid)
-    this.#stage++
+    this.#gate++
     this.#enter()
   }
 
@@ -148,11 +148,11 @@ export class StagedWrite {
   #enter (): void {
     if (!this.isWanted()) return this.refuse(null)
     const { timer, waitFor, onResult } = this.#request
-    const stage = this.#stages[this.#stage]
-    if (stage !== undefined) {
-      const phase = timedPhases[stage.phase]
+    const gate = this.#gates[this.#gate]
+    if (gate !== undefined) {
+      const phase = timedPhases[gate.phase]
       if (phase !== timer.phase) timer.enter(phase)
-      return stage.admit(this)
+      return gate.admit(this)
     }
     if (!this.#checks.every((isStillValid) => isStillValid(this))) {
       this.#release()
@@ -160,7 +160,7 @@ export class StagedWrite {
       return this.start()
     }
     const group = this.#proposed.add()
-    this.#replica.propose(this.proposal, waitFor, timer, (result) => {
+    this.#runtime.propose(this.draft, waitFor, timer, (result) => {
       if (result.result !== 'appended') {
         this.#proposed.remove(group)
         this.#release()

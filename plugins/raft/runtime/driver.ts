@@ -1,6 +1,6 @@
 import { entryTypes } from '../core/index.ts'
 import type {
-  Configuration, Core, Entry, HardState, Message, ProposalRefusal, ProposedEntry, Ready, Snapshot, SoftState,
+  Configuration, Core, Entry, HardState, Message, ProposeRefusal, ProposedEntry, Ready, Snapshot, SoftState,
 } from '../core/index.ts'
 
 /** State to persist atomically. */
@@ -42,18 +42,18 @@ export interface DriverIo<Outcome> {
 /**
  * - `applied`: `outcome` is the result of the state machine.
  * - `lost`: another entry was committed at this index, so the proposed entry will never be committed.
- * - `refused`: the proposal had no effect.
+ * - `refused`: the request had no effect.
  * - `unknown`: a snapshot replaced the log at this index. Only the state machine knows the outcome.
  */
-export type ProposalOutcome<Outcome> =
+export type EntryOutcome<Outcome> =
   { result: 'applied', outcome: Outcome, index: number } |
   { result: 'lost' } |
-  { result: 'refused', reason: ProposalRefusal } |
+  { result: 'refused', reason: ProposeRefusal } |
   { result: 'unknown' }
 
-type OutcomeCallback<Outcome> = (outcome: ProposalOutcome<Outcome>) => void
+type OutcomeCallback<Outcome> = (outcome: EntryOutcome<Outcome>) => void
 
-interface QueuedProposal<Outcome> extends ProposedEntry {
+interface QueuedEntry<Outcome> extends ProposedEntry {
   onOutcome: OutcomeCallback<Outcome>
   onAppended: (() => void) | undefined
 }
@@ -67,19 +67,19 @@ export interface DriverOptions {
 }
 
 /**
- * Processes the output of the core in the correct order and reports the outcome of each proposal. All I/O is behind
+ * Processes the output of the core in the correct order and reports the outcome of each request. All I/O is behind
  * `DriverIo`, so the simulator runs the same code.
  */
 export class Driver<Outcome> {
   readonly core: Core
   readonly #io: DriverIo<Outcome>
   #diskTicksMax: number
-  #queue: QueuedProposal<Outcome>[] = []
+  #queue: QueuedEntry<Outcome>[] = []
   /**
-   * Proposals by log index. An index can have proposals of several terms if this node lost its leadership and became
+   * Requests by log index. An index can have requests of several terms if this node lost its leadership and became
    * leader again.
    */
-  readonly #proposals = new Map<number, { term: number, onOutcome: OutcomeCallback<Outcome> }[]>()
+  readonly #requests = new Map<number, { term: number, onOutcome: OutcomeCallback<Outcome> }[]>()
   /** Confirmed reads whose index is not applied yet. */
   #reads: { context: string, index: number }[] = []
   #ticks = 0
@@ -152,8 +152,8 @@ export class Driver<Outcome> {
   }
 
   #addProposal (index: number, term: number, onOutcome: OutcomeCallback<Outcome>): void {
-    const existing = this.#proposals.get(index)
-    if (existing === undefined) this.#proposals.set(index, [{ term, onOutcome }])
+    const existing = this.#requests.get(index)
+    if (existing === undefined) this.#requests.set(index, [{ term, onOutcome }])
     else existing.push({ term, onOutcome })
   }
 
@@ -233,13 +233,13 @@ export class Driver<Outcome> {
 
   #applied (entries: readonly Entry[], outcomes: readonly Outcome[]): void {
     this.core.applied(entries)
-    if (this.#proposals.size > 0) {
+    if (this.#requests.size > 0) {
       for (let position = 0; position < entries.length; position++) {
         const { index, term } = entries[position]!
-        const proposals = this.#proposals.get(index)
-        if (proposals === undefined) continue
-        this.#proposals.delete(index)
-        for (const { term: proposedTerm, onOutcome } of proposals) {
+        const requests = this.#requests.get(index)
+        if (requests === undefined) continue
+        this.#requests.delete(index)
+        for (const { term: proposedTerm, onOutcome } of requests) {
           onOutcome(proposedTerm === term ? { result: 'applied', outcome: outcomes[position]!, index } : { result: 'lost' })
         }
       }
@@ -248,10 +248,10 @@ export class Driver<Outcome> {
   }
 
   #restored (snapshotIndex: number): void {
-    for (const [index, proposals] of this.#proposals) {
+    for (const [index, requests] of this.#requests) {
       if (index > snapshotIndex) continue
-      this.#proposals.delete(index)
-      for (const { onOutcome } of proposals) onOutcome({ result: 'unknown' })
+      this.#requests.delete(index)
+      for (const { onOutcome } of requests) onOutcome({ result: 'unknown' })
     }
     this.#confirmReads()
   }

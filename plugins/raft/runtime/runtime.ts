@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto'
 import { addTimestamp, encodeOwnCommand } from '../../../model/command.ts'
 import { Problem } from '../../../model/problem.ts'
 import { nextTurn } from '../../../lib/slices.ts'
-import type { Proposal } from '../../../model/types.ts'
+import type { CommandDraft } from '../../../model/types.ts'
 import type { Database } from '../../../storage/database/database.ts'
 import {
   Core, encodeChange, entryTypes, type Configuration, type ConfigurationChange, type Message, type NodeId,
@@ -10,7 +10,7 @@ import {
 } from '../core/index.ts'
 import type { WriteAheadLog } from '../log/index.ts'
 import type { ClusterClock } from '../cluster-clock.ts'
-import type { ProposalResult, WaitFor } from '../requests/request-result.ts'
+import type { RequestResult, WaitFor } from '../requests/request-result.ts'
 import type { WriteTimer } from '../requests/write-timer.ts'
 import { Applier, type AppliedOutcome } from './applier.ts'
 import { CatchUpMonitor } from './catch-up-monitor.ts'
@@ -25,7 +25,7 @@ import { Persister } from './persister.ts'
 import { ReadBarriers } from './read-barriers.ts'
 import { WriteQueue, type EntryResult } from './write-queue.ts'
 
-export interface ReplicaOptions {
+export interface RuntimeOptions {
   nodeId: NodeId
   database: Database
   clock: ClusterClock
@@ -33,7 +33,7 @@ export interface ReplicaOptions {
   idempotencySeconds: number
   /** Log size that triggers a flush of the database and a compaction of the log. */
   flushLogBytes: number
-  /** Maximum size of all entries that wait for a quorum. Above this limit, new proposals are refused. */
+  /** Maximum size of all entries that wait for a quorum. Above this limit, new requests are refused. */
   uncommittedBytesMax: number
   /** A leader steps down if one write to the log takes longer. */
   diskSeconds: number
@@ -68,8 +68,8 @@ const learnerAppendsMax = 32
  * Runs the Raft core with a clock, the log, the database and the network. Work that arrives in one turn of the event
  * loop is batched: one log append, one message per peer, one database batch.
  */
-export class Replica {
-  readonly #options: ReplicaOptions
+export class Runtime {
+  readonly #options: RuntimeOptions
   readonly #core: Core
   readonly #driver: Driver<AppliedOutcome>
   readonly #persister: Persister
@@ -97,7 +97,7 @@ export class Replica {
   #failure: Error | null = null
   #closed = false
 
-  constructor (options: ReplicaOptions) {
+  constructor (options: RuntimeOptions) {
     const { nodeId, database, log } = options
     this.#options = options
     const onFailure = (error: Error): void => this.#fail(error)
@@ -287,25 +287,25 @@ export class Replica {
     return () => { this.#listeners.delete(listener) }
   }
 
-  /** Resolves to true when the condition holds. Resolves to false on timeout, or if the replica fails. */
+  /** Resolves to true when the condition holds. Resolves to false on timeout, or if the runtime fails. */
   waitFor (condition: () => boolean, timeoutMs: number): Promise<boolean> {
     return waitFor(this, condition, timeoutMs)
   }
 
   /** Proposes a command on the leader. `onResult` may never be called, because the outcome can stay unknown. */
   propose (
-    proposal: Proposal, waitFor: WaitFor, timer: WriteTimer, onResult: (result: ProposalResult) => void
+    draft: CommandDraft, waitFor: WaitFor, timer: WriteTimer, onResult: (result: RequestResult) => void
   ): void {
     timer.enter('disk')
     const { database, clock } = this.#options
-    if (proposal.kind === 'write') {
+    if (draft.kind === 'write') {
       const { refusal } = clock
       if (refusal !== null) return onResult({ result: 'refused', problem: refusal })
-      database.prefetch(proposal)
-      this.#writes.add({ proposal, waitFor, timer, onResult })
+      database.prefetch(draft)
+      this.#writes.add({ draft, waitFor, timer, onResult })
     } else {
       const { timestamp } = clock
-      this.#proposeEntry(encodeOwnCommand(addTimestamp(proposal, timestamp, timestamp)), onResult)
+      this.#proposeEntry(encodeOwnCommand(addTimestamp(draft, timestamp, timestamp)), onResult)
     }
     this.#scheduleTurn()
   }
@@ -492,9 +492,9 @@ export class Replica {
   }
 }
 
-/** Implements `Replica.waitFor`. */
+/** Implements `Runtime.waitFor`. */
 export function waitFor (
-  replica: Pick<Replica, 'watch' | 'failure'>, condition: () => boolean, timeoutMs: number
+  runtime: Pick<Runtime, 'watch' | 'failure'>, condition: () => boolean, timeoutMs: number
 ): Promise<boolean> {
   if (condition()) return Promise.resolve(true)
   return new Promise((resolve) => {
@@ -504,8 +504,8 @@ export function waitFor (
       resolve(result)
     }
     const timer = timeoutMs === Infinity ? undefined : setTimeout(() => end(condition()), timeoutMs)
-    const unwatch = replica.watch(() => {
-      if (condition() || replica.failure !== null) end(condition())
+    const unwatch = runtime.watch(() => {
+      if (condition() || runtime.failure !== null) end(condition())
     })
   })
 }

@@ -3,7 +3,7 @@ import type { Database } from '../../../storage/database/database.ts'
 import { allVoters, type NodeId } from '../core/index.ts'
 import { DataDirectoryError } from '../data-directory.ts'
 import type { WriteAheadLog } from '../log/index.ts'
-import type { Replica } from './runtime.ts'
+import type { Runtime } from './runtime.ts'
 
 /** @throws DataDirectoryError if the log and the database do not match, because acknowledged writes may be lost */
 export function assertLogMatchesDatabase (database: Database, log: WriteAheadLog): void {
@@ -27,11 +27,11 @@ export function assertLogMatchesDatabase (database: Database, log: WriteAheadLog
 
 export interface ReplayOptions {
   nodeId: NodeId
-  replica: Replica
+  runtime: Runtime
   database: Database
   log: WriteAheadLog
   logger: FastifyBaseLogger
-  /** Commit index in the log's hard state before the replica started. */
+  /** Commit index in the log's hard state before the runtime started. */
   commit: number
 }
 
@@ -41,18 +41,18 @@ const progressIntervalMs = 5000
  * Applies the committed entries that the database does not contain, and logs the progress. On a sole voter, all entries
  * count as committed, and the node is the leader when the promise resolves.
  *
- * @throws the failure of the replica
+ * @throws the failure of the runtime
  */
-export async function replayLog ({ nodeId, replica, database, log, logger, commit }: ReplayOptions): Promise<void> {
+export async function replayLog ({ nodeId, runtime, database, log, logger, commit }: ReplayOptions): Promise<void> {
   const progress = setInterval(() => {
     logger.info({ applied: database.applied.index, lastIndex: log.lastIndex }, 'replaying log')
   }, progressIntervalMs)
   progress.unref()
-  await replica.waitFor(() => database.applied.index >= commit, Infinity)
-  const voters = allVoters(replica.configuration)
+  await runtime.waitFor(() => database.applied.index >= commit, Infinity)
+  const voters = allVoters(runtime.configuration)
   if (voters.length === 1 && voters[0] === nodeId) {
-    await replica.waitFor(() => replica.isLeader && database.applied.term === replica.status.term, Infinity)
+    await runtime.waitFor(() => runtime.isLeader && database.applied.term === runtime.status.term, Infinity)
   }
   clearInterval(progress)
-  if (replica.failure !== null) throw replica.failure
+  if (runtime.failure !== null) throw runtime.failure
 }

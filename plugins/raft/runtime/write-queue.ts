@@ -1,20 +1,20 @@
 import { addTimestamp, encodeOwnCommand } from '../../../model/command.ts'
 import { needsExpiryClock } from '../../../model/expiry.ts'
 import { stepBytesOf } from '../../../model/proposal-record.ts'
-import type { Command, Operation, Outcome, WriteCommand, WriteProposal } from '../../../model/types.ts'
-import type { ProposalResult, WaitFor } from '../requests/request-result.ts'
+import type { Command, Operation, Outcome, WriteCommand, WriteDraft } from '../../../model/types.ts'
+import type { RequestResult, WaitFor } from '../requests/request-result.ts'
 import type { WriteTimer } from '../requests/write-timer.ts'
 
 export interface QueuedWrite {
-  proposal: WriteProposal
+  draft: WriteDraft
   waitFor: WaitFor
   timer: WriteTimer
-  onResult: (result: ProposalResult) => void
+  onResult: (result: RequestResult) => void
 }
 
 /** The result of a log entry, with the `performance.now()` times at which it was durable and committed. */
 export type EntryResult =
-  Exclude<ProposalResult, { result: 'applied' }> |
+  Exclude<RequestResult, { result: 'applied' }> |
   { result: 'applied', index: number, outcome: Outcome, durableAt: number | undefined, committedAt: number | undefined }
 
 export interface WriteQueueOptions {
@@ -44,7 +44,7 @@ const gatherMs = 5
 export class WriteQueue {
   readonly #options: WriteQueueOptions
   #writes: QueuedWrite[] = []
-  /** Number of writes in the last proposal. */
+  /** Number of writes in the last request. */
   #lastCount = 0
   /** Number of waiting writes at the last call of `proposeIfDue`. */
   #seenCount = 0
@@ -92,14 +92,14 @@ export class WriteQueue {
     const timestamp = now()
     let [group, commands, bytes]: [QueuedWrite[], WriteCommand[], number] = [[], [], 0]
     for (const write of writes) {
-      const { proposal } = write
+      const { draft } = write
       // The state machine would reject the write.
-      if (proposal.receipt !== undefined && timestamp > proposal.receipt.deadline) {
+      if (draft.receipt !== undefined && timestamp > draft.receipt.deadline) {
         write.onResult({ result: 'expired', now: timestamp })
         continue
       }
-      const command = addTimestamp(proposal, timestamp, timestamp + idempotencySeconds * 1000)
-      if (needsExpiryClock(proposal)) {
+      const command = addTimestamp(draft, timestamp, timestamp + idempotencySeconds * 1000)
+      if (needsExpiryClock(draft)) {
         const expiryClock = this.#options.expiryClock()
         // The router then tries again.
         if (expiryClock === null) {
@@ -110,8 +110,8 @@ export class WriteQueue {
       }
       group.push(write)
       commands.push(command)
-      bytes += sizeOf(proposal.compare) + sizeOf(proposal.then) + sizeOf(proposal.else ?? [])
-      bytes += stepBytesOf(proposal.step)
+      bytes += sizeOf(draft.compare) + sizeOf(draft.then) + sizeOf(draft.else ?? [])
+      bytes += stepBytesOf(draft.step)
       if (bytes < entryBytesMax) continue
       this.#propose(group, commands, timestamp)
       ;[group, commands, bytes] = [[], [], 0]

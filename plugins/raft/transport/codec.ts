@@ -116,10 +116,10 @@ export function decodeMessage (bytes: Buffer): Message {
  * Socket reads return buffers of up to 64 KiB. A message that uses less than this share of its buffer is copied, so
  * that the buffer can be freed.
  */
-const bufferShareMin = 1 / 8
+const bufferFractionMin = 1 / 8
 
 function detachSmall (bytes: Buffer): Buffer {
-  return bytes.length < bytes.buffer.byteLength * bufferShareMin ? Buffer.from(bytes) : bytes
+  return bytes.length < bytes.buffer.byteLength * bufferFractionMin ? Buffer.from(bytes) : bytes
 }
 
 function readMessage (input: WireReader): Message {

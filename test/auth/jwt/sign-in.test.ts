@@ -1,7 +1,7 @@
 import type { ServerResponse } from 'node:http'
 import t, { test, type Test } from 'tap'
 import { versionRefusal } from '../../../model/cluster-version.ts'
-import type { Proposal } from '../../../model/types.ts'
+import type { CommandDraft } from '../../../model/types.ts'
 import { offlineParameters, scopeOf } from '../../../plugins/auth/jwt/dialects.ts'
 import { startIssuer } from '../../support/issuer.ts'
 import { matches } from '../../support/matches.ts'
@@ -107,7 +107,7 @@ test('adds claims from the userinfo endpoint to one token, if the issuer has the
 })
 
 test('the setting userinfo needs cluster version 3', async (t) => {
-  const proposals: Proposal[] = []
+  const proposals: CommandDraft[] = []
   const { raft } = node.app
   const propose = raft.propose.bind(raft)
   t.capture(raft, 'propose', (...args: Parameters<typeof propose>) => {

@@ -36,7 +36,7 @@ export class TranscriptNode {
       applied,
       electionTicks,
       heartbeatTicks,
-      forwardProposals: true,
+      forwardToLeader: true,
       emptyMayVote: true,
       applyUnstable: !asyncStorage,
       appendBytesMax: Infinity,

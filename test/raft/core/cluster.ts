@@ -1,6 +1,6 @@
 import { emptyConfiguration, encodeChange, entryTypes } from '../../../plugins/raft/core/index.ts'
 import type {
-  ConfigurationChange, MemberChange, Message, MessageType, NodeId, ProposalResult, Status,
+  ConfigurationChange, MemberChange, Message, MessageType, NodeId, ProposeResult, Status,
 } from '../../../plugins/raft/core/index.ts'
 import { Node } from './node.ts'
 import type { InitialState, Tuning } from './node.ts'
@@ -60,12 +60,12 @@ export class Cluster {
     for (const id of ids) this.node(id).run((core) => { core.forgetLeader() })
   }
 
-  propose (id: NodeId, ...texts: string[]): ProposalResult {
+  propose (id: NodeId, ...texts: string[]): ProposeResult {
     const entries = texts.map((text) => ({ type: entryTypes.command, data: Buffer.from(text) }))
     return this.node(id).run((core) => core.propose(entries))
   }
 
-  change (id: NodeId, changes: MemberChange[], transition: ConfigurationChange['transition'] = 'auto'): ProposalResult {
+  change (id: NodeId, changes: MemberChange[], transition: ConfigurationChange['transition'] = 'auto'): ProposeResult {
     const data = encodeChange({ transition, changes })
     return this.node(id).run((core) => core.propose([{ type: entryTypes.configuration, data }]))
   }

@@ -86,7 +86,7 @@ export class Node {
     const kept = this.#kept
     this.#machine = kept
     this.#core = new Core({
-      forwardProposals: true,
+      forwardToLeader: true,
       random: () => 0,
       incarnation: `life-${++this.#starts}`,
       trace: (event) => { this.events.push(event) },

@@ -7,7 +7,7 @@ function leader (
 ): { options: LeadershipTransferOptions, attempts: () => number, listeners: ReadonlySet<() => void> } {
   let attempts = 0
   const listeners = new Set<() => void>()
-  const replica = {
+  const runtime = {
     leader: 'self',
     isLeader: true,
     failure: null,
@@ -18,13 +18,13 @@ function leader (
     },
     transferLeadership (to: string) {
       if (++attempts !== succeedsAt) return
-      replica.leader = to
-      replica.isLeader = false
+      runtime.leader = to
+      runtime.isLeader = false
       for (const listener of listeners) listener()
     },
   }
   const database = { nodes: null as never, settings: { electionMs: 20 } as LeadershipTransferOptions['database']['settings'] }
-  return { options: { replica, database, nodeId: 'self', to: 'transferee' }, attempts: () => attempts, listeners }
+  return { options: { runtime, database, nodeId: 'self', to: 'transferee' }, attempts: () => attempts, listeners }
 }
 
 test('retries a transfer once if the transferee could not campaign', async (t) => {

@@ -1,7 +1,7 @@
 import { test } from 'tap'
 import { LostMemberRemoval } from '../../../plugins/raft/membership/lost-member-removal.ts'
 import type { MemberView } from '../../../plugins/raft/node-options.ts'
-import type { Proposal } from '../../../model/types.ts'
+import type { CommandDraft } from '../../../model/types.ts'
 import { matches } from '../../support/matches.ts'
 
 type Options = ConstructorParameters<typeof LostMemberRemoval>[0]
@@ -15,15 +15,15 @@ function member (id: string, connected: boolean | null, state = 'voter'): Member
  * exists.
  */
 function leader (options: Partial<Options> = {}) {
-  const removed: Proposal[] = []
+  const removed: CommandDraft[] = []
   const warnings: object[] = []
   const removal = new LostMemberRemoval({
     seconds: 1000,
     isGone: async (id) => id === 'c',
     isLeader: () => true,
     members: () => [member('a', null), member('b', true), member('c', false)],
-    propose: async (proposal) => {
-      removed.push(proposal)
+    propose: async (draft) => {
+      removed.push(draft)
       return { ok: true } as Awaited<ReturnType<Options['propose']>>
     },
     log: { warn: (facts: object, message: string) => { warnings.push({ ...facts, message }) } } as Options['log'],

@@ -14,7 +14,7 @@ const [a, b] = ['a'.repeat(16), 'b'.repeat(16)]
 function build (more: Partial<PeerDispatcherOptions>): { dispatcher: PeerDispatcher, reports: [string, boolean][] } {
   const reports: [string, boolean][] = []
   const dispatcher = new PeerDispatcher({
-    replica: () => ({
+    runtime: () => ({
       leader: a,
       step: () => {},
       flushNow: () => {},
@@ -37,7 +37,7 @@ t.test('reports an installed snapshot to the next leader if the first request fa
   const requested: string[] = []
   const leaders = [a, null, b]
   const { dispatcher } = build({
-    replica: () => ({
+    runtime: () => ({
       leader: leaders.shift() ?? null,
       step: () => {},
       flushNow: () => {},
@@ -87,7 +87,7 @@ t.test('stops reporting a snapshot when the node applies newer entries or shuts 
   await reporting
 })
 
-t.test('passes snapshot reports and the id of their sender to the replica', async (t) => {
+t.test('passes snapshot reports and the id of their sender to the runtime', async (t) => {
   const { dispatcher, reports } = build({})
   await dispatcher.answer(b, methods.snapshotInstalled, Buffer.alloc(0))
   await dispatcher.answer(b, methods.snapshotFailed, Buffer.alloc(0))

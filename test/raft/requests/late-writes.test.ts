@@ -2,11 +2,11 @@ import { test, type Test } from 'tap'
 import { Problem } from '../../../model/problem.ts'
 import type { Receipt, WriteCommand } from '../../../model/types.ts'
 import { decodeForwarded, encodeResult } from '../../../plugins/raft/requests/forwarding.ts'
-import type { ProposalResult } from '../../../plugins/raft/requests/request-result.ts'
+import type { RequestResult } from '../../../plugins/raft/requests/request-result.ts'
 import { ClusterClock } from '../../../plugins/raft/cluster-clock.ts'
 import { ReceiptIssuer } from '../../../plugins/raft/requests/receipts.ts'
 import { Router } from '../../../plugins/raft/requests/router.ts'
-import type { Replica } from '../../../plugins/raft/runtime/runtime.ts'
+import type { Runtime } from '../../../plugins/raft/runtime/runtime.ts'
 import { PeerError } from '../../../plugins/raft/transport/index.ts'
 import { Database } from '../../../storage/database/database.ts'
 import { matches } from '../../support/matches.ts'
@@ -14,13 +14,13 @@ import { MemoryStore } from '../../support/store/memory-store.ts'
 
 const write = { kind: 'write' as const, compare: [], then: [{ type: 'put' as const }] }
 const keyed = { ...write, idempotency: { key: 'k', fingerprint: Buffer.alloc(16) } }
-const rejectedAsExpired: ProposalResult = {
+const rejectedAsExpired: RequestResult = {
   result: 'applied', index: 0, outcome: { ok: false, code: 'WRITE_EXPIRED', params: { deadline: '' }, revision: 0 },
 }
-const committed: ProposalResult = {
+const committed: RequestResult = {
   result: 'applied', index: 0, outcome: { ok: true, branch: 'then', written: [], revision: 1 },
 }
-const notLeader: ProposalResult = { result: 'not-leader' }
+const notLeader: RequestResult = { result: 'not-leader' }
 const hourMs = 3_600_000
 
 /**
@@ -28,7 +28,7 @@ const hourMs = 3_600_000
  * breaks after the request.
  */
 async function follower (
-  t: Test, results: (ProposalResult | null)[], leaderWaitSeconds = 60
+  t: Test, results: (RequestResult | null)[], leaderWaitSeconds = 60
 ): Promise<{ router: Router, receipts: Receipt[] }> {
   const database = await Database.open(new MemoryStore())
   const receipts: Receipt[] = []
@@ -39,7 +39,7 @@ async function follower (
     receipts: new ReceiptIssuer({ database, clock, retentionSeconds: 60 }),
     transport: {
       async request (_leader, _method, body) {
-        receipts.push((decodeForwarded(body).proposal as WriteCommand).receipt!)
+        receipts.push((decodeForwarded(body).draft as WriteCommand).receipt!)
         const result = results.shift()!
         if (result === null) throw new PeerError('the connection broke', true)
         return encodeResult(result)
@@ -52,7 +52,7 @@ async function follower (
     slowWrites: { limitMs: Infinity, add: () => {} },
   })
   t.teardown(() => router.close())
-  router.attach({ isLeader: false, leader: 'another', watch: () => () => {} } as unknown as Replica, () => null)
+  router.attach({ isLeader: false, leader: 'another', watch: () => () => {} } as unknown as Runtime, () => null)
   return { router, receipts }
 }
 

@@ -1,12 +1,12 @@
 import t, { type Test } from 'tap'
 import { Problem } from '../../../model/problem.ts'
-import type { Outcome, Proposal } from '../../../model/types.ts'
+import type { Outcome, CommandDraft } from '../../../model/types.ts'
 import { decodeForwarded, encodeResult } from '../../../plugins/raft/requests/forwarding.ts'
-import type { ProposalResult } from '../../../plugins/raft/requests/request-result.ts'
+import type { RequestResult } from '../../../plugins/raft/requests/request-result.ts'
 import { ClusterClock } from '../../../plugins/raft/cluster-clock.ts'
 import { ReceiptIssuer } from '../../../plugins/raft/requests/receipts.ts'
 import { Router } from '../../../plugins/raft/requests/router.ts'
-import type { Replica } from '../../../plugins/raft/runtime/runtime.ts'
+import type { Runtime } from '../../../plugins/raft/runtime/runtime.ts'
 import { PeerError } from '../../../plugins/raft/transport/index.ts'
 import { Database } from '../../../storage/database/database.ts'
 import { matches } from '../../support/matches.ts'
@@ -16,14 +16,14 @@ import { waitFor } from '../../support/wait-for.ts'
 const outcome: Outcome = { ok: true, branch: 'then', written: [], revision: 7 }
 const expired: Outcome = { ok: false, code: 'WRITE_EXPIRED', params: { deadline: '' }, revision: 0 }
 
-const plain: Proposal = { kind: 'write', compare: [], then: [{ type: 'put', data: Buffer.from('1') }] }
+const plain: CommandDraft = { kind: 'write', compare: [], then: [{ type: 'put', data: Buffer.from('1') }] }
 /** A write with an idempotency key. The state machine applies the write only once. */
-const keyed: Proposal = { ...plain, idempotency: { key: 'k', fingerprint: Buffer.alloc(16) } }
+const keyed: CommandDraft = { ...plain, idempotency: { key: 'k', fingerprint: Buffer.alloc(16) } }
 
 interface ForwardedCall {
   to: string
-  proposal: Proposal
-  respond: (result: ProposalResult) => void
+  draft: CommandDraft
+  respond: (result: RequestResult) => void
   fail: (error: Error) => void
 }
 
@@ -31,21 +31,21 @@ interface ForwardedCall {
 async function build (t: Test, leaderWaitSeconds = 30, isOpen = true): Promise<{
   router: Router
   calls: ForwardedCall[]
-  local: ((result: ProposalResult) => void)[]
+  local: ((result: RequestResult) => void)[]
   setLeader: (leader: string | null) => void
 }> {
   const database = await Database.open(new MemoryStore())
   const calls: ForwardedCall[] = []
-  const local: ((result: ProposalResult) => void)[] = []
+  const local: ((result: RequestResult) => void)[] = []
   let notify = (): void => {}
-  const replica = {
+  const runtime = {
     leader: 'a' as string | null,
     isLeader: false,
     watch: (listener: () => void) => {
       notify = listener
       return () => {}
     },
-    propose: (_proposal: Proposal, _waitFor: string, _timer: unknown, onResult: (result: ProposalResult) => void) => {
+    propose: (_proposal: CommandDraft, _waitFor: string, _timer: unknown, onResult: (result: RequestResult) => void) => {
       local.push(onResult)
     },
   }
@@ -56,8 +56,8 @@ async function build (t: Test, leaderWaitSeconds = 30, isOpen = true): Promise<{
     receipts: new ReceiptIssuer({ database, clock, retentionSeconds: 60 }),
     transport: {
       request: (to, _method, body) => new Promise((resolve, reject) => {
-        const respond = (result: ProposalResult): void => resolve(encodeResult(result))
-        calls.push({ to, proposal: decodeForwarded(body).proposal, respond, fail: reject })
+        const respond = (result: RequestResult): void => resolve(encodeResult(result))
+        calls.push({ to, draft: decodeForwarded(body).draft, respond, fail: reject })
       }),
     },
     writesPendingMax: 10,
@@ -66,12 +66,12 @@ async function build (t: Test, leaderWaitSeconds = 30, isOpen = true): Promise<{
     noLeaderReason: () => 'a test',
     slowWrites: { limitMs: Infinity, add: () => {} },
   })
-  router.attach(replica as unknown as Replica, () => null)
+  router.attach(runtime as unknown as Runtime, () => null)
   if (isOpen) router.pipeline.open()
   t.teardown(() => router.close())
   const setLeader = (leader: string | null): void => {
-    replica.leader = leader
-    replica.isLeader = leader === 'self'
+    runtime.leader = leader
+    runtime.isLeader = leader === 'self'
     notify()
   }
   return { router, calls, local, setLeader }
@@ -108,7 +108,7 @@ t.test('immediately sends a pending write with an idempotency key to a new leade
   setLeader('b')
   t.equal(calls.length, 2)
   t.equal(calls[1]!.to, 'b')
-  matches(t, calls[1]!.proposal, { idempotency: { key: 'k' } })
+  matches(t, calls[1]!.draft, { idempotency: { key: 'k' } })
   calls[0]!.respond({ result: 'not-leader' })
   await new Promise(setImmediate)
   t.equal(calls.length, 2, 'ignores a late response without an outcome')
@@ -167,11 +167,11 @@ t.test('proposes nothing on the leader until the pipeline is open', async (t) =>
   const { router, local, setLeader } = await build(t, 30, false)
   setLeader('self')
   const own = [router.propose(plain), router.propose({ kind: 'forget' })]
-  const forwarded = router.answer({ proposal: plain, waitFor: 'applied', origin: undefined })
+  const forwarded = router.answer({ draft: plain, waitFor: 'applied', origin: undefined })
   t.equal(local.length, 0)
   t.equal((await forwarded).result, 'not-leader')
   router.pipeline.open()
-  await waitFor(() => local.length === 2, 'the proposals of this node')
+  await waitFor(() => local.length === 2, 'the drafts of this node')
   for (const respond of local) respond({ result: 'applied', index: 0, outcome })
   t.strictSame(await Promise.all(own), [outcome, outcome])
 })

@@ -2,7 +2,7 @@ import t from 'tap'
 import fc from 'fast-check'
 import { emptyConfiguration, entryTypes } from '../../../plugins/raft/core/index.ts'
 import type { Message } from '../../../plugins/raft/core/index.ts'
-import type { ProposalOutcome } from '../../../plugins/raft/runtime/driver.ts'
+import type { EntryOutcome } from '../../../plugins/raft/runtime/driver.ts'
 import { matches } from '../../support/matches.ts'
 import { DrivenNode, Drivers } from './drivers.ts'
 
@@ -79,7 +79,7 @@ t.test('does not sync the disk when only the commit index changed', async (t) =>
   matches(t, commits.at(-1), { request: { hardState: { commit: 2 }, mustSync: false } })
 })
 
-t.test('reports the result of the state machine for a proposal', async (t) => {
+t.test('reports the result of the state machine for a draft', async (t) => {
   const cluster = new Drivers()
   cluster.elect('1')
   const outcomes = cluster.node('1').propose('x')
@@ -88,11 +88,11 @@ t.test('reports the result of the state machine for a proposal', async (t) => {
   matches(t, outcomes, [{ result: 'applied', outcome: 'x' }])
 })
 
-t.test('refuses a proposal when there is no leader', async (t) => {
+t.test('refuses a draft when there is no leader', async (t) => {
   t.strictSame(new Drivers().node('1').propose('x'), [{ result: 'refused', reason: 'no-leader' }])
 })
 
-t.test('reports a proposal as lost when another entry is committed at its index', async (t) => {
+t.test('reports a draft as lost when another entry is committed at its index', async (t) => {
   const cluster = new Drivers()
   cluster.elect('1')
   cluster.isolated = '1'
@@ -108,7 +108,7 @@ t.test('reports a proposal as lost when another entry is committed at its index'
   t.strictSame(cluster.node('1').texts, ['', '', 'y'])
 })
 
-t.test('reports no outcome for a proposal that may still be committed', async (t) => {
+t.test('reports no outcome for a draft that may still be committed', async (t) => {
   const cluster = new Drivers()
   cluster.elect('1')
   const outcomes = cluster.node('1').propose('x')
@@ -129,7 +129,7 @@ t.test('reports no outcome for a proposal that may still be committed', async (t
   matches(t, second, [{ result: 'applied', outcome: 'y' }])
 })
 
-t.test('reports an unknown outcome when a snapshot covers the index of a proposal', async (t) => {
+t.test('reports an unknown outcome when a snapshot covers the index of a draft', async (t) => {
   const cluster = new Drivers()
   cluster.elect('1')
   cluster.isolated = '1'
@@ -280,13 +280,13 @@ function checkPromises (node: DrivenNode): void {
 t.test('sends terms and acknowledgements only after the disk write', async () => {
   fc.assert(fc.property(fc.array(step, { maxLength: 150 }), (steps) => {
     const cluster = new Drivers()
-    const proposals: { text: string, outcomes: ProposalOutcome<string>[] }[] = []
+    const drafts: { text: string, outcomes: EntryOutcome<string>[] }[] = []
     for (const next of [{ do: 'campaign' as const, node: 0 }, ...steps]) {
       if (next.do === 'deliver') cluster.deliver(cluster.wire.length > 0 ? next.at % cluster.wire.length : 0)
       else if (next.do === 'lose') cluster.wire.splice(next.at, 1)
       else if (next.do === 'propose') {
-        const text = `proposal ${proposals.length}`
-        proposals.push({ text, outcomes: cluster.nodes[next.node]!.propose(text) })
+        const text = `draft ${drafts.length}`
+        drafts.push({ text, outcomes: cluster.nodes[next.node]!.propose(text) })
       } else if (next.do === 'persist') cluster.nodes[next.node]!.persistOne()
       else if (next.do === 'apply') cluster.nodes[next.node]!.applyOne()
       else cluster.nodes[next.node]!.run(({ core }) => { core.campaign() })
@@ -308,7 +308,7 @@ t.test('sends terms and acknowledgements only after the disk write', async () =>
     for (const node of others) {
       if (node.texts.join() !== first!.texts.join()) throw new Error(`${first!.texts} differs from ${node.texts}`)
     }
-    for (const { text, outcomes } of proposals) {
+    for (const { text, outcomes } of drafts) {
       if (outcomes.length !== 1) throw new Error(`${text}: ${JSON.stringify(outcomes)}`)
       const times = first!.texts.filter((applied) => applied === text).length
       const expected = outcomes[0]!.result === 'applied' ? 1 : 0

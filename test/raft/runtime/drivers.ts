@@ -1,7 +1,7 @@
 import { Core, emptyConfiguration, entryTypes } from '../../../plugins/raft/core/index.ts'
 import type { Configuration, Message, NodeId } from '../../../plugins/raft/core/index.ts'
 import { Driver } from '../../../plugins/raft/runtime/driver.ts'
-import type { ApplyRequest, DriverIo, PersistRequest, ProposalOutcome } from '../../../plugins/raft/runtime/driver.ts'
+import type { ApplyRequest, DriverIo, PersistRequest, EntryOutcome } from '../../../plugins/raft/runtime/driver.ts'
 import type { Tuning } from '../core/node.ts'
 import { MemoryLog } from '../support/memory-log.ts'
 
@@ -97,8 +97,8 @@ export class DrivenNode implements DriverIo<string> {
     this.driver.processPending()
   }
 
-  propose (text: string): ProposalOutcome<string>[] {
-    const outcomes: ProposalOutcome<string>[] = []
+  propose (text: string): EntryOutcome<string>[] {
+    const outcomes: EntryOutcome<string>[] = []
     this.run((driver) => { driver.propose(Buffer.from(text), (outcome) => { outcomes.push(outcome) }) })
     return outcomes
   }

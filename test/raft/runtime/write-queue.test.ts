@@ -1,8 +1,8 @@
 import t from 'tap'
 import { decodeCommand } from '../../../model/command.ts'
-import type { Outcome, WriteProposal } from '../../../model/types.ts'
+import type { Outcome, WriteDraft } from '../../../model/types.ts'
 import { WriteQueue, type EntryResult } from '../../../plugins/raft/runtime/write-queue.ts'
-import type { ProposalResult, WaitFor } from '../../../plugins/raft/requests/request-result.ts'
+import type { RequestResult, WaitFor } from '../../../plugins/raft/requests/request-result.ts'
 import { WriteTimer } from '../../../plugins/raft/requests/write-timer.ts'
 import { waitFor } from '../../support/wait-for.ts'
 
@@ -18,7 +18,7 @@ interface Built {
   queue: WriteQueue
   proposed: Proposed[]
   /** Adds a write and returns a list that receives its results. */
-  add: (key: string, options?: Added) => ProposalResult[]
+  add: (key: string, options?: Added) => RequestResult[]
 }
 
 function build (): Built {
@@ -30,15 +30,15 @@ function build (): Built {
     wake: () => { setImmediate(() => queue.proposeIfDue()) },
     propose: (data, onResult, onAppended) => { proposed.push({ data, onResult, onAppended }) },
   })
-  const add = (key: string, { bytes = 1, deadline = now, waitFor = 'applied' }: Added = {}): ProposalResult[] => {
-    const results: ProposalResult[] = []
-    const proposal: WriteProposal = {
+  const add = (key: string, { bytes = 1, deadline = now, waitFor = 'applied' }: Added = {}): RequestResult[] => {
+    const results: RequestResult[] = []
+    const draft: WriteDraft = {
       kind: 'write',
       compare: [],
       then: [{ type: 'put', tenant: 'a', collection: 'c', key, data: Buffer.alloc(bytes, '1') }],
       receipt: { id: Buffer.alloc(10), deadline, keptUntil: deadline, isDeduplicated: false },
     }
-    queue.add({ proposal, waitFor, timer: new WriteTimer(), onResult: (result) => { results.push(result) } })
+    queue.add({ draft, waitFor, timer: new WriteTimer(), onResult: (result) => { results.push(result) } })
     return results
   }
   return { queue, proposed, add }
@@ -124,8 +124,8 @@ t.test('proposes a single write at once, and gathers writes during an unfinished
 
 t.test('counts both branches of a transaction towards the size of an entry', async (t) => {
   const { queue, proposed, add } = build()
-  const proposal: WriteProposal = { kind: 'write', compare: [], then: [], else: [{ type: 'put', data: Buffer.alloc(300_000, '1') }] }
-  queue.add({ proposal, waitFor: 'applied', timer: new WriteTimer(), onResult: () => {} })
+  const draft: WriteDraft = { kind: 'write', compare: [], then: [], else: [{ type: 'put', data: Buffer.alloc(300_000, '1') }] }
+  queue.add({ draft, waitFor: 'applied', timer: new WriteTimer(), onResult: () => {} })
   add('small')
   queue.proposeAll()
   t.equal(proposed.length, 2)

@@ -1,6 +1,6 @@
 import type { Consumer } from '../../../model/consumer.ts'
 import type { ProposalRecord } from '../../../model/proposal-record.ts'
-import type { Operation, Proposal, SingleCommand } from '../../../model/types.ts'
+import type { Operation, CommandDraft, SingleCommand } from '../../../model/types.ts'
 import type { SurveyRange } from '../../../plugins/consumers/tenant-survey.ts'
 import { stepWrite } from '../../../plugins/proposals/step-writes.ts'
 import type { Database } from '../../../storage/database/database.ts'
@@ -89,7 +89,7 @@ export class RolloutClient {
     leader.requestWrite(command, () => this.#busyTerms.delete(term))
   }
 
-  async #nextRequest (database: Database): Promise<Proposal | null> {
+  async #nextRequest (database: Database): Promise<CommandDraft | null> {
     const { random, faultsEnded, events } = this.#env
     const [record] = database.proposals.active.values()
     if (record?.rollout!.isHeld === true && random.chance(0.1)) return decision(record, 'resumed')
@@ -104,10 +104,10 @@ export class RolloutClient {
     return startProposal(database, [put(parent, 'contested', value), put(parent, 'undisturbed', value)], stages)
   }
 
-  #interference (record: ProposalRecord): Proposal | null {
+  #interference (record: ProposalRecord): CommandDraft | null {
     const { random } = this.#env
     const ring = `${parent}/${random.pick(rings)}`
-    return random.weighted<Proposal | null>([
+    return random.weighted<CommandDraft | null>([
       [300, null],
       [8, decision(record, 'paused')],
       [1, decision(record, 'aborted')],
@@ -127,11 +127,11 @@ function put (tenant: string, key: string, value: unknown): Operation {
   return { type: 'put', tenant, collection, key, data: Buffer.from(JSON.stringify(value)) }
 }
 
-function write (...then: Operation[]): Proposal {
+function write (...then: Operation[]): CommandDraft {
   return { kind: 'write', compare: [], then }
 }
 
-function decision (record: ProposalRecord, type: 'paused' | 'resumed' | 'aborted'): Proposal {
+function decision (record: ProposalRecord, type: 'paused' | 'resumed' | 'aborted'): CommandDraft {
   const { isHeld, ...rollout } = record.rollout!
   return stepWrite(record, {
     state: type === 'resumed' ? 'running' : type,

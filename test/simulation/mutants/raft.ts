@@ -162,7 +162,7 @@ export const raftMutants: readonly Mutant[] = [
     mistake: 7,
     edits: [{
       file: 'plugins/raft/core/leader.ts',
-      find: '  appendProposals(raft, [{ type: entryTypes.command, data: Buffer.alloc(0) }])\n',
+      find: '  appendProposed(raft, [{ type: entryTypes.command, data: Buffer.alloc(0) }])\n',
       replace: '',
     }],
     seed: 1,

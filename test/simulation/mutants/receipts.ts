@@ -78,7 +78,7 @@ export const receiptMutants: readonly Mutant[] = [
     edits: [{
       file: 'storage/apply/command.ts',
       find: '  if (expired !== null) return expired\n  const outcome = execute()',
-      replace: '  if (expired !== null) {\n    storeRequest(staging, name, row, { fingerprint: noFingerprint, expiresAt: receipt.keptUntil, ' +
+      replace: '  if (expired !== null) {\n    storeRequest(workspace, name, row, { fingerprint: noFingerprint, expiresAt: receipt.keptUntil, ' +
         'outcome: { ok: true, branch: \'then\', written: [], revision: expired.revision } })\n    return expired\n  }\n' +
         '  const outcome = execute()',
     }],
@@ -89,8 +89,8 @@ export const receiptMutants: readonly Mutant[] = [
     mistake: 14,
     edits: [{
       file: 'storage/apply/command.ts',
-      find: 'advanceClocks(staging.position, command.timestamp)',
-      replace: 'if (command.kind !== \'forget\') advanceClocks(staging.position, command.timestamp)',
+      find: 'advanceClocks(workspace.position, command.timestamp)',
+      replace: 'if (command.kind !== \'forget\') advanceClocks(workspace.position, command.timestamp)',
     }],
     seed: 88,
   },

@@ -34,11 +34,11 @@ export const rolloutMutants: readonly Mutant[] = [
     mistake: 27,
     edits: [{
       file: step,
-      find: '...overrideDeletions(staging, rollout!),',
+      find: '...overrideDeletions(workspace, rollout!),',
       // Selects the overrides by the names of their keys, and not by the lease.
-      replace: `...!isAbort ? overrideDeletions(staging, rollout) : rollout.stages.flatMap(({ rings: [ring] }) => (
-        [...staging.catalog.tenantById(ring.id).collections.values()].flatMap(({ id, name }) => ['contested', 'undisturbed']
-          .filter((key) => staging.keyState({ tenant: ring.id, collection: id, key }).dataBytes > 0)
+      replace: `...!isAbort ? overrideDeletions(workspace, rollout) : rollout.stages.flatMap(({ rings: [ring] }) => (
+        [...workspace.catalog.tenantById(ring.id).collections.values()].flatMap(({ id, name }) => ['contested', 'undisturbed']
+          .filter((key) => workspace.keyState({ tenant: ring.id, collection: id, key }).dataBytes > 0)
           .map((key) => ({ type: 'delete', tenant: ring.name, collection: name, key }))))),`,
     }],
     seed: 64,

@@ -35,7 +35,7 @@ export const storageMutants: readonly Mutant[] = [
   {
     name: 'a write ignores earlier writes of its batch',
     mistake: 22,
-    edits: [{ file: 'storage/apply/workspace.ts', find: ': pending.staged ?? pending', replace: ': pending' }],
+    edits: [{ file: 'storage/apply/workspace.ts', find: ': pending.tentative ?? pending', replace: ': pending' }],
     seed: 3,
   },
   {

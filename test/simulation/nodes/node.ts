@@ -2,10 +2,10 @@ import { encodeCommand } from '../../../model/command.ts'
 import type { Outcome, SingleCommand, WriteCommand } from '../../../model/types.ts'
 import {
   allMembers, type Configuration, type Core, type EntryId, type HardState, type Message, type NodeId, type
-  ProposalResult, type ProposedEntry, type Snapshot, type SoftState, type Status, type TraceEvent,
+  ProposeResult, type ProposedEntry, type Snapshot, type SoftState, type Status, type TraceEvent,
 } from '../../../plugins/raft/core/index.ts'
 import type {
-  ApplyRequest, Driver, DriverIo, PersistRequest, ProposalOutcome,
+  ApplyRequest, Driver, DriverIo, PersistRequest, EntryOutcome,
 } from '../../../plugins/raft/runtime/driver.ts'
 import type { Checks } from '../checks/checks.ts'
 import { jitter, logEvent, type Environment } from '../environment/environment.ts'
@@ -26,7 +26,7 @@ export interface ClusterServices {
   transfer (message: Extract<Message, { type: 'snapshot' }>, contents: SnapshotContents, report: (arrived: boolean) => void): void
 }
 
-export type WriteCallback = (outcome: ProposalOutcome<Outcome | null>) => void
+export type WriteCallback = (outcome: EntryOutcome<Outcome | null>) => void
 
 /** Called with the node when its database is ready for the read, or with null if the read must be retried. */
 export type ReadCallback = (node: SimNode | null) => void | Promise<void>
@@ -239,7 +239,7 @@ export class SimNode implements DriverIo<Outcome | null>, DiskOwner {
     return context !== null
   }
 
-  propose (entries: readonly ProposedEntry[]): ProposalResult {
+  propose (entries: readonly ProposedEntry[]): ProposeResult {
     const result = this.core.propose(entries)
     this.scheduleTurn()
     return result

@@ -1,6 +1,6 @@
 import { setImmediate as turn } from 'node:timers/promises'
 import { Problem } from '../../../model/problem.ts'
-import type { Outcome, Proposal, SingleCommand } from '../../../model/types.ts'
+import type { Outcome, CommandDraft, SingleCommand } from '../../../model/types.ts'
 import { forwardCommand } from '../clients/forward.ts'
 import { clockOf } from '../clients/receipts.ts'
 import { logEvent, type Environment } from '../environment/environment.ts'
@@ -30,7 +30,7 @@ export class NodeTasks {
   }
 
   /** Like the router, sends a refused command to the next leader. */
-  propose (proposal: Proposal): Promise<Outcome> {
+  propose (proposal: CommandDraft): Promise<Outcome> {
     const { events, counts } = this.#env
     const command = (leader: SimNode): SingleCommand => (
       { ...proposal, timestamp: clockOf(leader, events.now) } as SingleCommand)

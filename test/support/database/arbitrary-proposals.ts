@@ -1,16 +1,16 @@
 import fc from 'fast-check'
 import { Problem } from '../../../model/problem.ts'
-import type { Command, Operation, WriteProposal } from '../../../model/types.ts'
+import type { Command, Operation, WriteDraft } from '../../../model/types.ts'
 import { abortWrite, conditionalWrite, finalWrite } from '../../../plugins/proposals/step-writes.ts'
 import { planOverrides } from '../../../plugins/proposals/rollouts/stages.ts'
 import type { Database } from '../../../storage/database/database.ts'
 import { readProposalContent } from '../../../storage/read/proposals.ts'
 import { startProposal } from './start-proposal.ts'
 
-type Plan = (database: Database) => Promise<WriteProposal>
+type Plan = (database: Database) => Promise<WriteDraft>
 
 const ring = 'canary'
-const createRing: WriteProposal = { kind: 'write', compare: [], then: [{ type: 'tenant-create', tenant: `b/${ring}`, ring: true }] }
+const createRing: WriteDraft = { kind: 'write', compare: [], then: [{ type: 'tenant-create', tenant: `b/${ring}`, ring: true }] }
 
 const start = fc.record({ key: fc.constantFrom('k', 'l', 'm'), data: fc.nat(), isStaged: fc.boolean() })
   .map(({ key, data, isStaged }): Plan => (database) => {

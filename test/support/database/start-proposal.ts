@@ -1,5 +1,5 @@
 import type { StageRequest } from '../../../model/rollout.ts'
-import type { Operation, WriteProposal } from '../../../model/types.ts'
+import type { Operation, WriteDraft } from '../../../model/types.ts'
 import { planRollout } from '../../../plugins/proposals/rollouts/stages.ts'
 import type { Database } from '../../../storage/database/database.ts'
 import { planProposalContent } from '../../../storage/plan/proposal-content.ts'
@@ -7,7 +7,7 @@ import { planProposalContent } from '../../../storage/plan/proposal-content.ts'
 /** Returns the write that starts a rollout, or without stages a proposal. It depends only on the data. */
 export async function startProposal (
   database: Database, then: Operation[], stages: StageRequest[]
-): Promise<WriteProposal> {
+): Promise<WriteDraft> {
   const content = await planProposalContent(database, { then })
   const rollout = planRollout(database, content, stages)
   const tenants = [...new Set(then.map(({ tenant }) => tenant!))]

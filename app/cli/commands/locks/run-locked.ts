@@ -22,7 +22,7 @@ export interface LockOptions {
 }
 
 /** The time between SIGTERM and SIGKILL. SIGKILL comes after 80 % of the lease, so SIGTERM comes after two thirds. */
-const graceShare = 0.8 - 2 / 3
+const graceFraction = 0.8 - 2 / 3
 const graceMsMax = 10_000
 
 /** If the release takes longer, the lock ends with its lease. */
@@ -105,7 +105,7 @@ async function acquire (target: Target, name: string, value: unknown, options: L
 
 /** Resolves when all processes of the program have ended. */
 async function supervise (lock: Lock, target: Target, words: string[], ttlMs: number): Promise<Exit> {
-  const graceMs = Math.min(graceShare * ttlMs, graceMsMax)
+  const graceMs = Math.min(graceFraction * ttlMs, graceMsMax)
   const watchdog = new DeadlineWatchdog()
   let program: Program | undefined
   let timer: NodeJS.Timeout | undefined

@@ -9,7 +9,7 @@ interface Part {
   isWanted: () => boolean
 }
 
-interface SharedJob {
+interface JointJob {
   parts: Part[]
   bytes: number
   /** Resolves to the parts that are valid for certain. */
@@ -20,11 +20,11 @@ interface SharedJob {
  * Checks the waiting writes of one tenant against one schema in a single job, because a job costs more than a small
  * value (docs/decisions/0100). A shared job never rejects a value, so no write fails because of another.
  */
-export class SharedJobs {
+export class JointJobs {
   readonly #lane: Lane
   readonly #limitMs: number
   /** The jobs that have not started, by schema and tenant. */
-  readonly #open = new WeakMap<SchemaRow, Map<string, SharedJob>>()
+  readonly #open = new WeakMap<SchemaRow, Map<string, JointJob>>()
 
   constructor (lane: Lane, limitMs: number) {
     this.#lane = lane
@@ -38,7 +38,7 @@ export class SharedJobs {
 
   /** Resolves to true if all values are valid. False means that they need a job of their own. Requires `isUseful`. */
   async accepts (schema: SchemaRow, path: readonly number[], part: Part): Promise<boolean> {
-    const jobs = this.#open.get(schema) ?? new Map<string, SharedJob>()
+    const jobs = this.#open.get(schema) ?? new Map<string, JointJob>()
     this.#open.set(schema, jobs)
     const tenant = path.join()
     let job = jobs.get(tenant)
