@@ -7,7 +7,7 @@ import {
 import type { AccessCheck, WriteDraft } from '../../model/types.ts'
 import { findInheritedConflict, findProposalConflict } from '../../storage/plan/proposal-conflict.ts'
 import { readProposalContent } from '../../storage/read/proposals.ts'
-import { assertNoOtherRollout, finishedRollout } from './rollouts/stages.ts'
+import { assertNoOtherRollout, finishedRollout } from './stages.ts'
 import { authorRefusal } from './author.ts'
 import { checksOf } from './checks.ts'
 import { detailOf } from './problem-detail.ts'

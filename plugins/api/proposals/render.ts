@@ -10,7 +10,7 @@ import { expiryOf } from '../../proposals/keeper.ts'
 import { Permitted } from '../../proposals/permitted.ts'
 import type { Submitted } from '../../proposals/submit.ts'
 import { progressStoreMs } from '../../proposals/rollouts/bake.ts'
-import { stagedChanges } from '../../proposals/rollouts/stages.ts'
+import { stagedChanges } from '../../proposals/stages.ts'
 import type { proposal, submitted } from './schemas.ts'
 
 type Shown = Static<typeof proposal>

@@ -1,7 +1,7 @@
 import { isRolling, type ProposalRecord } from '../../../model/proposal-record.ts'
 import { Rounds } from '../rounds.ts'
 import { RolloutRun, type RolloutContext } from './run.ts'
-import { currentStageOf } from './stages.ts'
+import { currentStageOf } from '../stages.ts'
 
 /** The state of the leader in one term. */
 interface Term {

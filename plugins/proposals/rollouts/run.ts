@@ -13,7 +13,7 @@ import {
 } from '../step-writes.ts'
 import { Bake, progressStoreMs, type BakeContext } from './bake.ts'
 import { coverageOf } from './coverage.ts'
-import { currentStageOf, finishedRollout, planOverrides, type Overrides } from './stages.ts'
+import { currentStageOf, finishedRollout, planOverrides, type Overrides } from '../stages.ts'
 import { consumersOfRings, judge, silentBeforeOf, stageWriteOf, type Verdict } from './verdict.ts'
 
 export interface RolloutContext extends LeaderContext, BakeContext {

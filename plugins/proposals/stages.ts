@@ -1,13 +1,13 @@
 /* Decides which changes of a proposal each stage writes into which rings. */
 import { randomBytes } from 'node:crypto'
-import { Problem } from '../../../model/problem.ts'
-import type { ProposalContent, ProposedChange } from '../../../model/proposal-record.ts'
-import { rolloutLimits, type Rollout, type Stage, type StageRequest } from '../../../model/rollout.ts'
-import { Slices } from '../../../lib/slices.ts'
-import type { Compare, Operation } from '../../../model/types.ts'
-import type { Database } from '../../../storage/database/database.ts'
-import { readValue } from '../../../storage/read/values.ts'
-import { sourcesOf } from '../../../storage/rows/sources.ts'
+import { Problem } from '../../model/problem.ts'
+import type { ProposalContent, ProposedChange } from '../../model/proposal-record.ts'
+import { rolloutLimits, type Rollout, type Stage, type StageRequest } from '../../model/rollout.ts'
+import { Slices } from '../../lib/slices.ts'
+import type { Compare, Operation } from '../../model/types.ts'
+import type { Database } from '../../storage/database/database.ts'
+import { readValue } from '../../storage/read/values.ts'
+import { sourcesOf } from '../../storage/rows/sources.ts'
 
 /**
  * Returns the rollout for a proposal, or undefined without stages. Adds the rings to the conditions of the content.
