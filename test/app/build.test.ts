@@ -16,8 +16,8 @@ test('compiles only after a change, and removes the output of deleted source fil
   for (const name of ['node_modules', 'docs', 'clients', 'bench']) symlinkSync(join(project, name), join(directory, name))
   const { include } = JSON.parse(readFileSync(join(project, 'tsconfig.build.json'), 'utf8')) as { include: string[] }
   for (const folder of include) mkdirSync(join(directory, folder), { recursive: true })
-  const source = (name: string): string => join(directory, 'model', `${name}.ts`)
-  const output = (name: string): string => join(directory, 'dist/model', `${name}.js`)
+  const source = (name: string): string => join(directory, 'lib', `${name}.ts`)
+  const output = (name: string): string => join(directory, 'dist/lib', `${name}.js`)
   const build = (): { status: number | null, isCompiled: boolean } => {
     const { status, stderr } = spawnSync(process.execPath, ['build.js'], { cwd: directory, encoding: 'utf8' })
     return { status, isCompiled: /^Compiling Changewell\./.test(stderr) }

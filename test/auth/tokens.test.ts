@@ -100,11 +100,11 @@ t.test('refuses a grant if its author is revoked between the check and the commi
   const team = await create('racing', acme)
   const { raft } = node.app
   const propose = raft.propose.bind(raft)
-  raft.propose = async (proposal: CommandDraft) => {
-    if (proposal.kind !== 'access') return propose(proposal)
+  raft.propose = async (draft: CommandDraft) => {
+    if (draft.kind !== 'access') return propose(draft)
     raft.propose = propose
     await node.delete('/tokens/racing', admin)
-    return propose(proposal)
+    return propose(draft)
   }
   t.equal(await codeOf(node.post('/tokens', { name: 'late', ...acme }, team)), 'UNAUTHENTICATED')
   t.equal(node.app.database.access.tokens.has('late'), false)

@@ -18,9 +18,9 @@ interface Step {
 /** Applies commands until the history is within its limits. Returns the number of commands. */
 async function trimAll (database: Database, now: number): Promise<number> {
   for (let count = 0; ; count++) {
-    const proposal = await nextTrim(database, now)
-    if (proposal === null) return count
-    await applyAll(database, [{ ...proposal, timestamp: now } as Command])
+    const draft = await nextTrim(database, now)
+    if (draft === null) return count
+    await applyAll(database, [{ ...draft, timestamp: now } as Command])
   }
 }
 

@@ -30,10 +30,10 @@ export class NodeTasks {
   }
 
   /** Like the router, sends a refused command to the next leader. */
-  propose (proposal: CommandDraft): Promise<Outcome> {
+  propose (draft: CommandDraft): Promise<Outcome> {
     const { events, counts } = this.#env
     const command = (leader: SimNode): SingleCommand => (
-      { ...proposal, timestamp: clockOf(leader, events.now) } as SingleCommand)
+      { ...draft, timestamp: clockOf(leader, events.now) } as SingleCommand)
     logEvent(this.#env, this.#node.name, () => `decides ${JSON.stringify(proposal)}`)
     return this.request((resolve) => {
       const send = (attemptsLeft: number): void => {
