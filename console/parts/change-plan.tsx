@@ -1,6 +1,6 @@
 import { deletionsText, isDeletion, keysByCollection } from '../../presentation/differences.ts'
 import type { Promotion, Submitted, Undo } from '../../presentation/responses.ts'
-import { describeNotes } from '../../model/plan-note.ts'
+import { describeNotes } from '../../presentation/plan-notes.ts'
 import { describeViolation } from '../../model/schema-violation.ts'
 import { describeSkippedChecks } from '../../presentation/skipped-checks.ts'
 import { ApiError, call } from '../api/call.ts'

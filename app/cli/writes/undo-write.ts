@@ -1,7 +1,7 @@
 import { isUncertain } from '../../../clients/node/src/error.ts'
 import type { Undo } from '../../../presentation/responses.ts'
 import { ExplainedError } from '../../../lib/explained-error.ts'
-import { describeNotes } from '../../../model/plan-note.ts'
+import { describeNotes } from '../../../presentation/plan-notes.ts'
 import { count } from '../../../lib/amounts.ts'
 import { escapeLine } from '../../../lib/escape-controls.ts'
 import { RejectedError, type Call } from '../api/call.ts'
