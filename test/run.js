@@ -13,8 +13,8 @@ import { text } from 'node:stream/consumers'
 import { fileURLToPath, pathToFileURL } from 'node:url'
 import { parseArgs } from 'node:util'
 import { build } from 'esbuild'
-import { isSlow, namedFiles } from './slow.js'
-import { withSourceLocations } from './support/source-locations.js'
+import { isSlow, namedFiles } from './runner/suites.js'
+import { withSourceLocations } from './runner/source-locations.js'
 
 const project = fileURLToPath(new URL('..', import.meta.url))
 const outputs = join(project, '.cache/tests')
@@ -58,7 +58,7 @@ Runs all tests, or the tests in the given files and folders.
 
 Options:
   --quick          run only the tests of "npm test", without other programs in PATH; a skipped test fails
-  --slow           run only the other tests, which test/slow.js lists
+  --slow           run only the other tests, which test/runner/suites.js lists
   --unit           run only tests that start no node and no other program, without simulations and property tests
   --coverage       measure which lines the tests execute, and write a report to .cache/coverage
   --grep PATTERN   run only top-level tests whose names match this regular expression
@@ -87,7 +87,7 @@ const jobs = Math.min(Number(values.jobs ?? availableParallelism() + 2), jobsMax
 if (!(jobs >= 1)) fail('--jobs must be a positive number.')
 
 const missing = namedFiles.find((file) => !existsSync(join(project, file)))
-if (missing !== undefined) fail(`test/slow.js names ${missing}, which does not exist. Remove or correct the name.`)
+if (missing !== undefined) fail(`test/runner/suites.js names ${missing}, which does not exist. Remove or correct the name.`)
 
 const candidates = findTests(positionals.map((path) => relative(project, path)))
   .filter((file) => isSlow(file) ? !values.quick : !values.slow)
@@ -185,7 +185,7 @@ async function bundle (entryPoints) {
   }
   const sourcePaths = { name: 'source paths', setup: ({ onLoad }) => { onLoad({ filter: /\.[jt]s$/ }, keepPaths) } }
   const packages = { name: 'packages', setup: ({ onResolve }) => { onResolve({ filter: /^[^./]/ }, leaveOutPackage) } }
-  const alias = { 'async-hook-domain': './test/support/tap-domain.js' }
+  const alias = { 'async-hook-domain': './test/runner/tap-domain.js' }
   await build({ ...options, entryPoints: ['tap'], outfile: tapBundle, alias, plugins: [sourcePaths] })
   const { metafile } = await build({
     ...options,
@@ -255,7 +255,7 @@ async function run (file, job) {
   // A process that crashed may not have reported its failure.
   if (!isOk && counts.fail === 0) counts.fail = 1
   const lines = results.split('\n').filter((line) => !/^ *(ok \d|1\.\.|TAP version)/.test(line) && line.trim() !== '')
-  if (hasForbiddenSkip) lines.push('`npm test` must skip nothing. Add this file to test/slow.js.')
+  if (hasForbiddenSkip) lines.push('`npm test` must skip nothing. Add this file to test/runner/suites.js.')
   const report = isOk ? '' : withSourceLocations([...lines, errors, `exit status: ${signal ?? code}`].join('\n'), project)
   const reasons = [...results.matchAll(/^ *ok .* # SKIP (.+?)(?: # time=.*)?$/gm)].map(([, reason]) => reason)
   return { isOk, counts, seconds: Math.round((performance.now() - start) / 1000), report: `${report}\n`, reasons }
