@@ -1,29 +1,48 @@
 /*
- * Selects the tests of `npm run test:slow`. `npm test` runs all others. Add a file here if it needs more than Node.js
- * and this repository. Also add it if it takes more than about 15 seconds, unless no other test covers its feature.
+ * Assigns each test file to a suite. A file is quick unless this module names it or its folder, or it is a property
+ * test. Name a file if it needs more than Node.js and this repository. Also name it if it takes more than about 15
+ * seconds, unless no other test covers its feature.
  */
 
-/** Folders with slow tests. */
-const folders = [
-  'clients/contract', 'clients/go', 'clients/java', 'clients/python', 'clients/spring',
-  'test/bench', 'test/cluster', 'test/console', 'test/crash', 'test/delivery/model',
-  'test/deploy', 'test/discovery/network', 'test/docs/clients', 'test/formats', 'test/fuzz', 'test/kubernetes',
-  'test/proxies', 'test/raft/conformance', 'test/simulation', 'test/stalled-clients', 'test/upgrade',
-]
+export const suites = ['quick', 'slow', 'ecosystem']
 
-/** Files in these folders that `npm test` still runs. */
+const folders = {
+  slow: [
+    'clients/contract', 'clients/go', 'clients/python', 'test/cluster', 'test/console', 'test/crash', 'test/delivery/model',
+    'test/discovery/network', 'test/formats', 'test/fuzz', 'test/raft/conformance', 'test/runner', 'test/simulation',
+    'test/stalled-clients',
+  ],
+  ecosystem: [
+    'clients/java', 'clients/spring', 'test/bench', 'test/deploy', 'test/docs/clients', 'test/kubernetes', 'test/proxies',
+    'test/upgrade',
+  ],
+}
+
+/** Files whose subject is another program, a package or an older release. */
+const ecosystem = {
+  'clients/node/test': ['expiry', 'package', 'reference'],
+  'test/app': ['package'],
+  'test/consul': ['differential', 'programs'],
+  'test/delivery': ['demo'],
+  'test/docs': ['schemathesis'],
+  'test/flags': ['providers'],
+  'test/sealed': ['recipes'],
+  'test/transfer': ['incomplete-sources', 'other-readers'],
+  'test/uploads': ['clients'],
+}
+
+/** Files in slow folders that `npm test` still runs. */
 const exceptions = {
   'test/cluster': ['failover', 'lost-majority'],
   'test/console': ['functions'],
   'test/crash': ['atomic-batches'],
 }
 
-/** Files that need another program, a terminal, an earlier release, Linux or root access. */
+/** Slow files that need another program, a terminal, the last release, Linux or root access. */
 const dependent = {
-  'clients/node/test': ['expiry', 'package', 'reference'],
   'test/api': ['errors'],
   'test/app': [
-    'blocked-output', 'certs', 'closed-terminal', 'confirm', 'main', 'one-file', 'package', 'progress', 'serve', 'terminal-output',
+    'blocked-output', 'certs', 'closed-terminal', 'confirm', 'main', 'one-file', 'progress', 'serve', 'terminal-output',
   ],
   'test/app/commands': [
     'completion', 'control-characters', 'edit', 'expiry', 'inheritance', 'login', 'past', 'patch', 'promote', 'proposals',
@@ -31,23 +50,21 @@ const dependent = {
   ],
   'test/auth': ['allowed-origins', 'attribution', 'web-pages'],
   'test/backup': ['existing-file', 'interruptions'],
-  'test/consul': ['differential', 'programs'],
-  'test/delivery': ['demo', 'examples', 'run-signals', 'run-terminal', 'sync-files'],
-  'test/docs': ['event-source', 'examples', 'schemathesis'],
+  'test/delivery': ['examples', 'run-signals', 'run-terminal', 'sync-files'],
+  'test/docs': ['event-source', 'examples'],
   'test/expiry': ['faults'],
-  'test/flags': ['providers'],
   'test/proposals': ['lost-lock'],
   'test/raft': ['cluster-clock'],
   'test/raft/log': ['full-disk'],
-  'test/sealed': ['recipes', 'terminal'],
+  'test/sealed': ['terminal'],
   'test/storage': ['data-directory', 'info-log'],
   'test/support': ['requirements'],
   'test/tls': ['curl-and-openssl', 'faults'],
-  'test/transfer': ['atomic', 'incomplete-sources', 'other-readers'],
-  'test/uploads': ['clients'],
+  'test/transfer': ['atomic'],
+  'test/upgrade': ['previous-release'],
 }
 
-/** Files with faults, large data or many processes. */
+/** Slow files with faults, large data or many processes. */
 const long = {
   'clients/node/test': ['backoff', 'outages', 'writes'],
   'test/api': ['crowds', 'list-cache', 'retry-receipts', 'stalls'],
@@ -81,14 +98,23 @@ function pathsOf (table) {
   return Object.entries(table).flatMap(([folder, names]) => names.map((name) => `${folder}/${name}.test.ts`))
 }
 
-const quickFiles = pathsOf(exceptions)
-const slowFiles = [...pathsOf(dependent), ...pathsOf(long)]
+const files = {
+  quick: pathsOf(exceptions), slow: [...pathsOf(dependent), ...pathsOf(long)], ecosystem: pathsOf(ecosystem),
+}
 
 /** All files that this module names. */
-export const namedFiles = [...quickFiles, ...slowFiles]
+export const namedFiles = Object.values(files).flat()
 
 /** @param file a test file, relative to the project */
-export function isSlow (file) {
-  if (quickFiles.includes(file)) return false
-  return slowFiles.includes(file) || file.endsWith('.property.test.ts') || folders.some((folder) => file.startsWith(`${folder}/`))
+export function suiteOf (file) {
+  // Files with other names, such as `test/deploy/image.ts`, run only on request, and need other programs.
+  if (!file.endsWith('.test.ts')) return 'ecosystem'
+  return suites.find((suite) => files[suite].includes(file)) ??
+    suites.find((suite) => folders[suite]?.some((folder) => file.startsWith(`${folder}/`))) ??
+    (file.endsWith('.property.test.ts') ? 'slow' : 'quick')
+}
+
+/** At the end of a run, these long tests would leave the other jobs without work. */
+export function startsEarly (file) {
+  return file.startsWith('test/upgrade/')
 }

@@ -1,0 +1,83 @@
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { join } from 'node:path'
+import { text } from 'node:stream/consumers'
+import { output, project } from './bundle.js'
+import { environmentOf, v8Options } from './environment.js'
+import { withSourceLocations } from './source-locations.js'
+import { suiteOf } from './suites.js'
+
+/** A test file that runs longer fails. */
+const fileSeconds = 900
+
+/** Writes the CPU time of a command and its children to descriptor 3. Node.js cannot measure that of a child. */
+const timed = '"$@" 3>&-; status=$?; times >&3; exit $status'
+
+/** Process ids of the running test files. */
+const running = new Set()
+for (const signal of ['SIGINT', 'SIGTERM']) {
+  process.once(signal, () => {
+    for (const id of running) endGroup(id)
+    process.exit(1)
+  })
+}
+
+/** Runs a bundled test file and parses its output, which has the format TAP 14. */
+export async function runFile (file, job, { grep, seed, coverage }) {
+  const start = performance.now()
+  const suite = suiteOf(file)
+  const env = { ...environmentOf(suite), TAP_TIMEOUT: fileSeconds, TAP_GREP: grep, TEST_JOB: job, TEST_SEED: seed }
+  // The processes that a test starts inherit this variable.
+  if (coverage) env.NODE_V8_COVERAGE = join(output, 'coverage')
+  const child = spawn('sh', ['-c', timed, 'sh', process.execPath, ...v8Options, join(output, file.replace(/\.ts$/, '.js'))], {
+    cwd: project,
+    env,
+    stdio: ['ignore', 'pipe', 'pipe', 'pipe'],
+    // The processes that a test file starts belong to the same process group.
+    detached: true,
+    timeout: (fileSeconds + 60) * 1000,
+    killSignal: 'SIGKILL',
+  })
+  running.add(child.pid)
+  child.once('exit', () => endGroup(child.pid))
+  const [[code, signal], results, errors, times] = await Promise.all([once(child, 'close'), ...child.stdio.slice(1).map(text)])
+  const counts = countsOf(results)
+  const hasForbiddenSkip = suite === 'quick' && grep === undefined && counts.skip > 0
+  const isOk = code === 0 && counts.fail === 0 && counts.total > 0 && !hasForbiddenSkip
+  // A process that crashed may not have reported its failure.
+  if (!isOk && counts.fail === 0) counts.fail = 1
+  const advice = hasForbiddenSkip ? '`npm test` must skip nothing. Add this file to test/runner/suites.js.\n' : ''
+  const log = `${results}${errors}${advice}exit status: ${signal ?? code}\n`
+  return {
+    file,
+    isOk,
+    counts,
+    seconds: Math.round((performance.now() - start) / 100) / 10,
+    cpuSeconds: secondsOf(times),
+    log: isOk ? log : withSourceLocations(log, project),
+    skipReasons: [...results.matchAll(/^ *ok .* # SKIP (.+?)(?: # time=.*)?$/gm)].map(([, reason]) => reason),
+  }
+}
+
+/** Adds up the output of `times`: "0m0.01s 0m0.00s 1m2.50s 0m3.10s" */
+function secondsOf (times) {
+  const parts = [...times.replaceAll(',', '.').matchAll(/(\d+)m([\d.]+)s/g)]
+  return Math.round(parts.reduce((sum, [, minutes, seconds]) => sum + minutes * 60 + Number(seconds), 0) * 10) / 10
+}
+
+/** Reads the last line with totals: "# { total: 12, pass: 10, fail: 1, skip: 1 }" */
+function countsOf (results) {
+  const line = results.match(/^# \{ total: .*\}$/gm)?.at(-1) ?? ''
+  const count = (kind) => Number(new RegExp(`${kind}: (\\d+)`).exec(line)?.[1] ?? 0)
+  return { total: count('total'), pass: count('pass'), fail: count('fail'), skip: count('skip') }
+}
+
+/** Ends the processes that a test file has left. Otherwise, they could keep its output open forever. */
+function endGroup (id) {
+  running.delete(id)
+  try {
+    process.kill(-id, 'SIGKILL')
+  } catch {
+    // The group has ended.
+  }
+}

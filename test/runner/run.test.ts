@@ -1,0 +1,62 @@
+import { spawnSync } from 'node:child_process'
+import { cpSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
+import { dirname, join } from 'node:path'
+import { test, type Test } from 'tap'
+import { project } from '../support/project.ts'
+import { tempDir } from '../support/temp-dir.ts'
+
+/** Creates a project with the real runner and these test files. */
+function projectWith (t: Test, tests: Record<string, string>) {
+  const cwd = tempDir(t)
+  const write = (path: string, text: string) => {
+    mkdirSync(dirname(join(cwd, path)), { recursive: true })
+    writeFileSync(join(cwd, path), text)
+  }
+  for (const path of ['package.json', 'test/run.js', 'test/runner']) {
+    cpSync(join(project, path), join(cwd, path), { recursive: true, filter: (name) => !name.endsWith('.ts') })
+  }
+  symlinkSync(join(project, 'node_modules'), join(cwd, 'node_modules'))
+  mkdirSync(join(cwd, 'clients'))
+  write('test/runner/suites.js', "export const namedFiles = [], suites = ['quick'], suiteOf = () => 'quick', startsEarly = () => false")
+  write('test/support/seed.ts', 'export const seed = process.env.TEST_SEED')
+  const writeTest = (name: string, code: string) => write(`test/${name}.test.ts`, `import t from 'tap'\n${code}`)
+  for (const [name, code] of Object.entries(tests)) writeTest(name, code)
+  const run = (command: string) => spawnSync('sh', ['-c', command], { cwd, env: { PATH: process.env.PATH }, encoding: 'utf8' })
+  return { cwd, writeTest, run }
+}
+
+test('ends with each failure, repeats only those, and keeps their logs', async (t) => {
+  const { cwd, writeTest, run } = projectWith(t, {
+    good: 't.pass()',
+    wrong: "t.test('a', async (t) => t.pass()); t.test('b', async (t) => t.equal(1, 2, 'the sum'))",
+    killed: "t.pass(); process.kill(process.pid, 'SIGKILL')",
+  })
+  t.equal(run('node test/run.js --failed').status, 2, 'without results')
+  const first = run('node test/run.js')
+  t.equal(first.status, 1)
+  const summary = first.stdout.split('\nFailures:\n')[1]!
+  t.match(summary, 'not ok 1 - the sum')
+  t.match(summary, 'exit status: 137')
+  t.strictSame(summary.match(/(?<=^ {2}node test\/run.js ).*/gm)!.sort(), ['--failed', 'test/killed.test.ts', 'test/wrong.test.ts'])
+
+  t.equal(run('node test/run.js --grep a test/wrong.test.ts').status, 0)
+  for (const name of ['wrong', 'killed']) writeTest(name, 't.pass()')
+  t.match(run('node test/run.js --failed').stdout, /^(ok \d\/2 test\/(wrong|killed).*\n){2}2 passed, 0 failed\n$/)
+  t.match(run('node test/run.js --failed').stdout, /^No recorded run has failed/)
+  t.match(readFileSync(join(cwd, /^Log: (.*wrong.*)/m.exec(summary)![1]!), 'utf8'), 'not ok 1 - the sum')
+  t.match(run('node test/run.js --timings').stdout, /^ +\d+ +\d+ {2}test\/good.test.ts$/m)
+})
+
+test('explores only random tests, and prints a command with the seed', async (t) => {
+  const { run } = projectWith(t, { fixed: 't.pass()', random: "import { seed } from './support/seed.ts'; t.fail('with ' + seed)" })
+  const { stdout } = run('node test/run.js --explore')
+  t.notMatch(stdout, 'fixed')
+  const seed = /^Seed: (\d+)/.exec(stdout)![1]
+  t.match(run(/^ {2}node .*random.test.ts$/m.exec(stdout)![0]).stdout, `not ok 1 - with ${seed}\n`)
+})
+
+test('refuses a misspelled path beside a valid one, and an invalid seed', async (t) => {
+  const { run } = projectWith(t, { good: 't.pass()' })
+  t.match(run('node test/run.js test/good.test.ts test/god').stderr, 'There are no tests in test/god.')
+  t.match(run('node test/run.js --seed x').stderr, 'The seed must be an integer')
+})
