@@ -26,6 +26,7 @@ import locks from '../plugins/locks/index.ts'
 import metrics from '../plugins/metrics/index.ts'
 import nodeMetrics from '../plugins/metrics/node-metrics.ts'
 import proposals from '../plugins/proposals/index.ts'
+import rollouts from '../plugins/proposals/rollouts/index.ts'
 import queue from '../plugins/queue/index.ts'
 import raft, { assertDataPresent, assertNotRecovering, assertNotRestoring } from '../plugins/raft/index.ts'
 import schemas from '../plugins/schemas/index.ts'
@@ -92,6 +93,7 @@ export async function buildServer (config: Config, logger: FastifyBaseLogger): P
     await app.register(locks)
     await app.register(writes)
     await app.register(proposals)
+    await app.register(rollouts)
 
     // API
     await app.register(api, { version, errors: explainedErrors() })

@@ -1,0 +1,28 @@
+import type { FastifyInstance } from 'fastify'
+import { repeat } from '../../lib/periodic.ts'
+import { Problem } from '../../model/problem.ts'
+import type { LeaderContext } from './keeper.ts'
+
+const tickMs = 50
+
+/** These errors only say that another step or another leader was first. */
+const harmlessCodes = ['PROPOSAL_CHANGED', 'NO_LEADER', 'DRAINING']
+
+export function leaderContextOf ({ database, raft }: FastifyInstance): LeaderContext {
+  return {
+    database,
+    leaderTerm: () => raft.leaderTime?.term ?? null,
+    propose: (write) => raft.propose(write),
+    now: () => performance.now(),
+    time: () => raft.clock.now,
+  }
+}
+
+/** Calls `tick` at short intervals until the node closes. */
+export function runInBackground (app: FastifyInstance, worker: { tick: () => Promise<void> }): void {
+  app.addHook('onClose', repeat(tickMs, () => worker.tick(), {
+    canOverlap: true,
+    isHarmless: (error) => error instanceof Problem && harmlessCodes.includes(error.code),
+    onError: (err) => app.log.warn({ err }, 'step of a proposal or rollout failed, retrying'),
+  }))
+}
