@@ -5,7 +5,8 @@
  */
 import type { AccessCheck, Attribution, Review, Sponsor } from './access.ts'
 import type { Compare, ExpectedCollection, ExpectedTenantName, Operation } from './operation.ts'
-import type { Rollout } from './rollout.ts'
+import type { ProblemCode } from './problem.ts'
+import type { PauseCause, Rollout } from './rollout.ts'
 
 export type { Review } from './access.ts'
 
@@ -32,6 +33,10 @@ export interface NewEvent extends Party {
   ring?: string
   /** One line. */
   reason?: string
+  /** Release 0.3.0 keeps this field and the next, but does not set them. See plugins/proposals/causes.ts. */
+  pauseCause?: PauseCause
+  /** The error of the next write of a rollout, if `reason` describes it. */
+  errorCode?: ProblemCode
 }
 
 export interface ProposalEvent extends NewEvent {

@@ -35,6 +35,12 @@ export interface Rollout {
   isHeld?: true
 }
 
+export const pauseCauses = [
+  'manual', 'restored', 'incomplete-list', 'no-consumers', 'empty-ring', 'no-confirmation', 'health-unknown', 'write-failed',
+] as const
+
+export type PauseCause = typeof pauseCauses[number]
+
 /** A URL that reports whether a ring is healthy. */
 export interface HealthCheck {
   name: string

@@ -17,11 +17,11 @@ import { conditionalWrite, conflictCodes, finalWrite, partyOf, stepWrite, type T
 
 export type Decision = Exclude<ProposalAction, 'renew' | 'undo'>
 
-const results: Record<Decision, { state: ProposalState, type: NewEvent['type'] }> = {
+const results: Record<Decision, { state: ProposalState } & NewEvent> = {
   approve: { state: 'applied', type: 'approved' },
   reject: { state: 'rejected', type: 'rejected' },
   withdraw: { state: 'withdrawn', type: 'withdrawn' },
-  pause: { state: 'paused', type: 'paused' },
+  pause: { state: 'paused', type: 'paused', pauseCause: 'manual' },
   resume: { state: 'running', type: 'resumed' },
   abort: { state: 'aborted', type: 'aborted' },
   finish: { state: 'applied', type: 'finished' },
@@ -62,12 +62,12 @@ export async function decide (
     if (isRepeated(record, decision, access.identity)) return record
     if (decision === 'approve' && record.state === 'outdated') throw outdated(id, record.events.at(-1)!.reason!)
     new Permitted(access, database.access, record).assert(decision)
-    const { state, type } = results[decision]
-    const transition = { state, event: { type, ...partyOf(access.authored), ...reason !== undefined && { reason } } }
+    const { state, ...kind } = results[decision]
+    const event = { ...kind, ...partyOf(access.authored), ...reason !== undefined && { reason } }
     try {
       const write = state === 'applied'
-        ? await applyingWrite(app, request, record, transition)
-        : stepWrite(record, { ...transition, ...heldOrReleased(app, record, decision) }, access.authored)
+        ? await applyingWrite(app, request, record, { state, event })
+        : stepWrite(record, { state, event, ...heldOrReleased(app, record, decision) }, access.authored)
       const outcome = await raft.propose(write, {
         requestId: request.id, traceparent: request.traceparent ?? undefined,
       })

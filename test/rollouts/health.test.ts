@@ -94,9 +94,9 @@ t.test('skips an empty ring', async (t) => {
 
 t.test('pauses without a health result or a consumer, and names the current cause', async (t) => {
   const service = await Service.baking(node, { seconds: 0, check: 'errors' })
-  await service.event('paused', 'the health check errors has no result: the request failed (ECONNRESET)')
+  t.equal((await service.event('paused', 'the health check errors has no result: the request failed (ECONNRESET)')).pauseCause, 'health-unknown')
   await service.report(service.canary, { stopped: true })
-  await service.event('paused', 'the ring canary no longer has a consumer')
+  t.equal((await service.event('paused', 'the ring canary no longer has a consumer')).pauseCause, 'empty-ring')
   t.strictSame(await service.values(), { parent: 'old', canary: 'new' })
   statuses.set(service.canary, 200)
   await service.report(service.canary)

@@ -16,7 +16,7 @@ async function startWithHook (t: Test, answer: Hook['answer'], writeTimeoutSecon
 
 test('continues other rollouts of the author while a paused one waits for a hook', async (t) => {
   const { node, hook, service } = await startWithHook(t, (response) => response.destroy(), 600)
-  await service.event('paused', 'Validation hook "check" failed')
+  t.equal((await service.event('paused', 'Validation hook "check" failed')).pauseCause, 'write-failed')
   let held: Parameters<Hook['answer']> | undefined
   hook.answer = (...call) => { held ??= call }
   await waitFor(() => held !== undefined, 'the next attempt')

@@ -145,10 +145,10 @@ async function restore (service: Service, ...options: string[]): Promise<void> {
 t.test('waits for a person in a restored cluster', async (t) => {
   const service = await Service.baking(node)
   await restore(service)
-  await service.event('paused', 'the cluster was restored')
+  t.equal((await service.event('paused', 'the cluster was restored')).pauseCause, 'restored')
   t.strictSame(await service.values(), { parent: 'old', canary: 'new' })
   await service.post(`/rollouts/${service.id}/resume`)
-  await service.event('paused', 'has just restarted')
+  t.equal((await service.event('paused', 'has just restarted')).pauseCause, 'incomplete-list')
   await service.post(`/rollouts/${service.id}/abort`)
   await assertAborted(service, '')
 })

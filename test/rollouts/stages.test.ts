@@ -67,7 +67,7 @@ t.test('pauses, resumes and finishes on request', async (t) => {
   await report(canary)
   await until(id, inStage(0, 'baking'))
   const act = async (action: string) => (await node.post(`/rollouts/${id}/${action}`, {}, bob)).body
-  matches(t, await act('pause'), { state: 'paused', actions: ['resume', 'abort', 'finish'] })
+  matches(t, await act('pause'), { state: 'paused', pauseCause: 'manual', actions: ['resume', 'abort', 'finish'] })
   matches(t, (await node.get(`/rollouts/${id}`, bob)).body.stages[0], { ring: 'canary', consumers: { current: 1 } })
   t.equal((await act('resume')).state, 'running')
   t.equal((await act('finish')).state, 'applied')
@@ -77,7 +77,7 @@ t.test('pauses, resumes and finishes on request', async (t) => {
 t.test('pauses while no ring has a consumer', async (t) => {
   await Promise.all([report(canary, { stopped: true }), report(early, { stopped: true })])
   const { id } = (await node.post('/imports', { changes: [put('F', 'new')], stages: stages() }, admin)).body
-  t.match((await until(id, 'paused')).reason, 'no ring has a consumer')
+  matches(t, await until(id, 'paused'), { reason: /no ring has a consumer/, pauseCause: 'no-consumers' })
   t.strictSame(await valuesOf('F'), [undefined, undefined, undefined])
   await report(early)
   matches(t, (await until(id, inStage(1, 'confirming'))).stages, [{ state: 'skipped' }, { state: 'confirming' }])

@@ -6,6 +6,7 @@ import {
 import type { Stage } from '../../../model/rollout.ts'
 import { Slices } from '../../../lib/slices.ts'
 import { referenceTo } from '../../http/references.ts'
+import { pauseCauseOf } from '../../proposals/causes.ts'
 import { expiryOf } from '../../proposals/keeper.ts'
 import { Permitted } from '../../proposals/permitted.ts'
 import type { Submitted } from '../../proposals/submit.ts'
@@ -26,6 +27,7 @@ export function renderProposal (request: FastifyRequest, record: ProposalRecord)
     needsApproval,
     state,
     reason: last.reason,
+    pauseCause: pauseCauseOf(record),
     author: author.identity,
     root: author.root,
     actor: author.actor,
@@ -70,7 +72,7 @@ export function acceptSubmission (reply: FastifyReply, stored: Submitted): Stati
   return { id: id!, needsApproval, ...renderStaging(stored) }
 }
 
-export function renderEvent (event: ProposalEvent): Omit<ProposalEvent, 'timestamp'> & { timestamp: string } {
+export function renderEvent ({ errorCode, ...event }: ProposalEvent): Omit<ProposalEvent, 'timestamp'> & { timestamp: string } {
   return { ...event, timestamp: timeText(event.timestamp) }
 }
 

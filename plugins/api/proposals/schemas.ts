@@ -1,5 +1,5 @@
 import { proposalEventTypes, proposalLimits, proposalStates } from '../../../model/proposal-record.ts'
-import { rolloutLimits, stageStates } from '../../../model/rollout.ts'
+import { pauseCauses, rolloutLimits, stageStates } from '../../../model/rollout.ts'
 import { Type } from '../../../lib/schema-type.ts'
 import { messageLimits, type Limits } from '../../http/limits.ts'
 import { attribution, changeType, data } from '../../http/route-schemas.ts'
@@ -84,6 +84,9 @@ export const proposal = Type.Object({
   ...submitted.properties,
   state,
   reason: Type.Optional(Type.String({ description: 'Why the proposal has this state.' })),
+  pauseCause: Type.Optional(Type.String({
+    description: `Only in the state \`paused\`: ${pauseCauses.map((cause) => `\`${cause}\``).join(', ')}. Later releases can add causes.`,
+  })),
   author: Type.Optional(Type.String({ description: 'Identity that made the proposal. Absent for a rollout of an anonymous caller.' })),
   ...attribution,
   approver: Type.Optional(Type.String({ description: 'Identity that approved the proposal.' })),
@@ -122,6 +125,7 @@ const event = Type.Object({
   root: attribution.root,
   ring: Type.Optional(Type.String({ description: 'In the events of a stage: the last segment of the name of its ring.' })),
   reason: Type.Optional(Type.String({ description: 'Explains the event to people. It can contain the text of a consumer or a hook.' })),
+  pauseCause: Type.Optional(Type.String({ description: 'The cause of a pause, as in the rollout. Absent in the events of release 0.3.0.' })),
 })
 
 const events = Type.Array(event, { description: 'All events, oldest first.' })

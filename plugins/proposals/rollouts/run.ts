@@ -1,12 +1,13 @@
 import { gapsOf, type Consumer, type ConsumerList } from '../../../model/consumer.ts'
 import { Problem, type ProblemCode } from '../../../model/problem.ts'
 import { proposalLimits, type NewEvent, type ProposalContent, type ProposalRecord } from '../../../model/proposal-record.ts'
-import { hasStarted, type Rollout, type Stage } from '../../../model/rollout.ts'
+import { hasStarted, type PauseCause, type Rollout, type Stage } from '../../../model/rollout.ts'
 import type { WriteDraft } from '../../../model/types.ts'
 import { findProposalConflict } from '../../../storage/plan/proposal-conflict.ts'
 import { readProposalContent } from '../../../storage/read/proposals.ts'
 import { ownerOfProposal } from '../../../storage/rows/proposals.ts'
 import type { ConsumerQuery } from '../../consumers/index.ts'
+import { errorCodeOf, pauseCauseOf } from '../causes.ts'
 import type { LeaderContext } from '../keeper.ts'
 import {
   abortWrite, assertApplied, conditionalWrite, conflictCodes, finalWrite, stepWrite, type Transition,
@@ -19,7 +20,7 @@ import { consumersOfRings, judge, silentBeforeOf, stageWriteOf, type Verdict } f
 export interface RolloutContext extends LeaderContext, BakeContext {
   listConsumers: (owner: string, query: ConsumerQuery) => Promise<ConsumerList>
   authorRefusal: (record: ProposalRecord) => string | null
-  /** Returns the text of a problem for the readers of a rollout. */
+  /** Returns the text of a problem for the record of a rollout. */
   describe: (problem: Problem, record: ProposalRecord) => string
 }
 
@@ -38,6 +39,8 @@ const finalCodes: readonly ProblemCode[] = [
 const uncertainCodes: readonly ProblemCode[] = ['PROPOSAL_CHANGED', 'NO_LEADER', 'DRAINING', 'WRITE_EXPIRED', 'OUTCOME_UNKNOWN']
 
 type Judged = Verdict & { stage: Stage, gaps: string[] }
+
+type Pause = NewEvent & { type: 'paused', pauseCause: PauseCause }
 
 /** One rollout under the leader of one term. Each look at its consumers leads to at most one step. */
 export class RolloutRun {
@@ -124,19 +127,20 @@ export class RolloutRun {
     return this.#context.authorRefusal(this.#record)
   }
 
-  /** Returns the reason for a pause that ends with its cause, or null. */
-  #obstacleOf (verdicts: Judged[], current: Judged | undefined, bake: Bake | null): string | null {
+  /** Returns a pause that ends with its cause, or null. */
+  #obstacleOf (verdicts: Judged[], current: Judged | undefined, bake: Bake | null): Pause | null {
     const gaps = verdicts.find((verdict) => verdict.gaps.length > 0)?.gaps
     if (gaps !== undefined) return incomplete(gaps)
-    if (current?.running.length === 0) return `the ring ${current.stage.ring} no longer has a consumer`
-    if (bake?.health?.result === 'unknown') return bake.health.reason
+    if (current?.running.length === 0) return pauseFor('empty-ring', `the ring ${current.stage.ring} no longer has a consumer`)
+    if (bake?.health?.result === 'unknown') return pauseFor('health-unknown', bake.health.reason)
     const delay = verdicts.find((verdict) => verdict.delay !== null)?.delay
     if (delay === undefined) {
       this.#waitsSince = null
       return null
     }
     this.#waitsSince ??= this.#context.now()
-    return this.#context.now() - this.#waitsSince < delayMsMax ? null : `no confirmation from ${delay}`
+    const isOverdue = this.#context.now() - this.#waitsSince >= delayMsMax
+    return isOverdue ? pauseFor('no-confirmation', `no confirmation from ${delay}`) : null
   }
 
   /** Most consumers confirm at once, so the first intervals are short. */
@@ -166,19 +170,30 @@ export class RolloutRun {
     const content = await readProposalContent(database.store, this.#record.id)
     try {
       const write = await this.#nextWrite(content)
-      if (typeof write === 'string') return await this.#pause(write)
+      if ('pauseCause' in write) return await this.#pause(write)
       await this.#send(write)
     } catch (error) {
       if (!(error instanceof Problem) || uncertainCodes.includes(error.code)) throw error
-      // The write can still commit, but only one of the two steps finds its version of the record.
-      if (error.code === 'WRITE_TIMEOUT') return await this.#pause('the next write has timed out. Check the validation hooks')
-      const reason = await findProposalConflict(database, content) ?? this.#context.describe(error, this.#record)
-      await (finalCodes.includes(error.code) ? this.#send(abortWrite(this.#record, reason)) : this.#pause(reason))
+      await this.#stopAfter(error, content)
     }
   }
 
-  /** Returns the reason for a pause if there is no such write. */
-  async #nextWrite (content: ProposalContent): Promise<WriteDraft | string> {
+  /** Pauses or aborts the rollout after its next write has failed. */
+  async #stopAfter (error: Problem, content: ProposalContent): Promise<void> {
+    const { database, describe } = this.#context
+    const errorCode = error.code
+    if (errorCode === 'WRITE_TIMEOUT') {
+      // The write can still commit, but only one of the two steps finds its version of the record.
+      const reason = 'the next write has timed out. Check the validation hooks'
+      return await this.#pause({ ...pauseFor('write-failed', reason), errorCode })
+    }
+    const conflict = await findProposalConflict(database, content)
+    const why = conflict === null ? { reason: describe(error, this.#record), errorCode } : { reason: conflict }
+    if (!finalCodes.includes(errorCode)) return await this.#pause({ type: 'paused', pauseCause: 'write-failed', ...why })
+    await this.#send(stepWrite(this.#record, { state: 'aborted', event: { type: 'aborted', ...why } }))
+  }
+
+  async #nextWrite (content: ProposalContent): Promise<WriteDraft | Pause> {
     const { database, time } = this.#context
     const { stages, lease } = this.#rollout
     for (const [at, stage] of stages.entries()) {
@@ -193,7 +208,9 @@ export class RolloutRun {
       const event: NewEvent = { type: 'stage-started', ring: stage.ring, ...gap !== undefined && { reason: gap } }
       return this.#stageWrite(content, overrides, event, [...earlier, started, ...stages.slice(at + 1)])
     }
-    if (!stages.some(hasStarted)) return 'no ring has a consumer that would get the values, so nothing can be tested'
+    if (!stages.some(hasStarted)) {
+      return pauseFor('no-consumers', 'no ring has a consumer that would get the values, so nothing can be tested')
+    }
     const rollout = finishedRollout(this.#rollout)
     return finalWrite(this.#record, content, { state: 'applied', event: { type: 'finished' }, rollout, term: this.#term })
   }
@@ -210,16 +227,17 @@ export class RolloutRun {
     return { ...write, compare: [...write.compare, ...compare], ...skipsSchemas && { skipsSchemas } }
   }
 
-  async #pause (reason: string): Promise<void> {
-    const { state, events } = this.#record
-    if (state === 'paused' && subjectOf(events.at(-1)!.reason) === subjectOf(reason)) return
-    await this.#step({ type: 'paused', reason }, this.#bake === null ? this.#rollout : this.#withStage(this.#bake))
+  async #pause (pause: Pause): Promise<void> {
+    const hasSameError = errorCodeOf(this.#record.events.at(-1)!) === pause.errorCode
+    // An event for each new detail would fill the record.
+    if (pauseCauseOf(this.#record) === pause.pauseCause && hasSameError) return
+    await this.#step(pause, this.#bake === null ? this.#rollout : this.#withStage(this.#bake))
   }
 
   /** The previous cluster may have aborted the rollout after the backup. */
   async #holdAfterRestore (): Promise<void> {
     const reason = 'the cluster was restored or recovered. Check the change, then resume or abort the rollout'
-    await this.#step({ type: 'paused', reason }, { ...this.#rollout, isHeld: true })
+    await this.#step(pauseFor('restored', reason), { ...this.#rollout, isHeld: true })
   }
 
   #withStage ({ ring, bakedMs }: Pick<Stage, 'ring' | 'bakedMs'>, fields: Partial<Stage> = {}): Rollout {
@@ -249,11 +267,10 @@ export class RolloutRun {
   }
 }
 
-/** The first words of a reason name the cause of a pause. An event for each new detail would fill the record. */
-function subjectOf (reason = ''): string {
-  return reason.split(' ', 2).join(' ')
+function pauseFor (pauseCause: PauseCause, reason: string): Pause {
+  return { type: 'paused', pauseCause, reason }
 }
 
-function incomplete (gaps: string[]): string {
-  return `the list of consumers is incomplete. ${gaps.join(' ')}`
+function incomplete (gaps: string[]): Pause {
+  return pauseFor('incomplete-list', `the list of consumers is incomplete. ${gaps.join(' ')}`)
 }
