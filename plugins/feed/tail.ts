@@ -7,11 +7,11 @@ export type Framing = 'sse' | 'ndjson'
 
 /** A change with its encoded forms, which all streams share. */
 export class Frame {
-  readonly change: Change
+  readonly change: StoredChange
   #sse: Buffer | null = null
   #line: Buffer | null = null
 
-  constructor (change: Change) {
+  constructor (change: StoredChange) {
     this.change = change
   }
 

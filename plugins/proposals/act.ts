@@ -60,8 +60,9 @@ export async function decide (
     const access = app.access.of(request)
     if (plan !== undefined && plan !== record.plan) throw new Problem('PROPOSAL_CHANGED', { id })
     if (isRepeated(record, decision, access.identity)) return record
-    if (decision === 'approve' && record.state === 'outdated') throw outdated(id, record.events.at(-1)!.reason!)
-    new Permitted(access, database.access, record).assert(decision)
+    const permitted = new Permitted(access, database.access, record)
+    if (decision === 'approve' && record.state === 'outdated') throw outdated(id, permitted, record.events.at(-1)!.reason!)
+    permitted.assert(decision)
     const { state, ...kind } = results[decision]
     const event = { ...kind, ...partyOf(access.authored), ...reason !== undefined && { reason } }
     try {
@@ -76,7 +77,7 @@ export async function decide (
     } catch (error) {
       if (!(error instanceof Problem)) throw error
       if (['PROPOSAL_CHANGED', 'ACCESS_CHANGED'].includes(error.code) && attempt < attemptsMax) continue
-      if (conflictCodes.includes(error.code)) await endOutdated(app, record, error)
+      if (conflictCodes.includes(error.code)) throw outdated(id, permitted, await endOutdated(app, record, error))
       throw error
     }
   }
@@ -137,16 +138,20 @@ function checkedRecords (
   return { epoch: access.epoch, expectedTokens: tokens.map(({ name, id = '', hash }) => ({ name, id, hash })) }
 }
 
-/** @throws Problem PROPOSAL_OUTDATED, or PROPOSAL_CHANGED if another step was first, such as a second approval */
-async function endOutdated (app: FastifyInstance, record: ProposalRecord, problem: Problem): Promise<never> {
+/**
+ * @returns the reason
+ * @throws Problem PROPOSAL_CHANGED if another step was first, such as a second approval
+ */
+async function endOutdated (app: FastifyInstance, record: ProposalRecord, problem: Problem): Promise<string> {
   const { database, raft } = app
   const conflict = await findProposalConflict(database, await readProposalContent(database.store, record.id))
   const reason = conflict ?? detailOf(app, problem).split('. ', 1)[0]!
   await raft.propose(conflictWrite(record, reason))
   const { state } = database.proposals.byId.get(record.id)!
-  throw state === 'outdated' || state === 'aborted' ? outdated(record.id, reason) : new Problem('PROPOSAL_CHANGED', { id: record.id })
+  if (state === 'outdated' || state === 'aborted') return reason
+  throw new Problem('PROPOSAL_CHANGED', { id: record.id })
 }
 
-function outdated (id: number, reason: string): Problem {
-  return new Problem('PROPOSAL_OUTDATED', { id, reason })
+function outdated (id: number, permitted: Permitted, reason: string): Problem {
+  return new Problem('PROPOSAL_OUTDATED', { id, reason: permitted.reasonOf({ type: 'outdated', reason })! })
 }

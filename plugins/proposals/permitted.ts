@@ -1,9 +1,10 @@
 /* The rules for seeing a proposal, and for each action on it. */
-import { Problem } from '../../model/problem.ts'
-import type { ProposalRecord, ProposalState } from '../../model/proposal-record.ts'
+import { Problem, type ProblemCode } from '../../model/problem.ts'
+import type { NewEvent, ProposalRecord, ProposalState } from '../../model/proposal-record.ts'
 import type { AccessRecords } from '../../storage/rows/access-records.ts'
 import type { Access } from '../auth/rights/caller.ts'
 import type { DataRole } from '../auth/rights/rights.ts'
+import { errorCodeOf } from './causes.ts'
 
 export const proposalActions = ['approve', 'reject', 'withdraw', 'renew', 'undo', 'pause', 'resume', 'abort', 'finish'] as const
 
@@ -21,6 +22,15 @@ const rules: Record<ProposalAction, { states: ProposalState[], roles: DataRole[]
   abort: { states: ['running', 'paused'], roles: ['propose', 'approve'] },
   finish: { states: ['running', 'paused'], roles: ['write', 'approve'] },
 }
+
+/** These errors can quote the schema of an ancestor. */
+const schemaCodes: ReadonlyArray<ProblemCode | undefined> = ['SCHEMA_VIOLATED', 'SCHEMA_TOO_SLOW', 'INVALID_SCHEMA']
+
+/** These errors describe the settings of the cluster. */
+const settingCodes: typeof schemaCodes = ['WRITE_REJECTED', 'HOOK_FAILED', 'QUOTA_EXCEEDED']
+
+/** A text of `findProposalConflict`, possibly shortened. An undo also depends on tenants that it does not change. */
+const tenantConflict = /^the tenant (.*?)(?: was deleted| was renamed|\.\.\.)$/
 
 export function isVisible (access: Access, { tenants }: ProposalRecord): boolean {
   return access.seesAll || tenants.every((tenant) => access.can('read', tenant))
@@ -42,6 +52,27 @@ export class Permitted {
   get actions (): ProposalAction[] {
     return proposalActions.filter((action) => (
       this.#fitsState(action) && this.#hasRole(action) && this.#personalRefusal(action) === null))
+  }
+
+  /** True if the caller may learn how all schemas, hooks and quotas answer the write (docs/decisions/0152). */
+  get seesChecks (): boolean {
+    return (this.roleFor('approve') ?? this.roleFor('renew')) !== undefined
+  }
+
+  /** Returns the reason of an event, or a general text if the reason has facts that the caller may not see. */
+  reasonOf (event: NewEvent): string | undefined {
+    const access = this.#access
+    const { reason, identity } = event
+    if (reason === undefined || identity !== undefined || access.seesAll) return reason
+    const named = tenantConflict.exec(reason)?.[1]
+    if (named !== undefined && !access.can('read', named)) return 'another tenant was renamed or deleted'
+    const code = errorCodeOf(event)
+    const hasHiddenAncestor = (tenant: string): boolean => !access.can('read', tenant.split('/', 1)[0]!)
+    const isRestricted = schemaCodes.includes(code)
+      ? this.#record.tenants.some(hasHiddenAncestor)
+      : settingCodes.includes(code)
+    if (!isRestricted || this.seesChecks) return reason
+    return 'the next write did not pass a check. The details need the role write, propose or approve'
   }
 
   /** Returns the first role that permits an action on all tenants of the proposal. */

@@ -92,6 +92,7 @@ function executeRolloutWrite (workspace: Workspace, command: WriteCommand, recor
   }
   const isAbort = step.state === 'aborted'
   const removals = [...overrideDeletions(workspace, rollout!), ...isAbort ? collectionDeletions(workspace, record) : []]
+  // `StoredChange.text` hides the reason from readers, and depends on this wording.
   const note = isAbort ? `Abort rollout ${id}${step.event?.reason === undefined ? '' : `: ${step.event.reason}`}` : message
   if (note !== undefined) for (const removal of removals) removal.message = note
   // The values of the parent come first, so a ring never shows an old value in between.

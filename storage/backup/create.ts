@@ -7,7 +7,7 @@ import type { Range, View } from '../rows/store.ts'
 import { readViewHistory, type ViewHistory } from '../read/branch.ts'
 import { readGaps } from '../read/catalog.ts'
 import type { ReadableDatabase } from '../read/readable-database.ts'
-import { decodeChange, type Change } from '../rows/change.ts'
+import { decodeChange, type Change, type StoredChange } from '../rows/change.ts'
 import {
   allKeys, changeRange, metaKeys, requestKeyName, requestRows, tenantChangeRange, tenantRange, tenantRowKey,
 } from '../rows/keys.ts'
@@ -186,13 +186,13 @@ async function * allLines (
       const changes = rows.map(({ key, value }) => decodeChange(readU64(key, 8), value))
         .filter((change) => isIncluded(change) && !isLeftover(catalog, change))
       for (const { revision } of changes) current.add(revision)
-      yield changeLines(changes, true)
+      yield changeLines(changes, true, top)
     }
   }
   const others = top === null || header.statesSince === undefined
     ? otherChanges(view, header, current)
     : otherChangesOf(view, header, top.id, current)
-  for await (const changes of others) yield changeLines(changes.filter(isIncluded), false)
+  for await (const changes of others) yield changeLines(changes.filter(isIncluded), false, top)
   // All earlier states follow from a complete history.
   if (header.statesSince !== undefined && (header.firstRevision > 1 || gaps.length > 0)) {
     const idsOf = (nodes: Iterable<TenantNode>): Set<number> => new Set([...nodes].map(({ id }) => id))
@@ -216,7 +216,7 @@ const listedDistanceMax = 64
 /** Like `otherChanges`, but skips most changes outside a tenant and its descendants. Needs the indexes. */
 async function * otherChangesOf (
   view: View, header: BackupHeader, tenant: number, known: RevisionSet
-): AsyncGenerator<Change[]> {
+): AsyncGenerator<StoredChange[]> {
   for await (const rows of view.scanChunks('history', tenantListRange(tenant, header.firstRevision, header.revision + 1))) {
     const revisions = rows.flatMap(decodeTenantList).map(({ revision }) => revision).filter((one) => !known.has(one))
     let first = 0
@@ -234,7 +234,7 @@ const skippedMin = 4096
 /** Returns the changes of the history that are not in a set. */
 async function * otherChanges (
   view: View, { firstRevision, revision }: Pick<BackupHeader, 'firstRevision' | 'revision'>, known: RevisionSet
-): AsyncGenerator<Change[]> {
+): AsyncGenerator<StoredChange[]> {
   for (let next = known.firstMissing(firstRevision); next <= revision;) {
     const range = changeRange(next, revision + 1)
     next = Infinity
@@ -250,16 +250,21 @@ async function * otherChanges (
   }
 }
 
-function changeLines (changes: Change[], isCurrent: boolean): { pieces: Buffer[], changes: number } {
+function changeLines (
+  changes: StoredChange[], isCurrent: boolean, top: TenantNode | null
+): { pieces: Buffer[], changes: number } {
   const pieces: Buffer[] = []
-  for (const change of changes) pieces.push(...encodeChangeLine(change, isCurrent))
+  for (const change of changes) {
+    const text = top === null ? change.storedText : change.text
+    pieces.push(...encodeChangeLine({ scope: change.scope, text }, isCurrent))
+  }
   return { pieces, changes: changes.length }
 }
 
 async function * newLines (view: View, { revision }: BackupHeader, gaps: HistoryGap[], since: number): Lines {
   yield gapLines(gaps)
   for await (const rows of view.scanChunks('changes', changeRange(since + 1, revision + 1))) {
-    yield changeLines(rows.map(({ key, value }) => decodeChange(readU64(key, 0), value)), false)
+    yield changeLines(rows.map(({ key, value }) => decodeChange(readU64(key, 0), value)), false, null)
   }
   yield * clusterLines(view, since)
 }

@@ -91,7 +91,7 @@ const placeMark = Buffer.from(',"tenants":[')
  *
  * @param isCurrent true if there is no newer change of the same key, so the change is in the feed of its tenant
  */
-export function encodeChangeLine ({ scope, text }: Change, isCurrent: boolean): Buffer[] {
+export function encodeChangeLine ({ scope, text }: Pick<Change, 'scope' | 'text'>, isCurrent: boolean): Buffer[] {
   const { tenants, collection, expiry } = scope
   const deadline = expiry !== undefined && 'deadline' in expiry ? expiry.deadline : null
   const isSame = lastEncoded?.collection === collection && lastEncoded.deadline === deadline &&

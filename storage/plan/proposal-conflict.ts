@@ -16,6 +16,7 @@ export async function findProposalConflict (
 ): Promise<string | null> {
   const { catalog } = database
   const renamed = content.expectedTenantNames.find(({ id, name }) => (catalog.tenant(id)?.name ?? null) !== name)
+  // `Permitted.reasonOf` hides this name from some readers, and depends on the wording.
   if (renamed !== undefined) return `the tenant ${renamed.name} was ${catalog.tenant(renamed.id) === null ? 'deleted' : 'renamed'}`
   const changed = content.expectedCollections.find((expected) => !isAsExpected(catalog, expected))
   if (changed !== undefined) return `the sharing or the schemas of ${changed.tenant}/${changed.collection} have changed`

@@ -1,5 +1,5 @@
 import { readU64 } from '../../lib/binary.ts'
-import { decodeChange, type Change } from '../rows/change.ts'
+import { decodeChange, type Change, type StoredChange } from '../rows/change.ts'
 import {
   changeKey, changeRange, renameTag, revisionOfKey, tagRange, tenantChangeRange, versionRange,
 } from '../rows/keys.ts'
@@ -130,7 +130,7 @@ async function * withoutLeftovers (
 }
 
 /** Returns one change, or null if it is not in the history. */
-export async function readChange (store: Store, revision: number): Promise<Change | null> {
+export async function readChange (store: Store, revision: number): Promise<StoredChange | null> {
   const row = await store.get('changes', changeKey(revision))
   return row === null ? null : decodeChange(revision, row)
 }

@@ -28,7 +28,7 @@ export interface Change {
   readonly revision: number
   readonly scope: Scope
   readonly text: Buffer
-  /** Size of the text. */
+  /** Size of the text as it is stored. */
   readonly bytes: number
 }
 
@@ -339,8 +339,17 @@ export class StoredChange implements Change {
     return (this.#scope ??= decodeScope(this.slab.subarray(this.start + scopeLengthBytes, this.#textStart)))
   }
 
+  /** The text for all readers of the tenant. */
   get text (): Buffer {
-    return (this.#text ??= this.slab.subarray(this.#textStart, this.end))
+    if (this.#text !== null) return this.#text
+    const type = changeTypes[this.slab[this.start + scopeLengthBytes]!]
+    const isDeletion = type === 'delete' || type === 'collection-delete'
+    return (this.#text = isDeletion ? withoutAbortReason(this.storedText) : this.storedText)
+  }
+
+  /** Only for callers who can read all tenants. */
+  get storedText (): Buffer {
+    return this.slab.subarray(this.#textStart, this.end)
   }
 
   get bytes (): number {
@@ -350,6 +359,17 @@ export class StoredChange implements Change {
   get #textStart (): number {
     return this.start + scopeLengthBytes + this.slab.readUInt32BE(this.start)
   }
+}
+
+const abortMark = Buffer.from('Abort rollout ')
+const abortMessage = /(,"rollout":(\d+),"message":"Abort rollout \2): (?:[^"\\]|\\.)*/
+
+/**
+ * The abort of a rollout stores its reason in the deletions of all rings, but the reason can describe another tenant.
+ * All releases of a cluster must store the same rows, so the reason is removed when a row is read.
+ */
+function withoutAbortReason (text: Buffer): Buffer {
+  return text.includes(abortMark) ? Buffer.from(text.toString().replace(abortMessage, '$1')) : text
 }
 
 function decodeScope (bytes: Buffer): Scope {

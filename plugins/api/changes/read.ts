@@ -226,7 +226,7 @@ async function readRoutes (instance: FastifyInstance): Promise<void> {
       const access = app.access.of(request)
       // The error must not reveal the name of the tenant.
       if (access.view(null)?.isVisible?.(found) === false) access.assert('read', undefined)
-      return sendJson(reply, found.text)
+      return sendJson(reply, access.seesAll ? found.storedText : found.text)
     }
     database.assertNotLost(revision)
     if (revision <= database.revision) throw new Problem('HISTORY_GONE', { firstRevision: firstRevisionOf(database, allChanges) })

@@ -91,7 +91,7 @@ export function effectsRoute (instance: FastifyInstance): void {
     request: FastifyRequest, record: ProposalRecord, content: ProposalContent
   ): Promise<CheckResults> {
     const permitted = new Permitted(app.access.of(request), database.access, record)
-    const isChecked = record.state === 'open' && (permitted.roleFor('approve') ?? permitted.roleFor('renew')) !== undefined
+    const isChecked = record.state === 'open' && permitted.seesChecks
     const results: CheckResults = []
     for (const { type, names, run } of checksOf(app, request, finalWrite(record, content, { state: 'applied' }))) {
       if (!isChecked || (type === 'schemas' && content.skipsSchemas === true)) {

@@ -69,7 +69,7 @@ async function proposalRoutes (instance: FastifyInstance): Promise<void> {
       ...renderProposal(request, record),
       blocked: (record.state === 'open' && authorRefusal(app.access, record)) || undefined,
       skipsSchemas: content.skipsSchemas,
-      events: record.events.map(renderEvent),
+      events: record.events.map((event) => renderEvent(request, record, event)),
     }
     return sendJson(reply, Buffer.from(`${JSON.stringify(fields).slice(0, -1)},"changes":${await renderChanges(record, content)}}`))
   })
@@ -98,7 +98,8 @@ async function proposalRoutes (instance: FastifyInstance): Promise<void> {
       for (const { tenant, state } of list.consumers) if (isInRing(tenant)) consumers[state]++
       return { ...stage, consumers }
     })
-    return { ...shown, stages, gaps: gapsOf(list), events: record.events.map(renderEvent) }
+    const events = record.events.map((event) => renderEvent(request, record, event))
+    return { ...shown, stages, gaps: gapsOf(list), events }
   })
 
   for (const [decision, { of, summary, description }] of Object.entries(decisions) as Array<[Decision, typeof decisions['approve']]>) {

@@ -89,7 +89,9 @@ export function listRoutes (instance: FastifyInstance): void {
     const page = newer.slice(0, limit)
     const atEnd = page.length === newer.length
     return {
-      events: page.map(({ event, record }) => ({ ...renderEvent(event), proposal: renderProposal(request, record) })),
+      events: page.map(({ event, record }) => ({
+        ...renderEvent(request, record, event), proposal: renderProposal(request, record),
+      })),
       last: atEnd ? counters.lastSequence : page.at(-1)!.event.sequence,
       atEnd,
       ...since < counters.droppedSequence && { missed: true },

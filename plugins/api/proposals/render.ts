@@ -20,13 +20,14 @@ export function renderProposal (request: FastifyRequest, record: ProposalRecord)
   const { access, database, raft } = request.server
   const { id, needsApproval, state, author, message, tenants, changeCount, plan, events, replacedBy } = record
   const [approval, write, last] = [approvalOf(record), writeOf(record), events.at(-1)!]
+  const permitted = new Permitted(access.of(request), database.access, record)
   // The leader stores the time of a stage only at intervals.
   const unstoredMs = state === 'running' ? Math.min(Math.max(0, raft.clock.now - record.updatedAt), 2 * progressStoreMs) : 0
   return withoutUndefined({
     id,
     needsApproval,
     state,
-    reason: last.reason,
+    reason: permitted.reasonOf(last),
     pauseCause: pauseCauseOf(record),
     author: author.identity,
     root: author.root,
@@ -44,7 +45,7 @@ export function renderProposal (request: FastifyRequest, record: ProposalRecord)
     revision: write?.revision,
     replacedBy,
     ...renderStaging(record, unstoredMs),
-    actions: new Permitted(access.of(request), database.access, record).actions,
+    actions: permitted.actions,
   })
 }
 
@@ -72,8 +73,13 @@ export function acceptSubmission (reply: FastifyReply, stored: Submitted): Stati
   return { id: id!, needsApproval, ...renderStaging(stored) }
 }
 
-export function renderEvent ({ errorCode, ...event }: ProposalEvent): Omit<ProposalEvent, 'timestamp'> & { timestamp: string } {
-  return { ...event, timestamp: timeText(event.timestamp) }
+export function renderEvent (
+  request: FastifyRequest, record: ProposalRecord, event: ProposalEvent
+): Omit<ProposalEvent, 'timestamp'> & { timestamp: string } {
+  const { access, database } = request.server
+  const { errorCode, ...shown } = event
+  const reason = new Permitted(access.of(request), database.access, record).reasonOf(event)
+  return { ...shown, ...reason !== undefined && { reason }, timestamp: timeText(event.timestamp) }
 }
 
 /** Returns the changes as a JSON array. The values keep their text. */
