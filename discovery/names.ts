@@ -1,6 +1,6 @@
 import { lookup, Resolver } from 'node:dns/promises'
 import { isIP, type LookupFunction } from 'node:net'
-import { runBackgroundJob } from '../lib/thread-pool.ts'
+import { runBackgroundJob } from '../lib/pacing/thread-pool.ts'
 import { DiscoveryError } from './provider.ts'
 
 /** Functions for DNS lookups. Tests replace them. */

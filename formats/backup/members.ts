@@ -1,7 +1,7 @@
 import { once } from 'node:events'
 import { promisify } from 'node:util'
 import { createInflateRaw, gunzip, gzip, type ZlibOptions } from 'node:zlib'
-import { runBackgroundJob } from '../../lib/thread-pool.ts'
+import { runBackgroundJob } from '../../lib/pacing/thread-pool.ts'
 import { crc32c } from '../../lib/crc32c.ts'
 
 /** Thrown if a backup cannot be used. The message contains the reason and the solution. */

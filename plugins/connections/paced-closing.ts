@@ -1,5 +1,5 @@
 import type { Server, Socket } from 'node:net'
-import { TurnQueue } from '../../lib/turn-queue.ts'
+import { TurnQueue } from '../../lib/pacing/turn-queue.ts'
 
 /** With TLS and an open stream, Node.js needs about 0.3 ms to close a connection. */
 const closingsPerTurn = 64

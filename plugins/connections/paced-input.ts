@@ -1,8 +1,8 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { Server, Socket } from 'node:net'
 import { nextTurn } from '../../lib/slices.ts'
-import { TurnQueue } from '../../lib/turn-queue.ts'
-import { hasParser, interceptInput, isReceivingBody, onInterceptable, type Parse } from './raw-input.ts'
+import { TurnQueue } from '../../lib/pacing/turn-queue.ts'
+import { hasParser, interceptInput, isReceivingBody, onInterceptable, type Parse } from './node-internals.ts'
 
 /** Number of HTTP lines that a connection can pass to the parser without a pause. A request has at least two. */
 const linesMax = 128

@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net'
 import type { Server } from 'node:tls'
-import { TurnQueue } from '../../lib/turn-queue.ts'
+import { TurnQueue } from '../../lib/pacing/turn-queue.ts'
 import { ClientHello } from './client-hello.ts'
 import { PendingHandshakes, type HandshakeLimits } from './pending-handshakes.ts'
 import type { ReconnectQueue } from './reconnect-queue.ts'

@@ -1,6 +1,6 @@
 import type { ServerResponse } from 'node:http'
 import { Problem } from '../../model/problem.ts'
-import { TurnQueue } from '../../lib/turn-queue.ts'
+import { TurnQueue } from '../../lib/pacing/turn-queue.ts'
 import type { Page } from '../../storage/read/history.ts'
 import { onStalled } from '../http/stalled-clients/index.ts'
 import { buildChunk, chunkBytes, type Chunk, type Reader, type ChunkCache } from './chunks.ts'

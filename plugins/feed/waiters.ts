@@ -1,7 +1,7 @@
 import type { FastifyReply } from 'fastify'
 import type { Change } from '../../storage/rows/change.ts'
 import { Problem } from '../../model/problem.ts'
-import { TurnQueue } from '../../lib/turn-queue.ts'
+import { TurnQueue } from '../../lib/pacing/turn-queue.ts'
 import { FairLimit } from '../fairness/fair-limit.ts'
 
 interface Waiter {

@@ -1,6 +1,6 @@
 import { once } from 'node:events'
 import { Worker } from 'node:worker_threads'
-import { FairQueue, type QueuePath } from './fair-queue.ts'
+import { FairQueue, type QueuePath } from '../../lib/pacing/fair-queue.ts'
 import type { Job, JobResult } from './job.ts'
 
 interface Waiting {

@@ -5,7 +5,7 @@
 import { existsSync } from 'node:fs'
 import { copyFile, link, open, readdir, rename, rm, stat } from 'node:fs/promises'
 import { join } from 'node:path'
-import { runBackgroundJob } from '../../lib/thread-pool.ts'
+import { runBackgroundJob } from '../../lib/pacing/thread-pool.ts'
 import { makeDirectory, syncDirectory } from '../../lib/disk/directory.ts'
 import { manifestName } from './record-files.ts'
 

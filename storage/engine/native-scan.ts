@@ -1,6 +1,6 @@
 import type RocksDB from 'rocksdb-native'
 import { Problem } from '../../model/problem.ts'
-import { runStorageJob } from '../../lib/thread-pool.ts'
+import { runStorageJob } from '../../lib/pacing/thread-pool.ts'
 import { ReadError, type Range, type Row, type ScanOptions } from '../rows/store.ts'
 
 /**

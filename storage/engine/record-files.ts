@@ -9,7 +9,7 @@
 import { open, readdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { crc32c } from '@node-rs/crc32'
-import { runStorageJob } from '../../lib/thread-pool.ts'
+import { runStorageJob } from '../../lib/pacing/thread-pool.ts'
 
 const blockBytes = 32 * 1024
 const lengthOffset = 4

@@ -14,7 +14,7 @@ import { findManifestDamage, verifyRecords } from './record-files.ts'
 import { SpaceReclaimer } from './space-reclaimer.ts'
 import { WriteBatcher } from './write-batcher.ts'
 import { Problem } from '../../model/problem.ts'
-import { runBackgroundJob } from '../../lib/thread-pool.ts'
+import { runBackgroundJob } from '../../lib/pacing/thread-pool.ts'
 import { metaKeys } from '../rows/keys.ts'
 import { hasCompressedBlocks } from '../rows/meta.ts'
 import {

@@ -1,5 +1,5 @@
 import type RocksDB from 'rocksdb-native'
-import { runBackgroundJob, runStorageJob } from '../../lib/thread-pool.ts'
+import { runBackgroundJob, runStorageJob } from '../../lib/pacing/thread-pool.ts'
 import { allKeys } from '../rows/keys.ts'
 import { families, type Family, type Range } from '../rows/store.ts'
 

@@ -1,6 +1,6 @@
 import { errorReason, openNative, openSessions } from './native-database.ts'
 import { verifyRecords } from './record-files.ts'
-import { runBackgroundJob } from '../../lib/thread-pool.ts'
+import { runBackgroundJob } from '../../lib/pacing/thread-pool.ts'
 import { allKeys } from '../rows/keys.ts'
 
 /** Number of families that are verified at a time. The thread pool allows no more background jobs. */

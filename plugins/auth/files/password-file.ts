@@ -1,6 +1,6 @@
 import { createHmac, randomBytes } from 'node:crypto'
 import { verify } from '@node-rs/bcrypt'
-import { runBackgroundJob } from '../../../lib/thread-pool.ts'
+import { runBackgroundJob } from '../../../lib/pacing/thread-pool.ts'
 import { identityFault, linesOf, type Parsed } from './parsing.ts'
 import { BoundedMap } from '../../../lib/bounded-map.ts'
 

@@ -2,7 +2,7 @@ import { performance } from 'node:perf_hooks'
 import { maxHeaderSize, STATUS_CODES, type IncomingMessage, type ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
 import { isDeepStrictEqual } from 'node:util'
-import { hasParser, interceptInput, type Parse } from '../../connections/raw-input.ts'
+import { hasParser, interceptInput, type Parse } from '../../connections/node-internals.ts'
 import { match, templateOf, type Match, type Template } from './template.ts'
 
 declare module 'http' {

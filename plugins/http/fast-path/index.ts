@@ -3,7 +3,7 @@ import type { Socket } from 'node:net'
 import type { FastifyInstance, FastifyRequest } from 'fastify'
 import fp from 'fastify-plugin'
 import { paceInput } from '../../connections/paced-input.ts'
-import { canInterceptInput, onInterceptable } from '../../connections/raw-input.ts'
+import { canInterceptInput, onInterceptable } from '../../connections/node-internals.ts'
 import { Connection, jsonType, type ConnectionOptions, type FastHandler } from './connection.ts'
 
 /** The parts of a request that exist on both paths. */

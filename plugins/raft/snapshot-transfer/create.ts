@@ -1,7 +1,7 @@
 import { open, rename, writeFile } from 'node:fs/promises'
 import { isDeepStrictEqual } from 'node:util'
 import { firstClusterVersion } from '../../../model/cluster-version.ts'
-import { runStorageJob } from '../../../lib/thread-pool.ts'
+import { runStorageJob } from '../../../lib/pacing/thread-pool.ts'
 import type { Database } from '../../../storage/database/database.ts'
 import { createFileImage, newCopyId } from '../../../storage/snapshots/file-image.ts'
 import { createImage, type ImageHeader } from '../../../storage/snapshots/image.ts'
