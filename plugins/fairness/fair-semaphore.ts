@@ -1,5 +1,6 @@
 import { Problem } from '../../model/problem.ts'
 import { FairLimit } from './fair-limit.ts'
+import { WaitingRoom } from './waiting-room.ts'
 
 export interface FairSemaphoreOptions {
   /** Number of tasks that run at the same time, without the reserve. */
@@ -17,13 +18,12 @@ const waitersMax = 20_000
 export class FairSemaphore {
   readonly #options: FairSemaphoreOptions
   readonly #running: FairLimit
-  readonly #waiting = new FairLimit(waitersMax)
-  /** The functions that start the waiting tasks of each owner. The owners are in the order of their turns. */
-  readonly #queues = new Map<string, Set<() => void>>()
+  readonly #waiting: WaitingRoom
 
   constructor (options: FairSemaphoreOptions) {
     this.#options = options
     this.#running = new FairLimit(options.turns)
+    this.#waiting = new WaitingRoom({ waitersMax, waitSeconds: options.waitSeconds, refusal: () => this.#refusal() })
   }
 
   /**
@@ -33,8 +33,8 @@ export class FairSemaphore {
    * @throws Problem SHARE_EXCEEDED if the task was not started
    */
   async run<Result> (owner: string, task: (endTurn: () => void) => Result | PromiseLike<Result>): Promise<Result> {
-    if (!this.#queues.has(owner) && this.#canStart(owner)) this.#running.add(owner)
-    else await this.#wait(owner)
+    if (this.#waiting.firstOf(owner) === undefined && this.#canStart(owner)) this.#running.add(owner)
+    else await this.#waiting.wait(owner)
     let hasEnded = false
     const endTurn = (): void => {
       // Without the delay, tasks that never pause would all run in one turn of the event loop.
@@ -50,14 +50,11 @@ export class FairSemaphore {
 
   /** Starts the waiting tasks for which there is room. */
   wake (): void {
-    // The loop visits an owner again after it has moved to the end.
-    for (const [owner, queue] of this.#queues) {
+    for (const owner of this.#waiting.lines) {
       if (!this.#canStart(owner)) continue
-      const [start] = queue
-      this.#queues.delete(owner)
-      this.#queues.set(owner, queue)
       this.#running.add(owner)
-      start!()
+      const admit = this.#waiting.firstOf(owner)!
+      admit()
     }
   }
 
@@ -68,24 +65,6 @@ export class FairSemaphore {
   #release (owner: string): void {
     this.#running.remove(owner)
     this.wake()
-  }
-
-  #wait (owner: string): Promise<void> {
-    if (!this.#waiting.hasRoom(owner)) throw this.#refusal()
-    const queue = this.#queues.get(owner) ?? new Set()
-    return new Promise((resolve, reject) => {
-      const leave = (problem?: Problem): void => {
-        clearTimeout(timer)
-        queue.delete(leave)
-        if (queue.size === 0) this.#queues.delete(owner)
-        this.#waiting.remove(owner)
-        if (problem === undefined) resolve()
-        else reject(problem)
-      }
-      const timer = setTimeout(() => leave(this.#refusal()), this.#options.waitSeconds * 1000).unref()
-      this.#queues.set(owner, queue.add(leave))
-      this.#waiting.add(owner)
-    })
   }
 
   #refusal (): Problem {

@@ -4,6 +4,7 @@ import { FairQueue, type QueuePath } from '../../lib/pacing/fair-queue.ts'
 import type { Job, JobResult } from './job.ts'
 
 interface Waiting {
+  path: QueuePath
   /** Returns null if the job is no longer needed. */
   start: () => Job | null
   resolve: (result: JobResult | null) => void
@@ -41,7 +42,7 @@ export class Lane {
    */
   run (path: QueuePath, start: Waiting['start']): Promise<JobResult | null> {
     return new Promise((resolve, reject) => {
-      this.#queue.add(path, { start, resolve, reject })
+      this.#queue.add(path, { path, start, resolve, reject })
       if (this.#queue.size === 1) void this.#runAll()
     })
   }
@@ -54,11 +55,12 @@ export class Lane {
   async #runAll (): Promise<void> {
     clearTimeout(this.#idle)
     while (this.#queue.size > 0) {
-      const { start, resolve, reject } = this.#queue.peek()
+      const waiting = this.#queue.peek()!
+      const { path, start, resolve, reject } = waiting
       const job = this.#isClosed ? null : start()
       if (job === null) resolve(null)
       else await this.#send(job).then(resolve, reject)
-      this.#queue.shift()
+      this.#queue.delete(path, waiting)
     }
     this.#idle = setTimeout(() => { void this.#stop() }, idleMs).unref()
   }

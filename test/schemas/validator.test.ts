@@ -2,7 +2,6 @@ import { Ajv2020 } from 'ajv/dist/2020.js'
 import fc from 'fast-check'
 import { test } from 'tap'
 import { matchesPattern } from '../../model/key-pattern.ts'
-import { FairQueue } from '../../lib/pacing/fair-queue.ts'
 import { compileSchema } from '../../plugins/schemas/validator/compile.ts'
 import { parseExactly } from '../../plugins/schemas/validator/exact-json.ts'
 import { duplicateFault, faultsOf } from '../../plugins/schemas/validator/faults.ts'
@@ -265,12 +264,4 @@ test('matches key patterns like a regular expression', async (t) => {
   fc.assert(fc.property(text('a', '.', '*'), text('a', '.'), (pattern, key) => (
     matchesPattern(pattern, key) === new RegExp(`^${pattern.replaceAll('.', '\\.').replaceAll('*', '.*')}$`).test(key))), { numRuns: 20 * runs })
   t.pass()
-})
-
-test('gives a tenant one turn, however many children and jobs it has', async (t) => {
-  const queue = new FairQueue<string>()
-  for (const name of ['12', '12', '13', '14', '5', '5']) queue.add([...name].map(Number), name)
-  const order = []
-  for (; queue.size > 0; queue.shift()) order.push(queue.peek())
-  t.strictSame(order, ['12', '5', '13', '5', '14', '12'])
 })

@@ -7,10 +7,10 @@ import type { Compare, Operation, Outcome, WriteDraft } from '../../../model/typ
 import { readNewestEffectiveValue } from '../../../storage/read/inheritance.ts'
 import type { Origin } from '../../raft/requests/consensus.ts'
 import { FairSemaphore } from '../../fairness/fair-semaphore.ts'
+import { WaitingRoom } from '../../fairness/waiting-room.ts'
 import { Attempts, isConflict } from './attempts.ts'
 import { readSources } from './find.ts'
 import { expiryOf } from './key-route.ts'
-import { Turns } from './turns.ts'
 
 export interface PatchRequest {
   request: FastifyRequest
@@ -35,7 +35,8 @@ const smallBytesMax = 64 * 1024
 export class Patcher {
   readonly #app: FastifyInstance
   /** Patches of one key on this node wait for each other. They conflict only with other nodes and with puts. */
-  readonly #turns: Turns
+  readonly #waiting: WaitingRoom
+  readonly #busyKeys = new Set<string>()
   /** Limits the values that are in memory for patches. */
   readonly #values: FairSemaphore
   readonly #large: FairSemaphore
@@ -43,7 +44,14 @@ export class Patcher {
 
   constructor (app: FastifyInstance) {
     this.#app = app
-    this.#turns = new Turns({ waitSeconds: app.config.lockWaitSeconds, waitersMax: app.config.lockWaitersMax })
+    const { lockWaitSeconds, lockWaitersMax } = app.config
+    this.#waiting = new WaitingRoom({
+      waitersMax: lockWaitersMax,
+      waitSeconds: lockWaitSeconds,
+      refusal: (cause) => cause === 'full'
+        ? new Problem('TOO_MANY_WAITERS', { limit: lockWaitersMax })
+        : new Problem('LOCK_TIMEOUT', { waitSeconds: lockWaitSeconds }),
+    })
     const waitSeconds = app.config.requestTimeoutSeconds
     this.#values = new FairSemaphore({ turns: 8, resource: 'patches at a time', waitSeconds })
     this.#large = new FairSemaphore({ turns: 1, resource: 'large patch at a time', waitSeconds })
@@ -69,7 +77,7 @@ export class Patcher {
     // Later attempts need no barrier, because this node has applied the write that caused the conflict.
     await raft.readBarrier()
     const deadline = performance.now() + lockWaitSeconds * 1000
-    const endTurn = await this.#turns.take(`${database.catalog.tenant(tenant)?.id}\n${collection}\n${key}`, task.request.owner)
+    const endTurn = await this.#takeTurn(`${database.catalog.tenant(tenant)?.id}\n${collection}\n${key}`, task.request.owner)
     let pauseMs = 0
     try {
       for (;;) {
@@ -86,6 +94,17 @@ export class Patcher {
     } finally {
       if (pauseMs === 0) endTurn()
       else setTimeout(endTurn, pauseMs)
+    }
+  }
+
+  /** Waits for the earlier patches of a key. Returns the function that ends the turn. */
+  async #takeTurn (key: string, owner: string): Promise<() => void> {
+    if (this.#busyKeys.has(key)) await this.#waiting.wait(owner, key)
+    else this.#busyKeys.add(key)
+    return () => {
+      const admit = this.#waiting.firstOf(key)
+      if (admit === undefined) this.#busyKeys.delete(key)
+      else admit()
     }
   }
 
