@@ -7,7 +7,7 @@
 type Job<Result> = () => Promise<Result>
 
 /** Returns a function that runs jobs in the order of the calls, at most `count` at a time. */
-function limitTo (count: number): <Result>(job: Job<Result>) => Promise<Result> {
+export function limitTo (count: number): <Result>(job: Job<Result>) => Promise<Result> {
   const waiting: Array<() => void> = []
   let running = 0
   return async (job) => {

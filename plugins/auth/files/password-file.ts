@@ -1,6 +1,6 @@
 import { createHmac, randomBytes } from 'node:crypto'
 import { verify } from '@node-rs/bcrypt'
-import { runBackgroundJob } from '../../../lib/pacing/thread-pool.ts'
+import { limitTo, runBackgroundJob } from '../../../lib/pacing/thread-pool.ts'
 import { identityFault, linesOf, type Parsed } from './parsing.ts'
 import { BoundedMap } from '../../../lib/bounded-map.ts'
 
@@ -32,8 +32,7 @@ export class Passwords {
   /** Expiry times of verified passwords, ordered by last use. */
   readonly #cache = new BoundedMap<string, number>(cacheSizeMax)
   readonly #pending = new Map<string, Promise<boolean>>()
-  readonly #waiting: (() => void)[] = []
-  #running = 0
+  readonly #inTurn = limitTo(runningMax)
 
   /** @param hashes returns the current hashes */
   constructor (hashes: () => Hashes) {
@@ -66,29 +65,24 @@ export class Passwords {
   }
 
   get isQueueFull (): boolean {
-    return this.#waiting.length >= waitingMax
+    return this.#pending.size >= runningMax + waitingMax
   }
 
   check (name: string, password: string): Promise<boolean> {
     const hash = this.#hashes().get(name)
     const key = this.#cacheKey(name, hash ?? '', password)
-    const result = this.#pending.get(key) ?? this.#verify(key, hash, password)
+    const result = this.#pending.get(key) ?? this.#inTurn(() => this.#verify(key, hash, password))
     this.#pending.set(key, result)
     return result
   }
 
   async #verify (key: string, hash: string | undefined, password: string): Promise<boolean> {
-    if (this.#running >= runningMax) await new Promise<void>((resolve) => { this.#waiting.push(resolve) })
-    else this.#running++
     try {
       const isValid = await runBackgroundJob(() => verify(password, hash ?? this.#dummyHash())) && hash !== undefined
       if (isValid) this.#cache.set(key, performance.now() + cacheMs)
       return isValid
     } finally {
       this.#pending.delete(key)
-      const next = this.#waiting.shift()
-      if (next === undefined) this.#running--
-      else next()
     }
   }
 
