@@ -1,5 +1,6 @@
 import type { FastifyInstance, FastifyRequest } from 'fastify'
 import fp from 'fastify-plugin'
+import { repeat } from '../../lib/periodic.ts'
 import type { AccessChange } from '../../model/access.ts'
 import { firstClusterVersion } from '../../model/cluster-version.ts'
 import { Problem, type ProblemCode } from '../../model/problem.ts'
@@ -90,7 +91,7 @@ async function replicatedAccess (app: FastifyInstance): Promise<void> {
   })
 
   let hadTrust = false
-  const timers = [
+  const stops = [
     repeat(trustIntervalMs, async () => { if (access.isReplicated) await trust.renew() }),
     repeat(trustIntervalMs, async () => {
       if (!access.isReplicated || trust.isValid === hadTrust) return
@@ -103,7 +104,8 @@ async function replicatedAccess (app: FastifyInstance): Promise<void> {
       if (uses.length > 0) await raft.propose({ kind: 'tokens-used', uses })
     }),
   ]
-  app.addHook('preClose', async () => { for (const timer of timers) clearInterval(timer) })
+  // A task that waits for a leader must not delay the shutdown.
+  app.addHook('preClose', async () => { for (const stop of stops) void stop() })
 }
 
 /** Returns the role that a draft needs, if it comes from an anonymous caller. */
@@ -112,12 +114,6 @@ function anonymousRole (draft: CommandDraft): 'write' | 'admin' | null {
   if (draft.kind === 'write') return 'write'
   if (draft.kind === 'access' && 'recipient' in draft.change) return 'admin'
   return ['settings', 'node', 'node-remove'].includes(draft.kind) ? 'admin' : null
-}
-
-/** Runs a task at intervals, unless it is still running. The next run repeats the work of a failed one. */
-function repeat (intervalMs: number, task: () => Promise<void>): NodeJS.Timeout {
-  let running: Promise<void> | null = null
-  return setInterval(() => { running ??= task().catch(() => {}).finally(() => { running = null }) }, intervalMs).unref()
 }
 
 export default fp(replicatedAccess, { name: 'replicated-access', fastify: '5.x', dependencies: ['auth', 'storage', 'raft'] })

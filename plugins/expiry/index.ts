@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { FastifyInstance } from 'fastify'
 import fp from 'fastify-plugin'
+import { repeat } from '../../lib/periodic.ts'
 import { Problem } from '../../model/problem.ts'
 import type { Authored } from '../../model/types.ts'
 import { Expirer } from './expirer.ts'
@@ -27,9 +28,6 @@ const orphanSearchMs = 500
 
 const retryMs = 50
 
-/** Pause after an error, so that a full disk does not cause a busy loop. */
-const failurePauseMs = 500
-
 /** Runs the `Expirer`, and connects the other nodes to the one on the leader. */
 async function expiry (app: FastifyInstance): Promise<void> {
   const { config, database, raft } = app
@@ -41,29 +39,14 @@ async function expiry (app: FastifyInstance): Promise<void> {
     readBarrier: () => raft.readBarrier(),
     onExpired: metrics.onExpired,
   })
-  let loggedError: string | null = null
-  let pausedUntil = 0
-  const timer = setInterval(() => {
-    if (performance.now() < pausedUntil) return
-    expirer.tick().catch((error: Error) => {
-      if (error instanceof Problem && ['NO_LEADER', 'DRAINING'].includes(error.code)) return
-      pausedUntil = performance.now() + failurePauseMs
-      if (error.message !== loggedError) app.log.warn({ err: error }, 'deletion of expired keys failed, retrying')
-      loggedError = error.message
-    })
-  }, tickMs).unref()
-  let isSearching = false
-  const orphanTimer = setInterval(() => {
-    if (isSearching || raft.leaderTime === null) return
-    isSearching = true
-    findOrphans(database, app.access.permissions, (id) => expirer.end(id))
-      .catch((error: Error) => app.log.warn({ err: error }, 'search for leases of ended tokens failed, retrying'))
-      .finally(() => { isSearching = false })
-  }, orphanSearchMs).unref()
-  app.addHook('onClose', async () => {
-    clearInterval(timer)
-    clearInterval(orphanTimer)
-  })
+  app.addHook('onClose', repeat(tickMs, () => expirer.tick(), {
+    canOverlap: true,
+    isHarmless: isLeaderChange,
+    onError: (err) => app.log.warn({ err }, 'deletion of expired keys failed, retrying'),
+  }))
+  app.addHook('onClose', repeat(orphanSearchMs, async () => {
+    if (raft.leaderTime !== null) await findOrphans(database, app.access.permissions, (id) => expirer.end(id))
+  }, { onError: (err) => app.log.warn({ err }, 'search for leases of ended tokens failed, retrying') }))
 
   raft.leaderQueries.handle('lease-renew', (query) => {
     const { id, holder, ...caller } = query as { id: string, holder?: string } & Pick<Authored, 'attribution'>
@@ -78,8 +61,7 @@ async function expiry (app: FastifyInstance): Promise<void> {
       try {
         return await raft.leaderQueries.ask(name, query, database.settings.electionMs)
       } catch (error) {
-        const canRetry = error instanceof Problem && ['NO_LEADER', 'DRAINING'].includes(error.code)
-        if (!canRetry || performance.now() > deadline) throw error
+        if (!isLeaderChange(error) || performance.now() > deadline) throw error
       }
       await sleep(retryMs)
     }
@@ -98,6 +80,10 @@ async function expiry (app: FastifyInstance): Promise<void> {
     },
     timesLeft: async (ids) => ids.length === 0 ? [] : await ask('lease-times', ids) as number[],
   })
+}
+
+function isLeaderChange (error: unknown): boolean {
+  return error instanceof Problem && ['NO_LEADER', 'DRAINING'].includes(error.code)
 }
 
 export default fp(expiry, { name: 'expiry', fastify: '5.x', dependencies: ['storage', 'raft', 'auth', 'metrics'] })

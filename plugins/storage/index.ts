@@ -1,11 +1,12 @@
 import { join } from 'node:path'
 import type { FastifyInstance } from 'fastify'
 import fp from 'fastify-plugin'
+import { repeat } from '../../lib/periodic.ts'
 import { Database } from '../../storage/database/database.ts'
 import { openRocksStore } from '../../storage/engine/rocksdb.ts'
 import { clusterIdHeader } from './cluster-id.ts'
-import { DatabaseSize } from './database-size.ts'
-import { DiskSpace } from './disk-space.ts'
+import { watchDatabaseSize, type DatabaseSize } from './database-size.ts'
+import { watchDiskSpace, type DiskSpace } from './disk-space.ts'
 import { startLeftoverRemoval } from './leftovers.ts'
 import { registerMetrics } from './metrics.ts'
 
@@ -43,8 +44,8 @@ async function storage (app: FastifyInstance): Promise<void> {
     pendingValuesMax,
     onUsageProgress: (rows) => app.log.info({ rows }, 'computing the usage of existing data'),
   })
-  const databaseSize = await DatabaseSize.watch(directory)
-  const diskSpace = await DiskSpace.watch(app.config.dataDir, app.config.diskFreeBytesMin)
+  const databaseSize = await watchDatabaseSize(directory)
+  const diskSpace = await watchDiskSpace(app.config.dataDir, app.config.diskFreeBytesMin)
   app.decorate('database', database)
   app.decorate('diskSpace', diskSpace)
   app.decorate('databaseSize', databaseSize)
@@ -54,11 +55,12 @@ async function storage (app: FastifyInstance): Promise<void> {
     app.log.warn({ freeBytes, requiredBytes: neededBytes }, 'low disk space, rejecting writes')
   }
   let dueRevision = 0
-  const valuesTimer = setInterval(() => {
-    // After a failure, the database rejects the next entry, and the node reports that error.
-    database.storeValues(dueRevision).catch(() => {})
+  // After a failure, the database rejects the next entry, and the node reports that error.
+  const stopStoring = repeat(pendingMs, async () => {
+    const revision = dueRevision
     dueRevision = database.revision
-  }, pendingMs).unref()
+    await database.storeValues(revision)
+  })
   const closing = new AbortController()
   let indexing = prepareIndexes(app, database, closing.signal)
   // The new data can come from a node that has not built the indexes.
@@ -73,11 +75,8 @@ async function storage (app: FastifyInstance): Promise<void> {
     done()
   })
   app.addHook('onClose', async () => {
-    clearInterval(valuesTimer)
     closing.abort()
-    await Promise.all([indexing, stopLeftoverRemoval()])
-    diskSpace.close()
-    databaseSize.close()
+    await Promise.all([indexing, stopStoring(), stopLeftoverRemoval(), diskSpace.close(), databaseSize.close()])
     if (database.catalog.tenantCount < cachedTenantsMin) return
     await database.writeCatalogCache(catalogCache)
       .catch((error: unknown) => app.log.warn({ err: error }, 'failed to write the catalog cache, the next start takes longer'))

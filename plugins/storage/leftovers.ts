@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { FastifyBaseLogger } from 'fastify'
+import { repeat } from '../../lib/periodic.ts'
 import { Problem } from '../../model/problem.ts'
 import type { Database } from '../../storage/database/database.ts'
 
@@ -10,23 +11,9 @@ const pauseMs = 10
 
 /** Removes the leftovers of deleted collections in the background. Returns a function that stops the removal. */
 export function startLeftoverRemoval (database: Database, log: FastifyBaseLogger): () => Promise<void> {
-  const closing = new AbortController()
-  const { signal } = closing
-  let running: Promise<void> | null = null
-  let loggedError: string | null = null
-  const report = (error: Error): void => {
-    const isRestoring = error instanceof Problem && error.code === 'NOT_READY'
-    if (signal.aborted || isRestoring || error.message === loggedError) return
-    loggedError = error.message
-    log.warn({ err: error }, 'cleanup of deleted collections failed, retrying')
-  }
-  const pause = (): Promise<void> => sleep(pauseMs, undefined, { signal })
-  const timer = setInterval(() => {
-    running ??= database.removeLeftovers(pause).catch(report).finally(() => { running = null })
-  }, intervalMs).unref()
-  return async () => {
-    clearInterval(timer)
-    closing.abort()
-    await running
-  }
+  return repeat(intervalMs, (signal) => database.removeLeftovers(() => sleep(pauseMs, undefined, { signal })), {
+    // The database is not ready during a restore.
+    isHarmless: (error) => error instanceof Problem && error.code === 'NOT_READY',
+    onError: (err) => log.warn({ err }, 'cleanup of deleted collections failed, retrying'),
+  })
 }

@@ -1,5 +1,6 @@
 import { appendFile, open, readdir, rename, rm, writeFile, type FileHandle } from 'node:fs/promises'
 import { join } from 'node:path'
+import { repeat } from '../../lib/periodic.ts'
 
 /** When `LOG` has reached this size, it replaces `LOG.old`. */
 const bytesMax = 1024 * 1024
@@ -14,17 +15,15 @@ const intervalMs = 5000
 export class InfoLog {
   readonly #path: string
   readonly #source: FileHandle
-  readonly #timer: NodeJS.Timeout
+  #stop: (() => Promise<void>) | undefined
   /** Offset of the first byte in the source that was not copied. */
   #copied = 0
   /** Size of `LOG`. */
   #bytes = 0
-  #copying: Promise<void> | null = null
 
   private constructor (path: string, source: FileHandle) {
     this.#path = path
     this.#source = source
-    this.#timer = setInterval(() => { void this.#update() }, intervalMs).unref()
   }
 
   /** Call this before RocksDB opens the directory. RocksDB would keep the logs of its last 1,000 starts. */
@@ -42,21 +41,20 @@ export class InfoLog {
     await rm(path)
     const log = new InfoLog(path, source)
     await log.#update()
+    log.#stop = repeat(intervalMs, () => log.#update())
     return log
   }
 
   /** Call this after RocksDB has closed the directory. */
   async close (): Promise<void> {
-    clearInterval(this.#timer)
-    await this.#copying
+    await this.#stop?.()
     await this.#update()
     await this.#source.close()
   }
 
   /** Never rejects, because the database works without this log. The next call tries again. */
   #update (): Promise<void> {
-    this.#copying ??= this.#copy().catch(() => {}).finally(() => { this.#copying = null })
-    return this.#copying
+    return this.#copy().catch(() => {})
   }
 
   async #copy (): Promise<void> {

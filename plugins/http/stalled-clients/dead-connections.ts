@@ -1,6 +1,7 @@
 import { readFile } from 'node:fs/promises'
 import { SocketAddress, type Server, type Socket } from 'node:net'
 import type { FastifyInstance } from 'fastify'
+import { repeat } from '../../../lib/periodic.ts'
 
 declare module 'fastify' {
   interface FastifyInstance {
@@ -51,8 +52,7 @@ export function closeDeadConnections (app: FastifyInstance): void {
     }
   }
 
-  const timer = setInterval(() => { void check() }, checkMs).unref()
-  app.addHook('onClose', async () => clearInterval(timer))
+  app.addHook('onClose', repeat(checkMs, check))
 }
 
 /**

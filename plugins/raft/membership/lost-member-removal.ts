@@ -1,4 +1,5 @@
 import type { FastifyBaseLogger } from 'fastify'
+import { repeat } from '../../../lib/periodic.ts'
 import type { Outcome, CommandDraft } from '../../../model/types.ts'
 import type { NodeId } from '../core/index.ts'
 import type { MemberView } from '../node-options.ts'
@@ -22,43 +23,32 @@ const checkIntervalMaxMs = 10_000
  * with a manual removal, a majority must commit the change.
  */
 export class LostMemberRemoval {
+  readonly close: () => Promise<void>
   readonly #options: MemberRemovalOptions
-  readonly #timer: NodeJS.Timeout
-  readonly #closing = new AbortController()
   /** For each member without a pod, the value of `now` in the first check that found no pod. */
   readonly #goneSince = new Map<NodeId, number>()
-  #checking: Promise<void> | null = null
   /** The last logged error for each disconnected member. */
   readonly #loggedErrors = new Map<NodeId, string>()
 
   constructor (options: MemberRemovalOptions) {
     this.#options = options
     const intervalMs = Math.min(options.seconds * 1000 / 10, checkIntervalMaxMs)
-    this.#timer = setInterval(() => {
-      this.#checking ??= this.check().finally(() => { this.#checking = null })
-    }, intervalMs)
-    this.#timer.unref()
-  }
-
-  async close (): Promise<void> {
-    clearInterval(this.#timer)
-    this.#closing.abort()
-    await this.#checking
+    this.close = repeat(intervalMs, (signal) => this.check(performance.now(), signal))
   }
 
   /** @param now a monotonic clock, in milliseconds */
-  async check (now = performance.now()): Promise<void> {
+  async check (now: number, signal = new AbortController().signal): Promise<void> {
     const disconnected = this.#disconnected()
     for (const byMember of [this.#goneSince, this.#loggedErrors]) {
       for (const id of byMember.keys()) if (!disconnected.includes(id)) byMember.delete(id)
     }
     for (const id of disconnected) {
       try {
-        await this.#removeIfGone(id, now)
+        await this.#removeIfGone(id, now, signal)
       } catch (error) {
         this.#goneSince.delete(id)
         const { message } = error as Error
-        if (!this.#closing.signal.aborted && message !== this.#loggedErrors.get(id)) {
+        if (!signal.aborted && message !== this.#loggedErrors.get(id)) {
           this.#options.log.warn({ err: error, id }, 'failed to remove unreachable member, retrying')
         }
         this.#loggedErrors.set(id, message)
@@ -72,9 +62,9 @@ export class LostMemberRemoval {
     return members().filter(({ state, peer }) => state !== 'leaving' && peer?.connected === false).map(({ id }) => id)
   }
 
-  async #removeIfGone (id: NodeId, now: number): Promise<void> {
+  async #removeIfGone (id: NodeId, now: number, signal: AbortSignal): Promise<void> {
     const { isGone, propose, seconds, log } = this.#options
-    if (!await isGone(id, this.#closing.signal)) {
+    if (!await isGone(id, signal)) {
       this.#goneSince.delete(id)
       return
     }
