@@ -29,6 +29,7 @@ import proposals from '../plugins/proposals/index.ts'
 import rollouts from '../plugins/proposals/rollouts/index.ts'
 import queue from '../plugins/queue/index.ts'
 import raft, { assertDataPresent, assertNotRecovering, assertNotRestoring } from '../plugins/raft/index.ts'
+import retention from '../plugins/retention/index.ts'
 import schemas from '../plugins/schemas/index.ts'
 import fairness from '../plugins/fairness/index.ts'
 import storage from '../plugins/storage/index.ts'
@@ -77,6 +78,7 @@ export async function buildServer (config: Config, logger: FastifyBaseLogger): P
     await app.register(overload)
     await app.register(discovery)
     await app.register(raft)
+    await app.register(retention)
     await app.register(replicatedAccess)
     await app.register(jwt)
     await app.register(fairness)

@@ -4,7 +4,6 @@ import type { FastifyBaseLogger, FastifyInstance } from 'fastify'
 import fp from 'fastify-plugin'
 import { reserveOf } from '../../model/fairness.ts'
 import { LostMemberRemoval } from './membership/lost-member-removal.ts'
-import { Housekeeping } from '../retention/housekeeping.ts'
 import { WriteAheadLog } from './log/index.ts'
 import { raftMetrics } from './metrics.ts'
 import { createNodeId, loadNodeId } from './data-directory.ts'
@@ -77,13 +76,6 @@ async function raft (app: FastifyInstance): Promise<void> {
     onSnapshot: metrics.onSnapshot,
     onLeader: metrics.onLeader,
   })
-  const housekeeping = new Housekeeping({
-    database,
-    clock: node.clock,
-    isLeader: () => node.isLeader,
-    propose: (draft) => node.propose(draft),
-    log: app.log,
-  })
   const lostMembers = config.removeGoneSeconds === 0
     ? null
     : new LostMemberRemoval({
@@ -113,7 +105,6 @@ async function raft (app: FastifyInstance): Promise<void> {
   app.addHook('preClose', async () => { await node.transferLeadership(null) })
   app.addHook('onClose', async () => {
     clearInterval(clockMonitor)
-    await housekeeping.close()
     await lostMembers?.close()
     await node.close()
   })

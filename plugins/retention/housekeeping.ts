@@ -1,5 +1,4 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { FastifyBaseLogger } from 'fastify'
 import type { Database } from '../../storage/database/database.ts'
 import { expiredRange } from '../../storage/rows/keys.ts'
 import { retentionStepMsMax } from '../../storage/rows/meta.ts'
@@ -16,10 +15,7 @@ export interface HousekeepingOptions {
   clock: Pick<ClusterClock, 'timestamp'>
   isLeader: () => boolean
   propose: (draft: CommandDraft) => Promise<Outcome>
-  log: FastifyBaseLogger
 }
-
-const intervalMs = 1000
 
 /** Pause between commands that delete history, so that most of the processor time remains for clients. */
 const trimPauseMs = 20
@@ -30,34 +26,20 @@ const trimPauseMs = 20
  */
 export class Housekeeping {
   readonly #options: HousekeepingOptions
-  readonly #timer: NodeJS.Timeout
   readonly #tenantLimits: TenantHistoryLimits
   readonly #tokens: TokenSweeper
-  #running: Promise<void> | null = null
-  #closed = false
-  #loggedError: string | null = null
 
   constructor (options: HousekeepingOptions) {
     this.#options = options
     this.#tenantLimits = new TenantHistoryLimits(options.database)
     this.#tokens = new TokenSweeper(options.database)
-    this.#timer = setInterval(() => {
-      if (!options.isLeader()) return
-      this.#running ??= this.#run().finally(() => { this.#running = null })
-    }, intervalMs)
-    this.#timer.unref()
   }
 
-  async close (): Promise<void> {
-    this.#closed = true
-    clearInterval(this.#timer)
-    await this.#running
-  }
-
-  async #run (): Promise<void> {
-    const { database, clock, isLeader, propose, log } = this.#options
+  /** Proposes deletions until nothing is left to delete. */
+  async run (signal: AbortSignal): Promise<void> {
+    const { database, clock, isLeader, propose } = this.#options
     try {
-      while (!this.#closed && isLeader()) {
+      while (!signal.aborted && isLeader()) {
         const sweep = this.#tokens.next(clock.timestamp)
         if (sweep !== null) await propose(sweep)
         if (await this.#hasExpired()) {
@@ -75,12 +57,9 @@ export class Housekeeping {
         // Do not pause while clients add changes faster than these commands delete them.
         if (trim === null || database.usage.total().historyChanges < before) await sleep(trimPauseMs)
       }
-      this.#loggedError = null
     } catch (error) {
       this.#tenantLimits.reset()
-      const { message } = error as Error
-      if (message !== this.#loggedError) log.warn({ err: error }, 'cleanup of expired data failed, retrying')
-      this.#loggedError = message
+      throw error
     }
   }
 

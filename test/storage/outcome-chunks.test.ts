@@ -1,4 +1,3 @@
-import { pino } from 'pino'
 import { test } from 'tap'
 import { BinaryWriter } from '../../lib/binary.ts'
 import { Housekeeping } from '../../plugins/retention/housekeeping.ts'
@@ -8,7 +7,6 @@ import { chunkKey, metaKeys } from '../../storage/rows/keys.ts'
 import { encodePosition, initialPosition } from '../../storage/rows/meta.ts'
 import { beginning } from '../support/database/arbitrary-commands.ts'
 import { MemoryStore } from '../support/store/memory-store.ts'
-import { waitFor } from '../support/wait-for.ts'
 
 test('finds the outcomes of format 2 after the upgrade', async (t) => {
   const store = new MemoryStore()
@@ -36,11 +34,10 @@ test('proposes no cleanup if only the newest chunk has expired', async (t) => {
   const housekeeping = new Housekeeping({
     database,
     clock: { timestamp: 1000 },
-    log: pino({ level: 'silent' }),
     isLeader: () => ++checks > 0,
     propose: () => Promise.reject(new Error(`unexpected proposal ${++proposals}`)),
   })
-  await waitFor(() => checks > 0, 'the first check')
-  await housekeeping.close()
+  await housekeeping.run(new AbortController().signal)
+  t.equal(checks, 1)
   t.equal(proposals, 0)
 })
