@@ -1,4 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises'
+import { backoffMs, withJitter } from '../../lib/retry.ts'
 import { untilAborted } from '../deadline.ts'
 import { DiscoveryError, type DiscoveryLogger } from '../provider.ts'
 import type { Api, WatchEvent } from './api.ts'
@@ -164,8 +165,7 @@ export class Pods {
 
   /** Waits with exponential backoff and jitter, up to 30 seconds. */
   async #pause (failures: number, atLeastMs: number | null): Promise<void> {
-    const backoff = Math.min(backoffMinMs * 2 ** Math.min(failures, 20), backoffMaxMs)
-    const wait = Math.max(backoff * (0.5 + Math.random() / 2), atLeastMs ?? 0)
+    const wait = Math.max(withJitter(backoffMs(failures, backoffMinMs, backoffMaxMs)), atLeastMs ?? 0)
     await sleep(wait, undefined, { signal: this.#closing.signal }).catch(() => {})
   }
 

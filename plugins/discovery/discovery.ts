@@ -1,6 +1,6 @@
 import { isIP } from 'node:net'
-import { setTimeout as sleep } from 'node:timers/promises'
 import { isDeepStrictEqual } from 'node:util'
+import { retry } from '../../lib/retry.ts'
 import { splitAddress } from '../../discovery/address.ts'
 import { isLoopback } from '../../discovery/own-address.ts'
 import type {
@@ -15,7 +15,6 @@ export interface DiscoveryOptions {
   logger: DiscoveryLogger
 }
 
-const backoffMinMs = 200
 const backoffMaxMs = 30_000
 
 /** Wraps the selected provider. Retries `advertise` and `publish`, and applies CHANGEWELL_ADVERTISE. */
@@ -70,14 +69,15 @@ export class Discovery {
     listening: Listening, signal: AbortSignal, onWaiting: (reason: string) => void
   ): Promise<Advertised> {
     const { provider, override, logger } = this.#options
+    const onFailure = (error: Error, isNew: boolean): void => {
+      if ((error as DiscoveryError).code === 'DISCOVERY_SETTINGS') throw error
+      if (!isNew) return
+      onWaiting(`the node cannot determine its own address yet: ${error.message}`)
+      logger.warn({ err: error }, 'failed to determine the address of this node, retrying')
+    }
     const found = override.peer !== null
       ? null
-      : await retryUntilDone((attemptSignal) => provider.advertise(listening, attemptSignal), signal, (error) => {
-        if (error.code === 'DISCOVERY_SETTINGS') throw error
-        const reason = `the node cannot determine its own address yet: ${error.message}`
-        onWaiting(reason)
-        logger.warn({ err: error }, 'failed to determine the address of this node, retrying')
-      })
+      : await retry(() => provider.advertise(listening, signal), { maxMs: backoffMaxMs, signal, onFailure })
     const isOverridden = override.peer !== null || override.api !== null
     const advertised = isOverridden ? applyOverride(override, listening, found) : found!
     // Log a loopback address only at `debug`. A loopback address is the default. At level `info`, each local start
@@ -105,38 +105,17 @@ export class Discovery {
   async #publish (): Promise<void> {
     const { provider, logger } = this.#options
     const { signal } = this.#closing
+    const onFailure = (err: Error, isNew: boolean): void => {
+      if (isNew) logger.warn({ err }, 'failed to publish this node to discovery, retrying')
+    }
     let published: Self | null = null
     while (published !== this.#self && !signal.aborted) {
       // Retry even after an error about a setting, because an operator may fix the cause without restarting the node.
-      await retryUntilDone(async (attemptSignal) => {
+      await retry(async () => {
         const self = this.#self!
-        await provider.publish(self, attemptSignal)
+        await provider.publish(self, signal)
         published = self
-      }, signal, (error) => {
-        logger.warn({ err: error }, 'failed to publish this node to discovery, retrying')
-      }).catch(() => {})
+      }, { maxMs: backoffMaxMs, signal, onFailure }).catch(() => {})
     }
-  }
-}
-
-/**
- * Retries with increasing delays until the attempt succeeds. Calls `onFailure` if the error differs from the previous
- * one. `onFailure` can throw the error to stop the retries.
- */
-async function retryUntilDone<Result> (
-  attempt: (signal: AbortSignal) => Promise<Result>, signal: AbortSignal, onFailure: (error: DiscoveryError) => void
-): Promise<Result> {
-  let reportedMessage = ''
-  for (let wait = backoffMinMs; ; wait = Math.min(wait * 2, backoffMaxMs)) {
-    signal.throwIfAborted()
-    try {
-      return await attempt(signal)
-    } catch (error) {
-      signal.throwIfAborted()
-      const { message } = error as DiscoveryError
-      if (message !== reportedMessage) onFailure(error as DiscoveryError)
-      reportedMessage = message
-    }
-    await sleep(wait, undefined, { signal })
   }
 }

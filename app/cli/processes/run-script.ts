@@ -2,6 +2,7 @@ import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { stderr } from 'node:process'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { backoffMs } from '../../../lib/retry.ts'
 import { exitWith, forwardSuspension, startWatchdog, stopSignals } from './process-group.ts'
 import { ProcessTree } from './process-tree.ts'
 import { startOutputRelay } from './output-relay.ts'
@@ -36,9 +37,10 @@ export interface ScriptOptions {
  * after each failure.
  */
 export async function runUntilSuccess (script: string, input: Buffer): Promise<void> {
-  for (let retryMs = retryMsMin; ; retryMs = Math.min(retryMs * 2, retryMsMax)) {
+  for (let step = 0; ; step++) {
     const failure = await runScript(script, { input })
     if (failure === null) return
+    const retryMs = backoffMs(step, retryMsMin, retryMsMax)
     stderr.write(`changewell: ${script} failed (${failure}). Trying again in ${retryMs / 1000} s.\n`)
     await sleep(retryMs)
   }

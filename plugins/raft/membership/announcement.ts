@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { FastifyBaseLogger } from 'fastify'
+import { backoffMs } from '../../../lib/retry.ts'
 import { Problem } from '../../../model/problem.ts'
 import type { Database } from '../../../storage/database/database.ts'
 import type { NodeId } from '../core/index.ts'
@@ -28,7 +29,7 @@ export async function announceAddresses (options: AnnouncementOptions): Promise<
   const { nodeId, nodeName: name, database, admit, isOver, log, signal } = options
   const { peerAddress, apiAddress } = options.addresses
   let loggedError = ''
-  for (let wait = retryMinMs; !signal.aborted && !isOver();) {
+  for (let failures = 0; !signal.aborted && !isOver();) {
     const listed = database.nodes.get(nodeId)
     if (listed?.state === 'removed' || listed?.state === 'leaving') return
     if (listed?.peerAddress === peerAddress && listed.apiAddress === apiAddress && listed.name === name) return
@@ -44,10 +45,10 @@ export async function announceAddresses (options: AnnouncementOptions): Promise<
           log.debug({ err: error }, 'failed to update the address of this node, retrying')
         }
         loggedError = text
-        if (isUnreachable) wait = Math.min(wait * 2, retryMaxMs)
+        if (isUnreachable) failures++
       }
     }
-    await sleep(wait, undefined, { ref: false, signal }).catch(() => {})
+    await sleep(backoffMs(failures, retryMinMs, retryMaxMs), undefined, { ref: false, signal }).catch(() => {})
   }
 }
 

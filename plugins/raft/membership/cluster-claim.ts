@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto'
 import { readFile, rm } from 'node:fs/promises'
 import { join } from 'node:path'
-import { setTimeout as sleep } from 'node:timers/promises'
+import { retry } from '../../../lib/retry.ts'
 import type { Claim, Proposed } from '../../../discovery/provider.ts'
 import { writeDurably } from '../../../lib/disk/directory.ts'
 import type { NodeId } from '../core/index.ts'
@@ -15,7 +15,6 @@ export interface ClusterClaimOptions {
 
 export type ClaimResult = { forms: true, clusterId: string } | Claim & { forms: false }
 
-const backoffMinMs = 200
 const backoffMaxMs = 5000
 
 /**
@@ -36,16 +35,10 @@ export class ClusterClaim {
   async claim (nodeId: NodeId, signal: AbortSignal): Promise<ClaimResult> {
     const clusterId = await this.#read() ?? randomBytes(8).toString('hex')
     await writeDurably(this.#path, clusterId)
-    for (let wait = backoffMinMs; ; wait = Math.min(wait * 2, backoffMaxMs)) {
-      try {
-        const claim = await this.#options.claim({ clusterId, nodeId }, signal)
-        return claim.forms ? { forms: true, clusterId } : claim
-      } catch (error) {
-        signal.throwIfAborted()
-        this.#options.onWaiting((error as Error).message)
-      }
-      await sleep(wait, undefined, { signal })
-    }
+    const claim = await retry(() => this.#options.claim({ clusterId, nodeId }, signal), {
+      maxMs: backoffMaxMs, signal, onFailure: ({ message }) => this.#options.onWaiting(message),
+    })
+    return claim.forms ? { forms: true, clusterId } : claim
   }
 
   /** Deletes the proposed id. Call this when the node has formed or joined a cluster. */

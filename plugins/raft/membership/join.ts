@@ -1,6 +1,6 @@
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { setTimeout as sleep } from 'node:timers/promises'
+import { retry } from '../../../lib/retry.ts'
 import type { Candidate } from '../../../discovery/provider.ts'
 import { writeDurably } from '../../../lib/disk/directory.ts'
 import { DataDirectoryError } from '../data-directory.ts'
@@ -46,14 +46,19 @@ export interface JoinOptions {
   signal: AbortSignal
 }
 
-const backoffMinMs = 200
 const backoffMaxMs = 5000
+
+class NotAcceptedError extends Error {}
 
 /** Asks the candidates in turn until a cluster accepts this node. Retries until the signal aborts. */
 export async function joinCluster (options: JoinOptions): Promise<JoinResponse> {
   const { candidates, onWaiting, signal } = options
+  const onFailure = (error: Error): void => {
+    if (!(error instanceof NotAcceptedError)) throw error
+    onWaiting(error.message)
+  }
   let known: readonly Candidate[] = []
-  for (let wait = backoffMinMs; ; wait = Math.min(wait * 2, backoffMaxMs)) {
+  return await retry(async () => {
     const reasons: string[] = []
     try {
       known = await candidates(signal)
@@ -63,11 +68,9 @@ export async function joinCluster (options: JoinOptions): Promise<JoinResponse> 
       reasons.push((error as Error).message)
     }
     const response = await askAll(known, options, reasons)
-    if (response !== null) return response
-    signal.throwIfAborted()
-    onWaiting(reasons.join('; '))
-    await sleep(wait, undefined, { signal })
-  }
+    if (response === null) throw new NotAcceptedError(reasons.join('; '))
+    return response
+  }, { maxMs: backoffMaxMs, signal, onFailure })
 }
 
 /** Runs one round. If no node accepts the request, adds the causes to `reasons` and returns null. */

@@ -1,4 +1,5 @@
 import type { FastifyBaseLogger } from 'fastify'
+import { backoffMs } from '../../../lib/retry.ts'
 import type { NodeId } from '../core/index.ts'
 import type { NodeDiscovery } from '../node-options.ts'
 import type { Identify } from '../peer-api/identity.ts'
@@ -29,7 +30,7 @@ export class PeerLocator {
   readonly #closing = new AbortController()
   readonly #unwatch: () => void
   #timer: NodeJS.Timeout | null = null
-  #delayMs = searchDelayMs
+  #searches = 0
   #searching: Promise<void> | null = null
 
   constructor (options: PeerLocatorOptions) {
@@ -46,7 +47,8 @@ export class PeerLocator {
 
   #schedule (): void {
     if (this.#timer !== null) clearTimeout(this.#timer)
-    this.#timer = this.#closing.signal.aborted ? null : setTimeout(() => this.#start(), this.#delayMs).unref()
+    const delayMs = backoffMs(this.#searches, searchDelayMs, backoffMaxMs)
+    this.#timer = this.#closing.signal.aborted ? null : setTimeout(() => this.#start(), delayMs).unref()
   }
 
   #start (): void {
@@ -59,7 +61,7 @@ export class PeerLocator {
   async #search (): Promise<void> {
     const { transport, addresses, onAddressChange, logger } = this.#options
     const disconnected = transport.peers().filter(({ connected }) => !connected)
-    this.#delayMs = disconnected.length === 0 ? searchDelayMs : Math.min(this.#delayMs * 2, backoffMaxMs)
+    this.#searches = disconnected.length === 0 ? 0 : this.#searches + 1
     if (disconnected.length === 0) return
     try {
       const found = await this.#find(disconnected)

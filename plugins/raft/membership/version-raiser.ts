@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { FastifyBaseLogger } from 'fastify'
+import { backoffMs } from '../../../lib/retry.ts'
 import { firstClusterVersion } from '../../../model/cluster-version.ts'
 import type { Database } from '../../../storage/database/database.ts'
 import type { NodeId } from '../core/index.ts'
@@ -40,9 +41,9 @@ export class VersionRaiser {
     const { database, queries, clusterVersionMax } = this.#options
     queries.handleOnNode(query, () => clusterVersionMax)
     // The first attempts follow quickly, so that a new cluster has all features from its first requests on.
-    for (let delayMs = 5; !signal.aborted && database.clusterVersion < clusterVersionMax; delayMs *= 2) {
+    for (let step = 0; !signal.aborted && database.clusterVersion < clusterVersionMax; step++) {
       await this.#raise(signal)
-      await sleep(Math.min(delayMs, intervalMs), undefined, { ref: false, signal }).catch(() => {})
+      await sleep(backoffMs(step, 5, intervalMs), undefined, { ref: false, signal }).catch(() => {})
     }
   }
 

@@ -85,26 +85,3 @@ function sendHandshake ({ address: { host, port }, hello, connect }: DialOptions
     createConnection: () => connect(host, port, hello.to),
   })
 }
-
-/** Exponential backoff between connection attempts. Each delay is random, from 50% to 100% of the current step. */
-export class Backoff {
-  readonly #minMs: number
-  readonly #maxMs: number
-  #stepMs: number
-
-  constructor (minMs: number, maxMs: number) {
-    this.#minMs = minMs
-    this.#maxMs = maxMs
-    this.#stepMs = minMs
-  }
-
-  reset (): void {
-    this.#stepMs = this.#minMs
-  }
-
-  next (): number {
-    const step = this.#stepMs
-    this.#stepMs = Math.min(step * 2, this.#maxMs)
-    return step * (0.5 + Math.random() / 2)
-  }
-}

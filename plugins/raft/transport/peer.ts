@@ -1,10 +1,11 @@
 import type { Socket } from 'node:net'
+import { backoffMs, withJitter } from '../../../lib/retry.ts'
 import { splitAddress, type Address } from '../../../discovery/address.ts'
 import { readU64 } from '../../../lib/binary.ts'
 import type { Message, NodeId } from '../core/index.ts'
 import { messageBytesMax } from './codec.ts'
 import { Connection } from './connection.ts'
-import { Backoff, dial } from './dial.ts'
+import { dial } from './dial.ts'
 import { frameKinds } from './frames.ts'
 import type { PeerRejection } from './handshake.ts'
 import type { CompleteOptions } from './options.ts'
@@ -31,7 +32,7 @@ export interface PeerStatus {
 export class Peer {
   readonly id: NodeId
   readonly #options: CompleteOptions
-  readonly #backoff: Backoff
+  #backoffStep = 0
   readonly #requests: PendingRequests
   #connection: Connection | null = null
   #connectedSince: number | null = null
@@ -60,7 +61,6 @@ export class Peer {
   constructor (id: NodeId, options: CompleteOptions) {
     this.id = id
     this.#options = options
-    this.#backoff = new Backoff(options.backoffMinMs, options.backoffMaxMs)
     this.#requests = new PendingRequests(id)
     this.#dial()
   }
@@ -98,7 +98,7 @@ export class Peer {
   /** Skips the backoff, for example because the peer has just connected to this node. */
   connectNow (): void {
     if (this.#closed || this.#connection !== null || (this.#cancelDial !== null && !this.#hasAddressChanged)) return
-    this.#backoff.reset()
+    this.#backoffStep = 0
     this.#dial()
   }
 
@@ -244,7 +244,7 @@ export class Peer {
       },
       onClosed: (reason) => {
         // Keep the backoff if the connection broke soon after the handshake.
-        if (performance.now() - startedAt > backoffMaxMs) this.#backoff.reset()
+        if (performance.now() - startedAt > backoffMaxMs) this.#backoffStep = 0
         this.#onDisconnected(connection, reason)
       },
     })
@@ -287,6 +287,7 @@ export class Peer {
   #scheduleRetry (): void {
     // A callback may have closed this peer or started another attempt.
     if (this.#closed || this.#retryTimer !== null || this.#cancelDial !== null || this.#connection !== null) return
-    this.#retryTimer = setTimeout(() => this.#dial(), this.#backoff.next())
+    const delayMs = backoffMs(this.#backoffStep++, this.#options.backoffMinMs, this.#options.backoffMaxMs)
+    this.#retryTimer = setTimeout(() => this.#dial(), withJitter(delayMs))
   }
 }

@@ -1,6 +1,5 @@
 import t from 'tap'
 import { createServer, connect, type AddressInfo, type Socket } from 'node:net'
-import { Backoff } from '../../../plugins/raft/transport/dial.ts'
 import { waitFor } from '../../support/wait-for.ts'
 import { a, b, commits, connectAll, heartbeat, startNode, type Addresses } from './node.ts'
 
@@ -144,15 +143,4 @@ t.test('detects a silent network partition and reconnects when it ends', async (
   await waitFor(() => nodeA.peer(b).connected, 'the connection')
   nodeA.transport.send(heartbeat(a, b, 3))
   await waitFor(() => nodeB.messages.length === 1, 'the message')
-})
-
-t.test('doubles the backoff up to a limit, and starts again after a reset', async (t) => {
-  const backoff = new Backoff(50, 2000)
-  for (let round = 0; round < 2; round++) {
-    for (const step of [50, 100, 200, 400, 800, 1600, 2000, 2000, 2000]) {
-      const next = backoff.next()
-      t.ok(next >= step / 2 && next <= step, `${next} for step ${step}`)
-    }
-    backoff.reset()
-  }
 })
