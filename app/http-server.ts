@@ -3,6 +3,7 @@ import Fastify, {
   LogController, type FastifyBaseLogger, type FastifyInstance, type FastifyReply, type FastifyRequest,
   type FastifyServerOptions,
 } from 'fastify'
+import { unsupportedFeatures } from '../plugins/connections/node-internals.ts'
 import { LazyLogger } from '../plugins/http/lazy-logger.ts'
 import { paceClosing } from '../plugins/connections/paced-closing.ts'
 import { clientErrorHandler, connectHandler, frameworkErrors, type RawResponseHooks } from '../plugins/http/problems/index.ts'
@@ -39,6 +40,9 @@ export function createHttpServer (
     clientErrorHandler: clientErrorHandler(errors, rawResponseHooks),
   }) as unknown as FastifyInstance
   app.server.on('connect', connectHandler(errors, app, rawResponseHooks))
+  for (const feature of unsupportedFeatures()) {
+    logger.warn({ nodeVersion: process.version }, `${feature} disabled, unsupported Node.js version`)
+  }
   paceClosing(app.server)
   app.server.maxConnections = config.connectionsMax
   // By default Node.js silently drops headers after the first 1000, which could remove a precondition. The limit for

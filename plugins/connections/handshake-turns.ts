@@ -1,5 +1,6 @@
 import type { Socket } from 'node:net'
 import { setImmediate, setTimeout as sleep } from 'node:timers/promises'
+import { setReading } from './node-internals.ts'
 
 /** A step of a handshake takes up to about 3 ms. */
 const groupSize = 16
@@ -56,10 +57,4 @@ export class HandshakeTurns {
   #setReading (group: Socket[], isOn: boolean): void {
     for (const socket of group) if (this.#waiting.has(socket)) setReading(socket, isOn)
   }
-}
-
-/** `socket.pause()` has no effect, because OpenSSL gets the data directly. Without these methods, all sockets read. */
-function setReading (socket: Socket, isOn: boolean): void {
-  const { _handle: handle } = socket as { _handle?: Partial<Record<'readStart' | 'readStop', () => void>> | null }
-  handle?.[isOn ? 'readStart' : 'readStop']?.()
 }

@@ -1,13 +1,76 @@
-import { createServer, type IncomingMessage } from 'node:http'
-import type { Server, Socket } from 'node:net'
-import { PassThrough } from 'node:stream'
+/* All uses of undocumented parts of Node.js. A node serves without each of them: see docs/internals/pacing.md. */
+import { createServer, IncomingMessage, ServerResponse } from 'node:http'
+import { Socket, type Server } from 'node:net'
+import { PassThrough, type Duplex } from 'node:stream'
+import { Server as TlsServer, TLSSocket } from 'node:tls'
+
+interface PrivateSocket extends Socket {
+  parser?: { incoming?: IncomingMessage | null } | null
+  _handle?: { readStart?: () => void, readStop?: () => void } | null
+  _httpMessage?: ServerResponse | null
+  _parent?: Socket | null
+}
+
+/** Without this option, a probe would load all root certificates. */
+const noRoots = { ca: [] }
+
+/** For each feature, a test of the parts that it needs. The tests use no network. */
+const probes = {
+  'fast path and pacing of pipelined requests': canInterceptInput,
+  'pacing of closing connections': () => [Socket.prototype._final, Socket.prototype._destroy].every(Boolean),
+  'ordering of TLS handshakes': () => new TlsServer(noRoots).listenerCount('connection') === 1,
+  'pacing of running TLS handshakes': () => probeTls(canSetReading),
+  'logging of addresses after failed TLS handshakes': () => probeTls((socket) => socket._parent instanceof Socket),
+  'responses to malformed requests on used connections' (socket: PrivateSocket) {
+    const response = new ServerResponse(new IncomingMessage(socket))
+    response.assignSocket(socket)
+    return socket._httpMessage === response
+  },
+}
+
+type Feature = keyof typeof probes
+
+/** Returns the features for which this version of Node.js lacks a part. */
+export function unsupportedFeatures (): Feature[] {
+  return (Object.keys(probes) as Feature[]).filter((feature) => !supports(feature))
+}
+
+function supports (feature: Feature): boolean {
+  const socket = new PassThrough() as unknown as Socket
+  try {
+    return probes[feature](socket)
+  } catch {
+    return false
+  } finally {
+    socket.destroy()
+  }
+}
+
+function probeTls (probe: (socket: PrivateSocket) => boolean): boolean {
+  const socket = new TLSSocket(new Socket(), noRoots)
+  const isFound = probe(socket)
+  socket.destroy()
+  return isFound
+}
+
+/** The only `data` listener must parse a request before it returns. The parser must stay until a CONNECT request. */
+function canInterceptInput (socket: Socket): boolean {
+  let requests = 0
+  createServer(() => { requests++ }).on('connect', () => {}).emit('connection', socket)
+  if (socket.listenerCount('data') !== 1 || !hasParser(socket)) return false
+  const parse = interceptInput(socket, () => {})
+  parse(Buffer.from('PUT / HTTP/1.1\r\nhost: a\r\ncontent-length: 1\r\n\r\n'))
+  if (requests !== 1 || !isReceivingBody(socket)) return false
+  parse(Buffer.from('1CONNECT a:1 HTTP/1.1\r\nhost: a\r\n\r\n'))
+  return !hasParser(socket)
+}
 
 /** Passes data to the HTTP parser of Node.js. */
 export type Parse = (chunk: Buffer) => void
 
-/** Calls `listener` for each new HTTP/1.1 connection, unless `canInterceptInput` is false. */
+/** Calls `listener` for each new HTTP/1.1 connection, if `interceptInput` works. */
 export function onInterceptable (server: Server, listener: (socket: Socket) => void): void {
-  if (!canInterceptInput()) return
+  if (!supports('fast path and pacing of pipelined requests')) return
   server.on('setSecureContext' in server ? 'secureConnection' : 'connection', (socket: Socket) => {
     // An HTTP/1.1 connection has one listener, which passes the data to the parser. An HTTP/2 connection has none.
     if (socket.listenerCount('data') === 1) listener(socket)
@@ -22,33 +85,56 @@ export function interceptInput (socket: Socket, receive: Parse): Parse {
 }
 
 /** After a CONNECT request or the end of the connection, Node.js gives the parser to another connection. */
-export function hasParser (socket: Socket): boolean {
-  return !socket.destroyed && (socket as { parser?: unknown }).parser != null
+export function hasParser (socket: PrivateSocket): boolean {
+  return !socket.destroyed && socket.parser != null
 }
 
 /** Returns true if the parser has the head of a request, but not all of its body. */
-export function isReceivingBody (socket: Socket): boolean {
-  return (socket as { parser?: { incoming?: IncomingMessage | null } | null }).parser?.incoming?.complete === false
+export function isReceivingBody (socket: PrivateSocket): boolean {
+  return socket.parser?.incoming?.complete === false
 }
 
-/**
- * Tests the undocumented behaviour of `node:http` that this file relies on, with a connection in memory. The only
- * `data` listener must parse a request before it returns, and `hasParser` must be true until a CONNECT request.
- */
-export function canInterceptInput (): boolean {
-  const socket = new PassThrough() as unknown as Socket
-  let requests = 0
-  createServer(() => { requests++ }).on('connect', () => {}).emit('connection', socket)
-  try {
-    if (socket.listenerCount('data') !== 1 || !hasParser(socket)) return false
-    const parse = interceptInput(socket, () => {})
-    parse(Buffer.from('GET / HTTP/1.1\r\nhost: a\r\n\r\n'))
-    if (requests !== 1) return false
-    parse(Buffer.from('CONNECT a:1 HTTP/1.1\r\nhost: a\r\n\r\n'))
-    return !hasParser(socket)
-  } catch {
-    return false
-  } finally {
-    socket.destroy()
+/** Returns true if the socket may have sent a part of a response. */
+export function isResponding (socket: PrivateSocket): boolean {
+  return socket._httpMessage === undefined ? socket.bytesWritten > 0 : socket._httpMessage?.headersSent === true
+}
+
+/** A closed TLS socket no longer has its remote address, but the underlying TCP socket does. */
+export function remoteAddressOf (socket: Duplex & Partial<Pick<PrivateSocket, 'remoteAddress' | '_parent'>>): string | undefined {
+  return socket.remoteAddress ?? socket._parent?.remoteAddress
+}
+
+/** Below a TLS socket, `socket.pause()` has no effect, because OpenSSL gets the data directly. */
+export function setReading (socket: PrivateSocket, isOn: boolean): void {
+  if (canSetReading(socket)) socket._handle![isOn ? 'readStart' : 'readStop']!()
+}
+
+function canSetReading ({ _handle: handle }: PrivateSocket): boolean {
+  return handle?.readStart !== undefined && handle.readStop !== undefined
+}
+
+/** Removes and returns the listener that puts a TLS socket on top of a TCP socket. Null if that is not possible. */
+export function takeTlsStarter (server: TlsServer): ((socket: Socket) => void) | null {
+  if (!supports('ordering of TLS handshakes')) return null
+  const start = server.listeners('connection')[0] as (socket: Socket) => void
+  server.off('connection', start)
+  return start.bind(server)
+}
+
+/** Lets `schedule` decide when each connection of a server closes. */
+export function interceptClosing (server: Server, schedule: (close: () => void) => void): void {
+  if (!supports('pacing of closing connections')) return
+  const methods: Pick<Socket, '_final' | '_destroy'> = {
+    _final (done) {
+      schedule(() => (Object.getPrototypeOf(this) as Socket)._final.call(this, done))
+    },
+    _destroy (error: NodeJS.ErrnoException | null, done) {
+      const close = (): void => (Object.getPrototypeOf(this) as Socket)._destroy.call(this, error, done)
+      // Node.js fails if a destroyed socket gets data. After an error of a read, it has stopped reading.
+      if (error?.syscall === 'read') schedule(close)
+      else close()
+    },
   }
+  // With TLS, a connection that still waits for its handshake has only the TCP socket.
+  for (const event of ['connection', 'secureConnection']) server.on(event, (socket) => Object.assign(socket, methods))
 }

@@ -2,6 +2,7 @@ import type { Socket } from 'node:net'
 import type { Server } from 'node:tls'
 import { TurnQueue } from '../../lib/pacing/turn-queue.ts'
 import { ClientHello } from './client-hello.ts'
+import { takeTlsStarter } from './node-internals.ts'
 import { PendingHandshakes, type HandshakeLimits } from './pending-handshakes.ts'
 import type { ReconnectQueue } from './reconnect-queue.ts'
 
@@ -17,8 +18,7 @@ const startsPerTurn = 16
 export function scheduleHandshakes (server: Server, limits: HandshakeLimits, reconnects?: ReconnectQueue): () => void {
   const pending = new PendingHandshakes(limits)
   const starts = new TurnQueue(startsPerTurn)
-  // Node.js has added the first listener, which puts a TLS socket on top of the TCP socket.
-  const startTls = server.listeners('connection')[0] as (socket: Socket) => void
+  const startTls = takeTlsStarter(server)
   let connections = 0
 
   function accept (socket: Socket): void {
@@ -36,7 +36,7 @@ export function scheduleHandshakes (server: Server, limits: HandshakeLimits, rec
       if (!socket.readable) return
       hasStarted = true
       hello.release()
-      startTls.call(server, socket)
+      startTls!(socket)
       pending.onStart(socket)
     }
 
@@ -51,7 +51,8 @@ export function scheduleHandshakes (server: Server, limits: HandshakeLimits, rec
     })
   }
 
-  server.off('connection', startTls).on('connection', accept)
+  // If Node.js starts the handshakes itself, only the limits apply.
+  server.on('connection', startTls === null ? (socket: Socket) => pending.add(socket) : accept)
   server.on('secureConnection', (socket: Socket) => pending.delete(socket))
   return () => {
     reconnects?.closeOldest(Infinity)

@@ -1,6 +1,6 @@
-import type { Socket } from 'node:net'
 import type { Server, TLSSocket } from 'node:tls'
 import type { FastifyBaseLogger } from 'fastify'
+import { remoteAddressOf } from '../connections/node-internals.ts'
 import { opensslReason } from '../../lib/openssl-reason.ts'
 
 /** Explains the error codes that Node.js and OpenSSL use for an invalid peer certificate. */
@@ -30,12 +30,6 @@ export function logFailedHandshakes (server: Server, log: FastifyBaseLogger): vo
     // After Node.js rejects a certificate, the error only states that the connection was closed.
     const { authorizationError } = socket
     const reason = authorizationError ? `invalid certificate (${String(authorizationError)})` : error.code ?? error.message
-    log.debug({ address: addressOf(socket), reason }, 'TLS handshake with client failed')
+    log.debug({ address: remoteAddressOf(socket), reason }, 'TLS handshake with client failed')
   })
-}
-
-/** Returns the remote address. After a TLS socket is closed, only the underlying socket still has the address. */
-function addressOf (socket: TLSSocket): string | undefined {
-  const { remoteAddress, _parent: parent } = socket as TLSSocket & { _parent?: Partial<Socket> | null }
-  return remoteAddress ?? parent?.remoteAddress
 }

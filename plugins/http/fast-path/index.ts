@@ -3,7 +3,7 @@ import type { Socket } from 'node:net'
 import type { FastifyInstance, FastifyRequest } from 'fastify'
 import fp from 'fastify-plugin'
 import { paceInput } from '../../connections/paced-input.ts'
-import { canInterceptInput, onInterceptable } from '../../connections/node-internals.ts'
+import { onInterceptable } from '../../connections/node-internals.ts'
 import { Connection, jsonType, type ConnectionOptions, type FastHandler } from './connection.ts'
 
 /** The parts of a request that exist on both paths. */
@@ -62,9 +62,6 @@ async function fastPath (app: FastifyInstance, { nextRequestId }: Pick<Connectio
     headers: `${config.allowedOrigins === '' ? '' : 'vary: origin\r\n'}Connection: keep-alive\r\nKeep-Alive: timeout=${idleSeconds}\r\n`,
   }
 
-  if (!canInterceptInput()) {
-    app.log.warn({ nodeVersion: process.version }, 'fast path and pacing of pipelined requests disabled, unsupported Node.js version')
-  }
   onInterceptable(server, (socket) => {
     if (!isEnabled) return
     connections.set(socket, new Connection(socket, options))

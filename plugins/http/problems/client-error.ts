@@ -3,17 +3,10 @@ import type { Http2ServerResponse } from 'node:http2'
 import type { Duplex } from 'node:stream'
 import type { Socket } from 'node:net'
 import type { ConnectionError, FastifyInstance } from 'fastify'
+import { isResponding } from '../../connections/node-internals.ts'
 import { Problem } from '../../../model/problem.ts'
 import { isLongUpload } from '../long-uploads.ts'
 import { renderProblem, type ErrorTable } from './render.ts'
-
-/**
- * The response that Node.js is writing to a socket. The default `clientError` handler of Node.js reads the same
- * property.
- */
-interface HttpSocket extends Socket {
-  _httpMessage?: { headersSent: boolean } | null
-}
 
 /** `maxHeaderSize` is set only if the server overrides the limit of the process. */
 type HttpServer = Server & { maxHeaderSize?: number }
@@ -36,7 +29,6 @@ export function clientErrorHandler (errors: ErrorTable, hooks = noHooks) {
   return function handleClientError (this: FastifyInstance | void, error: ConnectionError, socket: Socket): void {
     // Node.js reports the timeout of a request only once.
     if (error.code === 'ERR_HTTP_REQUEST_TIMEOUT' && isLongUpload(socket)) return
-    const isResponding = (socket as HttpSocket)._httpMessage?.headersSent === true
     if (error.code === 'ECONNRESET' || !socket.writable) {
       socket.destroy(error)
       return
@@ -47,7 +39,7 @@ export function clientErrorHandler (errors: ErrorTable, hooks = noHooks) {
       return
     }
     const problem = toProblem(error, this?.server)
-    if (!isResponding) {
+    if (!isResponding(socket)) {
       respond(errors, hooks, this, 'none', problem, socket)
       return
     }

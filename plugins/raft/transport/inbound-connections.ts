@@ -1,6 +1,7 @@
 import type { IncomingMessage, Server } from 'node:http'
 import type { Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
+import { remoteAddressOf } from '../../connections/node-internals.ts'
 import type { NodeId } from '../core/index.ts'
 import { decodeMessage } from './codec.ts'
 import { Connection } from './connection.ts'
@@ -256,10 +257,4 @@ class Deduplicator {
   delete (source: string): void {
     this.#last.delete(source)
   }
-}
-
-/** A closed TLS socket no longer has its remote address, but the underlying TCP socket does. */
-function remoteAddressOf (socket: Duplex): string | undefined {
-  const { remoteAddress, _parent: tcpSocket } = socket as Partial<Socket> & { _parent?: Partial<Socket> | null }
-  return remoteAddress ?? tcpSocket?.remoteAddress
 }
