@@ -18,6 +18,7 @@ import { planOf } from './environment/plan.ts'
 import { changeAccess } from './faults/access-changes.ts'
 import { Faults } from './faults/faults.ts'
 import { Operator } from './faults/operator.ts'
+import type { Mutant } from './mutants/mutant.ts'
 import { Cluster } from './nodes/cluster.ts'
 
 export interface Result {
@@ -127,7 +128,7 @@ export function replayCommand (seed: number): string {
  *
  * @throws Error after a crash, which shows that the mutant does not fit the code, and not that the checks work
  */
-export function detectsMutant ({ seed, violation }: Result): boolean {
+export function detectsMutant ({ seed, violation }: Result, { invariant }: Mutant): boolean {
   if (violation?.invariant === noCrash) throw new Error(`seed ${seed} crashed: ${violation.message}`)
-  return violation !== null
+  return violation !== null && (invariant === undefined || invariant === violation.invariant)
 }

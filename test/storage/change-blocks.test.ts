@@ -1,8 +1,5 @@
 import assert from 'node:assert/strict'
-import { join } from 'node:path'
-import { pathToFileURL } from 'node:url'
 import { brotliDecompressSync } from 'node:zlib'
-import { buildSync } from 'esbuild'
 import fc from 'fast-check'
 import RocksDB from 'rocksdb-native'
 import { test, type Test } from 'tap'
@@ -16,8 +13,7 @@ import { putChange } from '../../storage/rows/change-rows.ts'
 import {
   allKeys, changeKey, changeRange, metaKeys, revisionOfKey, tenantChangeKey, tenantChangeRange, tenantRange,
 } from '../../storage/rows/keys.ts'
-import { plant } from '../simulation/mutants/mutant.ts'
-import { bundleOptions } from '../support/build.ts'
+import { loadPlanted, plant } from '../simulation/mutants/mutant.ts'
 import { MemoryStore } from '../support/store/memory-store.ts'
 import { tempDir } from '../support/temp-dir.ts'
 
@@ -113,11 +109,9 @@ const plantedBugs: Array<[name: string, file: string, find: string, replace: str
 for (const [name, file, find, replace] of plantedBugs) {
   test(`detects a planted bug: ${name}`, async (t) => {
     const folder = tempDir(t)
-    await plant({ name, edits: [{ file: `storage/engine/${file}.ts`, find, replace }] }, folder)
-    const contents = ['engine/rocksdb', 'rows/change', 'rows/change-rows'].map((path) => `export * from './storage/${path}.ts'`).join('\n')
-    const outfile = join(folder, 'code.js')
-    buildSync({ ...bundleOptions, stdin: { contents, resolveDir: folder }, packages: 'external', outfile })
-    const code: Code = await import(pathToFileURL(outfile).href)
+    const modules = ['storage/engine/rocksdb.ts', 'storage/rows/change.ts', 'storage/rows/change-rows.ts']
+    await plant([{ file: `storage/engine/${file}.ts`, find, replace }], folder, modules)
+    const code = await loadPlanted<Code>(folder)
     await t.rejects(compareWithMemory(t, code, { seed: 1, endOnFailure: true, numRuns: 1000 }), /Property failed/)
   })
 }

@@ -9,11 +9,12 @@ Simulates clusters with random faults and checks all invariants after every step
   --from S      start with seed S (default: 1)
   --seed S      run only seed S and print a trace of its events
   --trace FILE  write the trace to a file (only with --seed)
-  --mutants     test the simulator: add one known bug at a time and check that a run violates an invariant
+  --mutants     test the simulator: add one known bug at a time and check that its stored seed violates an
+                invariant; otherwise, search for a new seed
   --jobs J      number of processes (default: number of CPUs)
   --help        print this help
 
-Exit codes: 0 success, 1 violated invariant or undetected or broken mutant, 2 invalid arguments.
+Exit codes: 0 success, 1 violated invariant or a mutant that its stored seed does not detect, 2 invalid arguments.
 `
 
 export interface SeedsOptions {

@@ -1,47 +1,61 @@
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { compileCode } from '../environment/code-under-test.ts'
+import { usesExpiry, usesRollouts } from '../environment/plan.ts'
 import { plant, type Mutant } from '../mutants/mutant.ts'
-import { detectsMutant } from '../simulation.ts'
+import { detectsMutant, type Result } from '../simulation.ts'
 import type { SeedsOptions } from './options.ts'
 import { Workers } from './workers.ts'
 
 /**
- * Runs seeds with each mutant until an invariant is violated. Returns the exit code, which is 1 if a mutant is not
- * detected. Stops at the first mutant that does not compile or that crashes.
+ * Runs each mutant with its stored seed, and searches for another seed if that one does not detect it. Returns the exit
+ * code, which is 1 if a mutant needs a new seed, is not detected, does not compile or crashes.
  */
 export async function runMutants (
-  mutants: readonly Mutant[], { from, seeds, jobs }: SeedsOptions, print: (line: string) => void
+  mutants: readonly Mutant[], options: SeedsOptions, print: (line: string) => void
 ): Promise<number> {
   const nameWidth = Math.max(...mutants.map(({ name }) => name.length))
   const directory = await mkdtemp(join(tmpdir(), 'changewell-mutants-'))
-  const workers = new Workers(jobs)
+  let workers = new Workers(options.jobs)
   let detected = 0
+  const newSeeds: string[] = []
   try {
-    print(`${'mutant'.padEnd(nameWidth)}  mistake  seeds  violated invariant`)
+    print(`${'mutant'.padEnd(nameWidth)}  mistake   seed  violated invariant`)
     for (const [at, mutant] of mutants.entries()) {
-      const codeDir = join(directory, String(at))
-      let [tried, invariant] = [seeds, 'NOT DETECTED']
+      const { name, mistake } = mutant
       try {
-        await plant(mutant, codeDir)
-        await compileCode(codeDir)
-        const failed = await workers.run({ from, count: seeds, codeDir }, () => {})
-        if (failed !== null && detectsMutant(failed)) {
-          detected++
-          tried = failed.seed - from + 1
-          invariant = failed.violation!.invariant
-        }
+        const result = await detect(mutant, join(directory, String(at)), workers, options)
+        const seed = String(result?.seed ?? '')
+        const invariant = result?.violation?.invariant ?? 'NOT DETECTED'
+        print(`${name.padEnd(nameWidth)}  ${String(mistake).padStart(7)}  ${seed.padStart(5)}  ${invariant}`)
+        if (result === null) continue
+        detected++
+        if (result.seed !== mutant.seed) newSeeds.push(`store seed ${seed} for "${name}" in test/simulation/mutants`)
       } catch (error) {
-        print(`\ncannot test the mutant "${mutant.name}": ${(error as Error).message}`)
-        break
+        print(`\ncannot test the mutant "${name}": ${(error as Error).message}`)
+        // A worker may have exited, or may still run a seed of this mutant.
+        workers.stop()
+        workers = new Workers(options.jobs)
       }
-      print(`${mutant.name.padEnd(nameWidth)}  ${String(mutant.mistake).padStart(7)}  ${String(tried).padStart(5)}  ${invariant}`)
     }
     print(`\n${detected} of ${mutants.length} mutants detected`)
-    return detected === mutants.length ? 0 : 1
+    for (const line of newSeeds) print(line)
+    return detected === mutants.length && newSeeds.length === 0 ? 0 : 1
   } finally {
     workers.stop()
     await rm(directory, { recursive: true, force: true })
   }
+}
+
+/** Returns the first run that detects the mutant, or null. */
+async function detect (
+  mutant: Mutant, codeDir: string, workers: Workers, { from, seeds }: SeedsOptions
+): Promise<Result | null> {
+  await plant(mutant.edits, codeDir)
+  const detects = (result: Result): boolean => detectsMutant(result, mutant)
+  // Few seeds use expiry or rollouts, and the others cannot detect a bug there.
+  const features = [usesExpiry, usesRollouts].filter((uses) => uses(mutant.seed))
+  const includes = (seed: number): boolean => features.every((uses) => uses(seed))
+  return await workers.run({ from: mutant.seed, count: 1, codeDir }, detects) ??
+    await workers.run({ from, count: seeds, codeDir, includes }, detects)
 }

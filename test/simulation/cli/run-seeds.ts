@@ -33,6 +33,7 @@ export async function runSeeds ({ from, seeds, jobs }: SeedsOptions): Promise<nu
     const failed = await workers.run({ from, count: seeds, codeDir: null }, (result) => {
       summary.add(result)
       progress.step()
+      return result.violation !== null
     })
     progress.end()
     process.stdout.write(summary.text(progress.seedsPerSecond))

@@ -1,4 +1,5 @@
-import { currentCode, loadCode, type CodeUnderTest } from '../environment/code-under-test.ts'
+import { currentCode, type CodeUnderTest } from '../environment/code-under-test.ts'
+import { loadPlanted } from '../mutants/mutant.ts'
 import { simulate } from '../simulation.ts'
 
 /** A worker process. It runs the seed of each task and sends back the result. */
@@ -9,16 +10,11 @@ export interface Task {
   codeDir: string | null
 }
 
-const mutants = new Map<string, Promise<CodeUnderTest>>()
-
 process.on('message', async ({ seed, codeDir }: Task) => {
   const result = await simulate(seed, { code: await codeOf(codeDir) })
   process.send!(result)
 })
 
-function codeOf (codeDir: string | null): CodeUnderTest | Promise<CodeUnderTest> {
-  if (codeDir === null) return currentCode
-  const code = mutants.get(codeDir) ?? loadCode(codeDir)
-  mutants.set(codeDir, code)
-  return code
+async function codeOf (codeDir: string | null): Promise<CodeUnderTest> {
+  return codeDir === null ? currentCode : (await loadPlanted<{ currentCode: CodeUnderTest }>(codeDir)).currentCode
 }

@@ -6,6 +6,14 @@ import type { Task } from './worker.ts'
 
 const workerFile = fileURLToPath(new URL('worker.ts', import.meta.url))
 
+interface Search {
+  from: number
+  count: number
+  codeDir: Task['codeDir']
+  /** Selects the seeds to run. By default, all of them run. */
+  includes?: (seed: number) => boolean
+}
+
 /** A pool of processes that run seeds in parallel. */
 export class Workers {
   readonly #processes: ChildProcess[]
@@ -19,16 +27,16 @@ export class Workers {
    * therefore always the lowest failing seed, regardless of the number of processes.
    */
   async run (
-    { from, count, codeDir }: { from: number, count: number, codeDir: string | null },
-    onResult: (result: Result) => void
+    { from, count, codeDir, includes = () => true }: Search, isFailure: (result: Result) => boolean
   ): Promise<Result | null> {
     let next = from
     const failures: Result[] = []
     const work = async (worker: ChildProcess): Promise<void> => {
       while (failures.length === 0 && next < from + count) {
-        const result = await runTask(worker, { seed: next++, codeDir })
-        onResult(result)
-        if (result.violation !== null) failures.push(result)
+        const seed = next++
+        if (!includes(seed)) continue
+        const result = await runTask(worker, { seed, codeDir })
+        if (isFailure(result)) failures.push(result)
       }
     }
     await Promise.all(this.#processes.map(work))

@@ -43,9 +43,9 @@ export const expiryMutants: readonly Mutant[] = [
     edits: [{
       file: 'storage/apply/expiry.ts',
       find: "expiry !== undefined && 'deadline' in expiry && expiry.deadline === due.deadline",
-      replace: 'staging.keyState(due).dataBytes > 0',
+      replace: 'workspace.keyState(due).dataBytes > 0',
     }],
-    seed: 103,
+    seed: 13,
     invariant: 'no early expiry',
   },
   {

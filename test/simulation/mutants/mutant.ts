@@ -1,49 +1,48 @@
-import { cp, mkdir, readFile, symlink, writeFile } from 'node:fs/promises'
-import { join } from 'node:path'
+import { symlink } from 'node:fs/promises'
+import { join, relative } from 'node:path'
+import { pathToFileURL } from 'node:url'
+import { build, type Plugin } from 'esbuild'
+import { bundleOptions } from '../../support/build.ts'
 import { project } from '../../support/project.ts'
-
-export interface Edit {
-  /** Path relative to the project's root. */
-  file: string
-  /** The text to replace. It must occur in the file exactly once. */
-  find: string
-  replace: string
-}
+import { editedSources, type SourceEdit } from '../../support/source-edit.ts'
 
 /** A known bug, as text replacements in the source. The simulator must detect it. */
 export interface Mutant {
   name: string
   /** Number in the list of known mistakes in docs/internals/raft.md. */
   mistake: number
-  edits: readonly Edit[]
-  /** A seed that detects this mutant. Tests run this seed first. */
+  edits: readonly SourceEdit[]
+  /** A seed that detects this mutant. If it no longer does, `npm run simulate -- --mutants` finds another one. */
   seed: number
   /** The invariant that must detect this mutant. By default, any invariant may. */
   invariant?: string
 }
 
-/** Paths to copy. Symbolic links are not enough, because a linked module would import the original files. */
-const copied = [
-  'model', 'storage', 'plugins/raft/core', 'plugins/raft/runtime/driver.ts', 'plugins/raft/runtime/expiry-clock.ts', 'plugins/expiry',
-  'plugins/proposals', 'plugins/proposals/rollouts',
-]
-
 /**
- * Copies the code under test to the directory and applies the mutant to the copy.
+ * Compiles modules of the project and their imports into a folder, with edits to their source.
  *
- * @throws Error when the text to replace does not occur exactly once
+ * @throws Error when an edit does not fit the source, or the result does not compile
  */
-export async function plant ({ name, edits }: Pick<Mutant, 'name' | 'edits'>, folder: string): Promise<void> {
-  await mkdir(folder, { recursive: true })
-  await writeFile(join(folder, 'package.json'), '{ "type": "module" }\n')
-  for (const path of copied) await cp(join(project, path), join(folder, path), { recursive: true })
+export async function plant (
+  edits: readonly SourceEdit[], folder: string, modules = ['test/simulation/environment/code-under-test.ts']
+): Promise<void> {
+  const sources = editedSources(edits)
+  const setup: Plugin['setup'] = ({ onLoad }) => onLoad({ filter: /\.ts$/ }, ({ path }) => {
+    const contents = sources.get(relative(project, path))
+    return contents === undefined ? undefined : { contents, loader: 'ts' }
+  })
+  await build({
+    ...bundleOptions,
+    stdin: { contents: modules.map((path) => `export * from './${path}'`).join('\n'), resolveDir: project },
+    outfile: join(folder, 'code.mjs'),
+    packages: 'external',
+    plugins: [{ name: 'edits', setup }],
+    logLevel: 'silent',
+  })
   await symlink(join(project, 'node_modules'), join(folder, 'node_modules'), 'junction')
-  for (const { file, find, replace } of edits) {
-    const path = join(folder, file)
-    const parts = (await readFile(path, 'utf8')).split(find)
-    if (parts.length !== 2) {
-      throw new Error(`mutant "${name}": expected its text once in ${file}, found it ${parts.length - 1} times`)
-    }
-    await writeFile(path, parts.join(replace))
-  }
+}
+
+/** Returns the exports of the modules that `plant` has compiled. */
+export function loadPlanted<Exports> (folder: string): Promise<Exports> {
+  return import(pathToFileURL(join(folder, 'code.mjs')).href)
 }
