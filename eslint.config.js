@@ -1,5 +1,6 @@
 import markdown from '@eslint/markdown'
 import neostandard from 'neostandard'
+import fixedSeeds from './test/lint/fixed-seeds.js'
 import imports from './test/lint/imports.js'
 import changewell from './test/lint/plain-english.js'
 import strictChecks from './test/lint/strict-checks.js'
@@ -19,6 +20,7 @@ export default [
       'changewell/plain-english': 'error',
     },
   },
+  { files: ['{test,clients/contract,clients/*/test}/**/*.{ts,tsx}'], rules: fixedSeeds },
   { files: code, plugins: { structure: { rules: { imports } } }, rules: { 'structure/imports': 'error' } },
   {
     files: ['{app,plugins,discovery,storage,presentation,formats,model,lib}/**/*.ts'],

@@ -5,6 +5,7 @@ import { smallDisk } from '../../test/support/disks/small-disk.ts'
 import { freePort } from '../../test/support/free-port.ts'
 import { matches } from '../../test/support/matches.ts'
 import { Random } from '../../test/support/random.ts'
+import { seed } from '../../test/support/seed.ts'
 import { tempDir } from '../../test/support/temp-dir.ts'
 import { waitFor } from '../../test/support/wait-for.ts'
 import { Adapter } from './adapter.ts'
@@ -48,9 +49,7 @@ testClients('restores an older copy from a damaged file, or loads the data from 
   const known = new Set(states.map((entries) => JSON.stringify(entries)))
   const path = copyIn(folder)!
   const file = readFileSync(path)
-  const seed = Date.now() % 1e6
   const random = new Random(seed)
-  t.comment(`seed ${seed}`)
   const damaged = Array.from({ length: 60 }, (_, at) => {
     const copy = Buffer.from(file)
     const position = random.below(file.length)

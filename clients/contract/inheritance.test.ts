@@ -5,6 +5,7 @@ import type { Test } from 'tap'
 import { freePort } from '../../test/support/free-port.ts'
 import { matches } from '../../test/support/matches.ts'
 import { Random } from '../../test/support/random.ts'
+import { seed } from '../../test/support/seed.ts'
 import { tempDir } from '../../test/support/temp-dir.ts'
 import { waitFor } from '../../test/support/wait-for.ts'
 import { adapterOf, startSharedNode, testClients, testWriters } from './case.ts'
@@ -182,9 +183,7 @@ testClients('ignores types of changes that it does not know', async (t, adapter)
 })
 
 testClients('equals the effective snapshot after random writes, sharing and outages', async (t, adapter) => {
-  const seed = Number(process.env.SEED ?? Date.now() % 1e6)
   const random = new Random(seed)
-  t.comment(`SEED=${seed}`)
   const [top, middle] = await createFamily()
   const tenants = [top, middle, await childOf(middle, 'canary')]
   const proxy = await FaultProxy.open(t, node.url)

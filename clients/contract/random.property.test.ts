@@ -1,6 +1,7 @@
 import { join } from 'node:path'
 import { startNode } from '../../test/support/node.ts'
 import { Random } from '../../test/support/random.ts'
+import { seed } from '../../test/support/seed.ts'
 import { tempDir } from '../../test/support/temp-dir.ts'
 import { Adapter } from './adapter.ts'
 import { hasDataOf, testClients } from './case.ts'
@@ -10,9 +11,7 @@ import type { Replica } from './replica.ts'
 const actionsMax = 400
 
 testClients('has the data of the server after random writes, faults and restarts', async (t, _adapter, language) => {
-  const seed = Date.now() % 1e6
   const random = new Random(seed)
-  t.comment(`seed ${seed}`)
   const dataDir = join(tempDir(t), 'data')
   const folder = tempDir(t)
   let node = await startNode(t, { dataDir })

@@ -16,6 +16,7 @@ import { createImage, installImage } from '../../storage/snapshots/image.ts'
 import { bearer, files } from '../auth/files.ts'
 import { keysPath, startNode, startNodeWithCollection, type TestNode } from '../support/node.ts'
 import { Random } from '../support/random.ts'
+import { seeds } from '../support/seed.ts'
 import { tempDir } from '../support/temp-dir.ts'
 import { waitFor } from '../support/wait-for.ts'
 
@@ -89,9 +90,7 @@ function randomCommands (random: Random): Command[] {
   }
 }
 
-const seeds = Number(process.env.SEEDS ?? 2)
-
-for (let seed = 1; seed <= seeds; seed++) {
+for (const seed of seeds(2)) {
   t.test(`returns the pages of the store after random writes and snapshots, seed ${seed}`, async (t) => {
     const random = new Random(seed)
     const database = await open(t, tenants)

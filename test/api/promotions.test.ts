@@ -3,6 +3,7 @@ import { bearer, files } from '../auth/files.ts'
 import { matches } from '../support/matches.ts'
 import { startNode, type ApiResponse, type RequestHeaders, type TestNode } from '../support/node.ts'
 import { Random } from '../support/random.ts'
+import { seeds } from '../support/seed.ts'
 import { pass, refuse, startHook } from '../webhooks/hook.ts'
 
 const policy = {
@@ -221,7 +222,7 @@ test('promotions', async (t) => {
   t.test('makes random tenants equal, and a revert undoes it', async (t) => {
     // UTF-8 and UTF-16 sort the last two keys differently.
     const names = ['a', 'b'].flatMap((collection) => ['a', 'a b', 'ab', 'é', '\uff5e', '😀'].map((key) => `${collection}/${key}`))
-    for (let seed = 1; seed <= Number(process.env.SEEDS ?? 10); seed++) {
+    for (const seed of seeds(10)) {
       const random = new Random(seed)
       const pick = (): Values => Object.fromEntries(names.filter(() => random.chance(0.6)).map((name) => [name, random.pick(['1', '1.0', '2'])]))
       const [staging, production, deletes] = [pick(), pick(), random.chance(0.5)]

@@ -7,8 +7,8 @@ import { test } from 'tap'
 import { currentValues } from '../../storage/read/values.ts'
 import { startNode, type ApiResponse, type TestNode } from '../support/node.ts'
 import { Random } from '../support/random.ts'
+import { seeds } from '../support/seed.ts'
 
-const seeds = 3
 const steps = 150
 
 /** The name of a fact starts with the name of its tenant or collection. Their own facts end with a slash. */
@@ -142,7 +142,7 @@ function checkUndo (write: Write, later: Set<string>, before: Facts, after: Fact
   assert.deepEqual(after, wanted, text)
 }
 
-for (let seed = 1; seed <= seeds; seed++) {
+for (const seed of seeds(3)) {
   test(`an undo takes back one write and nothing else, seed ${seed}`, async (t) => {
     const node = await startNode(t)
     const random = new Random(seed)

@@ -7,11 +7,9 @@ import { test } from 'tap'
 import type { Grant } from '../../model/access.ts'
 import { startNode } from '../support/node.ts'
 import { Random } from '../support/random.ts'
+import { seeds } from '../support/seed.ts'
 import { bearer, files } from './files.ts'
 import { withSecret, type Credentials } from './secured.ts'
-
-/** For a longer run, set the environment variable SEEDS. */
-const seeds = Number(process.env.SEEDS ?? 3)
 
 const patterns = ['*', 'a', 'a', 'b', 'a/x', 'a/x', '*/x', 'a/*', 'b/y']
 const tenants = ['a', 'b', 'c'].flatMap((top) => [top, `${top}/x`, `${top}/y`, `${top}/z`])
@@ -40,7 +38,7 @@ test('no sequence of grants gives anyone more than the granter has', async (t) =
   const node = await startNode(t, { ...files(t, { tokens: ['root', ...people], policy }).config, authFailuresMax: 1_000_000 })
   const root = bearer('root')
   const done = new Set<string>()
-  for (let seed = 1; seed <= seeds; seed++) {
+  for (const seed of seeds(3)) {
     const random = new Random(seed)
     const some = (): string[] => Array.from({ length: random.below(3) }, () => random.pick(patterns))
     const lifetime = (): number | undefined => random.pick([undefined, undefined, 1000, 2000, 3000])

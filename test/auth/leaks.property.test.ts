@@ -8,13 +8,11 @@ import { test, type Test } from 'tap'
 import { startNode } from '../support/node.ts'
 import { routesOf, type DescribedRoute } from '../support/openapi.ts'
 import { Random } from '../support/random.ts'
+import { seeds } from '../support/seed.ts'
 import { waitFor } from '../support/wait-for.ts'
 import { bearer, files } from './files.ts'
 import { covers, Knowledge, secretsIn, type FeedChange } from './knowledge.ts'
 import { randomRequest, type Request, type Values } from './random-requests.ts'
-
-/** For a longer run, set the environment variable SEEDS. */
-const seeds = Number(process.env.SEEDS ?? 4)
 
 const users = {
   owner: { read: ['a'], write: ['a'], approve: ['a'] },
@@ -308,12 +306,12 @@ test('no route reveals hidden data after random renames, deletions and reverts',
   const { config } = files(t, { tokens: Object.keys(identities), policy: { identities } })
   const routes: DescribedRoute[] = []
   const served = new Set<DescribedRoute>()
-  for (let seed = 1; seed <= seeds; seed++) {
+  for (const seed of seeds(4)) {
     await t.test(`seed ${seed}`, async (t) => {
       // With even seeds, the feed is read from disk.
       const node = await startNode(t, { ...config, ...(seed % 2 === 0 ? { feedTailBytesMax: 1 } : {}) })
       const run = new Run(t, node.url, seed)
-      if (seed === 1) {
+      if (routes.length === 0) {
         for (const route of routesOf((await node.get('/openapi.json')).body)) if (!await run.isClosed(route)) routes.push(route)
         // Most writes come last, because they delete data. A patch needs an existing key.
         const rank = ({ method }: DescribedRoute): number => ({ GET: 0, PATCH: 1 })[method] ?? 2

@@ -8,10 +8,11 @@ import { containing, matches } from '../support/matches.ts'
 import { spawnNode } from '../support/node-process.ts'
 import { startNode, startNodeWithCollection, type TestNode } from '../support/node.ts'
 import { Random } from '../support/random.ts'
+import { seed } from '../support/seed.ts'
 import { tempDir } from '../support/temp-dir.ts'
 import { waitFor } from '../support/wait-for.ts'
 
-const random = new Random(Date.now())
+const random = new Random(seed)
 const place = { tenant: 'acme', collection: 'settings' }
 
 /** Writes random values, which are hard to compress. */

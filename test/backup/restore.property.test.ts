@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict'
-import fc from 'fast-check'
 import t from 'tap'
 import { readBackup } from '../../formats/backup/read.ts'
 import { restoreBackup } from '../../storage/backup/restore.ts'
@@ -18,6 +17,7 @@ import { beginning, housekeeping, rejection, schemaWrite, tokenCommand, version3
 import { proposalSteps } from '../support/database/arbitrary-proposals.ts'
 import { assertExpiryIndex } from '../support/database/expiry-index.ts'
 import { allRows, applyAll, streamed } from '../support/database/filled-database.ts'
+import fc from '../support/fast-check.ts'
 import { MemoryRows, MemoryStore } from '../support/store/memory-store.ts'
 
 const now = 1_800_000_000_000

@@ -1,6 +1,6 @@
-import fc from 'fast-check'
 import t from 'tap'
 import { dataOf, elementsOf } from '../../bench/demo/raw-json.ts'
+import fc from '../support/fast-check.ts'
 
 t.test('returns the elements of an array unchanged', async (t) => {
   fc.assert(fc.property(fc.array(fc.json()), fc.json(), (elements, other) => {

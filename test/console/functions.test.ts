@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict'
-import fc from 'fast-check'
 import { test } from 'tap'
 import { excerptsOf } from '../../console/pages/compare/excerpts.ts'
 import { familyOf } from '../../console/pages/compare/family.ts'
@@ -8,6 +7,7 @@ import { fromMarkers, toMarkers } from '../../console/parts/text/invisible.ts'
 import { splitLines } from '../../console/parts/text/split-lines.ts'
 import { spansOf } from '../../console/parts/text/violations.ts'
 import { membersOf } from '../../model/json/json-text.ts'
+import fc from '../support/fast-check.ts'
 
 test('chooses the environments around a tenant as columns', async (t) => {
   const names = ['a', 'b', 'b/eu', 'b/prod', 'b/prod/canary', 'b/qa', 'c']

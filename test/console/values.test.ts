@@ -1,7 +1,7 @@
-import fc from 'fast-check'
 import { before, test } from 'tap'
 import { fromMarkers, toMarkers } from '../../console/parts/text/invisible.ts'
 import { layoutOf, withLayout, withoutLayout } from '../../console/parts/text/text-value.ts'
+import fc from '../support/fast-check.ts'
 import { startNodeProcess } from '../support/node-process.ts'
 import { without } from '../support/requirements.ts'
 import { checkout, fill, keys, send, valuesOf } from './data.ts'
@@ -17,7 +17,7 @@ test('gives every text a form that a text field keeps, and restores it exactly',
     const layout = layoutOf(text)
     const content = toMarkers(withoutLayout(text, layout))
     return !/[\r\0\ufeff\u202e\p{Cs}]/u.test(content) && withLayout(fromMarkers(content), layout) === text
-  }), { seed: 1, numRuns: 5000 }))
+  }), { numRuns: 5000 }))
 })
 
 test('edits a text, and keeps all bytes that the user has not changed', { skip }, async (t) => {

@@ -4,6 +4,7 @@ import { convertToNewCluster } from '../support/convert-to-new-cluster.ts'
 import { matches } from '../support/matches.ts'
 import { startNode } from '../support/node.ts'
 import { Random } from '../support/random.ts'
+import { seeds } from '../support/seed.ts'
 import { tempDir } from '../support/temp-dir.ts'
 import { Kv, ownPath, parentPath, share, startConsulNode, trimHistory, valuesOf, waitForWaiters } from './kv.ts'
 
@@ -151,8 +152,7 @@ test('never lowers the index after a restart or a recovery', async (t) => {
   t.ok((await kv.get(`b/kept?index=${lost}`)).index > lost, 'a client that has seen lost changes reads again at once')
 })
 
-/** For a longer run, set the environment variable SEEDS. */
-for (let seed = 1; seed <= Number(process.env.SEEDS ?? 1); seed++) {
+for (const seed of seeds(1)) {
   test(`raises the index whenever the values differ, and never lowers it (seed ${seed})`, async (t) => {
     const node = await startConsulNode(t, { dataDir: tempDir(t, 'memory'), feedTailBytesMax: seed % 2 === 0 ? 2000 : 1e6 })
     const kv = new Kv(node.url)

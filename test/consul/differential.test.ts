@@ -5,11 +5,10 @@ import { startInBackground } from '../support/background.ts'
 import { freePort } from '../support/free-port.ts'
 import { Random } from '../support/random.ts'
 import { without } from '../support/requirements.ts'
+import { seeds } from '../support/seed.ts'
 import { tempDir } from '../support/temp-dir.ts'
 import { Kv, startConsulNode, type KvResponse } from './kv.ts'
 
-/** For a longer run, set the environment variable SEEDS. */
-const seeds = Number(process.env.SEEDS ?? 2)
 const steps = 300
 
 /** `-` and `.` sort before the slash, and the last two names have another order in UTF-16 than in UTF-8. */
@@ -131,7 +130,7 @@ test('responds as Consul does', { skip: without('consul') }, async (t) => {
 
 async function compareRandomRequests (t: Test, consul: Kv, ours: Kv): Promise<void> {
   const outcomes = new Set<string>()
-  for (let seed = 1; seed <= seeds; seed++) {
+  for (const seed of seeds(2)) {
     const random = new Random(seed)
     const written: string[] = []
     for (let step = 0; step < steps; step++) {

@@ -1,6 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import t from 'tap'
 import { preloadNode } from '../support/node-process.ts'
+import { seed } from '../support/seed.ts'
 import { tempDir } from '../support/temp-dir.ts'
 import { waitFor } from '../support/wait-for.ts'
 import { Random } from '../support/random.ts'
@@ -10,7 +11,6 @@ import { checkHistory, follow, readNextPage } from './feed.ts'
 import { Ledger } from './ledger.ts'
 
 const kills = Number(process.env.CRASH_KILLS ?? 60)
-const seed = Number(process.env.CRASH_SEED ?? Date.now() % 1_000_000)
 const firstStarts = 8
 const clientCount = 8
 /** Number of kills between checks of the whole database. */
@@ -38,7 +38,7 @@ const settings = {
 t.setTimeout(60_000 + (kills + firstStarts) * 6000)
 
 t.test(`keeps all acknowledged writes in order, even if the node is killed ${kills} times`, async (t) => {
-  t.comment(`repeat with CRASH_SEED=${seed} CRASH_KILLS=${kills}`)
+  t.comment(`repeat with TEST_SEED=${seed} CRASH_KILLS=${kills}`)
   const random = new Random(seed)
   const ledger = new Ledger()
   const environment = { ...settings, CHANGEWELL_DATA_DIR: tempDir(t) }
@@ -96,7 +96,6 @@ t.test(`keeps all acknowledged writes in order, even if the node is killed ${kil
 })
 
 t.test('recovers a node that was killed during its first start', async (t) => {
-  t.comment(`repeat with CRASH_SEED=${seed}`)
   const random = new Random(seed)
   const measured = await preloadNode(t, settings).start()
   const startedAt = performance.now()

@@ -2,6 +2,7 @@ import { rmSync, truncateSync } from 'node:fs'
 import { join } from 'node:path'
 import t from 'tap'
 import { Random } from '../support/random.ts'
+import { seed } from '../support/seed.ts'
 import { fill } from './fill.ts'
 import { assertRecovers, copyOf, databaseLog, feedOf, replace, segments, small, start, writeUntilCut } from './data-directories.ts'
 
@@ -21,7 +22,7 @@ for (const flushed of [false, true]) {
     const left = await copy()
     const { path, bytes } = databaseLog(left)
 
-    const random = new Random(1)
+    const random = new Random(seed)
     for (const end of [0, 1, bytes - 1, bytes, ...Array.from({ length: cuts }, () => random.below(bytes))]) {
       const cut = copyOf(t, left)
       truncateSync(join(cut, path), end)

@@ -1,10 +1,10 @@
-import fc from 'fast-check'
 import { test } from 'tap'
 import { loadConfig } from '../../app/config-loader.ts'
 import { validateCollectionName, validateKey, validateTag, validateTenantName } from '../../model/names.ts'
 import {
   collectionNameLimits, keyLimits, tagLimits, tenantNameLimits, type Limits,
 } from '../../plugins/http/limits.ts'
+import fc from '../support/fast-check.ts'
 import { keysPath, startNodeWithCollection } from '../support/node.ts'
 import { routesOf, Schemas, type OpenApi, type Schema } from '../support/openapi.ts'
 
@@ -28,7 +28,7 @@ for (const [what, limits, validate] of rules) {
     const schemas = new Schemas({ components: {} } as OpenApi)
     const schema: Schema = { type: 'string', ...limits(config) }
     fc.assert(fc.property(name, (text) => (schemas.fault(schema, text) === null) === (validate(text) === null)), {
-      numRuns: 5000, seed: 1, examples: [['.'], ['..'], ['...'], ['a/..'], ['a\n'], ['7'], ['7/7'], ['a/'.repeat(15) + 'a'], ['a/'.repeat(16) + 'a']],
+      numRuns: 5000, examples: [['.'], ['..'], ['...'], ['a/..'], ['a\n'], ['7'], ['7/7'], ['a/'.repeat(15) + 'a'], ['a/'.repeat(16) + 'a']],
     })
     t.pass()
   })

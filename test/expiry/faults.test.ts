@@ -10,6 +10,7 @@ import { ExpiryClients, waitForVersion2 } from '../support/cluster/expiry-client
 import { Proxy } from '../support/cluster/proxy.ts'
 import { Random } from '../support/random.ts'
 import { without } from '../support/requirements.ts'
+import { seed } from '../support/seed.ts'
 import { tempDir } from '../support/temp-dir.ts'
 import { waitFor } from '../support/wait-for.ts'
 
@@ -55,7 +56,7 @@ t.test('ends keys and leases, but never early, and has one holder of a lock', as
 
   for (const name of ['leader paused', 'leader isolated', 'leader killed', 'all nodes killed']) {
     await t.test(name, async (t) => {
-      await faults[name]!(cluster, load, new Random(1), t)
+      await faults[name]!(cluster, load, new Random(seed), t)
       await t.resolves(clients.waitForProgress())
     })
   }

@@ -15,10 +15,8 @@ import { assertExpiryIndex } from '../support/database/expiry-index.ts'
 import { allRows, streamed } from '../support/database/filled-database.ts'
 import { assertUsage } from '../support/database/usage.ts'
 import { Random } from '../support/random.ts'
+import { seeds } from '../support/seed.ts'
 import { MemoryStore } from '../support/store/memory-store.ts'
-
-/** For a longer run, set the environment variable SEEDS. */
-const seeds = Number(process.env.SEEDS ?? 6)
 
 const ids = ['a', 'b', 'c'].map((digit) => digit.repeat(16))
 
@@ -116,5 +114,5 @@ async function run (seed: number): Promise<void> {
 }
 
 test('batches, crashes, backups and salvage keep the same deadlines and leases', async (t) => {
-  for (let seed = 1; seed <= seeds; seed++) await t.resolves(run(seed), `seed ${seed}`)
+  for (const seed of seeds(6)) await t.resolves(run(seed), `seed ${seed}`)
 })

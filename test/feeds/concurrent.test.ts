@@ -1,19 +1,18 @@
 import t, { type Test } from 'tap'
 import { startNode } from '../support/node.ts'
+import { seed } from '../support/seed.ts'
 import { waitFor } from '../support/wait-for.ts'
 import { Random } from '../support/random.ts'
 import type { HistoryChange } from '../support/database/replay.ts'
 import { StreamReader, type Framing } from './stream-reader.ts'
 import { belongs, filters, prepare, queryOf, writeMany, type Filter } from './random-writes.ts'
 
-const seed = Number(process.env.FEEDS_SEED ?? Date.now() % 1_000_000)
 const writers = 6
 const writesEach = 120
 /** Memory for the newest changes. This limit is low, so slow readers must read older changes from disk. */
 const feedTailBytesMax = 64 * 1024
 
 t.test('delivers every matching change exactly once and in order to each reader', async (t) => {
-  t.comment(`to repeat this run: FEEDS_SEED=${seed}`)
   const random = new Random(seed)
   const newRandom = (): Random => new Random(random.below(2 ** 32))
   const { app, url } = await startNode(t, { feedTailBytesMax })

@@ -1,19 +1,18 @@
 import type { FastifyInstance } from 'fastify'
 import t, { type Test } from 'tap'
 import { startNode } from '../support/node.ts'
+import { seed } from '../support/seed.ts'
 import { waitFor } from '../support/wait-for.ts'
 import { Random } from '../support/random.ts'
 import type { HistoryChange } from '../support/database/replay.ts'
 import { StreamReader } from './stream-reader.ts'
 import { collections, prepare, tenants, writeMany } from './random-writes.ts'
 
-const seed = Number(process.env.FEEDS_SEED ?? Date.now() % 1_000_000)
 const settings = { feedTailBytesMax: 64 * 1024, streamHeartbeatSeconds: 1 }
 const writers = 4
 const writesEach = 100
 
 t.test('builds the current state of a tenant from its feed, during and after the writes', async (t) => {
-  t.comment(`to repeat this run: FEEDS_SEED=${seed}`)
   const random = new Random(seed)
   const { app, url } = await startNode(t, settings)
   await prepare(app)
@@ -37,7 +36,6 @@ t.test('builds the current state of a tenant from its feed, during and after the
 })
 
 t.test('builds the current state from pages with distinct=key', async (t) => {
-  t.comment(`to repeat this run: FEEDS_SEED=${seed}`)
   const random = new Random(seed)
   const { app, url } = await startNode(t, settings)
   await prepare(app)

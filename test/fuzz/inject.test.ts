@@ -1,5 +1,5 @@
-import fc from 'fast-check'
 import { test } from 'tap'
+import fc from '../support/fast-check.ts'
 import { startNode } from '../support/node.ts'
 import { tempDir } from '../support/temp-dir.ts'
 import { Schemas } from '../support/openapi.ts'
@@ -8,8 +8,7 @@ import { checkAnswer } from './check.ts'
 import { requestsOf } from './requests.ts'
 import { limits, stock } from './stock.ts'
 
-/** The same seed generates the same requests. FUZZ_SEED sets the seed, and FUZZ_RUNS the number of requests. */
-const seed = Number(process.env.FUZZ_SEED ?? 1)
+/** FUZZ_RUNS sets the number of requests. */
 const numRuns = Number(process.env.FUZZ_RUNS ?? 400)
 
 test('responds to malformed requests as documented, without internal errors', async (t) => {
@@ -32,7 +31,7 @@ test('responds to malformed requests as documented, without internal errors', as
       checkAnswer(schemas, route, { method, path }, seen)
       statuses[status] = (statuses[status] ?? 0) + 1
     }
-  }), { seed, numRuns })
+  }), { numRuns })
   t.comment(JSON.stringify(statuses))
   for (const status of [200, 201, 304, 400, 404, 405, 409, 412, 415]) t.ok(statuses[status]! > 0, `some responses have status ${status}`)
   t.equal((await client.get('/livez')).status, 200)

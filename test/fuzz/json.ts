@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import fc from '../support/fast-check.ts'
 import type { Schema } from '../support/openapi.ts'
 import { bodies, values } from './nasty.ts'
 import { known, oddText } from './names.ts'

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import fc from '../support/fast-check.ts'
 import { texts } from './nasty.ts'
 
 /** The existing names from `stock`, and unused names. */

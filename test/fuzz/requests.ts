@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import fc from '../support/fast-check.ts'
 import { routesOf, type DescribedRoute, type OpenApi, type Operation, type Parameter, type Schema } from '../support/openapi.ts'
 import { brokenBody, oddBody, plainJson } from './json.ts'
 import { encode, known, oddText } from './names.ts'

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
-import fc from 'fast-check'
 import { test, type Test } from 'tap'
+import fc from '../support/fast-check.ts'
 import { startNode, TestNode } from '../support/node.ts'
 import { checkStandardHeaders } from '../support/responses.ts'
 import { tempDir } from '../support/temp-dir.ts'
@@ -11,8 +11,7 @@ import { checkAnswer } from './check.ts'
 import { requestsOf, type FuzzedRequest } from './requests.ts'
 import { limits, stock } from './stock.ts'
 
-/** The same seed generates the same requests. FUZZ_SEED sets the seed, and FUZZ_RUNS the number of requests. */
-const seed = Number(process.env.FUZZ_SEED ?? 1)
+/** FUZZ_RUNS sets the number of requests. */
 const numRuns = Number(process.env.FUZZ_RUNS ?? 40)
 const punctuation = ['\r\n', '\r\n\r\n', ' ', ':', '%', '/', '?', '"', '{', '[', '\\', '\u0000', 'HTTP/1.1']
 
@@ -131,7 +130,7 @@ test('handles raw requests over a socket without internal errors', async (t) => 
       const path = request.url.split(/[?#]/, 1)[0]!
       checkAnswer(schemas, route, { method, path }, { ...answer, body: bodyOf(answer) })
     }))
-  }), { seed, numRuns })
+  }), { numRuns })
   await finish()
 })
 
@@ -154,6 +153,6 @@ test('handles requests with changed, missing and additional bytes', async (t) =>
   await fc.assert(fc.asyncProperty(fc.array(mutated, { minLength: 30, maxLength: 60 }), async (requests) => {
     await stock(client)
     for (const answer of await Promise.all(requests.map((bytes) => sendRaw(url, bytes, isWhole)))) checkRaw(answer)
-  }), { seed, numRuns })
+  }), { numRuns })
   await finish()
 })

@@ -7,14 +7,12 @@ import { readExpiringKeys } from '../../storage/read/expiry.ts'
 import { bearer, files } from '../auth/files.ts'
 import { startNode, type ApiResponse, type TestNode } from '../support/node.ts'
 import { Random } from '../support/random.ts'
+import { seeds } from '../support/seed.ts'
 import { tempDir } from '../support/temp-dir.ts'
 import { waitFor } from '../support/wait-for.ts'
 import { Model } from './model.ts'
 import { assertEffective, assertNoneMissing, Reader, type World } from './reader.ts'
 
-/** For a longer run, set the environment variable SEEDS. */
-const seeds = Number(process.env.SEEDS ?? 2)
-const firstSeed = Number(process.env.FIRST_SEED ?? 1)
 const steps = 150
 
 const segments = ['x', 'y']
@@ -274,7 +272,7 @@ test('effective reads and feeds equal a model after random changes', async (t) =
   const { config } = files(t, { tokens: Object.keys(identities), policy: { identities } })
   const counts = new Map<string, number>()
   const count = (event: string): void => { counts.set(event, (counts.get(event) ?? 0) + 1) }
-  for (let seed = firstSeed; seed < firstSeed + seeds; seed++) {
+  for (const seed of seeds(2)) {
     await t.test(`seed ${seed}`, async (t) => {
       // With even seeds, changes and values are read from disk, in short steps.
       const limits = seed % 2 === 0 ? { feedTailBytesMax: 1, cacheBytesMax: 0, pageScanMax: 7, pageBytesMax: 500 } : {}

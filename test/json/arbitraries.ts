@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import fc from '../support/fast-check.ts'
 
 /** A JSON value as two texts: one with random white space, and one without white space. */
 export interface Spelling {

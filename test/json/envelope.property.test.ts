@@ -1,9 +1,9 @@
 import { isDeepStrictEqual } from 'node:util'
-import fc from 'fast-check'
 import t from 'tap'
 import { EnvelopeParser, parseEnvelope } from '../../model/json/envelope.ts'
 import { Problem } from '../../model/problem.ts'
 import { RawJson } from '../../model/json/raw-json.ts'
+import fc from '../support/fast-check.ts'
 import { damaged, spelling } from './arbitraries.ts'
 
 const depthMax = 50

@@ -1,10 +1,10 @@
 import { createRequire } from 'node:module'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { isDeepStrictEqual } from 'node:util'
-import fc from 'fast-check'
 import { test } from 'tap'
 import { readPatch, type PatchLimits } from '../../model/json/patch/index.ts'
 import { Problem } from '../../model/problem.ts'
+import fc from '../support/fast-check.ts'
 import { matches } from '../support/matches.ts'
 import { spelling } from './arbitraries.ts'
 
@@ -54,7 +54,7 @@ test('merges like another library', async () => {
   await fc.assert(fc.asyncProperty(plain, plain, async (value, patch) => {
     const result = await apply('merge', JSON.stringify(value), JSON.stringify(patch, null, 1))
     return isDeepStrictEqual(JSON.parse(result as string), otherMergePatch.apply(structuredClone(value), patch))
-  }), { numRuns: 2000, seed: 7396 })
+  }), { numRuns: 2000 })
 })
 
 /** Returns the pointers to all values. */
@@ -87,7 +87,7 @@ test('applies operations like another library', async (t) => {
     }
     counts.applied++
     return isDeepStrictEqual(JSON.parse(await operations(JSON.stringify(start), list) as string), expected)
-  }), { numRuns: 3000, seed: 6902 })
+  }), { numRuns: 3000 })
   t.ok(counts.applied > 300 && counts.refused > 300, JSON.stringify(counts))
 })
 
@@ -107,7 +107,7 @@ test('keeps the exact text of all values that it moves or does not touch', async
     const patch = `[{"op":"copy","from":"/2","path":"/c"},{"op":"add","path":"/a/1","value":${spaced}},{"op":"move","from":"/1","path":"/1"}]`
     return await apply('json', value, patch) === `{"2":${old},"\\u0061":[${old},${compact},0],"1":0,"c":${old}}` &&
       await apply('merge', value, `{"0":[${spaced}],"a":1.50}`) === `{"2":${old},"\\u0061":1.50,"1":0,"0":[${compact}]}`
-  }), { numRuns: 500, seed: 1 })
+  }), { numRuns: 500 })
 })
 
 test('compares numbers by their exact value, and strings without escapes', async (t) => {

@@ -20,3 +20,19 @@ test('refuses loose checks, and accepts strict ones', async (t) => {
   const refused = result!.messages.filter(({ ruleId }) => ruleId === 'no-restricted-syntax')
   t.strictSame(refused.map(({ line }) => lines[line - 1]), loose)
 })
+
+const unseeded = [
+  "import fc from 'fast-check'", "import { randomInt } from 'node:crypto'", 'Math.random()', 'new Random(Date.now())',
+  'const seed = Number(process.env.MY_SEED)', 'fc.assert(a, { seed: performance.now() })',
+]
+
+const seeded = ["import check from './support/fast-check.ts'", 'new Random(seed)', 'const startedAt = Date.now()']
+
+test('refuses random numbers without a fixed seed in tests', async (t) => {
+  const lines = [...unseeded, ...seeded]
+  for (const folder of ['test', 'clients/contract', 'clients/node/test']) {
+    const [result] = await new ESLint({ cwd: project }).lintText(lines.join('\n'), { filePath: `${folder}/example.ts` })
+    const refused = result!.messages.filter(({ ruleId }) => ruleId?.startsWith('no-restricted-'))
+    t.strictSame(refused.map(({ line }) => lines[line - 1]), unseeded, folder)
+  }
+})

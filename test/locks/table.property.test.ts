@@ -1,6 +1,6 @@
-import fc from 'fast-check'
 import { test } from 'tap'
 import { modes, LockTable, type Hold, type Lock } from '../../plugins/locks/table.ts'
+import fc from '../support/fast-check.ts'
 import { LockModel, withParents } from './model.ts'
 
 const name = fc.constantFrom('a', 'b')

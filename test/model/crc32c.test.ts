@@ -1,7 +1,7 @@
 import { crc32c as native } from '@node-rs/crc32'
-import fc from 'fast-check'
 import { test } from 'tap'
 import { crc32c } from '../../lib/crc32c.ts'
+import fc from '../support/fast-check.ts'
 
 test('returns the checksum of RFC 3720 for 32 zero bytes', async (t) => {
   t.equal(crc32c(Buffer.alloc(32)), 0x8a9136aa)

@@ -1,6 +1,6 @@
-import fc from 'fast-check'
 import { test } from 'tap'
 import { escapeLineSeparators } from '../../model/json/raw-json.ts'
+import fc from '../support/fast-check.ts'
 
 test('escapes the line separators and no other characters', async () => {
   const unit = fc.constantFrom('\u0084', '\u0085', '\u0145', '\u2027', '\u2028', '\u2029', '\u202a', '\u2068', '\u3028', 'a', '\\', '😀')

@@ -1,6 +1,6 @@
-import fc from 'fast-check'
 import t from 'tap'
 import { validateCollectionName, validateKey, validateTag, validateTenantName } from '../../model/names.ts'
+import fc from '../support/fast-check.ts'
 
 const control = 'must not contain control characters'
 const surrogate = 'must not contain unpaired surrogates'

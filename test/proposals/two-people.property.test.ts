@@ -11,9 +11,7 @@ import { withSecret, type Credentials } from '../auth/secured.ts'
 import { startNode, type ApiResponse, type TestNode } from '../support/node.ts'
 import { routesOf, type DescribedRoute } from '../support/openapi.ts'
 import { Random } from '../support/random.ts'
-
-/** For a longer run, set the environment variable SEEDS. */
-const seeds = Number(process.env.SEEDS ?? 4)
+import { seeds } from '../support/seed.ts'
 
 const tenants = ['acme', 'acme/staging', 'acme/production', 'acme/production/canary']
 const admin = bearer('admin')
@@ -159,7 +157,7 @@ function randomPerson (random: Random, name: string): Person {
 }
 
 test('without write, data changes only through two people, or by the undo of their change', async (t) => {
-  for (let seed = 1; seed <= seeds; seed++) {
+  for (const seed of seeds(4)) {
     await t.test(`seed ${seed}`, async (t) => {
       const random = new Random(seed)
       const people = ['ann', 'bob', 'eve'].map((name) => randomPerson(random, name))

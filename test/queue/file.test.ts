@@ -1,9 +1,9 @@
 import { copyFileSync, mkdirSync, readFileSync, rmdirSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import fc from 'fast-check'
 import { test, type Test } from 'tap'
 import { encodeBlock, headerBytes } from '../../plugins/queue/blocks.ts'
 import { QueueFile } from '../../plugins/queue/file.ts'
+import fc from '../support/fast-check.ts'
 import { tempDir } from '../support/temp-dir.ts'
 
 const text = (value: string): Buffer => Buffer.from(value)

@@ -1,10 +1,10 @@
-import fc from 'fast-check'
 import t from 'tap'
 import type { Command, Settings } from '../../model/types.ts'
 import { nextTrim } from '../../plugins/retention/history-limits.ts'
 import { Database } from '../../storage/database/database.ts'
 import { allKeys } from '../../storage/rows/keys.ts'
 import { applyAll } from '../support/database/filled-database.ts'
+import fc from '../support/fast-check.ts'
 import { MemoryStore } from '../support/store/memory-store.ts'
 
 const dayMs = 86_400_000

@@ -1,5 +1,4 @@
 import { Ajv2020 } from 'ajv/dist/2020.js'
-import fc from 'fast-check'
 import { test } from 'tap'
 import { matchesPattern } from '../../model/key-pattern.ts'
 import { compileSchema } from '../../plugins/schemas/validator/compile.ts'
@@ -8,6 +7,7 @@ import { duplicateFault, faultsOf } from '../../plugins/schemas/validator/faults
 import { matchCostOf } from '../../plugins/schemas/validator/match-cost.ts'
 import { loadValidator } from '../../plugins/schemas/validator/runtime.ts'
 import type { Fault } from '../../model/schema-violation.ts'
+import fc from '../support/fast-check.ts'
 
 const runs = Number(process.env.RUNS ?? 150)
 const draft07 = '"$schema":"http://json-schema.org/draft-07/schema#"'

@@ -1,14 +1,13 @@
 import t from 'tap'
+import { seeds } from '../support/seed.ts'
 import { currentCode } from './environment/code-under-test.ts'
 import { Counts, faultKinds } from './environment/counts.ts'
 import { replayCommand, simulate } from './simulation.ts'
 
-const seeds = 120
-
 t.test('keeps all invariants under faults and recovers afterwards', async (t) => {
   const counts = new Counts()
   const failed: string[] = []
-  for (let seed = 1; seed <= seeds; seed++) {
+  for (const seed of seeds(120)) {
     const result = await simulate(seed, { code: currentCode })
     counts.addAll(result.counts)
     const { violation } = result

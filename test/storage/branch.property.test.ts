@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict'
 import { gunzipSync } from 'node:zlib'
-import fc from 'fast-check'
 import { test } from 'tap'
 import type { Command, Operation } from '../../model/types.ts'
 import { createBackup } from '../../storage/backup/create.ts'
@@ -19,6 +18,7 @@ import { createDump } from '../../storage/snapshots/dump.ts'
 import { createPart } from '../support/backup/create-part.ts'
 import { applyAll } from '../support/database/filled-database.ts'
 import { databaseWith, randomHistory, tenantNames } from '../support/database/random-history.ts'
+import fc from '../support/fast-check.ts'
 
 const numRuns = Number(process.env.RUNS ?? 15)
 

@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict'
 import { brotliDecompressSync } from 'node:zlib'
-import fc from 'fast-check'
 import RocksDB from 'rocksdb-native'
 import { test, type Test } from 'tap'
 import { packRows } from '../../storage/engine/change-blocks.ts'
@@ -14,6 +13,7 @@ import {
   allKeys, changeKey, changeRange, metaKeys, revisionOfKey, tenantChangeKey, tenantChangeRange, tenantRange,
 } from '../../storage/rows/keys.ts'
 import { loadPlanted, plant } from '../simulation/mutants/mutant.ts'
+import fc from '../support/fast-check.ts'
 import { MemoryStore } from '../support/store/memory-store.ts'
 import { tempDir } from '../support/temp-dir.ts'
 

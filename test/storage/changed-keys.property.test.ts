@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict'
-import fc from 'fast-check'
 import { test } from 'tap'
 import { readDump } from '../../app/cli/api/read-dump.ts'
 import type { Database } from '../../storage/database/database.ts'
@@ -11,6 +10,7 @@ import { tenantListKey } from '../../storage/rows/keys.ts'
 import type { Row } from '../../storage/rows/store.ts'
 import { createDump, type DumpOptions } from '../../storage/snapshots/dump.ts'
 import { databaseWith, randomHistory, tenantNames } from '../support/database/random-history.ts'
+import fc from '../support/fast-check.ts'
 
 const numRuns = Number(process.env.RUNS ?? 30)
 

@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict'
-import fc from 'fast-check'
 import { test } from 'tap'
 import type { Command, Operation } from '../../model/types.ts'
 import { createBackup } from '../../storage/backup/create.ts'
@@ -9,6 +8,7 @@ import { Database } from '../../storage/database/database.ts'
 import { openRocksStore } from '../../storage/engine/rocksdb.ts'
 import { allKeys } from '../../storage/rows/keys.ts'
 import type { Row, Store } from '../../storage/rows/store.ts'
+import fc from '../support/fast-check.ts'
 import { MemoryStore } from '../support/store/memory-store.ts'
 import { tempDir } from '../support/temp-dir.ts'
 

@@ -1,4 +1,3 @@
-import fc from 'fast-check'
 import { test } from 'tap'
 import type { Catalog } from '../../storage/rows/catalog.ts'
 import { checksumOf } from '../../storage/rows/checksum.ts'
@@ -18,6 +17,7 @@ import {
   beginning, combinedWrites, configuration, housekeeping, nodeCommand, rejection, schemaWrite, tenantTrim, tokenCommand,
   version3, write,
 } from '../support/database/arbitrary-commands.ts'
+import fc from '../support/fast-check.ts'
 import { MemoryRows, MemoryStore } from '../support/store/memory-store.ts'
 import { tempDir } from '../support/temp-dir.ts'
 import { Model, type ModelOutcome } from '../support/database/model.ts'

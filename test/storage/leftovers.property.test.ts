@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict'
-import fc from 'fast-check'
 import { test } from 'tap'
 import { readBackup } from '../../formats/backup/read.ts'
 import type { Command, Operation } from '../../model/types.ts'
@@ -16,6 +15,7 @@ import { createPart } from '../support/backup/create-part.ts'
 import { beginning, version3 } from '../support/database/arbitrary-commands.ts'
 import { applyAll, imageChunks, streamed } from '../support/database/filled-database.ts'
 import { verifyStore } from '../support/database/verify.ts'
+import fc from '../support/fast-check.ts'
 import { MemoryStore } from '../support/store/memory-store.ts'
 import { tempDir } from '../support/temp-dir.ts'
 

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
-import fc from 'fast-check'
 import t from 'tap'
 import type { Outcome } from '../../model/types.ts'
 import { packOutcome, unpackOutcome, type PackedOutcome } from '../../storage/rows/packed-outcome.ts'
+import fc from '../support/fast-check.ts'
 
 function putOf (revision: number, { timestamp = 1, created = true } = {}): Outcome {
   return { ok: true, branch: 'then', written: [{ revision, timestamp, created }], revision }

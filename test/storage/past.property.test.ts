@@ -1,4 +1,3 @@
-import fc from 'fast-check'
 import { test } from 'tap'
 import { Database } from '../../storage/database/database.ts'
 import { readPastCatalog } from '../../storage/read/past-catalog.ts'
@@ -7,6 +6,7 @@ import { planRevert } from '../../storage/plan/revert.ts'
 import { allKeys } from '../../storage/rows/keys.ts'
 import type { Command, Operation, WriteCommand } from '../../model/types.ts'
 import { beginning, write } from '../support/database/arbitrary-commands.ts'
+import fc from '../support/fast-check.ts'
 import { MemoryStore } from '../support/store/memory-store.ts'
 
 type Step = { then: Operation } | { trim: number } | 'restart'

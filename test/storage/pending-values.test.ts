@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict'
-import fc from 'fast-check'
 import { test } from 'tap'
 import type { Command, Operation } from '../../model/types.ts'
 import { Database } from '../../storage/database/database.ts'
@@ -9,6 +8,7 @@ import { checksumOf } from '../../storage/rows/checksum.ts'
 import { valueKey } from '../../storage/rows/keys.ts'
 import { createImage, installImage } from '../../storage/snapshots/image.ts'
 import { beginning, combinedWrites, housekeeping, tenantTrim, write } from '../support/database/arbitrary-commands.ts'
+import fc from '../support/fast-check.ts'
 import { MemoryStore } from '../support/store/memory-store.ts'
 import { tempDir } from '../support/temp-dir.ts'
 

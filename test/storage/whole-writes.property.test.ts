@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict'
-import fc from 'fast-check'
 import { test } from 'tap'
 import { Problem } from '../../model/problem.ts'
 import type { Command, Operation } from '../../model/types.ts'
@@ -14,6 +13,7 @@ import { isWholeWrite, writeEndOf, writeStartOf } from '../../storage/read/write
 import { metaKeys } from '../../storage/rows/keys.ts'
 import { decodePosition, encodePosition } from '../../storage/rows/meta.ts'
 import { applyAll, streamed } from '../support/database/filled-database.ts'
+import fc from '../support/fast-check.ts'
 import { MemoryStore } from '../support/store/memory-store.ts'
 
 const tenants = ['top', 'top/a', 'top/b', 'other']

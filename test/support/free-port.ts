@@ -1,3 +1,4 @@
+// eslint-disable-next-line no-restricted-imports -- Concurrent runs need different ports.
 import { randomInt } from 'node:crypto'
 import { once } from 'node:events'
 import { createServer } from 'node:net'

@@ -3,17 +3,16 @@ import { execFileSync, spawnSync } from 'node:child_process'
 import { readdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { parse as parseDotenv } from 'dotenv'
-import fc from 'fast-check'
 import { test, type Test } from 'tap'
 import type { Format } from '../../formats/config/parse/format.ts'
 import { renderFile } from '../../formats/config/render/render.ts'
 import { writeFiles } from '../../app/cli/files/write-files.ts'
 import { ExplainedError } from '../../lib/explained-error.ts'
+import fc from '../support/fast-check.ts'
 import { skipOutsideCi, without } from '../support/requirements.ts'
+import { seed } from '../support/seed.ts'
 import { tempDir } from '../support/temp-dir.ts'
 import { readContent, readPath, valuesOf } from './values-in-files.ts'
-
-const seed = Number(process.env.SEED ?? 1)
 
 const pieces = [
   ...' \n\t\r\\\'"`$#=:!-?,[]{}&*|>%@~._+/;()\0\x1b\x7f\x85\xa0\u2028\ufeff\uffffü😀abcnux019eE', ' ', ' ', '\n', '\n', "'", '\\', '  ',
@@ -23,13 +22,13 @@ const text = fc.array(fc.constantFrom(...pieces), { maxLength: 6 }).map((parts) 
 const texts = [
   '  Welcome\n  to acme\n', "it's $(touch X)", 'it\'s "`touch X`"', "it's C:\\dir", "it's 5$", 'C:\\dir\\', 'a\\\\', '\n', '2026-01-01 10:00:00.',
   ...pieces,
-  ...fc.sample(text, { seed, numRuns: 1500 }),
+  ...fc.sample(text, { numRuns: 1500 }),
 ]
 const { value } = fc.letrec((tie) => ({
   value: fc.oneof({ maxDepth: 3 }, text, fc.boolean(), fc.integer(), fc.constantFrom(null, 0.5, 1e21, 1.5e-7),
     fc.array(tie('value'), { maxLength: 3 }), fc.dictionary(text, tie('value'), { maxKeys: 3, noNullPrototype: true })),
 }))
-const values = [...texts, ...fc.sample(value, { seed, numRuns: 500 })]
+const values = [...texts, ...fc.sample(value, { numRuns: 500 })]
 
 type Content = Record<string, unknown>
 
@@ -110,7 +109,7 @@ test('Java and import read the same values from .properties files', { skip: with
   const { directory, accepted } = await exported(t, 'properties', Object.fromEntries(texts.map((key, index) => [key, texts.at(-index)])))
   const piece = fc.constantFrom(...'ab =:#!\t\f\n\n\\', '\r\n', '\\\n', '\\n', '\\u00fc', '\\\\')
   // An empty line ends a continued value. Versions of Java disagree on a line that has only a backslash.
-  const written = fc.sample(fc.array(piece, { maxLength: 8 }), { seed, numRuns: 500 }).map((parts, index) => `k${index}${parts.join('')}\n\n`)
+  const written = fc.sample(fc.array(piece, { maxLength: 8 }), { numRuns: 500 }).map((parts, index) => `k${index}${parts.join('')}\n\n`)
     .filter((lines) => !/^[ \t\f]*\\$/m.test(lines)).join('')
   writeFileSync(join(directory, 'y.properties'), written)
   writeFileSync(join(directory, 'Read.java'), `class Read {

@@ -1,7 +1,8 @@
-import { randomInt } from 'node:crypto'
 import { existsSync, readdirSync, readFileSync, statSync, utimesSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import t, { type Test } from 'tap'
+import { Random } from '../../../test/support/random.ts'
+import { seed } from '../../../test/support/seed.ts'
 import { tempDir } from '../../../test/support/temp-dir.ts'
 import { waitFor } from '../../../test/support/wait-for.ts'
 import { Copy } from '../src/copy.ts'
@@ -90,9 +91,10 @@ t.test('opens an older complete copy if the file is damaged', async (t) => {
 
   const known = new Set(states.map((state) => JSON.stringify(state)))
   const damages: Array<[what: string, file: Buffer]> = []
-  for (let position = 0; position < whole.length; position += 1 + randomInt(9)) {
+  const random = new Random(seed)
+  for (let position = 0; position < whole.length; position += 1 + random.below(9)) {
     const flipped = Buffer.from(whole)
-    flipped[position]! ^= 1 << randomInt(8)
+    flipped[position]! ^= 1 << random.below(8)
     damages.push([`cut at ${position}`, whole.subarray(0, position)], [`changed byte ${position}`, flipped])
     damages.push([`zeros after ${position}`, Buffer.concat([whole.subarray(0, position), Buffer.alloc(100)])])
   }

@@ -1,5 +1,5 @@
-import fc from 'fast-check'
 import t from 'tap'
+import fc from '../../../test/support/fast-check.ts'
 import { Entry } from '../src/entry.ts'
 import { SortedEntries } from '../src/sorted-entries.ts'
 

@@ -1,6 +1,7 @@
 import t from 'tap'
 import { Cluster } from '../../support/cluster/cluster.ts'
 import { Random } from '../../support/random.ts'
+import { seed } from '../../support/seed.ts'
 import { waitFor } from '../../support/wait-for.ts'
 import { ChurnClients } from './clients.ts'
 import { followPages, followSnapshot, followStream, type End } from './followers.ts'
@@ -8,10 +9,7 @@ import { keyPaths, rootTenant } from './operation.ts'
 import { Replica } from './replica.ts'
 import { ResponseChecker } from './response-checker.ts'
 
-const seed = Number(process.env.CHURN_SEED ?? Date.now() % 1_000_000)
-
 t.test('stays consistent while keys, collections and tenants are created and deleted', async (t) => {
-  t.comment(`to repeat the operations: CHURN_SEED=${seed}`)
   const random = new Random(seed)
   const cluster = await Cluster.start(t, 3)
   t.equal((await cluster.nodes[0]!.write('POST', '/tenants', { name: rootTenant })).status, 201)

@@ -21,6 +21,7 @@ const { values } = parseArgs({
   options: { minutes: { type: 'string', default: '5' }, seed: { type: 'string' }, help: { type: 'boolean' } },
 })
 const minutes = Number(values.minutes)
+// eslint-disable-next-line no-restricted-syntax -- This command explores new seeds, and prints them.
 const seed = values.seed === undefined ? Math.floor(Math.random() * 2 ** 32) : Number(values.seed)
 if (values.help) {
   process.stdout.write(help)

@@ -1,10 +1,10 @@
 import { test } from 'tap'
 import { program } from '../../support/build.ts'
 import { containing, matches } from '../../support/matches.ts'
+import { seed } from '../../support/seed.ts'
 import { runModel } from './model.ts'
 
-/** For a longer search: MODEL_SEED=7 MODEL_ROUNDS=20 node test/run.js test/delivery/model */
-const seed = Number(process.env.MODEL_SEED ?? 1)
+/** For a longer search: MODEL_ROUNDS=20 node test/run.js --seed 7 test/delivery/model */
 const extraRounds = Number(process.env.MODEL_ROUNDS ?? 2)
 
 test(`each exit code and each sentence of success is true (seed ${seed})`, async (t) => {

@@ -1,3 +1,4 @@
+// eslint-disable-next-line no-restricted-imports -- Concurrent runs need different addresses.
 import { randomInt } from 'node:crypto'
 import type { Test } from 'tap'
 import type { KubeApiserver } from '../kube-apiserver.ts'

@@ -1,5 +1,4 @@
 import t from 'tap'
-import fc from 'fast-check'
 import {
   allMembers, changeConfiguration, ConfigurationError, decodeChange, emptyConfiguration, encodeChange, enterJoint,
   exitJoint, isJoint,
@@ -8,6 +7,7 @@ import type { ConfigurationChange, MemberChange } from '../../../plugins/raft/co
 import { applyChange, restoreMembership } from '../../../plugins/raft/core/progress.ts'
 import { voteResult } from '../../../plugins/raft/core/quorum.ts'
 import type { Configuration } from '../../../plugins/raft/core/types.ts'
+import fc from '../../support/fast-check.ts'
 
 const ids = ['1', '2', '3', '4', '5']
 const limits = { inflightMessagesMax: 10, inflightBytesMax: 1000 }

@@ -1,7 +1,7 @@
 import t from 'tap'
-import fc from 'fast-check'
 import { emptyConfiguration, entryTypes } from '../../../plugins/raft/core/index.ts'
 import type { Entry } from '../../../plugins/raft/core/index.ts'
+import fc from '../../support/fast-check.ts'
 import { MemoryLog } from '../support/memory-log.ts'
 import { matches } from '../../support/matches.ts'
 import { Cluster } from './cluster.ts'

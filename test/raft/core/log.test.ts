@@ -1,9 +1,9 @@
 import t from 'tap'
-import fc from 'fast-check'
 import { entryBytes, entryTypes } from '../../../plugins/raft/core/index.ts'
 import type { Entry, EntryId, Snapshot } from '../../../plugins/raft/core/index.ts'
 import { emptyConfiguration } from '../../../plugins/raft/core/configuration.ts'
 import { RaftLog } from '../../../plugins/raft/core/log.ts'
+import fc from '../../support/fast-check.ts'
 import { MemoryLog } from '../support/memory-log.ts'
 
 /**

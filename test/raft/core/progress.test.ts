@@ -1,6 +1,6 @@
 import t from 'tap'
-import fc from 'fast-check'
 import { Inflights, Progress } from '../../../plugins/raft/core/progress.ts'
+import fc from '../../support/fast-check.ts'
 
 t.test('counts unacknowledged appends, and detects when they reach a limit', async () => {
   const action = fc.oneof(

@@ -1,7 +1,7 @@
 import t from 'tap'
-import fc from 'fast-check'
 import { committedIndex, voteResult } from '../../../plugins/raft/core/quorum.ts'
 import type { Voters } from '../../../plugins/raft/core/quorum.ts'
+import fc from '../../support/fast-check.ts'
 
 const ids = ['1', '2', '3', '4', '5', '6', '7']
 const someIds = fc.subarray(ids)

@@ -1,10 +1,10 @@
 import t from 'tap'
-import fc from 'fast-check'
 import { copyFileSync, mkdtempSync } from 'node:fs'
 import { basename } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
 import { WriteAheadLog } from '../../../plugins/raft/log/index.ts'
 import type { HardState, LogEntry } from '../../../plugins/raft/log/index.ts'
+import fc from '../../support/fast-check.ts'
 import { tempDir } from '../../support/temp-dir.ts'
 import { entry, readAll, segmentFiles, toText } from './helpers.ts'
 

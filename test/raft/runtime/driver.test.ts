@@ -1,8 +1,8 @@
 import t from 'tap'
-import fc from 'fast-check'
 import { emptyConfiguration, entryTypes } from '../../../plugins/raft/core/index.ts'
 import type { Message } from '../../../plugins/raft/core/index.ts'
 import type { EntryOutcome } from '../../../plugins/raft/runtime/driver.ts'
+import fc from '../../support/fast-check.ts'
 import { matches } from '../../support/matches.ts'
 import { DrivenNode, Drivers } from './drivers.ts'
 

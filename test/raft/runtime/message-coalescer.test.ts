@@ -1,8 +1,8 @@
 import { mock } from 'node:test'
 import t, { type Test } from 'tap'
-import fc from 'fast-check'
 import type { Append, AppendResponse, Entry, Message } from '../../../plugins/raft/core/index.ts'
 import { MessageCoalescer } from '../../../plugins/raft/runtime/message-coalescer.ts'
+import fc from '../../support/fast-check.ts'
 
 const append = (to: string, index: number, commit: number, entries = 0, term = 1): Append => ({
   type: 'append',

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict'
 import t from 'tap'
-import fc from 'fast-check'
 import type { Append } from '../../../plugins/raft/core/messages.ts'
 import { BinaryReader, BinaryWriter } from '../../../lib/binary.ts'
 import {
   decodeMessage, encodeMessage, messageBytesMax, readConfiguration, writeConfiguration, writeMessage,
 } from '../../../plugins/raft/transport/codec.ts'
+import fc from '../../support/fast-check.ts'
 import { anyMessage, configuration, messages } from './messages.ts'
 
 for (const [type, message] of Object.entries(messages)) {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import t from 'tap'
-import fc from 'fast-check'
 import { FrameError, FrameReader } from '../../../plugins/raft/transport/frames.ts'
+import fc from '../../support/fast-check.ts'
 import { encodeFrame } from './node.ts'
 
 interface Frame {

@@ -1,5 +1,5 @@
-import fc from 'fast-check'
 import type { Configuration, Message, NodeId } from '../../../plugins/raft/core/index.ts'
+import fc from '../../support/fast-check.ts'
 
 /** Generators of random Raft messages. */
 

@@ -1,4 +1,3 @@
-import fc from 'fast-check'
 import { allRights, tokenIdentity, type AccessChange } from '../../../model/access.ts'
 import { encodeCollectionUpdate } from '../../../model/collection-update.ts'
 import type { AppliedConfiguration } from '../../../storage/database/database.ts'
@@ -6,6 +5,7 @@ import type {
   ExpectedTenantName, Command, NodeCommand, NodeRemoveCommand, Operation, Receipt, RejectCommand, TenantLimits,
   Webhook, WriteCommand, WritesCommand,
 } from '../../../model/types.ts'
+import fc from '../fast-check.ts'
 
 const tenantName = fc.constantFrom('a', 'b', 'a/x', 'a/y', 'a/x/deep')
 /** A tenant name or a small id. Ids are revisions, so the first tenants have small ids. */

@@ -1,10 +1,10 @@
-import fc from 'fast-check'
 import { Problem } from '../../../model/problem.ts'
 import type { Command, Operation, WriteDraft } from '../../../model/types.ts'
 import { abortWrite, conditionalWrite, finalWrite } from '../../../plugins/proposals/step-writes.ts'
 import { planOverrides } from '../../../plugins/proposals/stages.ts'
 import type { Database } from '../../../storage/database/database.ts'
 import { readProposalContent } from '../../../storage/read/proposals.ts'
+import fc from '../fast-check.ts'
 import { startProposal } from './start-proposal.ts'
 
 type Plan = (database: Database) => Promise<WriteDraft>

@@ -1,8 +1,8 @@
-import fc from 'fast-check'
 import { encodeCollectionUpdate } from '../../../model/collection-update.ts'
 import type { Command, Operation } from '../../../model/types.ts'
 import { Database } from '../../../storage/database/database.ts'
 import { readChanges } from '../../../storage/read/history.ts'
+import fc from '../fast-check.ts'
 import { MemoryStore } from '../store/memory-store.ts'
 import { beginning } from './arbitrary-commands.ts'
 

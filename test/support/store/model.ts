@@ -1,5 +1,5 @@
-import fc from 'fast-check'
 import { families, type Family, type Range } from '../../../storage/rows/store.ts'
+import fc from '../fast-check.ts'
 
 export type StoreOperation =
   { type: 'put', family: Family, key: Buffer, value: Buffer } |

@@ -1,6 +1,6 @@
-import fc from 'fast-check'
 import type { Test } from 'tap'
 import { families } from '../../../storage/rows/store.ts'
+import fc from '../fast-check.ts'
 import { tempDir } from '../temp-dir.ts'
 import { bytes, opened, putEverywhere, rows, valuesOf, write, type OpenStore } from './helpers.ts'
 import { StoreModel, type Step } from './model.ts'
