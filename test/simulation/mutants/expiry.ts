@@ -44,9 +44,14 @@ export const expiryMutants: readonly Mutant[] = [
       file: 'storage/apply/expiry.ts',
       find: "expiry !== undefined && 'deadline' in expiry && expiry.deadline === due.deadline",
       replace: 'workspace.keyState(due).dataBytes > 0',
+    }, {
+      // The newer value may have no expiry.
+      file: 'storage/apply/expiry.ts',
+      find: 'const { previousJson } = expiry',
+      replace: 'const previousJson = expiry?.previousJson',
     }],
     seed: 13,
-    invariant: 'no early expiry',
+    invariant: 'newer values',
   },
   {
     name: 'a new leader continues its own expiry clock',

@@ -10,7 +10,7 @@ export const storageMutants: readonly Mutant[] = [
       find: 'metaKeys.pendingSince, changeKey(since))',
       replace: 'metaKeys.pendingSince, changeKey(this.#newest!.revision))',
     }],
-    seed: 3,
+    seed: 15,
   },
   {
     name: 'a restart leaves a replaced change in the tenant feed',
@@ -20,7 +20,7 @@ export const storageMutants: readonly Mutant[] = [
       find: 'before[at] == null ? 0 : valueRevision(before[at])',
       replace: '0',
     }],
-    seed: 3,
+    seed: 15,
   },
   {
     name: 'a read ignores the pending value',
@@ -36,7 +36,7 @@ export const storageMutants: readonly Mutant[] = [
     name: 'a write ignores earlier writes of its batch',
     mistake: 22,
     edits: [{ file: 'storage/apply/workspace.ts', find: ': pending.tentative ?? pending', replace: ': pending' }],
-    seed: 3,
+    seed: 2,
   },
   {
     name: 'the key filter covers collections from before a restart',
