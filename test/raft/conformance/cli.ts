@@ -1,11 +1,12 @@
 import { describeDifference } from './difference.ts'
-import { folder, playFile, transcripts } from './runner.ts'
+import { playFile } from './runner.ts'
+import { downloadCommands, folder, transcripts } from './transcripts.ts'
 
 /** Runs all transcripts and prints the differences. The exit code is 1 if a transcript differs. */
 
 const files = transcripts()
-if (files === null || files.length === 0) {
-  console.error(`no transcripts in ${folder}. Set RAFT_CONFORMANCE to their directory.`)
+if (files === null) {
+  console.error(`The transcripts of etcd are not in ${folder}. To get them:\n\n${downloadCommands.join('\n')}`)
   process.exit(1)
 }
 

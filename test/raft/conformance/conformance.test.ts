@@ -1,11 +1,12 @@
 import t from 'tap'
 import { describeDifference } from './difference.ts'
-import { folder, playFile, transcripts } from './runner.ts'
+import { playFile } from './runner.ts'
+import { downloadCommands, transcripts } from './transcripts.ts'
 
 const files = transcripts()
 
 if (files === null) {
-  t.test('matches the transcripts', { skip: `missing directory ${folder}` }, () => {})
+  t.test('matches the transcripts', { skip: `requires etcd's transcripts (${downloadCommands.join(' && ')})` }, () => {})
 } else {
   for (const file of files) {
     t.test(`matches the transcript ${file}`, async (t) => {

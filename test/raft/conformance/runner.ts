@@ -1,15 +1,11 @@
-import { existsSync, readdirSync, readFileSync } from 'node:fs'
-import { join, relative, resolve } from 'node:path'
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { ConfchangePlayer } from './confchange.ts'
 import { parseTranscript } from './datadriven.ts'
 import type { Command } from './datadriven.ts'
 import { InteractionPlayer } from './interaction.ts'
 import { playQuorum } from './quorum.ts'
-
-const root = resolve(import.meta.dirname, '../../..')
-
-/** The directory of the transcripts, which are not part of this repository. */
-export const folder = resolve(root, process.env['RAFT_CONFORMANCE'] ?? '../shared/conformance/etcd-raft')
+import { folder } from './transcripts.ts'
 
 export interface Difference {
   command: Command
@@ -21,16 +17,6 @@ export interface FileResult {
   file: string
   commands: number
   differences: Difference[]
-}
-
-/** Returns all transcripts in the directory and its subdirectories, or null if the directory does not exist. */
-export function transcripts (): string[] | null {
-  if (!existsSync(folder)) return null
-  return readdirSync(folder, { recursive: true, withFileTypes: true })
-    .filter((entry) => entry.isFile())
-    .map((entry) => relative(folder, join(entry.parentPath, entry.name)))
-    .filter((file) => /^----$/m.test(readFileSync(join(folder, file), 'utf8')))
-    .sort()
 }
 
 /** Runs all commands of a transcript, even after a difference. */
