@@ -8,6 +8,8 @@ import { matches } from '../support/matches.ts'
 
 type Answer = Awaited<ReturnType<FastifyInstance['inject']>>
 
+const unexpected = new Error('secret')
+
 async function build (t: Test, options: FastifyServerOptions = {}): Promise<FastifyInstance> {
   const app = Fastify({ frameworkErrors: frameworkErrors(errors), bodyLimit: 100, ...options })
   t.teardown(() => app.close())
@@ -17,7 +19,7 @@ async function build (t: Test, options: FastifyServerOptions = {}): Promise<Fast
   app.put('/things/:name', async () => 'ok')
   app.post('/things', async () => 'ok')
   app.get('/problem', async () => { throw new Problem('HISTORY_GONE', { firstRevision: 7 }) })
-  app.get('/error', async () => { throw new Error('secret') })
+  app.get('/error', async () => { throw unexpected })
   app.get('/text', async () => { throw 'a text' }) // eslint-disable-line no-throw-literal
   app.get('/teapot', async () => { throw Object.assign(new Error('short and stout'), { statusCode: 418 }) })
   return app
@@ -45,7 +47,7 @@ test('hides the message of an unexpected error and logs it', async (t) => {
   t.equal(answer.statusCode, 500)
   isProblem(t, answer, 'INTERNAL', { requestId: answer.json().instance })
   t.notMatch(answer.body, /secret/)
-  matches(t, JSON.parse(lines[0]!), { reqId: answer.json().requestId, err: { message: 'secret', stack: /problems\.test/ } })
+  matches(t, JSON.parse(lines[0]!), { reqId: answer.json().requestId, err: { message: 'secret', stack: unexpected.stack } })
 })
 
 test('responds with INTERNAL if a thrown value is not an Error object', async (t) => {

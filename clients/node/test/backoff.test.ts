@@ -2,6 +2,7 @@ import { test } from 'tap'
 import { keysPath, startNodeWithCollection } from '../../../test/support/node.ts'
 import { waitFor } from '../../../test/support/wait-for.ts'
 import { FaultProxy, silence } from '../../contract/fault-proxy.ts'
+import { Backoff } from '../src/backoff.ts'
 import { openReplica } from '../src/index.ts'
 
 test('tries its URL at the last chance, although a learnt address is next', async (t) => {
@@ -15,8 +16,14 @@ test('tries its URL at the last chance, although a learnt address is next', asyn
   // This random number would make the first pause last for hours.
   const numbers = [10_000]
   const { random } = Math
-  t.teardown(() => { Math.random = random })
-  Math.random = () => /Backoff\w*\.pause/.test(new Error().stack!) ? numbers.shift() ?? 0 : random()
+  const { pause } = Backoff.prototype
+  t.teardown(() => { Backoff.prototype.pause = pause })
+  Backoff.prototype.pause = function (...args) {
+    Math.random = () => numbers.shift() ?? 0
+    const paused = pause.apply(this, args)
+    Math.random = random
+    return paused
+  }
   configured.disconnect()
   await waitFor(() => configured.positions.length > 2, 'the next attempt')
   t.strictSame([numbers, learnt.requests], [[], []])
