@@ -1,6 +1,6 @@
 import type { PlanNote } from '../../model/plan-note.ts'
 import type { CollectionIds, StoredValue } from '../../model/types.ts'
-import type { Catalog, CollectionRow, TenantNode } from '../rows/catalog.ts'
+import { idsOf, type Catalog, type TenantNode } from '../rows/catalog.ts'
 import { versionKeyName } from '../rows/keys.ts'
 import { isSourceOf } from '../rows/sources.ts'
 import type { Store } from '../rows/store.ts'
@@ -14,7 +14,8 @@ import type { ReadableDatabase } from '../read/readable-database.ts'
 /** Limits the comparison of one collection. */
 const keysMax = 20_000
 
-interface States {
+/** The catalog `now` at the revision `current`, and the catalog `past` at `revision`. */
+export interface RevertStates {
   now: Catalog
   current: number
   past: Catalog
@@ -31,7 +32,7 @@ interface RevertScope {
 
 /** Finds the inherited values that differ from an earlier revision. A revert of the tenant does not change them. */
 export async function * inheritedDifferences (
-  database: ReadableDatabase, states: States, { top, descendants, collection: only, key: onlyKey }: RevertScope,
+  database: ReadableDatabase, states: RevertStates, { top, descendants, collection: only, key: onlyKey }: RevertScope,
   changed: ChangedKeys
 ): AsyncGenerator<PlanNote> {
   if (top.parent === 0) return
@@ -100,8 +101,4 @@ async function nearestValue (
     if (value !== null) return value
   }
   return null
-}
-
-function idsOf ({ tenant, id }: CollectionRow): CollectionIds {
-  return { tenant, collection: id }
 }

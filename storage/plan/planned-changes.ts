@@ -2,11 +2,16 @@ import { encodeCollectionUpdate, type CollectionUpdate } from '../../model/colle
 import { notesMax, type PlanNote, type PlanNotes, type PlanNoteType } from '../../model/plan-note.ts'
 import { Problem } from '../../model/problem.ts'
 import type { Compare, Operation, StoredValue } from '../../model/types.ts'
-import type { Catalog, TenantNode } from '../rows/catalog.ts'
+import type { ReadableDatabase } from '../read/readable-database.ts'
+import { holdersOfIds } from '../read/recipients.ts'
+import type { AccessRecords } from '../rows/access-records.ts'
+import { idsOf, type Catalog, type CollectionRow, type TenantNode } from '../rows/catalog.ts'
 
 /** Limits of one revert or undo. All its changes are one entry of the Raft log. */
 export const changesMax = 20_000
 const bytesMax = 32 * 1024 * 1024
+
+export type PlanDatabase = ReadableDatabase & { readonly access: Pick<AccessRecords, 'recipients'> }
 
 export interface PlannedOperation extends Operation {
   /** The current value of the key. */
@@ -31,10 +36,13 @@ export class PlannedChanges {
   readonly notes: PlanNotes = { notes: [] }
   readonly #noteCounts = new Map<PlanNoteType, number>()
   readonly #tooLarge: 'REVERT_TOO_LARGE' | 'UNDO_TOO_LARGE'
+  readonly #database: PlanDatabase
+  #holders: Map<number, TenantNode> | undefined
   #bytes = 0
 
   /** @param tooLarge the code of the problem that a change beyond the limits causes */
-  constructor (tooLarge: 'REVERT_TOO_LARGE' | 'UNDO_TOO_LARGE') {
+  constructor (database: PlanDatabase, tooLarge: 'REVERT_TOO_LARGE' | 'UNDO_TOO_LARGE') {
+    this.#database = database
     this.#tooLarge = tooLarge
   }
 
@@ -70,6 +78,23 @@ export class PlannedChanges {
   /** Creates a deleted tenant again. */
   createTenant (tenant: string, { ring }: TenantNode): void {
     this.add({ type: 'tenant-create', tenant, ...ring && { ring } })
+  }
+
+  /**
+   * Creates a deleted collection again. Its tenant gets the recipients of all tenants in `continues`, so this list
+   * omits those whose recipients are meant for another tenant (docs/decisions/0160).
+   *
+   * @param isSameTenant false if the tenant only has a name that the tenant of `row` once had
+   */
+  createCollection (place: Place, row: CollectionRow, { isSameTenant }: { isSameTenant: boolean }): void {
+    const { access, catalog } = this.#database
+    const continues = [idsOf(row), ...row.continues ?? []].filter(({ tenant }) => {
+      if (!access.recipients.has(tenant)) return true
+      this.#holders ??= holdersOfIds(catalog)
+      const holder = this.#holders.get(tenant)
+      return holder === undefined ? isSameTenant : holder.name === place.tenant
+    })
+    this.add({ type: 'collection-create', ...place, ...continues.length > 0 && { continues } })
   }
 
   update (place: Place, update: CollectionUpdate): void {

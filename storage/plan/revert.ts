@@ -1,21 +1,20 @@
 import { isDecimal } from '../../model/names.ts'
 import { Problem } from '../../model/problem.ts'
 import { Slices } from '../../lib/slices.ts'
-import type { CollectionIds, StoredValue } from '../../model/types.ts'
-import { type Catalog, type CollectionRow, type TenantNode } from '../rows/catalog.ts'
+import type { CollectionIds, ExpectedTenantName, StoredValue } from '../../model/types.ts'
+import { idsOf, type CollectionRow, type TenantNode } from '../rows/catalog.ts'
 import { revisionOfKey, versionKeyName } from '../rows/keys.ts'
 import type { Leases } from '../rows/leases.ts'
 import { sourcesOf } from '../rows/sources.ts'
 import { decodeTenantList, tenantListRange } from '../rows/tenant-lists.ts'
-import { readCatalogHistory, rewind } from '../read/branch.ts'
+import { readCatalogHistory, rewind, type InverseStep } from '../read/branch.ts'
 import { ChangedKeys } from '../read/changed-keys.ts'
-import { inheritedDifferences } from './inherited-differences.ts'
+import { inheritedDifferences, type RevertStates } from './inherited-differences.ts'
 import { findPastTenant } from '../read/past-catalog.ts'
 import { readPastValue, versionsAt } from '../read/past-values.ts'
-import { isSameValue, nameNow, PlannedChanges, type Place } from './planned-changes.ts'
-import type { ReadableDatabase } from '../read/readable-database.ts'
+import { isSameValue, nameNow, PlannedChanges, type Place, type PlanDatabase } from './planned-changes.ts'
 
-type Database = ReadableDatabase & { readonly leases: Pick<Leases, 'keysIn'> }
+type Database = PlanDatabase & { readonly leases: Pick<Leases, 'keysIn'> }
 
 export interface RevertTarget {
   /** Name or id. */
@@ -31,6 +30,8 @@ export interface RevertTarget {
 }
 
 export interface Revert extends Pick<PlannedChanges, 'changes' | 'compare' | 'notes'> {
+  /** The changes must not reach another tenant that takes one of these names. */
+  expectedTenantNames: ExpectedTenantName[]
   /** Id of the tenant whose earlier state was read. */
   tenant: number
 }
@@ -50,29 +51,34 @@ export async function planRevert (database: Database, target: RevertTarget, revi
   const branches = isDeletedId ? null : { references: [tenant], descendants }
   const { catalog: now, revision: current, steps } = await readCatalogHistory(database, branches, revision + 1)
   const past = rewind(now.copy(), steps)
-  const planner = new Planner(database, { now, current, past, revision })
+  const planner = new Planner(database, { now, current, past, revision, lastSegments: lastSegmentsOf(steps) })
   await planner.add(target)
   const { changes, compare, notes } = planner.plan
-  return { changes, compare, notes, tenant: planner.tenant }
+  const written = new Set(changes.flatMap((change) => now.tenantByName(change.tenant!) ?? []))
+  const expectedTenantNames = [...written].map(({ id, name }) => ({ id: String(id), name }))
+  return { changes, compare, expectedTenantNames, notes, tenant: planner.tenant }
 }
 
-interface States {
-  /** The tenants and collections now, and the current revision. */
-  now: Catalog
-  current: number
-  /** The tenants and collections at `revision`. */
-  past: Catalog
-  revision: number
+/** Maps the id of each deleted or renamed tenant to the segment of its name before the last such change. */
+function lastSegmentsOf (steps: InverseStep[]): Map<number, string> {
+  const segments = new Map<number, string>()
+  for (const { kind, row } of steps.flatMap(({ mutations }) => mutations)) {
+    if (kind === 'tenant' && row !== null && !segments.has(row.id)) segments.set(row.id, row.segment)
+  }
+  return segments
 }
+
+type States = RevertStates & { lastSegments: Map<number, string> }
 
 class Planner {
-  readonly plan = new PlannedChanges('REVERT_TOO_LARGE')
+  readonly plan: PlannedChanges
   tenant = 0
   readonly #database: Database
   readonly #states: States
   readonly #changed: ChangedKeys
 
   constructor (database: Database, states: States) {
+    this.plan = new PlannedChanges(database, 'REVERT_TOO_LARGE')
     this.#database = database
     this.#states = states
     this.#changed = new ChangedKeys(database.store, states.revision, states.current)
@@ -194,7 +200,8 @@ class Planner {
   async #revertCollection (row: CollectionRow, after: TenantNode | null, place: Place, key?: string): Promise<void> {
     const existing = after?.collections.get(row.name)
     if (existing === undefined) {
-      this.plan.add({ type: 'collection-create', ...place, continues: [idsOf(row), ...row.continues ?? []] })
+      const isSameTenant = after === null ? this.#getsLastName(row.tenant) : after.id === row.tenant
+      this.plan.createCollection(place, row, { isSameTenant })
     }
     const changesSharing = row.shared !== existing?.shared && (key === undefined || existing === undefined)
     // Sharing ends first and starts last, so that descendants never see values of a state that was not shared.
@@ -203,6 +210,13 @@ class Planner {
     const schemas = existing === undefined ? row.schemas ?? [] : []
     for (const { pattern, text } of schemas) this.plan.update(place, { pattern, schema: text })
     if (changesSharing && row.shared === true) this.plan.update(place, { shared: true })
+  }
+
+  /** Returns true if a deleted tenant and its deleted ancestors get the names under which they were deleted. */
+  #getsLastName (tenant: number): boolean {
+    const { now, past, lastSegments } = this.#states
+    const deleted = past.tenantById(tenant)!.path.filter((id) => now.tenantById(id) === null)
+    return deleted.every((id) => lastSegments.get(id) === past.tenantById(id)!.segment)
   }
 
   async #revertValues (
@@ -263,8 +277,4 @@ class Planner {
     if (wanted === null) this.plan.add({ type: 'delete', ...place, before: existing!.data })
     else this.plan.restore(place, wanted, existing)
   }
-}
-
-function idsOf ({ tenant, id }: CollectionRow): CollectionIds {
-  return { tenant, collection: id }
 }

@@ -1,22 +1,21 @@
 /* Takes back one atomic write, and leaves all other data alone (docs/decisions/0132). */
 import { Problem } from '../../model/problem.ts'
 import { Slices } from '../../lib/slices.ts'
-import type { Authored, CollectionIds, ExpectedCollection, ExpectedTenantName } from '../../model/types.ts'
+import type { Authored, ExpectedCollection, ExpectedTenantName } from '../../model/types.ts'
 import {
-  expectedCollection, rowOf, type Catalog, type CollectionRow, type SchemaRow, type TenantNode,
+  expectedCollection, idsOf, rowOf, type Catalog, type CollectionRow, type SchemaRow, type TenantNode,
 } from '../rows/catalog.ts'
 import type { Leases } from '../rows/leases.ts'
 import type { UsageCounters } from '../rows/usage-counters.ts'
 import { readCatalogHistory, rewind, type InverseStep } from '../read/branch.ts'
 import { allChanges } from '../read/history.ts'
 import { assertReadableAt } from '../read/past-catalog.ts'
-import { nameNow, PlannedChanges, type Place } from './planned-changes.ts'
-import type { ReadableDatabase } from '../read/readable-database.ts'
+import { nameNow, PlannedChanges, type Place, type PlanDatabase } from './planned-changes.ts'
 import { SchemaChanges } from './schema-changes.ts'
 import { KeyPlanner, type Conflict } from './undo-keys.ts'
 import type { WholeWrite } from './whole-write.ts'
 
-type Database = ReadableDatabase & {
+type Database = PlanDatabase & {
   readonly clusterVersion: number
   readonly leases: Pick<Leases, 'byId'>
   readonly usage: Pick<UsageCounters, 'collection'>
@@ -120,7 +119,7 @@ class Planner {
   readonly #write: WholeWrite
   readonly #states: States
   readonly #caller: UndoCaller
-  readonly #plan = new PlannedChanges('UNDO_TOO_LARGE')
+  readonly #plan: PlannedChanges
   readonly #expectedTenantNames: ExpectedTenantName[] = []
   readonly #expectedCollections: ExpectedCollection[] = []
   /** Ids of the tenants and collections that the plan deletes. */
@@ -132,6 +131,7 @@ class Planner {
   #restored: Conflict | null = null
 
   constructor (database: Database, write: WholeWrite, states: States, caller: UndoCaller) {
+    this.#plan = new PlannedChanges(database, 'UNDO_TOO_LARGE')
     this.#database = database
     this.#write = write
     this.#states = states
@@ -241,7 +241,7 @@ class Planner {
     const { place, now: successor } = versions
     const past = versions.past!
     if (successor !== undefined) return await this.#assertRestored(place, past, successor)
-    this.#plan.add({ type: 'collection-create', ...place, continues: [idsOf(past), ...past.continues ?? []] })
+    this.#plan.createCollection(place, past, { isSameTenant: true })
     if (this.#restored !== null) throw this.#conflict(this.#restored)
     this.#result.mutate({ kind: 'collection', tenant: past.tenant, name: past.name, row: past })
     await this.#keys.restoreAll(place, idsOf(past))
@@ -373,8 +373,4 @@ function collectionsById (tenant: TenantNode | null): Map<number, CollectionRow>
 
 function schemaOf (row: CollectionRow | undefined, pattern: string): SchemaRow | undefined {
   return row?.schemas?.find((schema) => schema.pattern === pattern)
-}
-
-function idsOf ({ tenant, id }: CollectionRow): CollectionIds {
-  return { tenant, collection: id }
 }

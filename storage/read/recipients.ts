@@ -10,9 +10,16 @@ export function ownRecipients (records: AccessRecords, tenant: TenantNode): Reci
 
 /** Returns a recipient of the deleted tenant that was created first, if no tenant has restored that one. */
 export function unusedRecipient (records: AccessRecords, catalog: Catalog): RecipientRecord | undefined {
-  const unused = new Set(records.recipients.keys())
-  for (const tenant of catalog.unsortedTenants()) for (const id of idsOf(tenant)) unused.delete(id)
+  const holders = holdersOfIds(catalog)
+  const unused = [...records.recipients.keys()].filter((id) => !holders.has(id))
   return records.recipients.get(Math.min(...unused))?.values().next().value
+}
+
+/** Maps current and earlier ids to the tenant that has their recipients. */
+export function holdersOfIds (catalog: Catalog): Map<number, TenantNode> {
+  const holders = new Map<number, TenantNode>()
+  for (const tenant of catalog.unsortedTenants()) for (const id of idsOf(tenant)) holders.set(id, tenant)
+  return holders
 }
 
 /** An undo or a revert gives a deleted tenant a new id. Its restored collections know the earlier ones. */

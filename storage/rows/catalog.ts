@@ -39,6 +39,10 @@ export interface SchemaRow {
   text: string
 }
 
+export function idsOf ({ tenant, id }: CollectionRow): CollectionIds {
+  return { tenant, collection: id }
+}
+
 /** Returns the row of a collection after a `collection-update` change with this revision. */
 export function updatedCollection (before: CollectionRow, update: CollectionUpdate, revision: number): CollectionRow {
   const { shared, schemas = [], ...row } = before
