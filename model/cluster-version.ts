@@ -58,3 +58,8 @@ export function versionRefusal (draft: CommandDraft, clusterVersion: number): Pr
   const required = versionFor(draft)
   return required > clusterVersion ? new Problem('CLUSTER_VERSION_TOO_LOW', { required, clusterVersion }) : null
 }
+
+/** @throws Problem CLUSTER_VERSION_TOO_LOW */
+export function assertClusterVersion ({ clusterVersion }: { clusterVersion: number }, required: number): void {
+  if (clusterVersion < required) throw new Problem('CLUSTER_VERSION_TOO_LOW', { required, clusterVersion })
+}

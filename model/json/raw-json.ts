@@ -20,6 +20,39 @@ export class RawJson {
   }
 }
 
+/** The JSON texts of members, by names that need no escapes. Undefined omits a member. */
+type RawMembers = Record<string, string | Buffer | undefined>
+
+/**
+ * Serializes an object, and appends members whose values keep their exact text.
+ *
+ * @param object the other members, or their compact JSON text
+ */
+export function jsonWith (object: object | string, members: RawMembers): string {
+  return partsOf(object, members).join('')
+}
+
+/** Like `jsonWith`, but does not decode the buffers, which can be large. */
+export function jsonBytesWith (object: object, members: RawMembers): Buffer {
+  return Buffer.concat(partsOf(object, members).map((part) => typeof part === 'string' ? Buffer.from(part) : part))
+}
+
+function partsOf (object: object | string, members: RawMembers): Array<string | Buffer> {
+  const text = typeof object === 'string' ? object : JSON.stringify(object)
+  const parts: Array<string | Buffer> = [text.slice(0, -1)]
+  for (const [name, value] of Object.entries(members)) {
+    const isFirst = text === '{}' && parts.length === 1
+    if (value !== undefined) parts.push(`${isFirst ? '' : ','}"${name}":`, value)
+  }
+  return [...parts, '}']
+}
+
+/** Joins JSON texts to an array. */
+export function jsonArray (items: Buffer[]): Buffer {
+  const comma = Buffer.from(',')
+  return Buffer.concat([Buffer.from('['), ...items.flatMap((item) => [comma, item]).slice(1), Buffer.from(']')])
+}
+
 const lineSeparators = ['\u0085', '\u2028', '\u2029'].map((character) => Buffer.from(character))
 const escapes = ['\\u0085', '\\u2028', '\\u2029'].map((escape) => Buffer.from(escape))
 

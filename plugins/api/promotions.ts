@@ -3,24 +3,20 @@ import fp from 'fastify-plugin'
 import type { TypeBoxTypeProvider } from '@fastify/type-provider-typebox'
 import type { Static } from 'typebox'
 import { importBytesMax, importChangesMax } from '../../model/import-limits.ts'
-import { validateMessage, validateReference } from '../../model/names.ts'
+import { validateReference } from '../../model/names.ts'
 import { Problem } from '../../model/problem.ts'
 import { Type } from '../../lib/schema-type.ts'
-import type { PromotionSource } from '../../model/types.ts'
+import { assertClusterVersion } from '../../model/cluster-version.ts'
 import { readViewHistory } from '../../storage/read/branch.ts'
-import { isUpward, keptListedMax, planPromotion, type Promotion, type PromotionScope } from '../../storage/plan/promotion.ts'
+import { isUpward, keptListedMax, planPromotion, type PromotionScope } from '../../storage/plan/promotion.ts'
 import type { Catalog, TenantNode } from '../../storage/rows/catalog.ts'
 import { metaKeys } from '../../storage/rows/keys.ts'
 import { decodePosition } from '../../storage/rows/meta.ts'
 import { checkFault, checkKey } from '../http/checks.ts'
 import { keyLimits, referenceLimits } from '../http/limits.ts'
 import { messageHeader, newMessage, problems } from '../http/route-schemas.ts'
-import { sendJson } from '../http/send-json.ts'
-import { isSubmission, submit } from '../proposals/submit.ts'
-import {
-  messageOf, operationsOf, plannedChange, renderPlan, renderWithChanges, shouldPlanAgain, skippedChecks, writePlan,
-} from './planned-write.ts'
-import { acceptSubmission, renderStaging } from './proposals/render.ts'
+import { runPlan, type Plan } from '../writes/run-plan.ts'
+import { plannedChange, rejectIdempotencyKey, sendPlan, skippedChecks } from './planned-write.ts'
 import { plannedStaging, submission, submitted } from './proposals/schemas.ts'
 
 const examplePlan = 'k3VZ0d8rT1mQ5yXw.Zr1c0aQ9xT4m'
@@ -117,40 +113,9 @@ async function promotions (instance: FastifyInstance): Promise<void> {
       response: { 200: promoted, 202: submitted, ...problems },
     },
   }, async (request, reply) => {
-    const { dryRun = false, plan: previewed, message } = request.body
     assertPermissions(request, request.body)
     checkRequest(request, request.body)
-    for (let attempt = 1; ; attempt++) {
-      await app.raft.readBarrier()
-      const { clusterVersion } = database
-      if (clusterVersion < 2) throw new Problem('CLUSTER_VERSION_TOO_LOW', { required: 2, clusterVersion })
-      const { promotedFrom, changes, compare, sourceHash, ...counts } = await readPromotion(request)
-      const { revision } = promotedFrom
-      const rendered = await renderPlan(changes)
-      const plan = `${rendered.id}.${sourceHash}`
-      // If the target already has the previewed values, the response to an earlier attempt may have been lost.
-      const isRetry = changes.length === 0 && previewed?.endsWith(`.${sourceHash}`) === true
-      if (previewed !== undefined && previewed !== plan && !isRetry) throw new Problem('PLAN_OUTDATED', { revision })
-      const write = { compare, then: operationsOf(changes, { promotedFrom, ...messageOf(request, message) }) }
-      let revisions = { previous: revision, revision }
-      let checks = {}
-      try {
-        if (changes.length > 0 && isSubmission(request.body)) {
-          const stored = await submit(app, request, write, request.body)
-          if (!dryRun) return acceptSubmission(reply, stored)
-          checks = { staging: renderStaging(stored) }
-        } else if (changes.length > 0 && dryRun) {
-          checks = await app.tryWrite(request, { ...write, allowsReaders: true })
-        } else if (changes.length > 0) {
-          revisions = await writePlan(request, reply, write)
-        }
-      } catch (error) {
-        if (shouldPlanAgain(error, attempt)) continue
-        throw error
-      }
-      const fields = { ...revisions, plan, promotedFrom, ...counts, ...checks }
-      return sendJson(reply, renderWithChanges(fields, rendered))
-    }
+    return sendPlan(reply, await runPlan(request, reply, () => readPromotion(request)))
   })
 
   /** The response contains the values of both tenants. Rights and names can change during each pause. */
@@ -163,21 +128,18 @@ async function promotions (instance: FastifyInstance): Promise<void> {
   }
 
   /** Checks the whole request before any data is read. */
-  function checkRequest (request: FastifyRequest, { from, to, collection, keys, message }: Body): void {
-    if (request.headers['idempotency-key'] !== undefined) {
-      throw new Problem('INVALID_FIELD', { field: 'idempotency-key', reason: 'is not supported: to retry safely, send the plan of a dry run' })
-    }
+  function checkRequest (request: FastifyRequest, { from, to, collection, keys }: Body): void {
+    rejectIdempotencyKey(request, 'to retry safely, send the plan of a dry run')
     checkFault(validateReference(from), '/from')
     checkFault(validateReference(to), '/to')
     if (collection !== undefined) checkFault(validateReference(collection), '/collection')
     else if (keys !== undefined) throw new Problem('INVALID_FIELD', { field: '/collection', reason: 'is required for keys' })
     for (const [at, key] of keys?.entries() ?? []) checkKey(key, config.keyBytesMax, `/keys/${at}`)
-    if (message !== undefined) checkFault(validateMessage(message), '/message')
-    app.prepareWrite(request, { then: [] })
   }
 
   /** Reads both tenants at one revision. */
-  async function readPromotion (request: FastifyRequest): Promise<Promotion & { promotedFrom: PromotionSource }> {
+  async function readPromotion (request: FastifyRequest): Promise<Plan> {
+    assertClusterVersion(database, 2)
     const view = await database.store.view()
     try {
       const { revision } = decodePosition(await view.get('meta', metaKeys.applied))
@@ -191,9 +153,12 @@ async function promotions (instance: FastifyInstance): Promise<void> {
       for (const [name, reference] of [[names.from, content.from], [names.to, content.to]] as const) {
         if (!app.access.of(request).can('read', name)) throw new Problem('TENANT_RENAMED', { tenant: reference })
       }
-      const promotion = await planPromotion(view, catalog, scope)
+      const { changes, compare, sourceHash, ...counts } = await planPromotion(view, catalog, scope)
       assertPermissions(request, names)
-      return { ...promotion, promotedFrom: { tenant: names.from, revision } }
+      const promotedFrom = { tenant: names.from, revision }
+      for (const change of changes) change.promotedFrom = promotedFrom
+      const write = { compare, allowsReaders: content.dryRun === true }
+      return { changes, revision, write, sourceHash, details: { promotedFrom, ...counts } }
     } finally {
       await view.release()
     }

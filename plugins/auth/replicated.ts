@@ -5,6 +5,7 @@ import type { AccessChange } from '../../model/access.ts'
 import { firstClusterVersion } from '../../model/cluster-version.ts'
 import { Problem, type ProblemCode } from '../../model/problem.ts'
 import type { Audited, ExpectedToken, CommandDraft } from '../../model/types.ts'
+import { retryConflicts } from '../writes/retry-conflicts.ts'
 
 declare module 'fastify' {
   interface FastifyInstance {
@@ -50,10 +51,7 @@ async function replicatedAccess (app: FastifyInstance): Promise<void> {
     return [...expected, { name: change.name, id: records.tokens.get(change.name)!.id ?? '' }]
   }
 
-  /** Resolves to null if the records have changed since the checks. */
-  async function attempt<Change extends AccessChange> (
-    request: FastifyRequest, plan: () => Change
-  ): Promise<Change | null> {
+  async function attempt<Change extends AccessChange> (request: FastifyRequest, plan: () => Change): Promise<Change> {
     await raft.readBarrier()
     access.recheck(request)
     // Otherwise, any caller could prepare its own access for the time when authentication is on.
@@ -67,20 +65,18 @@ async function replicatedAccess (app: FastifyInstance): Promise<void> {
       ...authorOf(request),
     })
     if (outcome.ok) return change
-    if (outcome.code === 'ACCESS_CHANGED') return null
     throw new Problem<ProblemCode>(outcome.code, outcome.params)
   }
 
   app.decorate('authorOf', authorOf)
   app.decorate('changeAccess', async <Change extends AccessChange>(request: FastifyRequest, plan: () => Change) => {
-    for (let left = attemptsMax; left > 0; left--) {
+    return await retryConflicts(attemptsMax, ({ code }) => code === 'ACCESS_CHANGED', (isRetry) => {
+      if (!isRetry) return attempt(request, plan)
       // Retries take turns, because only one of several concurrent changes would succeed.
-      const attempted = left === attemptsMax ? attempt(request, plan) : retries.then(() => attempt(request, plan))
-      if (left < attemptsMax) retries = attempted.catch(() => {})
-      const change = await attempted
-      if (change !== null) return change
-    }
-    throw new Problem('ACCESS_CHANGED', { epoch: app.database.access.epoch })
+      const attempted = retries.then(() => attempt(request, plan))
+      retries = attempted.catch(() => {})
+      return attempted
+    })
   })
 
   // A node that is behind may not know yet that authentication is on.

@@ -4,6 +4,7 @@ import { valueOfText } from '../../model/json/text-value.ts'
 import type { Operation } from '../../model/types.ts'
 import type { Database } from '../../storage/database/database.ts'
 import { isLive, valueData, valueExpiry, valueRevision } from '../../storage/rows/value.ts'
+import { retryConflicts } from '../writes/retry-conflicts.ts'
 import { readFlags, tagsOfFlags } from './flags.ts'
 import { placeOf } from './paths.ts'
 import { queryOf } from './query.ts'
@@ -29,8 +30,8 @@ export async function putKey (reader: Reader, request: FastifyRequest, reply: Fa
   const bytesMax = config.bodyBytesMax - '{"data":}'.length
   const data = await dataOf(bytes, { depthMax: config.jsonDepthMax, bytesMax })
 
-  const put = (value: Buffer): Promise<boolean> => retryRaces(async (attempt) => {
-    if (cas !== null || attempt > 1 || database.catalog.tenant(tenant) === null) await raft.readBarrier()
+  const put = (value: Buffer): Promise<boolean> => retryRaces(async (isRetry) => {
+    if (cas !== null || isRetry || database.catalog.tenant(tenant) === null) await raft.readBarrier()
     if (cas === null && await isRepeated(request, { ...place, data: value, flags })) return true
     // In a write, the revision 0 ignores inherited values.
     if (cas !== null && cas !== await revisionOf(reader, request, tenant, path)) return false
@@ -119,15 +120,12 @@ async function revisionOf (reader: Reader, request: FastifyRequest, tenant: stri
   return (await reader.read(tenant, { path, isPrefix: false }, request.owner)).items[0]?.revision ?? 0
 }
 
-async function retryRaces (write: (attempt: number) => Promise<boolean>): Promise<boolean> {
-  for (let attempt = 1; attempt <= attemptsMax; attempt++) {
-    try {
-      return await write(attempt)
-    } catch (error) {
-      if (!(error instanceof Problem && races.includes(error.code))) throw error
-    }
-  }
-  throw new Problem('NOT_READY', { reason: `other clients changed these keys during ${attemptsMax} attempts` })
+function retryRaces (write: (isRetry: boolean) => Promise<boolean>): Promise<boolean> {
+  const isRace = (error: unknown): boolean => error instanceof Problem && races.includes(error.code)
+  return retryConflicts(attemptsMax, isRace, write).catch((error: unknown) => {
+    if (!isRace(error)) throw error
+    throw new Problem('NOT_READY', { reason: `other clients changed these keys during ${attemptsMax} attempts` })
+  })
 }
 
 function wantsString (error: unknown): boolean {

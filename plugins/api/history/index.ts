@@ -7,7 +7,8 @@ import { placesNamed } from '../../../storage/read/place-history.ts'
 import { planRevert, type RevertTarget } from '../../../storage/plan/revert.ts'
 import type { Change } from '../../../storage/rows/change.ts'
 import type { CollectionRow } from '../../../storage/rows/catalog.ts'
-import { validateMessage, validateReference } from '../../../model/names.ts'
+import { validateReference } from '../../../model/names.ts'
+import { jsonArray, jsonBytesWith } from '../../../model/json/raw-json.ts'
 import { Problem } from '../../../model/problem.ts'
 import { checkFault, checkKey } from '../../http/checks.ts'
 import { keyLimits, referenceLimits } from '../../http/limits.ts'
@@ -16,13 +17,11 @@ import {
   change, exampleChange, keyParams, messageHeader, newMessage, problems, revision, tenantParams,
 } from '../../http/route-schemas.ts'
 import { sendJson } from '../../http/send-json.ts'
-import { isSubmission, submit } from '../../proposals/submit.ts'
+import { isSubmission } from '../../proposals/submit.ts'
 import { deletesLeftover } from '../../proposals/rollouts/leftovers.ts'
+import { runPlan } from '../../writes/run-plan.ts'
 import { assertReadable, pastQuery, pastRevisionOf } from '../past-revision.ts'
-import {
-  messageOf, operationsOf, plannedChange, planNotes, renderPlan, renderWithChanges, shouldPlanAgain, writePlan,
-} from '../planned-write.ts'
-import { acceptSubmission, renderStaging } from '../proposals/render.ts'
+import { plannedChange, planNotes, rejectIdempotencyKey, sendPlan } from '../planned-write.ts'
 import { plannedStaging, submission, submitted } from '../proposals/schemas.ts'
 import { historyQuery, nextBefore, tenantHistoryRoute } from './tenant-history.ts'
 import { undoRoute } from './undo.ts'
@@ -38,7 +37,7 @@ const revertBody = Type.Object({
   collection: Type.Optional(Type.String({ description: 'Reverts only this collection.', limits: referenceLimits })),
   key: Type.Optional(Type.String({ description: 'Reverts only this key. Requires `collection`.', limits: keyLimits })),
   descendants: Type.Optional(Type.Boolean({ description: 'Also reverts the child tenants. Defaults to `true`. Cannot be `true` with `collection`.' })),
-  dryRun: Type.Optional(Type.Boolean({ description: 'Returns the changes without making them.' })),
+  dryRun: Type.Optional(Type.Boolean({ description: 'Returns the changes without making them. Fails if validation hooks or quotas would reject them.' })),
   plan: Type.Optional(Type.String({ description: 'The `plan` of an earlier response. If the revert would now make other changes, it fails with the code `PLAN_OUTDATED`.', examples: ['k3VZ0d8rT1mQ5yXw'] })),
   message: Type.Optional(newMessage),
   ...submission,
@@ -100,7 +99,7 @@ async function historyRoutes (instance: FastifyInstance): Promise<void> {
       bytes += change.bytes
     }
     if (changes.length === 0 && request.query.before === undefined) throw new Problem('KEY_NOT_FOUND', { tenant, collection, key })
-    return sendJson(reply, renderHistory(changes, next))
+    return sendJson(reply, jsonBytesWith({}, { changes: jsonArray(changes.map(({ text }) => text)), next: `${next}` }))
   })
 
   /** Includes the history of the deleted collections that this one restores. */
@@ -135,13 +134,11 @@ async function historyRoutes (instance: FastifyInstance): Promise<void> {
     const access = app.access.of(request)
     const role = request.body.propose === true ? 'propose' : 'write'
     access.assert(role, tenant)
-    const { collection, key, descendants = collection === undefined, dryRun = false, message } = request.body
+    const { collection, key, descendants = collection === undefined } = request.body
     if (request.body.revision === undefined && request.body.at === undefined) throw new Problem('INVALID_FIELD', { field: '/revision', reason: 'is required, unless the request has `at`' })
     if (key !== undefined && collection === undefined) throw new Problem('INVALID_FIELD', { field: '/collection', reason: 'is required for a key' })
     if (descendants && collection !== undefined) throw new Problem('INVALID_FIELD', { field: '/descendants', reason: 'cannot be combined with collection' })
-    if (request.headers['idempotency-key'] !== undefined) {
-      throw new Problem('INVALID_FIELD', { field: 'idempotency-key', reason: 'is not supported: a repeated revert changes nothing' })
-    }
+    rejectIdempotencyKey(request, 'a repeated revert changes nothing')
     access.assert('read', tenant)
     // The error must not reveal the name of the tenant.
     const assertVisible: RevertTarget['assertVisible'] = (found) => {
@@ -151,53 +148,22 @@ async function historyRoutes (instance: FastifyInstance): Promise<void> {
     checkFault(validateReference(tenant), 'tenant')
     if (collection !== undefined) checkFault(validateReference(collection), '/collection')
     if (key !== undefined) checkKey(key, config.keyBytesMax, '/key')
-    if (message !== undefined) checkFault(validateMessage(message), '/message')
-    app.prepareWrite(request, { then: [] })
-    for (let attempt = 1; ; attempt++) {
-      await app.raft.readBarrier()
+    return sendPlan(reply, await runPlan(request, reply, async () => {
       const from = (await pastRevisionOf(database, request.body, tenant))!
       const target = { tenant, descendants, collection, key, assertVisible }
-      const { changes: all, compare, notes, tenant: id } = await planRevert(database, target, from)
-      // A rollout cannot change its own rings, and a proposal can get default stages.
-      const changes = isSubmission(request.body) ? all.filter((change) => !deletesLeftover(database, change)) : all
+      const { changes, notes, tenant: id, ...conditions } = await planRevert(database, target, from)
       assertReadable(database, from, id)
-      const { revision: current } = database
-      const plan = await renderPlan(changes)
-      const then = operationsOf(changes, messageOf(request, message, `Revert to revision ${from}`))
-      // Checks the permissions also for a dry run, because the response contains the current values.
-      app.prepareWrite(request, { compare, then, role })
-      // Without changes, the response to an earlier attempt may have been lost.
-      if (request.body.plan !== undefined && request.body.plan !== plan.id && changes.length > 0) {
-        throw new Problem('PLAN_OUTDATED', { revision: current })
+      return {
+        // A rollout cannot change its own rings, and a proposal can get default stages.
+        changes: isSubmission(request.body) ? changes.filter((change) => !deletesLeftover(database, change)) : changes,
+        revision: database.revision,
+        write: { ...conditions, skipsSchemas: true },
+        defaultMessage: `Revert to revision ${from}`,
+        subject: { from },
+        details: notes,
       }
-      const write = { compare, then, skipsSchemas: true }
-      let result = {}
-      try {
-        if (changes.length > 0 && isSubmission(request.body)) {
-          const stored = await submit(app, request, write, request.body)
-          if (!dryRun) return acceptSubmission(reply, stored)
-          result = { staging: renderStaging(stored) }
-        } else if (changes.length > 0 && !dryRun) {
-          result = await writePlan(request, reply, write)
-        }
-      } catch (error) {
-        if (shouldPlanAgain(error, attempt)) continue
-        throw error
-      }
-      const fields = { from, previous: current, revision: current, ...result, plan: plan.id, ...notes }
-      return sendJson(reply, renderWithChanges(fields, plan))
-    }
+    }))
   })
-}
-
-function renderHistory (changes: Change[], next: number | null): Buffer {
-  return Buffer.concat([Buffer.from('{"changes":['), ...joined(changes.map(({ text }) => text)), Buffer.from(`],"next":${next}}`)])
-}
-
-const comma = Buffer.from(',')
-
-function joined (items: Buffer[]): Buffer[] {
-  return items.flatMap((item, at) => at === 0 ? [item] : [comma, item])
 }
 
 export default fp(historyRoutes, { name: 'api/history', fastify: '5.x', encapsulate: true, dependencies: ['storage', 'raft', 'auth', 'writes', 'trace', 'schemas'] })

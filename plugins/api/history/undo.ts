@@ -1,25 +1,22 @@
 import type { FastifyInstance, FastifyRequest } from 'fastify'
 import type { TypeBoxTypeProvider } from '@fastify/type-provider-typebox'
 import type { Static } from 'typebox'
-import { validateMessage } from '../../../model/names.ts'
 import { Problem } from '../../../model/problem.ts'
 import { writeOf } from '../../../model/proposal-record.ts'
 import { Type } from '../../../lib/schema-type.ts'
+import { assertClusterVersion } from '../../../model/cluster-version.ts'
 import type { Violations } from '../../../model/schema-violation.ts'
 import { planUndo, type Undo } from '../../../storage/plan/undo.ts'
 import { readWholeWrite, type WholeWrite } from '../../../storage/plan/whole-write.ts'
 import type { DataRole } from '../../auth/rights/rights.ts'
 import { checkFault } from '../../http/checks.ts'
 import { messageHeader, newMessage, problems } from '../../http/route-schemas.ts'
-import { sendJson } from '../../http/send-json.ts'
 import { Permitted } from '../../proposals/permitted.ts'
-import { isSubmission, submit } from '../../proposals/submit.ts'
+import { isSubmission } from '../../proposals/submit.ts'
 import { boundValuesOf } from '../../schemas/bindings.ts'
 import type { WriteRequest } from '../../writes/index.ts'
-import {
-  messageOf, operationsOf, plannedChange, planNotes, renderPlan, renderWithChanges, shouldPlanAgain, writePlan,
-} from '../planned-write.ts'
-import { acceptSubmission, renderStaging } from '../proposals/render.ts'
+import { runPlan, type Plan } from '../../writes/run-plan.ts'
+import { plannedChange, planNotes, rejectIdempotencyKey, sendPlan } from '../planned-write.ts'
 import { plannedStaging, submission, submitted } from '../proposals/schemas.ts'
 import { truncated, violations } from '../schemas/shared.ts'
 
@@ -91,54 +88,13 @@ export function undoRoute (instance: FastifyInstance): void {
       response: { 200: undone, 202: submitted, ...problems },
     },
   }, async (request, reply) => {
-    const { dryRun = false, plan: previewed, message } = request.body
-    checkRequest(request, message)
-    for (let attempt = 1; ; attempt++) {
-      await app.raft.readBarrier()
-      const { whole, events, undo, permission } = await readUndo(request, request.params.revision)
-      const { changes, compare, expectedTenantNames, expectedCollections, current, notes } = undo
-      const plan = await renderPlan(changes)
-      // Without changes, the response to an earlier attempt may have been lost.
-      const isOutdated = previewed !== undefined && previewed !== plan.id && changes.length > 0
-      if (isOutdated) throw new Problem('PLAN_OUTDATED', { revision: current })
-      const broken = await findViolations(request, undo)
-      const then = operationsOf(changes, messageOf(request, message, `Undo revision ${whole.revision}`))
-      const write = { compare, then, expectedTenantNames, expectedCollections, skipsSchemas: true, ...permission }
-      let result = {}
-      try {
-        if (changes.length > 0 && isSubmission(request.body)) {
-          const stored = await submit(app, request, write, request.body)
-          if (!dryRun) return acceptSubmission(reply, stored)
-          result = { staging: renderStaging(stored) }
-        } else if (changes.length > 0 && dryRun) {
-          await app.tryWrite(request, write)
-        } else if (changes.length > 0) {
-          result = await writePlan(request, reply, write)
-        }
-      } catch (error) {
-        if (shouldPlanAgain(error, attempt)) continue
-        throw error
-      }
-      const undone = { previous: whole.previous, revision: whole.revision, events, tenants: undo.tenants }
-      const fields = { undone, previous: current, revision: current, ...result, plan: plan.id, ...notes, ...broken }
-      return sendJson(reply, renderWithChanges(fields, plan))
-    }
+    rejectIdempotencyKey(request, 'a repeated undo changes nothing')
+    return sendPlan(reply, await runPlan(request, reply, () => readUndo(request, request.params.revision)))
   })
 
-  function checkRequest (request: FastifyRequest, message: string | undefined): void {
-    if (request.headers['idempotency-key'] !== undefined) {
-      throw new Problem('INVALID_FIELD', { field: 'idempotency-key', reason: 'is not supported: a repeated undo changes nothing' })
-    }
-    if (message !== undefined) checkFault(validateMessage(message), '/message')
-    app.prepareWrite(request, { then: [] })
-  }
-
-  async function readUndo (
-    request: FastifyRequest, revision: number
-  ): Promise<{ whole: WholeWrite, events: number, undo: Undo, permission: Permission }> {
-    const { clusterVersion } = database
+  async function readUndo (request: FastifyRequest, revision: number): Promise<Plan> {
     // Changes of version 1 do not name the end of their write.
-    if (clusterVersion < 2) throw new Problem('CLUSTER_VERSION_TOO_LOW', { required: 2, clusterVersion })
+    assertClusterVersion(database, 2)
     const access = app.access.of(request)
     // The errors must not reveal the name of a hidden tenant.
     const whole = await readWholeWrite(database, revision, (change) => {
@@ -155,7 +111,15 @@ export function undoRoute (instance: FastifyInstance): void {
     const undo = await planUndo(database, whole, { authored: access.authored, assertAllowed })
     // A proposal is undone only once. The role of a repeated request permits no further change.
     if (permission.wasUndone && undo.changes.length > 0) app.prepareWrite(request, { then: undo.changes })
-    return { whole, events, undo, permission }
+    const { changes, compare, expectedTenantNames, expectedCollections, tenants } = undo
+    return {
+      changes,
+      revision: undo.current,
+      write: { compare, expectedTenantNames, expectedCollections, skipsSchemas: true, ...permission },
+      defaultMessage: `Undo revision ${whole.revision}`,
+      subject: { undone: { previous: whole.previous, revision: whole.revision, events, tenants } },
+      details: { ...undo.notes, ...await findViolations(request, undo) },
+    }
   }
 
   /** The undo of an approved proposal needs no second person. */
