@@ -2,6 +2,7 @@ import type { Catalog } from '../../storage/rows/catalog.ts'
 import { isSourceOf } from '../../storage/rows/sources.ts'
 import type { Attribution } from '../../model/access.ts'
 import { encodeCollectionUpdate } from '../../model/collection-update.ts'
+import { jsonArray, jsonBytesWith } from '../../model/json/raw-json.ts'
 import type { Authored, Compare, Operation, Webhook } from '../../model/types.ts'
 
 /** The part of a write that a hook validates. */
@@ -98,22 +99,10 @@ export function renderPayload (hook: string, requestId: string, input: HookInput
   const { author, compare, then, else: otherwise, dryRun, proposed } = input
   const { root, actor, review } = input.attribution ?? {}
   const conditions = compare.map(({ tenant, collection, key, revision }) => ({ tenant, collection, key, revision }))
-  const head = JSON.stringify({
-    hook, request: requestId, author, root, actor, ...review, dryRun, proposed, compare: conditions,
-  })
-  const parts = [Buffer.from(`${head.slice(0, -1)},"then":`)]
-  addOperations(parts, then)
-  parts.push(Buffer.from(',"else":'))
-  addOperations(parts, otherwise)
-  parts.push(Buffer.from('}'))
-  return Buffer.concat(parts)
+  const head = { hook, request: requestId, author, root, actor, ...review, dryRun, proposed, compare: conditions }
+  return jsonBytesWith(head, { then: renderOperations(then), else: renderOperations(otherwise) })
 }
 
-function addOperations (parts: Buffer[], operations: Operation[]): void {
-  operations.forEach(({ data, ...names }, at) => {
-    const head = JSON.stringify(names)
-    parts.push(Buffer.from(`${at === 0 ? '[' : ','}${data === undefined ? head : `${head.slice(0, -1)},"data":`}`))
-    if (data !== undefined) parts.push(data, Buffer.from('}'))
-  })
-  parts.push(Buffer.from(operations.length === 0 ? '[]' : ']'))
+function renderOperations (operations: Operation[]): Buffer {
+  return jsonArray(operations.map(({ data, ...names }) => jsonBytesWith(names, { data })))
 }

@@ -10,7 +10,7 @@ import { changeRange, metaKeys } from '../rows/keys.ts'
 import { decodePosition } from '../rows/meta.ts'
 import { checksumText } from '../../lib/crc32c.ts'
 import { describeCollection, effectiveCollections, sourcesOf, type Source } from '../rows/sources.ts'
-import { escapeLineSeparators } from '../../model/json/raw-json.ts'
+import { escapeLineSeparators, jsonWith } from '../../model/json/raw-json.ts'
 import { Problem } from '../../model/problem.ts'
 import { Slices } from '../../lib/slices.ts'
 import type { CollectionIds, StoredValue } from '../../model/types.ts'
@@ -205,7 +205,7 @@ function collectionText (source: Source, tenant: TenantNode, isChangedOnly: bool
   const { schemas } = source.collection
   if (schemas === undefined || source.tenant !== tenant) return text
   const members = schemas.map(({ pattern, text }) => `${JSON.stringify(pattern)}:${text}`)
-  return escapeLineSeparators(Buffer.from(`${text.slice(0, -1)},"schemas":{${members.join()}}}`)).toString()
+  return escapeLineSeparators(Buffer.from(jsonWith(text, { schemas: `{${members.join()}}` }))).toString()
 }
 
 /** Returns the time of the first change from a revision on. The change of the revision itself may have been trimmed. */

@@ -1,3 +1,5 @@
+import { jsonWith } from '../../../model/json/raw-json.ts'
+
 /** A change that a command sends. The fields are those of `POST /imports`. */
 export interface Change {
   type: 'put' | 'delete' | 'tenant-create' | 'collection-create' | 'collection-update' | 'collection-delete' | 'tenant-delete'
@@ -22,7 +24,5 @@ export interface Change {
 
 /** Returns a change as JSON, with all digits of its data. */
 export function renderChange ({ data, schema, ...fields }: Change & { message?: string | undefined }): string {
-  const text = JSON.stringify(fields)
-  if (schema !== undefined) return `${text.slice(0, -1)},"schema":${schema?.toString() ?? 'null'}}`
-  return data === undefined ? text : `${text.slice(0, -1)},"data":${data.toString()}}`
+  return jsonWith(fields, schema === undefined ? { data } : { schema: schema ?? 'null' })
 }

@@ -1,6 +1,7 @@
 import { buffer } from 'node:stream/consumers'
 import type { Submitted } from '../../../presentation/responses.ts'
 import { ExplainedError } from '../../../lib/explained-error.ts'
+import { jsonWith } from '../../../model/json/raw-json.ts'
 import type { StageRequest } from '../../../model/rollout.ts'
 import { RejectedError, type StreamCall } from './call.ts'
 import { oldNodeError } from './old-node.ts'
@@ -27,7 +28,7 @@ export async function postWrite (
   const headers = { 'content-type': 'application/json' }
   if (!isSubmission(options)) return await buffer((await send('POST', path, headers, content)).body)
   const { propose, stages } = options
-  const extended = `${JSON.stringify({ propose, stages }).slice(0, -1)},${content.slice(1)}`
+  const extended = jsonWith(content, { propose: JSON.stringify(propose), stages: JSON.stringify(stages) })
   return await buffer((await send('POST', path, headers, extended).catch(explainSubmission)).body)
 }
 

@@ -1,6 +1,7 @@
 import { count, shortList } from '../../../lib/amounts.ts'
 import { keysByCollection } from '../../../presentation/differences.ts'
 import { withoutRingsOf } from '../../../presentation/lost-keys.ts'
+import { jsonWith } from '../../../model/json/raw-json.ts'
 import type { Reach as ReachResponse } from '../../../presentation/responses.ts'
 import { nullIfRefused, openCall } from './call.ts'
 import { collectionPath } from './paths.ts'
@@ -77,5 +78,5 @@ function listOf (names: string[], total: number): string {
 
 /** Adds the member `reach` to a JSON object, if anything is shared. */
 export function withReach (object: string, { keys }: Reach): string {
-  return keys.length === 0 ? object : `${object.slice(0, -1)},"reach":${JSON.stringify(keys)}}`
+  return keys.length === 0 ? object : jsonWith(object, { reach: JSON.stringify(keys) })
 }

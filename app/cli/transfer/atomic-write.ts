@@ -1,6 +1,6 @@
 import type { Import, Submitted } from '../../../presentation/responses.ts'
-import { encodeCollectionUpdate } from '../../../model/collection-update.ts'
 import { importBytesMax, importChangesMax } from '../../../model/import-limits.ts'
+import { jsonWith } from '../../../model/json/raw-json.ts'
 import { ExplainedError } from '../../../lib/explained-error.ts'
 import { openStreamCall, RejectedError } from '../api/call.ts'
 import { explainMissingRings } from '../api/old-node.ts'
@@ -66,10 +66,10 @@ export async function writeAtomically (
   updates: readonly MissingUpdate[] = []
 ): Promise<Import | Submitted | null> {
   if (changes.length + updates.length === 0) return null
-  const fields = JSON.stringify({ message: options.message, dryRun: options.dryRun ?? false }).slice(0, -1)
+  const fields = { message: options.message, dryRun: options.dryRun ?? false }
   const send = await openStreamCall(url)
   try {
-    const content = `${fields},"changes":[${[...changes.map(renderChange), ...updates.map(renderUpdate)].join()}]}`
+    const content = jsonWith(fields, { changes: `[${[...changes.map(renderChange), ...updates.map(renderUpdate)].join()}]` })
     const text = await postWrite(send, '/imports', content, options).catch(explainMissingRings)
     return JSON.parse(text.toString()) as Import | Submitted
   } catch (error) {
@@ -83,8 +83,9 @@ export async function writeAtomically (
 }
 
 function renderUpdate ({ tenant, collection, update }: MissingUpdate): string {
-  const names = JSON.stringify({ type: 'collection-update', tenant, collection }).slice(0, -1)
-  return `${names},${encodeCollectionUpdate(update).toString().slice(1)}`
+  const names = { type: 'collection-update', tenant, collection }
+  if ('shared' in update) return JSON.stringify({ ...names, shared: update.shared })
+  return jsonWith({ ...names, pattern: update.pattern }, { schema: update.schema ?? 'null' })
 }
 
 /** The cluster runs an earlier release, or the updates make the write too large. */

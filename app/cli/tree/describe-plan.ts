@@ -1,6 +1,6 @@
 import { count, shortList } from '../../../lib/amounts.ts'
 import { escapeLine } from '../../../lib/escape-controls.ts'
-import { RawJson } from '../../../model/json/raw-json.ts'
+import { jsonWith, RawJson } from '../../../model/json/raw-json.ts'
 import { renderChange } from '../api/change.ts'
 import { nameOf } from '../api/item.ts'
 import { describeReach, type Reach } from '../api/reach.ts'
@@ -34,14 +34,11 @@ export function planMarkdown (plan: Plan, reach: Reach): string {
 /** Returns a plan as JSON, with the whole values and all their digits. */
 export function planJson (plan: Plan, reach: Reach, fields: object): string {
   const { id, changes, kept, blocked, skipped, unchanged } = plan
-  const listOf = (list: PlannedChange[]): string => list.map(({ before, ifRevision, ifSchemas, ...change }) => {
-    const text = renderChange(change)
-    return before === undefined ? text : `${text.slice(0, -1)},"before":${before.toString()}}`
-  }).join()
-  const head = JSON.stringify({
-    ...fields, plan: id, unchanged, skipped, reach: reach.keys, reachOmitted: reach.omitted,
-  })
-  return `${head.slice(0, -1)},"changes":[${listOf(changes)}],"kept":[${listOf(kept)}],"blocked":[${listOf(blocked)}]}\n`
+  const textOf = ({ before, ifRevision, ifSchemas, ...change }: PlannedChange): string => (
+    jsonWith(renderChange(change), { before }))
+  const listOf = (list: PlannedChange[]): string => `[${list.map(textOf).join()}]`
+  const head = { ...fields, plan: id, unchanged, skipped, reach: reach.keys, reachOmitted: reach.omitted }
+  return `${jsonWith(head, { changes: listOf(changes), kept: listOf(kept), blocked: listOf(blocked) })}\n`
 }
 
 function summaryOf ({ changes, unchanged }: Plan): string {

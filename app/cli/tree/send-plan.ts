@@ -1,6 +1,7 @@
 import type { Import, Submitted } from '../../../presentation/responses.ts'
 import { escapeLine } from '../../../lib/escape-controls.ts'
 import { ExplainedError } from '../../../lib/explained-error.ts'
+import { jsonWith } from '../../../model/json/raw-json.ts'
 import { describeViolation, type Violation, type Violations } from '../../../model/schema-violation.ts'
 import { RejectedError, type StreamCall } from '../api/call.ts'
 import { explainMissingRings, explainOldNode } from '../api/old-node.ts'
@@ -42,7 +43,7 @@ export async function sendPlan (
 
 async function post (send: StreamCall, changes: PlannedChange[], options: SendOptions): Promise<Import | Submitted> {
   const { dryRun, message } = options
-  const content = `${JSON.stringify({ message, dryRun }).slice(0, -1)},"changes":[${changes.map(requestText).join()}]}`
+  const content = jsonWith({ message, dryRun }, { changes: `[${changes.map(requestText).join()}]` })
   const text = await postWrite(send, '/imports', content, options)
     .catch(explainOldNode('atomic imports')).catch(explainMissingRings)
   return JSON.parse(text.toString()) as Import | Submitted

@@ -4,7 +4,7 @@ import { Option } from 'commander'
 import type { Import, Submitted, WrittenKey } from '../../../presentation/responses.ts'
 import { ExplainedError } from '../../../lib/explained-error.ts'
 import type { PatchType } from '../../../model/json/patch/index.ts'
-import { RawJson } from '../../../model/json/raw-json.ts'
+import { jsonWith, RawJson } from '../../../model/json/raw-json.ts'
 import { assertCanWait, waitForConsumers, type WaitOptions } from './wait.ts'
 import { explainOldNode } from '../api/old-node.ts'
 import { writeIfLocked } from './if-lock.ts'
@@ -52,7 +52,7 @@ export async function putValue (target: Target, key: string, data: Buffer, optio
   const change: Change = { type: 'put', ...target, key, ...ifRevision !== undefined && { ifRevision }, ...expiry, data }
   if (dryRun) return await previewChanges([change], options)
   if (isSubmission(options)) return await submitChanges([change], options)
-  const notes = JSON.stringify({ tags: tag, message, ...expiry }).slice(1)
+  const content = jsonWith({ tags: tag, message, ...expiry }, { data })
   const send = await openStreamCall(url)
   const headers = { 'content-type': 'application/json', ...conditionOf(ifRevision) }
   await assertCanWait(options, target.tenant)
@@ -60,8 +60,7 @@ export async function putValue (target: Target, key: string, data: Buffer, optio
     const [written] = await writeIfLocked(send, [change], { tags: tag, message }).catch(explainUnknownExpiry)
     return await finishWrite(target, written!, options)
   }
-  const { body } = await send('PUT', keyPath(target, key), headers, `{"data":${data.toString()}${notes === '}' ? '' : ','}${notes}`)
-    .catch(explainUnknownExpiry)
+  const { body } = await send('PUT', keyPath(target, key), headers, content).catch(explainUnknownExpiry)
   await finishWrite(target, await jsonOf(body) as WrittenKey, options)
 }
 
@@ -126,8 +125,8 @@ export async function submitChanges (changes: Change[], options: WriteOptions): 
 
 async function postChanges<Body> (changes: Change[], options: WriteOptions): Promise<Body> {
   const { url, dryRun, tag, message } = options
-  const fields = JSON.stringify({ dryRun: dryRun ?? false, tags: tag, message }).slice(0, -1)
-  const content = `${fields},"changes":[${changes.map(renderChange).join()}]}`
+  const fields = { dryRun: dryRun ?? false, tags: tag, message }
+  const content = jsonWith(fields, { changes: `[${changes.map(renderChange).join()}]` })
   const text = await postWrite(await openStreamCall(url), '/imports', content, options).catch(explainUnknownExpiry)
   return JSON.parse(text.toString()) as Body
 }

@@ -1,3 +1,4 @@
+import { jsonWith } from '../../../model/json/raw-json.ts'
 import type { Change } from '../../../storage/rows/change.ts'
 
 /** A change in the history of a tenant. */
@@ -27,8 +28,7 @@ export interface PageSize {
 export function entryOf (
   { revision, text }: Pick<Change, 'revision' | 'text'>, previous: number, before?: Buffer
 ): HistoryEntry {
-  const replaced = before === undefined ? '' : `,"before":${before.toString()}`
-  return { revision, text: `${text.toString('utf8', 0, text.length - 1)},"previous":${previous}${replaced}}` }
+  return { revision, text: jsonWith(text.toString(), { previous: `${previous}`, before }) }
 }
 
 /** Merges pages that start at the same revision. The result ends where the shortest of them ends. */

@@ -2,7 +2,7 @@ import type { FastifyInstance, FastifyRequest } from 'fastify'
 import fp from 'fastify-plugin'
 import type { TypeBoxTypeProvider } from '@fastify/type-provider-typebox'
 import { encodeCollectionUpdate } from '../../../model/collection-update.ts'
-import type { RawJson } from '../../../model/json/raw-json.ts'
+import { jsonWith, type RawJson } from '../../../model/json/raw-json.ts'
 import { validatePattern } from '../../../model/key-pattern.ts'
 import { validateReference } from '../../../model/names.ts'
 import { Problem } from '../../../model/problem.ts'
@@ -147,7 +147,7 @@ async function schemaRoutes (instance: FastifyInstance): Promise<void> {
 }
 
 function render ({ pattern, from, revision, text }: ListedSchema): string {
-  return `${JSON.stringify({ pattern, from, revision }).slice(0, -1)},"schema":${text}}`
+  return jsonWith({ pattern, from, revision }, { schema: text })
 }
 
 export default fp(schemaRoutes, { name: 'api/schemas', fastify: '5.x', encapsulate: true, dependencies: ['storage', 'raft', 'auth', 'writes', 'schemas'] })

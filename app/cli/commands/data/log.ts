@@ -2,7 +2,7 @@ import { stderr, stdout } from 'node:process'
 import { buffer } from 'node:stream/consumers'
 import type { RolloutDetails, TenantHistory } from '../../../../presentation/responses.ts'
 import { decodeCollectionUpdate } from '../../../../model/collection-update.ts'
-import type { RawJson } from '../../../../model/json/raw-json.ts'
+import { jsonWith, type RawJson } from '../../../../model/json/raw-json.ts'
 import { ExplainedError } from '../../../../lib/explained-error.ts'
 import { reviewOf } from '../../../../model/proposal-record.ts'
 import { printWarning } from '../../terminal/print-warning.ts'
@@ -124,7 +124,8 @@ function jsonOf (changes: Change[]): string {
   const signed = signedChange(changes)
   const { author, root, actor } = signed
   const list = changes.map((change) => toJsonText({ ...change, previous: undefined }))
-  return `${JSON.stringify({ revision, previous, timestamp, author, root, actor, ...reviewOf(signed) }).slice(0, -1)},"changes":[${list.join()}]}`
+  const fields = { revision, previous, timestamp, author, root, actor, ...reviewOf(signed) }
+  return jsonWith(fields, { changes: `[${list.join()}]` })
 }
 
 function describe (changes: Change[], place: PlaceName): string {

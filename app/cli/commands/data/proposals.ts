@@ -9,7 +9,7 @@ import type {
 import { authorText } from '../../../../presentation/author-text.ts'
 import { escapeLine } from '../../../../lib/escape-controls.ts'
 import { ExplainedError } from '../../../../lib/explained-error.ts'
-import type { RawJson } from '../../../../model/json/raw-json.ts'
+import { jsonWith, type RawJson } from '../../../../model/json/raw-json.ts'
 import { isRolling } from '../../../../model/proposal-record.ts'
 import { callOnce, openStreamCall } from '../../api/call.ts'
 import { messageOption } from '../../options/arguments.ts'
@@ -114,7 +114,7 @@ function rowOf (proposal: ProposalSummary): string[] {
 
 async function show (id: number, { url, json }: NodeOptions): Promise<void> {
   const { proposal, text, effects } = await readReview(url, id)
-  if (json) return void stdout.write(`${text.slice(0, -1)},"effects":${JSON.stringify(effects ?? null)}}\n`)
+  if (json) return void stdout.write(`${jsonWith(text, { effects: JSON.stringify(effects ?? null) })}\n`)
   stdout.write(describeProposal(proposal, effects))
   if (proposal.state === 'outdated') stderr.write(`To propose the same values again, run: changewell proposals renew ${id}\n`)
 }
