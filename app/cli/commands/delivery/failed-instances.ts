@@ -27,8 +27,11 @@ export class FailedInstances {
     for (const file of await readdir(this.#folder).catch(() => [])) {
       const path = join(this.#folder, file)
       const instance = await readFile(path, 'utf8').catch(() => '')
+      const isValidName = /^\P{Cc}{1,128}$/u.test(instance)
+      if (!isValidName) continue
       // Only one process can delete the file.
-      if (/^\P{Cc}{1,128}$/u.test(instance) && await unlink(path).then(() => true, () => false)) return instance
+      const isTaken = await unlink(path).then(() => true, () => false)
+      if (isTaken) return instance
     }
     return undefined
   }

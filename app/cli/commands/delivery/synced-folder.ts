@@ -182,8 +182,7 @@ export class SyncedFolder implements Destination {
   /** Opens a version to everyone who can enter the folder, regardless of the umask. */
   async #publish (version: string): Promise<void> {
     const [folder, hidden] = [await stat(this.#folder), await lstat(this.#at(version))]
-    const hidesNames = (folder.mode & 0o011 & ~(folder.mode >> 2)) !== 0
-    const mode = hidden.mode & 0o2000 | (hidesNames ? 0o711 : 0o755)
+    const mode = hidden.mode & 0o2000 | (hidesNames(folder.mode) ? 0o711 : 0o755)
     // Some file systems have no modes.
     if (hidden.isDirectory() && (hidden.mode & 0o7777) !== mode) await chmod(this.#at(version), mode).catch(() => {})
   }
@@ -279,4 +278,10 @@ function foldersOf (paths: Iterable<string>): string[] {
 
 function isSameAccess (one: Access, other: Access): boolean {
   return one.uid === other.uid && one.gid === other.gid && one.mode === other.mode
+}
+
+/** Returns true if the group or the others may enter a folder, but may not list it. */
+function hidesNames (mode: number): boolean {
+  const mayOnlyEnter = (enter: number, list: number): boolean => (mode & (enter | list)) === enter
+  return mayOnlyEnter(0o010, 0o040) || mayOnlyEnter(0o001, 0o004)
 }
