@@ -142,3 +142,13 @@ export function isDecimal (name: string): boolean {
 function codePointName (code: number): string {
   return `U+${code.toString(16).toUpperCase().padStart(4, '0')}`
 }
+
+/** Returns the name of the parent, or an empty text for a top-level tenant. */
+export function parentOf (tenant: string): string {
+  return tenant.slice(0, Math.max(0, tenant.lastIndexOf('/')))
+}
+
+/** Returns true for the tenant `top` and its descendants. */
+export function isWithin (tenant: string, top: string): boolean {
+  return tenant === top || tenant.startsWith(`${top}/`)
+}

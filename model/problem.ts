@@ -178,3 +178,7 @@ export class Problem<Code extends ProblemCode = ProblemCode> extends Error {
     this.pointer = options?.pointer
   }
 }
+
+export function invalidField (field: string, reason: string): Problem {
+  return new Problem('INVALID_FIELD', { field, reason })
+}

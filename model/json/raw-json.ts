@@ -20,6 +20,10 @@ export class RawJson {
   }
 }
 
+export function jsonBytes (value: unknown): Buffer {
+  return Buffer.from(JSON.stringify(value))
+}
+
 /** The JSON texts of members, by names that need no escapes. Undefined omits a member. */
 type RawMembers = Record<string, string | Buffer | undefined>
 

@@ -183,8 +183,7 @@ async function collections (instance: FastifyInstance): Promise<void> {
   }
 
   function findTenant (request: FastifyRequest, reference: string): TenantNode {
-    const node = database.catalog.tenant(reference)
-    if (node === null) throw new Problem('TENANT_NOT_FOUND', { tenant: reference })
+    const node = database.catalog.existingTenant(reference)
     // The tenant may have been renamed during the read barrier.
     app.access.of(request).assert('read', reference)
     return node

@@ -2,6 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import type { FastifyInstance, FastifyRequest } from 'fastify'
 import fp from 'fastify-plugin'
 import type { TypeBoxTypeProvider } from '@fastify/type-provider-typebox'
+import { assertClusterVersion } from '../../model/cluster-version.ts'
 import { decodeCollectionUpdate } from '../../model/collection-update.ts'
 import { importBytesMax, importChangesMax } from '../../model/import-limits.ts'
 import { parseEnvelope } from '../../model/json/envelope.ts'
@@ -114,8 +115,8 @@ async function imports (instance: FastifyInstance): Promise<void> {
   async function checkLaterTypes (request: FastifyRequest, write: WriteRequest): Promise<void> {
     app.prepareWrite(request, write)
     await app.raft.readBarrier()
-    const { catalog, clusterVersion } = app.database
-    if (clusterVersion < 3) throw new Problem('CLUSTER_VERSION_TOO_LOW', { required: 3, clusterVersion })
+    const { catalog } = app.database
+    assertClusterVersion(app.database, 3)
     const reader = app.canWrite(request, write.then) ? undefined : request.owner
     const deadline = performance.now() + app.config.requestTimeoutSeconds * 1000
     const isWanted = (): boolean => !request.socket.destroyed && performance.now() < deadline

@@ -9,7 +9,7 @@ import { Type } from '../../lib/schema-type.ts'
 import { assertClusterVersion } from '../../model/cluster-version.ts'
 import { readViewHistory } from '../../storage/read/branch.ts'
 import { isUpward, keptListedMax, planPromotion, type PromotionScope } from '../../storage/plan/promotion.ts'
-import type { Catalog, TenantNode } from '../../storage/rows/catalog.ts'
+import type { Catalog } from '../../storage/rows/catalog.ts'
 import { metaKeys } from '../../storage/rows/keys.ts'
 import { decodePosition } from '../../storage/rows/meta.ts'
 import { checkFault, checkKey } from '../http/checks.ts'
@@ -166,17 +166,12 @@ async function promotions (instance: FastifyInstance): Promise<void> {
 }
 
 function scopeOf (catalog: Catalog, { from, to, collection, keys, delete: deletes = false }: Body): PromotionScope {
-  const scope = { from: findTenant(catalog, from, '/from'), to: findTenant(catalog, to, '/to'), collection, keys, deletes }
+  const tenants = { from: catalog.existingTenant(from, '/from'), to: catalog.existingTenant(to, '/to') }
+  const scope = { ...tenants, collection, keys, deletes }
   if (!deletes || !isUpward(scope)) return scope
   throw new Problem('INVALID_FIELD', {
     field: '/delete', reason: 'is not allowed for a source below the target, because it would delete all keys that the source does not override',
   })
-}
-
-function findTenant (catalog: Catalog, reference: string, pointer: string): TenantNode {
-  const tenant = catalog.tenant(reference)
-  if (tenant === null) throw new Problem('TENANT_NOT_FOUND', { tenant: reference }, { pointer })
-  return tenant
 }
 
 export default fp(promotions, { name: 'api/promotions', fastify: '5.x', encapsulate: true, dependencies: ['storage', 'raft', 'auth', 'writes', 'trace'] })

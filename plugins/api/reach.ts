@@ -57,8 +57,7 @@ async function reachRoute (instance: FastifyInstance): Promise<void> {
     if (request.query.consistency === 'linearizable') await app.raft.readBarrier()
     // The tenant may have been renamed during the read barrier.
     app.access.of(request).assert('read', reference)
-    const tenant = database.catalog.tenant(reference)
-    if (tenant === null) throw new Problem('TENANT_NOT_FOUND', { tenant: reference })
+    const tenant = database.catalog.existingTenant(reference)
     if (sourcesOf(database.catalog, tenant, collection).length === 0) {
       throw new Problem('COLLECTION_NOT_FOUND', { tenant: tenant.name, collection })
     }

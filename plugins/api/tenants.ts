@@ -4,7 +4,6 @@ import type { TypeBoxTypeProvider } from '@fastify/type-provider-typebox'
 import { Type } from '../../lib/schema-type.ts'
 import type { Static } from 'typebox'
 import type { TenantNode } from '../../storage/rows/catalog.ts'
-import { Problem } from '../../model/problem.ts'
 import { pageLimits, referenceLimits, tenantNameLimits } from '../http/limits.ts'
 import { pageOf } from '../http/pages.ts'
 import { referenceTo } from '../http/references.ts'
@@ -60,7 +59,7 @@ async function tenants (instance: FastifyInstance): Promise<void> {
     const access = app.access.of(request)
     if (parent !== undefined) access.assert('read', parent)
     if (request.query.consistency === 'linearizable') await app.raft.readBarrier()
-    const from = parent === undefined ? undefined : find(parent)
+    const from = parent === undefined ? undefined : database.catalog.existingTenant(parent)
     const nodes = database.catalog.unsortedTenants(from)
       .filter((node) => node !== from && access.can('read', node.name))
     const { items, next } = pageOf(nodes, ({ name }) => name, after, limit, config.pageChangesMax)
@@ -104,7 +103,7 @@ async function tenants (instance: FastifyInstance): Promise<void> {
     },
   }, async (request) => {
     if (request.query.consistency === 'linearizable') await app.raft.readBarrier()
-    const node = find(request.params.tenant)
+    const node = database.catalog.existingTenant(request.params.tenant)
     // The tenant may have been renamed during the read barrier.
     app.access.of(request).assert('read', request.params.tenant)
     return toJson(node)
@@ -155,12 +154,6 @@ async function tenants (instance: FastifyInstance): Promise<void> {
       return { revision, timestamp: new Date(timestamp).toISOString() }
     })
   })
-
-  function find (reference: string): TenantNode {
-    const node = database.catalog.tenant(reference)
-    if (node === null) throw new Problem('TENANT_NOT_FOUND', { tenant: reference })
-    return node
-  }
 }
 
 function toJson ({ id, name, revision, ring }: TenantNode): Static<typeof tenant> {

@@ -3,8 +3,6 @@ import fp from 'fastify-plugin'
 import type { TypeBoxTypeProvider } from '@fastify/type-provider-typebox'
 import { Type } from '../../lib/schema-type.ts'
 import type { Static } from 'typebox'
-import { Problem } from '../../model/problem.ts'
-import type { TenantNode } from '../../storage/rows/catalog.ts'
 import type { Access } from '../auth/rights/caller.ts'
 import { pageLimits, referenceLimits } from '../http/limits.ts'
 import { pageOf } from '../http/pages.ts'
@@ -74,7 +72,7 @@ async function usageRoute (instance: FastifyInstance): Promise<void> {
     const { tenant, after, limit = config.pageChangesMax } = options
     // Check the permission after the read barrier, because the tenant may be renamed during the barrier.
     if (tenant !== undefined) access.assert('read', tenant)
-    const top = tenant === undefined ? undefined : find(tenant)
+    const top = tenant === undefined ? undefined : database.catalog.existingTenant(tenant)
     const nodes = database.catalog.unsortedTenants(top).filter(({ name }) => access.can('read', name))
     const { items, next } = pageOf(nodes, ({ name }) => name, after, limit, config.pageChangesMax)
     return {
@@ -87,12 +85,6 @@ async function usageRoute (instance: FastifyInstance): Promise<void> {
       })),
       next,
     }
-  }
-
-  function find (reference: string): TenantNode {
-    const node = database.catalog.tenant(reference)
-    if (node === null) throw new Problem('TENANT_NOT_FOUND', { tenant: reference })
-    return node
   }
 }
 

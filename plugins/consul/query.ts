@@ -1,6 +1,6 @@
 import type { FastifyRequest } from 'fastify'
 import { collectionBytesMax } from '../../model/names.ts'
-import { Problem } from '../../model/problem.ts'
+import { invalidField, Problem } from '../../model/problem.ts'
 import { flagsMax } from './flags.ts'
 
 /** The path and the parameters of a request. Like Consul, the API ignores unknown parameters. */
@@ -32,15 +32,15 @@ export function queryOf (request: FastifyRequest): Query {
   const unsupported = ['acquire', 'release', 'ack'].find(has) ??
     ['ns', 'partition'].find((name) => !['', 'default'].includes(text(name) ?? ''))
   if (unsupported !== undefined) throw new Problem('CONSUL_UNSUPPORTED', { feature: `the parameter ${unsupported}` })
-  if (has('stale') && has('consistent')) throw invalid('stale', 'cannot be combined with consistent')
-  if (has('cas') && has('recurse') && request.method === 'DELETE') throw invalid('cas', 'cannot be combined with recurse')
+  if (has('stale') && has('consistent')) throw invalidField('stale', 'cannot be combined with consistent')
+  if (has('cas') && has('recurse') && request.method === 'DELETE') throw invalidField('cas', 'cannot be combined with recurse')
   const written = (request.params as { '*': string })['*']
   const path = written.replace(/^\/+/, '')
   // A script that deletes `$PREFIX/` with an empty variable deletes nothing in Consul.
   if (request.method === 'DELETE' && path === '' && written !== '') {
-    throw invalid('path', 'has only slashes after /v1/kv/. To delete all keys, remove them')
+    throw invalidField('path', 'has only slashes after /v1/kv/. To delete all keys, remove them')
   }
-  if (path.length > collectionBytesMax + 1 + keyBytesMax) throw invalid('path', 'is longer than any key (CHANGEWELL_KEY_BYTES_MAX)')
+  if (path.length > collectionBytesMax + 1 + keyBytesMax) throw invalidField('path', 'is longer than any key (CHANGEWELL_KEY_BYTES_MAX)')
   const index = text('index') || '0'
   return {
     path,
@@ -70,18 +70,14 @@ function parameterOf ({ query }: FastifyRequest, name: string): string | undefin
 
 function unsigned (name: string, text: string): bigint {
   if (/^\d{1,20}$/.test(text) && BigInt(text) <= flagsMax) return BigInt(text)
-  throw invalid(name, `must be an integer from 0 to ${flagsMax}`)
+  throw invalidField(name, `must be an integer from 0 to ${flagsMax}`)
 }
 
 /** Parses a duration of the language Go, such as `1m30s`. Returns 0 for a negative duration. */
 function secondsOf (signed: string): number {
   const duration = signed.replace(/^[-+](?=.)/, '')
   const parts = [...duration.matchAll(/(\d{1,20}(?:\.\d{0,20})?|\.\d{1,20})(ns|us|µs|μs|ms|s|m|h)/gy)]
-  if (duration !== '0' && parts.map(([part]) => part).join('') !== duration) throw invalid('wait', 'must be a duration, such as 30s or 5m')
+  if (duration !== '0' && parts.map(([part]) => part).join('') !== duration) throw invalidField('wait', 'must be a duration, such as 30s or 5m')
   if (signed.startsWith('-')) return 0
   return parts.reduce((seconds, [, amount, unit]) => seconds + Number(amount) * secondsByUnit[unit!]!, 0)
-}
-
-function invalid (field: string, reason: string): Problem {
-  return new Problem('INVALID_FIELD', { field, reason })
 }

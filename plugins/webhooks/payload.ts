@@ -3,6 +3,7 @@ import { isSourceOf } from '../../storage/rows/sources.ts'
 import type { Attribution } from '../../model/access.ts'
 import { encodeCollectionUpdate } from '../../model/collection-update.ts'
 import { jsonArray, jsonBytesWith } from '../../model/json/raw-json.ts'
+import { isWithin } from '../../model/names.ts'
 import type { Authored, Compare, Operation, Webhook } from '../../model/types.ts'
 
 /** The part of a write that a hook validates. */
@@ -84,10 +85,6 @@ const sharingUpdates = [true, false].map((shared) => encodeCollectionUpdate({ sh
 
 function switchesSharing ({ type, data }: Operation): boolean {
   return type === 'collection-update' && sharingUpdates.some((update) => update.equals(data!))
-}
-
-function isWithin (name: string, ancestor: string): boolean {
-  return name === ancestor || name.startsWith(`${ancestor}/`)
 }
 
 function nameOf (reference: string, catalog: Catalog): string {

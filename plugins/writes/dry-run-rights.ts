@@ -1,4 +1,4 @@
-import { isDecimal } from '../../model/names.ts'
+import { isDecimal, parentOf } from '../../model/names.ts'
 import type { Operation } from '../../model/types.ts'
 import type { Catalog } from '../../storage/rows/catalog.ts'
 import { isSourceOf } from '../../storage/rows/sources.ts'
@@ -19,14 +19,14 @@ export class DryRunRights {
     const name = this.#nameOf(tenant)
     if (!type.startsWith('tenant-')) return this.#access.can('write', name)
     const parent = parentOf(name)
-    return parent === null ? this.#access.writesAll : this.#access.can('write', parent)
+    return parent === '' ? this.#access.writesAll : this.#access.can('write', parent)
   }
 
   /** @throws Problem FORBIDDEN, UNAUTHENTICATED */
   assertReads ({ type, tenant = '' }: Operation, pointer: string): void {
     // The outcome of a creation reveals whether the parent exists.
-    const parent = type === 'tenant-create' && !isDecimal(tenant) ? parentOf(tenant) : null
-    this.#access.assert('read', parent ?? tenant, pointer)
+    const parent = type === 'tenant-create' && !isDecimal(tenant) ? parentOf(tenant) : ''
+    this.#access.assert('read', parent || tenant, pointer)
   }
 
   /** Depends only on the rights, because a reader may not know whether a hook or a hidden schema exists. */
@@ -50,9 +50,4 @@ export class DryRunRights {
   #nameOf (reference: string): string {
     return this.#catalog().tenant(reference)?.name ?? reference
   }
-}
-
-function parentOf (name: string): string | null {
-  const end = name.lastIndexOf('/')
-  return end > 0 ? name.slice(0, end) : null
 }

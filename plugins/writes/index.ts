@@ -3,7 +3,7 @@ import { hash } from 'node:crypto'
 import type { FastifyInstance, FastifyRequest } from 'fastify'
 import fp from 'fastify-plugin'
 import { expectedTenantNames } from '../../storage/rows/catalog.ts'
-import { Problem, type OperationPlace } from '../../model/problem.ts'
+import { invalidField, Problem, type OperationPlace } from '../../model/problem.ts'
 import { versionRefusal } from '../../model/cluster-version.ts'
 import { encodeDraft } from '../../model/command.ts'
 import type { ProposalRecord } from '../../model/proposal-record.ts'
@@ -329,15 +329,11 @@ function checkExpiry ({ type, key, ttlSeconds, lease }: Operation, place: Place)
 }
 
 function check (place: Place, member: keyof Operation, reason: string | null): void {
-  if (reason !== null) throw invalid(fieldOf(place, member), reason)
+  if (reason !== null) throw invalidField(fieldOf(place, member), reason)
 }
 
 function checkCompare ({ tenant, collection, key }: Compare, place: Place, limits: NameLimits): void {
   checkFault(validateReference(tenant), fieldOf(place, 'tenant'))
   checkFault(validateReference(collection), fieldOf(place, 'collection'))
   checkKey(key, limits.keyBytesMax, fieldOf(place, 'key'))
-}
-
-function invalid (field: string, reason: string): Problem {
-  return new Problem('INVALID_FIELD', { field, reason })
 }

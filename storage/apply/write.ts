@@ -17,7 +17,7 @@ import { addToIndex, expiryAfter, removeFromIndex } from './expiry-index.ts'
 import { assertQuotas } from './quotas.ts'
 import type { Workspace } from './workspace.ts'
 import type { CachedKey } from '../engine/row-cache.ts'
-import { timestampText } from '../../model/json/raw-json.ts'
+import { jsonBytes, timestampText } from '../../model/json/raw-json.ts'
 import type { Authored, Compare, Expiry, Operation, WriteCommand, OperationResult } from '../../model/types.ts'
 import { noUsage } from '../rows/usage.ts'
 
@@ -233,7 +233,7 @@ export class Writer {
     const before = this.#workspace.savepoint()
     const flags = operation.ring === true && parent !== null ? { ring: operation.ring } : {}
     this.#workspace.setTenant({ id, parent: parent?.id ?? 0, segment, revision: id, trimmedRevision: 0, ...flags })
-    const data = json({ id: String(id), ...flags })
+    const data = jsonBytes({ id: String(id), ...flags })
     this.#append({ type: operation.type, data, ...notesOf(operation) }, catalog.tenantById(id), null, true)
     this.#recordInverses(before)
   }
@@ -249,7 +249,7 @@ export class Writer {
     this.#assertNameLengths(tenant, name)
     const before = this.#workspace.savepoint()
     this.#workspace.setTenant({ ...rowOf(tenant), segment, revision: this.#workspace.position.revision + 1 })
-    const data = json({ id: String(tenant.id), previous, ring: tenant.ring })
+    const data = jsonBytes({ id: String(tenant.id), previous, ring: tenant.ring })
     this.#append({ type: operation.type, data, ...notesOf(operation) }, tenant, null, false)
     this.#recordInverses(before)
     this.written.at(-1)!.id = tenant.id
@@ -297,7 +297,7 @@ export class Writer {
     if (continues !== undefined) row.continues = continues
     const before = this.#workspace.savepoint()
     this.#setCollection(row)
-    const data = json({ id: String(id), ...(continues === undefined ? {} : { continues }) })
+    const data = jsonBytes({ id: String(id), ...(continues === undefined ? {} : { continues }) })
     this.#append({ type: operation.type, data, ...notesOf(operation) }, tenant, row, true)
     this.#recordInverses(before)
   }
@@ -321,7 +321,7 @@ export class Writer {
 
   #setCollection (row: CollectionRow): void {
     this.#workspace.mutate({ kind: 'collection', tenant: row.tenant, name: row.name, row })
-    this.#workspace.put('catalog', collectionRowKey(row.tenant, row.id), json(row))
+    this.#workspace.put('catalog', collectionRowKey(row.tenant, row.id), jsonBytes(row))
   }
 
   #deleteCollection (operation: Operation): void {
@@ -370,7 +370,7 @@ export class Writer {
    * that time.
    */
   #recordInverses (before: ReturnType<Workspace['savepoint']>): void {
-    this.#workspace.put('history', catalogRevisionKey(this.#workspace.position.revision), json(this.#workspace.inversesSince(before)))
+    this.#workspace.put('history', catalogRevisionKey(this.#workspace.position.revision), jsonBytes(this.#workspace.inversesSince(before)))
   }
 
   /**
@@ -417,9 +417,7 @@ export class Writer {
   }
 
   #tenant ({ tenant = '' }: Operation): TenantNode {
-    const node = this.#workspace.catalog.tenant(tenant)
-    if (node === null) throw new Problem('TENANT_NOT_FOUND', { tenant })
-    return node
+    return this.#workspace.catalog.existingTenant(tenant)
   }
 
   #collection ({ collection = '' }: Operation, tenant: TenantNode): CollectionRow {
@@ -432,10 +430,6 @@ export class Writer {
 const noTags: string[] = []
 const noTenants: number[] = []
 const nullData = Buffer.from('null')
-
-function json (value: unknown): Buffer {
-  return Buffer.from(JSON.stringify(value))
-}
 
 function assertSchemaLimits ({ schemas = [] }: CollectionRow): void {
   const bytes = schemas.reduce((sum, { text }) => sum + Buffer.byteLength(text), 0)

@@ -15,6 +15,7 @@ import {
   decodeLines, positionOf, type BackupChange, type BackupCollection, type BackupRequest, type BackupTenant,
 } from './lines.ts'
 import type { BackupHeader } from '../../formats/backup/header.ts'
+import { jsonBytes } from '../../model/json/raw-json.ts'
 
 const emptyValue = Buffer.alloc(0)
 
@@ -46,7 +47,7 @@ export class RowWriter {
       else if ('collection' in line) this.#collection(batch, line.collection)
       else if ('gap' in line) this.#gap(batch, line.gap)
       else if ('trimmed' in line) putTrimmed(batch, encodeStoredChanges([line.trimmed])[0]!)
-      else if ('undo' in line) batch.put('history', catalogRevisionKey(line.undo.revision), json(line.undo.mutations))
+      else if ('undo' in line) batch.put('history', catalogRevisionKey(line.undo.revision), jsonBytes(line.undo.mutations))
       else if ('request' in line) putRequest(batch, line.request)
       else others.add(line)
       if (changes.length < changesPerBatch) continue
@@ -97,14 +98,14 @@ export class RowWriter {
     const parent = end === -1 ? 0 : this.#tenantIds.get(name.slice(0, end))!
     this.#tenantIds.set(name, id)
     const segment = name.slice(end + 1)
-    batch.put('catalog', tenantRowKey(id), json({ id, parent, segment, revision, trimmedRevision, ring }))
+    batch.put('catalog', tenantRowKey(id), jsonBytes({ id, parent, segment, revision, trimmedRevision, ring }))
   }
 
   #collection (batch: Batch, line: BackupCollection): void {
     const { id: idText, name, tenant: tenantName, revision, continues, shared, schemas } = line
     const id = Number(idText)
     const tenant = this.#tenantIds.get(tenantName)!
-    batch.put('catalog', collectionRowKey(tenant, id), json({ id, tenant, name, revision, continues, shared, schemas }))
+    batch.put('catalog', collectionRowKey(tenant, id), jsonBytes({ id, tenant, name, revision, continues, shared, schemas }))
   }
 
   #gap (batch: Batch, gap: HistoryGap): void {
@@ -132,8 +133,4 @@ export function putRequest (batch: Batch, { key, fingerprint, expiresAt, outcome
   const request = { fingerprint: Buffer.from(fingerprint, 'hex'), expiresAt, outcome }
   batch.put('requests', requestKey(key), encodePackedRequest(request))
   batch.put('requests', expiryKey(expiresAt, key), emptyValue)
-}
-
-function json (value: unknown): Buffer {
-  return Buffer.from(JSON.stringify(value))
 }

@@ -1,7 +1,7 @@
 import { Problem } from '../../model/problem.ts'
-import type { CollectionIds, StoredValue } from '../../model/types.ts'
+import type { StoredValue } from '../../model/types.ts'
 import type { RowCache } from '../engine/row-cache.ts'
-import type { CollectionRow } from '../rows/catalog.ts'
+import { idsOf, type CollectionRow } from '../rows/catalog.ts'
 import { nearestValue, type Source } from '../rows/sources.ts'
 import type { View } from '../rows/store.ts'
 import { decodeValue, isLive, valueRevision } from '../rows/value.ts'
@@ -87,7 +87,7 @@ export async function readValueAt (
 export function effectiveValues (
   view: Omit<View, 'release'>, sources: readonly Source[], range: KeyRange = {}, revision: number | null = null
 ): AsyncGenerator<EffectiveValue> {
-  const lists = sources.map(idsOf).map((ids) => (
+  const lists = sources.map(({ collection }) => idsOf(collection)).map((ids) => (
     revision === null ? currentValues(view, ids, range) : pastValues(view, ids, revision, range)))
   return merge(lists, namesOf(sources))
 }
@@ -132,8 +132,4 @@ function effective (values: Array<StoredValue | null>, names: string[]): Effecti
 /** Call this function before a read, because a tenant can get a hidden name during the read. */
 function namesOf (sources: readonly Source[]): string[] {
   return sources.map(({ tenant }) => tenant.name)
-}
-
-function idsOf ({ tenant, collection }: Source): CollectionIds {
-  return { tenant: tenant.id, collection: collection.id }
 }

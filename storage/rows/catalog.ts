@@ -1,4 +1,6 @@
 import type { CollectionUpdate } from '../../model/collection-update.ts'
+import { Problem } from '../../model/problem.ts'
+import { isDecimal } from '../../model/names.ts'
 import type {
   CollectionIds, Compare, ExpectedCollection, ExpectedTenantName, Operation, Tenant,
 } from '../../model/types.ts'
@@ -92,6 +94,13 @@ export class Catalog {
     if (byName !== undefined) return byName
     if (!/^[1-9][0-9]{0,15}$/.test(reference)) return null
     return this.#byId.get(Number(reference)) ?? null
+  }
+
+  /** @throws Problem TENANT_NOT_FOUND, with the pointer to the reference in a request */
+  existingTenant (reference: string, pointer?: string): TenantNode {
+    const tenant = this.tenant(reference)
+    if (tenant === null) throw new Problem('TENANT_NOT_FOUND', { tenant: reference }, { pointer })
+    return tenant
   }
 
   /** Finds a tenant by name, but not by id. The name of a new tenant contains the name of its parent, never the id. */
@@ -327,7 +336,7 @@ export function expectedTenantNames (
 ): ExpectedTenantName[] {
   const ids = new Set<string>()
   for (const list of [compare, then, otherwise]) {
-    for (const { tenant } of list) if (tenant !== undefined && isTenantId(tenant)) ids.add(tenant)
+    for (const { tenant } of list) if (tenant !== undefined && isDecimal(tenant)) ids.add(tenant)
   }
   return [...ids].map((id) => ({ id, name: catalog.tenant(id)?.name ?? null }))
 }
@@ -344,9 +353,4 @@ export function isAsExpected (
   if (row === undefined) return false
   const actual = expectedCollection(tenant, row)
   return actual.shared === shared && actual.revisions.join() === revisions.join()
-}
-
-/** Tenant names never consist of digits only. */
-function isTenantId (reference: string): boolean {
-  return /^[0-9]+$/.test(reference)
 }

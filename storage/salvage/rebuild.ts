@@ -1,5 +1,6 @@
 import { readU64 } from '../../lib/binary.ts'
 import { decodeCollectionUpdate } from '../../model/collection-update.ts'
+import { jsonBytes } from '../../model/json/raw-json.ts'
 import { updatedCollection, type CollectionRow, type TenantRow } from '../rows/catalog.ts'
 import { accessRows, auditRows } from '../rows/access.ts'
 import type { Batch, Family, Row, Store } from '../rows/store.ts'
@@ -209,11 +210,11 @@ class SalvagedCatalog {
   /** Writes the tenants and collections whose parents exist. */
   write (batch: Batch): void {
     for (const [id, row] of this.#tenants) {
-      if (this.#tenantState(id) === 'exists') batch.put('catalog', tenantRowKey(id), json(row))
+      if (this.#tenantState(id) === 'exists') batch.put('catalog', tenantRowKey(id), jsonBytes(row))
     }
     for (const [id, row] of this.#collections) {
       if (row === null || this.stateOf(row.tenant, id) !== 'exists') continue
-      batch.put('catalog', collectionRowKey(row.tenant, id), json(row))
+      batch.put('catalog', collectionRowKey(row.tenant, id), jsonBytes(row))
     }
   }
 
@@ -229,8 +230,4 @@ async function write (store: Store, fill: (batch: Batch) => void): Promise<void>
   const batch = store.batch()
   fill(batch)
   await batch.write()
-}
-
-function json (value: unknown): Buffer {
-  return Buffer.from(JSON.stringify(value))
 }

@@ -1,5 +1,5 @@
 import { crc32c } from '@node-rs/crc32'
-import { toTenant, type Catalog, type TenantNode } from '../rows/catalog.ts'
+import { idsOf, toTenant, type Catalog, type TenantNode } from '../rows/catalog.ts'
 import { ChangedKeys } from '../read/changed-keys.ts'
 import { effectiveValues } from '../read/inheritance.ts'
 import { pastValues, readPastValue } from '../read/past-values.ts'
@@ -13,7 +13,7 @@ import { describeCollection, effectiveCollections, sourcesOf, type Source } from
 import { escapeLineSeparators, jsonWith } from '../../model/json/raw-json.ts'
 import { Problem } from '../../model/problem.ts'
 import { Slices } from '../../lib/slices.ts'
-import type { CollectionIds, StoredValue } from '../../model/types.ts'
+import type { StoredValue } from '../../model/types.ts'
 import { firstRow, type View } from '../rows/store.ts'
 import { readDumpCatalog } from './dump-catalog.ts'
 import { dumpVersion } from '../../formats/backup/header.ts'
@@ -162,7 +162,8 @@ async function * dumpRecords (view: View, part: Part, header: object): AsyncGene
 
 function allValues (view: View, { past, inherits }: Part, sources: Source[]): AsyncIterable<DumpedValue> {
   if (inherits) return effectiveValues(view, sources, {}, past)
-  return past === null ? currentValues(view, idsOf(sources[0]!)) : pastValues(view, idsOf(sources[0]!), past)
+  const ids = idsOf(sources[0]!.collection)
+  return past === null ? currentValues(view, ids) : pastValues(view, ids, past)
 }
 
 /** Returns null if any key can differ: the other state has the collection under another name, or with other sources. */
@@ -174,7 +175,8 @@ async function changedKeysOf (
   const others = sourcesOf(other!.catalog, same, sources[0]!.collection.name)
     .filter((source) => inherits || source.tenant === same)
   const [ids, otherIds] = [sources, others].map((list) => list.map(({ collection }) => collection.id).join())
-  return ids === otherIds ? await other!.changed.find(top!.id, sources.map(idsOf)) : null
+  if (ids !== otherIds) return null
+  return await other!.changed.find(top!.id, sources.map(({ collection }) => idsOf(collection)))
 }
 
 /** Number of keys to read together. Values can be large. */
@@ -185,7 +187,7 @@ async function * valuesOf (
 ): AsyncGenerator<DumpedValue> {
   const read = async (key: string): Promise<DumpedValue[]> => {
     for (const source of sources) {
-      const value = await readPastValue(view, idsOf(source), key, revision)
+      const value = await readPastValue(view, idsOf(source.collection), key, revision)
       if (value !== null) return [inherits ? { ...value, from: source.tenant.name } : value]
     }
     return []
@@ -193,10 +195,6 @@ async function * valuesOf (
   for (let at = 0; at < keys.length; at += keysPerRead) {
     yield * (await Promise.all(keys.slice(at, at + keysPerRead).map(read))).flat()
   }
-}
-
-function idsOf ({ tenant, collection }: Source): CollectionIds {
-  return { tenant: tenant.id, collection: collection.id }
 }
 
 /** Adds the tenant's own schemas, by their patterns. */

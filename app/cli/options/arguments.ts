@@ -40,3 +40,10 @@ export function parseLeaseId (text: string): string {
   if (/^[0-9a-f]{16}$/.test(text)) return text
   throw new InvalidArgumentError('The id of a lease has 16 hexadecimal digits. To list the ids, run: changewell leases')
 }
+
+export function idArgument (kind: 'proposal' | 'rollout'): Argument {
+  return new Argument('<id>', `Id of the ${kind}`).argParser((text) => {
+    if (/^[1-9]\d{0,14}$/.test(text)) return Number(text)
+    throw new InvalidArgumentError(`The id of a ${kind} is a number. To list the ids, run: changewell ${kind}s --all`)
+  })
+}

@@ -1,10 +1,10 @@
 import { basename, join, relative, sep } from 'node:path'
+import { parentOf } from '../../../model/names.ts'
 import { nameOf } from '../api/item.ts'
 import { stemsOf } from './file-names.ts'
 import { isRemoval, type Plan } from './plan.ts'
 import type { Folder } from './read-folder.ts'
 import { intendedTenant } from './tenant-file.ts'
-import { parentOf } from './tree.ts'
 
 /** Returns why a folder is probably not meant for its tenant, or null. */
 export async function placeDoubt ({ path, top, tree }: Folder): Promise<string | null> {

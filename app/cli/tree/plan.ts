@@ -1,9 +1,10 @@
 import { createHash } from 'node:crypto'
 import { escapeLine } from '../../../lib/escape-controls.ts'
 import { ExplainedError } from '../../../lib/explained-error.ts'
+import { parentOf } from '../../../model/names.ts'
 import { renderChange, type Change } from '../api/change.ts'
 import { isTemporary } from '../terminal/expiry.ts'
-import { emptyCollection, isSameJson, parentOf, type Collection, type Tree } from './tree.ts'
+import { emptyCollection, isSameJson, type Collection, type Tree } from './tree.ts'
 
 export interface PlannedChange extends Change {
   /** The value or the schema that the change replaces or deletes. */

@@ -1,6 +1,7 @@
+import { isWithin, parentOf } from '../../../model/names.ts'
 import type { Reach } from '../api/reach.ts'
 import type { PlannedChange } from './plan.ts'
-import { isWithin, parentOf, type Tree } from './tree.ts'
+import type { Tree } from './tree.ts'
 
 /** Limits of a preview. */
 const [keysMax, namesMax] = [1000, 100]

@@ -44,16 +44,6 @@ export async function readTree (send: StreamCall, top: string, moment?: Moment):
   return tree
 }
 
-/** Returns the name of the parent, or an empty text for a top-level tenant. */
-export function parentOf (tenant: string): string {
-  return tenant.slice(0, Math.max(0, tenant.lastIndexOf('/')))
-}
-
-/** Returns true for the tenant `top` and its descendants. */
-export function isWithin (tenant: string, top: string): boolean {
-  return tenant === top || tenant.startsWith(`${top}/`)
-}
-
 const strings = stringOr(/(?!)/)
 
 /** Compares JSON texts. Only the escapes in strings may differ, because other formats cannot keep them. */

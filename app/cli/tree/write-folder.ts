@@ -4,6 +4,7 @@ import { dirname, extname, join, relative, resolve } from 'node:path'
 import { ExplainedError } from '../../../lib/explained-error.ts'
 import { isTextFile } from '../../../formats/config/file-names.ts'
 import { renderFile } from '../../../formats/config/render/render.ts'
+import { parentOf } from '../../../model/names.ts'
 import { formatOf, toMembers } from '../files/format.ts'
 import { listFolder } from '../files/list-folder.ts'
 import { writeNewFolder, type FolderFile } from '../files/write-files.ts'
@@ -11,7 +12,7 @@ import { isTemporary } from '../terminal/expiry.ts'
 import { nameOfStem, stemOfFile, stemsOf, tenantStem } from './file-names.ts'
 import { SourceFile } from './source-file.ts'
 import { intendedTenant, renderSettings } from './tenant-file.ts'
-import { isSameJson, parentOf, type Collection, type Tree } from './tree.ts'
+import { isSameJson, type Collection, type Tree } from './tree.ts'
 
 type Members = Map<string, Buffer>
 

@@ -68,7 +68,7 @@ export function recipientRoutes (instance: FastifyInstance): void {
     // Rights and names can change during the read barrier.
     access.recheck(request)
     assertMayList(request, reference)
-    const lineage = findTenant(reference).path.map((id) => database.catalog.tenantById(id)!)
+    const lineage = database.catalog.existingTenant(reference).path.map((id) => database.catalog.tenantById(id)!)
     const recipients = lineage.flatMap((tenant) => (
       ownRecipients(database.access, tenant).map((own) => render(own, tenant))))
     return { recipients }
@@ -128,19 +128,13 @@ export function recipientRoutes (instance: FastifyInstance): void {
     if (!maySeal) caller.assert('read', reference)
   }
 
-  function findTenant (reference: string): TenantNode {
-    const tenant = database.catalog.tenant(reference)
-    if (tenant === null) throw new Problem('TENANT_NOT_FOUND', { tenant: reference })
-    return tenant
-  }
-
   async function prepare (
     request: FastifyRequest, reference: string
   ): Promise<{ tenant: TenantNode, own: RecipientRecord[] }> {
     rejectConditions(request)
     await raft.readBarrier()
     access.recheck(request)
-    const tenant = findTenant(reference)
+    const tenant = database.catalog.existingTenant(reference)
     return { tenant, own: ownRecipients(database.access, tenant) }
   }
 

@@ -1,6 +1,6 @@
 import { Type } from '../../../lib/schema-type.ts'
 import type { Static } from 'typebox'
-import { Problem } from '../../../model/problem.ts'
+import { invalidField } from '../../../model/problem.ts'
 import { type RawJson, timestampText, writtenText } from '../../../model/json/raw-json.ts'
 import type { Operation } from '../../../model/types.ts'
 import { batchLimits, changeLimits, keyLimits, referenceLimits, type Limits } from '../../http/limits.ts'
@@ -77,10 +77,10 @@ export function toWrite (content: Static<typeof line>, batchChangesMax: number):
     return ifRevision === undefined ? write : { ...write, ...conditionOf(content, ifRevision) }
   }
   if (Object.keys(content).length > (idempotencyKey === undefined ? 1 : 2)) {
-    throw invalid('/changes', 'cannot be combined with other fields: the body is either one change or a batch')
+    throw invalidField('/changes', 'cannot be combined with other fields: the body is either one change or a batch')
   }
   if (changes.length > batchChangesMax) {
-    throw invalid('/changes', `must have at most ${batchChangesMax} changes (CHANGEWELL_BATCH_CHANGES_MAX)`)
+    throw invalidField('/changes', `must have at most ${batchChangesMax} changes (CHANGEWELL_BATCH_CHANGES_MAX)`)
   }
   return { then: changes.map(operationOf), at: (_, place) => `/changes/${place}`, idempotencyKey }
 }
@@ -116,15 +116,11 @@ function conditionOf (
   { tenant, collection, key }: Static<typeof single>, revision: number | '*'
 ): Pick<WriteRequest, 'compare' | 'at' | 'fields'> {
   if (tenant === undefined || collection === undefined || key === undefined) {
-    throw invalid('/ifRevision', 'requires a tenant, a collection and a key')
+    throw invalidField('/ifRevision', 'requires a tenant, a collection and a key')
   }
   return {
     compare: [{ tenant, collection, key, revision: revision === '*' ? 'exists' : revision }],
     at: (branch) => branch === 'compare' ? '/ifRevision' : '',
     fields: { tenant: '/tenant', collection: '/collection', key: '/key' },
   }
-}
-
-function invalid (field: string, reason: string): Problem {
-  return new Problem('INVALID_FIELD', { field, reason })
 }

@@ -2,7 +2,7 @@ import type { Catalog } from '../../../storage/rows/catalog.ts'
 import type { Database } from '../../../storage/database/database.ts'
 import { allChanges, type Filter } from '../../../storage/read/history.ts'
 import { findDeleted } from '../../../storage/read/past-catalog.ts'
-import { Problem } from '../../../model/problem.ts'
+import { invalidField, Problem } from '../../../model/problem.ts'
 import { sourcesOf } from '../../../storage/rows/sources.ts'
 import type { EffectiveQuery } from '../../feed/effective-source.ts'
 import type { Framing } from '../../feed/tail.ts'
@@ -25,11 +25,11 @@ export interface FilterQuery {
 export async function filterOf (database: Database, query: FilterQuery): Promise<Filter> {
   const { tenant, descendants, collection, key, tag, author, deleted } = query
   checkPlace(query)
-  if (descendants === true && tenant === undefined) throw invalid('descendants', 'requires tenant')
+  if (descendants === true && tenant === undefined) throw invalidField('descendants', 'requires tenant')
   if (descendants === true && collection !== undefined) {
-    throw invalid('descendants', 'cannot be combined with collection, because a collection belongs to one tenant')
+    throw invalidField('descendants', 'cannot be combined with collection, because a collection belongs to one tenant')
   }
-  if (deleted === true && tenant === undefined) throw invalid('deleted', 'requires tenant')
+  if (deleted === true && tenant === undefined) throw invalidField('deleted', 'requires tenant')
   const filter = {
     ...allChanges,
     descendants: descendants === true,
@@ -51,12 +51,11 @@ export async function filterOf (database: Database, query: FilterQuery): Promise
  */
 export function effectiveQueryOf (catalog: Catalog, query: FilterQuery): EffectiveQuery {
   const { tenant, collection = null, key = null, tag: tags = [], author = null } = query
-  if (tenant === undefined) throw invalid('inherit', 'requires tenant')
+  if (tenant === undefined) throw invalidField('inherit', 'requires tenant')
   checkPlace(query)
-  if (query.descendants === true) throw invalid('inherit', 'cannot be combined with descendants. Read one feed for each tenant')
-  if (query.deleted === true) throw invalid('inherit', 'cannot be combined with deleted')
-  const node = catalog.tenant(tenant)
-  if (node === null) throw new Problem('TENANT_NOT_FOUND', { tenant })
+  if (query.descendants === true) throw invalidField('inherit', 'cannot be combined with descendants. Read one feed for each tenant')
+  if (query.deleted === true) throw invalidField('inherit', 'cannot be combined with deleted')
+  const node = catalog.existingTenant(tenant)
   if (collection !== null && sourcesOf(catalog, node, collection).length === 0) {
     throw new Problem('COLLECTION_NOT_FOUND', { tenant: node.name, collection })
   }
@@ -64,13 +63,12 @@ export function effectiveQueryOf (catalog: Catalog, query: FilterQuery): Effecti
 }
 
 function checkPlace ({ tenant, collection, key }: FilterQuery): void {
-  if (collection !== undefined && tenant === undefined) throw invalid('collection', 'requires tenant')
-  if (key !== undefined && collection === undefined) throw invalid('key', 'requires tenant and collection')
+  if (collection !== undefined && tenant === undefined) throw invalidField('collection', 'requires tenant')
+  if (key !== undefined && collection === undefined) throw invalidField('key', 'requires tenant and collection')
 }
 
 function findIds (catalog: Catalog, tenant: string, collection: string | undefined): Pick<Filter, 'tenant' | 'collection'> {
-  const node = catalog.tenant(tenant)
-  if (node === null) throw new Problem('TENANT_NOT_FOUND', { tenant })
+  const node = catalog.existingTenant(tenant)
   const row = collection === undefined ? null : catalog.collection(node, collection)
   if (collection !== undefined && row === null) throw new Problem('COLLECTION_NOT_FOUND', { tenant: node.name, collection })
   return { tenant: node.id, collection: row?.id ?? 0 }
@@ -105,7 +103,7 @@ export function sinceOf (since: string | undefined, lastEventId: string | undefi
   if (text === undefined) return 0
   if (text === 'now') return null
   if (!/^(0|[1-9][0-9]{0,15})$/.test(text) || !Number.isSafeInteger(Number(text))) {
-    throw invalid(field ?? '', 'must be a revision (an integer from 0) or `now`')
+    throw invalidField(field ?? '', 'must be a revision (an integer from 0) or `now`')
   }
   return Number(text)
 }
@@ -114,7 +112,7 @@ export function sinceOf (since: string | undefined, lastEventId: string | undefi
 export function waitSecondsOf (block: number | undefined, prefer: string | undefined, secondsMax: number): number {
   const preferred = /(?:^|[,;\s])wait\s*=\s*"?(\d+)"?(?=$|[,;\s])/i.exec(prefer ?? '')?.[1]
   if (block === undefined && preferred !== undefined) return Math.min(Number(preferred), secondsMax)
-  if (block !== undefined && block > secondsMax) throw invalid('block', `must be at most ${secondsMax} seconds (CHANGEWELL_BLOCK_SECONDS_MAX)`)
+  if (block !== undefined && block > secondsMax) throw invalidField('block', `must be at most ${secondsMax} seconds (CHANGEWELL_BLOCK_SECONDS_MAX)`)
   return block ?? 0
 }
 
@@ -157,7 +155,3 @@ const framings: Array<[type: string, framing: Framing | 'page']> = [
   ['text/event-stream', 'sse'],
   ['application/x-ndjson', 'ndjson'],
 ]
-
-function invalid (field: string, reason: string): Problem {
-  return new Problem('INVALID_FIELD', { field, reason })
-}

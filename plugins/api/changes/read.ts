@@ -189,8 +189,7 @@ async function readRoutes (instance: FastifyInstance): Promise<void> {
     },
   }, async (request, reply) => {
     const { tenant } = request.params
-    const node = database.catalog.tenant(tenant)
-    if (node === null) throw new Problem('TENANT_NOT_FOUND', { tenant })
+    const node = database.catalog.existingTenant(tenant)
     if (confirmInherit(request.query, reply)) {
       // Inherited values can be older than the tenant, so only revision 0 is the start.
       const since = startOf(request)

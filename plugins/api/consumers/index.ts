@@ -5,7 +5,6 @@ import { consumerStates, type ConsumerList } from '../../../model/consumer.ts'
 import { collectionBytesMax } from '../../../model/names.ts'
 import { Problem } from '../../../model/problem.ts'
 import { Type } from '../../../lib/schema-type.ts'
-import type { TenantNode } from '../../../storage/rows/catalog.ts'
 import { lagMax } from '../../consumers/backlog.ts'
 import { consumerHeader, problems, tenantParams } from '../../http/route-schemas.ts'
 import { acceptReport, newestRevisionIn } from './accept-report.ts'
@@ -120,7 +119,7 @@ async function consumerRoutes (instance: FastifyInstance): Promise<void> {
   }, async (request, reply) => {
     // The report would confirm or reject writes in advance.
     await reach(newestRevisionIn(request.body), catchUpSeconds, reply)
-    const reportSeconds = acceptReport(app, request, find(request.params.tenant))
+    const reportSeconds = acceptReport(app, request, database.catalog.existingTenant(request.params.tenant))
     app.allowFastPath(request, fastReports, { headers: ['changewell-consumer'] })
     return { reportSeconds }
   })
@@ -140,7 +139,7 @@ async function consumerRoutes (instance: FastifyInstance): Promise<void> {
     const { descendants = false, since, until, limit = 1000 } = request.query
     // A node that lacks the write would find no consumer that it concerns.
     await reach(until ?? since ?? 0, config.leaderWaitSeconds, reply)
-    const { id } = find(request.params.tenant)
+    const { id } = database.catalog.existingTenant(request.params.tenant)
     const includes = (tenant: number): boolean => descendants || tenant === id
     return visiblePart(request, await consumers.list(request.owner, { tenant: id, includes, since, until }), limit)
   })
@@ -175,12 +174,6 @@ async function consumerRoutes (instance: FastifyInstance): Promise<void> {
     if (wanted <= feed.tail.lastRevision) return
     if (!await feed.reach(wanted, seconds, reply)) throw new Problem('REVISION_AHEAD', { since: wanted, revision: database.revision })
     app.access.recheck(reply.request)
-  }
-
-  function find (reference: string): TenantNode {
-    const tenant = database.catalog.tenant(reference)
-    if (tenant === null) throw new Problem('TENANT_NOT_FOUND', { tenant: reference })
-    return tenant
   }
 }
 

@@ -1,4 +1,4 @@
-import { Problem } from '../../../model/problem.ts'
+import { invalidField } from '../../../model/problem.ts'
 import { Type } from '../../../lib/schema-type.ts'
 import type { Compare } from '../../../model/types.ts'
 import { revisionPattern } from '../../http/limits.ts'
@@ -61,16 +61,16 @@ export function compareOf (headers: Conditions, { tenant, collection, key }: Omi
   const ifMatch = headers['if-match']
   const ifNoneMatch = headers['if-none-match']
   if (ifMatch !== undefined && ifNoneMatch !== undefined) {
-    throw invalid('if-none-match', 'cannot be combined with If-Match')
+    throw invalidField('if-none-match', 'cannot be combined with If-Match')
   }
   if (ifNoneMatch !== undefined) {
-    if (ifNoneMatch.trim() !== '*') throw invalid('if-none-match', 'must be * on a write: the key is then written only if it does not exist')
+    if (ifNoneMatch.trim() !== '*') throw invalidField('if-none-match', 'must be * on a write: the key is then written only if it does not exist')
     return [{ tenant, collection, key, revision: 0 }]
   }
   if (ifMatch === undefined) return []
   if (ifMatch.trim() === '*') return [{ tenant, collection, key, revision: 'exists' }]
   const tag = entityTag.exec(originalTag(ifMatch))?.[1]
-  if (tag === undefined) throw invalid('if-match', 'must be * or one entity tag: the revision in double quotes, such as "12"')
+  if (tag === undefined) throw invalidField('if-match', 'must be * or one entity tag: the revision in double quotes, such as "12"')
   return [{ tenant, collection, key, revision: Number(tag) }]
 }
 
@@ -89,8 +89,4 @@ export function isKnown (ifNoneMatch: string | undefined, current: string): bool
  */
 function originalTag (tag: string): string {
   return tag.trim().replace(/^W\//, '').replace(/-(?:gzip|br)"$/, '"')
-}
-
-function invalid (field: string, reason: string): Problem {
-  return new Problem('INVALID_FIELD', { field, reason })
 }

@@ -31,8 +31,7 @@ export function findSources (
 ): Sources {
   const { config, database: { catalog } } = app
   const params = request.params as PathNames
-  const tenant = catalog.tenant(params.tenant)
-  if (tenant === null) throw new Problem('TENANT_NOT_FOUND', { tenant: params.tenant })
+  const tenant = catalog.existingTenant(params.tenant)
   // The tenant may have been renamed during the read barrier.
   if (hasWaited) app.access.of(request).assert('read', params.tenant)
   const collection = catalog.collection(tenant, params.collection)

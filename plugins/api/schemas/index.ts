@@ -129,8 +129,7 @@ async function schemaRoutes (instance: FastifyInstance): Promise<void> {
 
   function findTenant (request: FastifyRequest, role: 'read' | 'write'): TenantNode {
     const { tenant } = request.params as { tenant: string }
-    const node = database.catalog.tenant(tenant)
-    if (node === null) throw new Problem('TENANT_NOT_FOUND', { tenant })
+    const node = database.catalog.existingTenant(tenant)
     // The tenant may have been renamed during the read barrier.
     app.access.of(request).assert(role, tenant)
     return node

@@ -8,7 +8,7 @@ import { shownAuthor } from '../../terminal/shown-author.ts'
 import { count, shortList } from '../../../../lib/amounts.ts'
 import { durationText } from '../../terminal/time.ts'
 import { nameOf } from '../../api/item.ts'
-import { openCall } from '../../api/call.ts'
+import { callOnce } from '../../api/call.ts'
 import { addNodeCommand, type NodeOptions } from '../../options/node-options.ts'
 import { durationOption } from '../../options/duration.ts'
 import { parseLeaseId } from '../../options/arguments.ts'
@@ -73,8 +73,7 @@ function keysText ({ keys, keyCount }: Lease): string {
 }
 
 async function request<Body> (url: string, method: 'GET' | 'POST' | 'DELETE', path: string, body?: object): Promise<Body> {
-  const call = await openCall(url)
-  return (await call(method, path, body).catch(explainOldNode('leases'))).body as Body
+  return await callOnce<Body>(url, method, path, body).catch(explainOldNode('leases'))
 }
 
 function pathOf (id: string): string {

@@ -1,6 +1,6 @@
 import { stderr, stdout } from 'node:process'
 import { buffer } from 'node:stream/consumers'
-import { Argument, InvalidArgumentError, type Command } from 'commander'
+import type { Command } from 'commander'
 import { isUncertain, ChangewellError } from '../../../../clients/node/src/error.ts'
 import { count } from '../../../../lib/amounts.ts'
 import type {
@@ -12,7 +12,7 @@ import { ExplainedError } from '../../../../lib/explained-error.ts'
 import { jsonWith, type RawJson } from '../../../../model/json/raw-json.ts'
 import { isRolling } from '../../../../model/proposal-record.ts'
 import { callOnce, openStreamCall } from '../../api/call.ts'
-import { messageOption } from '../../options/arguments.ts'
+import { idArgument, messageOption } from '../../options/arguments.ts'
 import { addNodeCommand, type NodeOptions } from '../../options/node-options.ts'
 import { confirm } from '../../terminal/confirm.ts'
 import { printJson } from '../../terminal/print-json.ts'
@@ -57,7 +57,7 @@ Examples:
   changewell proposals reject 17 -m 'The pool is too small'`)
 
   const add = (name: string, description: string): Command => (
-    addNodeCommand(command, name, description).addArgument(idArgument()))
+    addNodeCommand(command, name, description).addArgument(idArgument('proposal')))
   addNodeCommand(command, 'list', 'List the proposals that have not ended', true)
     .argument('[tenant]', 'Name of a tenant. Includes its child tenants.')
     .option('--all', 'Also list the proposals that have ended')
@@ -84,13 +84,6 @@ Examples:
       const { url, message, stages } = options
       await finishSubmission(await request<Submitted>(url, 'POST', `/proposals/${id}/renew`, { message, stages }), options)
     })
-}
-
-function idArgument (): Argument {
-  return new Argument('<id>', 'Id of the proposal').argParser((text) => {
-    if (/^[1-9]\d{0,14}$/.test(text)) return Number(text)
-    throw new InvalidArgumentError('The id of a proposal is a number. To list the ids, run: changewell proposals --all')
-  })
 }
 
 async function list (tenant: string | undefined, { url, json, all }: NodeOptions & { all?: true }): Promise<void> {

@@ -1,13 +1,14 @@
 import { stderr, stdout } from 'node:process'
-import { Argument, InvalidArgumentError, type Command } from 'commander'
+import type { Command } from 'commander'
 import { count } from '../../../../lib/amounts.ts'
 import type { ProposalSummary, RolloutDetails, RolloutPage } from '../../../../presentation/responses.ts'
 import { authorText } from '../../../../presentation/author-text.ts'
 import { escapeLine } from '../../../../lib/escape-controls.ts'
 import { isRolling } from '../../../../model/proposal-record.ts'
-import { openCall } from '../../api/call.ts'
+import { callOnce } from '../../api/call.ts'
 import { explainOldNode } from '../../api/old-node.ts'
 import { durationOption } from '../../options/duration.ts'
+import { idArgument } from '../../options/arguments.ts'
 import { addNodeCommand, type NodeOptions } from '../../options/node-options.ts'
 import { printJson } from '../../terminal/print-json.ts'
 import { printRows } from '../../terminal/print-rows.ts'
@@ -40,9 +41,9 @@ Examples:
     .argument('[tenant]', 'Name of a tenant. Includes its child tenants.')
     .option('--all', 'Also list the rollouts that have ended')
     .action(list)
-  addNodeCommand(command, 'show', 'Show the stages and the events of a rollout').addArgument(idArgument()).action(show)
+  addNodeCommand(command, 'show', 'Show the stages and the events of a rollout').addArgument(idArgument('rollout')).action(show)
   addNodeCommand(command, 'wait', 'Wait until a rollout has ended, and print its revision. Also waits for the approval of a proposal with stages.')
-    .addArgument(idArgument())
+    .addArgument(idArgument('rollout'))
     .addOption(durationOption('--timeout <duration>', 'Stop waiting after this time. The rollout continues.', [0, 100]))
     .addHelpText('after', `
 Exit codes:
@@ -56,7 +57,7 @@ Exit codes:
     })
   for (const [decision, description] of Object.entries(decisions)) {
     addNodeCommand(command, decision, description)
-      .addArgument(idArgument())
+      .addArgument(idArgument('rollout'))
       .option('-m, --message <text>', 'Give the reason')
       .action(async (id: number, { url, json, message }: NodeOptions & { message?: string }) => {
         const rollout = await request<ProposalSummary>(url, 'POST', `/rollouts/${id}/${decision}`, { reason: message })
@@ -65,13 +66,6 @@ Exit codes:
       })
   }
   addDefaultStages(command)
-}
-
-function idArgument (): Argument {
-  return new Argument('<id>', 'Id of the rollout').argParser((text) => {
-    if (/^[1-9]\d{0,14}$/.test(text)) return Number(text)
-    throw new InvalidArgumentError('The id of a rollout is a number. To list the ids, run: changewell rollouts --all')
-  })
 }
 
 async function list (tenant: string | undefined, { url, json, all }: NodeOptions & { all?: true }): Promise<void> {
@@ -133,6 +127,5 @@ function stateText ({ state, reason, revision }: ProposalSummary): string {
 }
 
 async function request<Body> (url: string, method: 'GET' | 'POST', path: string, body?: object): Promise<Body> {
-  const call = await openCall(url)
-  return (await call<Body>(method, path, body).catch(explainOldNode('rollouts'))).body
+  return await callOnce<Body>(url, method, path, body).catch(explainOldNode('rollouts'))
 }
