@@ -13,7 +13,7 @@ export interface UnsealOptions {
   unseal?: string[]
 }
 
-interface KeyValue {
+export interface KeyValue {
   key: string
   /** JSON text. */
   data: string

@@ -5,17 +5,11 @@ import type { LeaseInfo } from '../../../clients/node/src/lease.ts'
 import { findLoss, type LossPage } from '../../../clients/node/src/lock-loss.ts'
 import type { Transaction } from '../../../presentation/responses.ts'
 import { ExplainedError } from '../../../lib/explained-error.ts'
+import type { Compare } from '../../../model/operation.ts'
 import { loadLockSettings } from '../../config.ts'
 import { callOf, type StreamCall } from '../api/call.ts'
 import { renderChange, type Change } from '../api/change.ts'
 import { exitCodes } from './lock-exit-codes.ts'
-
-interface Comparison {
-  tenant: string
-  collection: string
-  key: string
-  revision: number
-}
 
 export function ifLockOption (): Option {
   return new Option('--if-lock', `In a program of "changewell lock": write only if the lock is still held. Otherwise, exit with code ${exitCodes.lost}.`)
@@ -53,7 +47,7 @@ export async function writeIfLocked (
 }
 
 /** @throws ExplainedError if the variables are missing or invalid */
-function lockCondition (): Comparison {
+function lockCondition (): Compare {
   const { lock, fencingToken } = loadLockSettings()
   const [, ...names] = /^\/tenants\/([^/]+)\/collections\/([^/]+)\/keys\/([^/]+)$/.exec(lock) ?? []
   const [tenant, collection, key] = names.map((name) => unescape(name))

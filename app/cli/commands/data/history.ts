@@ -19,15 +19,7 @@ import { addNodeOptions } from '../../options/node-options.ts'
 import { keyPath } from '../../api/paths.ts'
 import { expiryNote, isTemporary, withNote } from '../../terminal/expiry.ts'
 import { describePromotion } from '../../writes/listed-changes.ts'
-import { printLog } from './log.ts'
-
-interface Options {
-  url: string
-  limit: number
-  inherit?: true
-  own?: true
-  json?: true
-}
+import { printLog, type Options } from './log.ts'
 
 type Version = Change<RawJson>
 

@@ -21,7 +21,7 @@ import { createsPlace, describeChange, describePromotion, parseWithChanges } fro
 type Change = TenantHistory<RawJson>['changes'][number] & { tenant: string }
 type Page = Omit<TenantHistory<RawJson>, 'changes'> & { changes: Change[] }
 
-interface Options {
+export interface Options {
   url: string
   limit: number
   inherit?: true

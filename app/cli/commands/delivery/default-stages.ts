@@ -3,8 +3,9 @@ import type { Settings, Tenant } from '../../../../presentation/responses.ts'
 import { ExplainedError } from '../../../../lib/explained-error.ts'
 import type { DefaultStages, StageRequest } from '../../../../model/rollout.ts'
 import { stagesText } from '../../../../presentation/stages.ts'
-import { openCall, RejectedError, type Call } from '../../api/call.ts'
+import { openCall, type Call } from '../../api/call.ts'
 import { tenantPath } from '../../api/paths.ts'
+import { unlessMissing } from '../../api/place.ts'
 import { addNodeCommand, type NodeOptions } from '../../options/node-options.ts'
 import { printJson } from '../../terminal/print-json.ts'
 import { printRows } from '../../terminal/print-rows.ts'
@@ -56,12 +57,8 @@ async function assertUsable (call: Call, settings: Settings, tenant: Tenant, sta
 }
 
 async function findTenant (call: Call, reference: string): Promise<Tenant | null> {
-  try {
-    return (await call<Tenant>('GET', tenantPath(reference))).body
-  } catch (error) {
-    if (error instanceof RejectedError && error.code === 'TENANT_NOT_FOUND') return null
-    throw error
-  }
+  const response = await unlessMissing(call<Tenant>('GET', tenantPath(reference)))
+  return response?.body ?? null
 }
 
 function print (defaultStages: DefaultStages[], json: true | undefined): void {

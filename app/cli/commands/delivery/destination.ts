@@ -3,12 +3,6 @@ import { lutimes, mkdir, open, readFile, stat } from 'node:fs/promises'
 import { ExplainedError } from '../../../../lib/explained-error.ts'
 import { copyAccess, type Access } from '../../../../lib/disk/draft.ts'
 
-export interface KeyValue {
-  key: string
-  /** JSON text. */
-  data: string
-}
-
 /** The content of each file, by its path in the destination. A single file has the empty path. */
 export type Files = Map<string, Buffer>
 

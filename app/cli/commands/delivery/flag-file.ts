@@ -1,7 +1,7 @@
 /* The file that OpenFeature's flagd providers read. One invalid flag makes a provider refuse the whole file. */
 import { ExplainedError } from '../../../../lib/explained-error.ts'
 import { treeOf, type Tree } from '../../../../formats/config/parse/tree.ts'
-import type { KeyValue } from './destination.ts'
+import type { KeyValue } from '../../sealing/opener.ts'
 
 const members = ['state', 'variants', 'defaultVariant', 'targeting', 'metadata']
 

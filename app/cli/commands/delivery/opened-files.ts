@@ -2,8 +2,8 @@ import { join } from 'node:path'
 import { stderr } from 'node:process'
 import { ExplainedError } from '../../../../lib/explained-error.ts'
 import { isSealed } from '../../../../model/sealed/format.ts'
-import { warnIfPublic, type Opener } from '../../sealing/opener.ts'
-import type { Files, KeyValue } from './destination.ts'
+import { warnIfPublic, type KeyValue, type Opener } from '../../sealing/opener.ts'
+import type { Files } from './destination.ts'
 
 type Render = (values: KeyValue[]) => Promise<Files>
 

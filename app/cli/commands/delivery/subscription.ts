@@ -16,10 +16,9 @@ import { clientOptionsOf } from '../../api/client-options.ts'
 import { missingCollection } from '../../api/place.ts'
 import type { Target } from '../../api/target.ts'
 import { explainRejection } from '../../failures/rejection.ts'
-import { unsealOption, type UnsealOptions } from '../../sealing/opener.ts'
+import { unsealOption, type KeyValue, type UnsealOptions } from '../../sealing/opener.ts'
 import { inLine } from '../../terminal/guard.ts'
 import { printWarning } from '../../terminal/print-warning.ts'
-import type { KeyValue } from './destination.ts'
 
 export interface SubscriptionOptions extends UnsealOptions {
   url: string

@@ -5,7 +5,8 @@ import { explainPathFailure } from '../../failures/path-failure.ts'
 import { exitWith, stopSignals } from '../../processes/process-group.ts'
 import { printWarning } from '../../terminal/print-warning.ts'
 import { runScript } from '../../processes/run-script.ts'
-import { stampOf, type Destination, type Files, type KeyValue } from './destination.ts'
+import type { KeyValue } from '../../sealing/opener.ts'
+import { stampOf, type Destination, type Files } from './destination.ts'
 import type { State, Subscription } from './subscription.ts'
 
 export interface Scripts {

@@ -1,8 +1,7 @@
 import { hash } from 'node:crypto'
 import { ExplainedError } from '../../../../lib/explained-error.ts'
-import type { KeyValue } from './destination.ts'
 import { markerVariable } from '../../processes/program.ts'
-import type { Opener } from '../../sealing/opener.ts'
+import type { KeyValue, Opener } from '../../sealing/opener.ts'
 import { isSealed } from '../../../../model/sealed/format.ts'
 
 export type Variables = Map<string, string>
