@@ -25,8 +25,8 @@ import { noUsage } from '../rows/usage.ts'
 const feedRowsMax = 1000
 
 /**
- * Executes a write against the tentative state. The result depends only on the state and the command, which contains the
- * timestamp and all random values.
+ * Executes a write against the tentative state. The result depends only on the state and the command, which contains
+ * the timestamp and all random values.
  *
  * This function checks all preconditions again, because the state may have changed since the command was proposed. It
  * does not validate names, because Unicode normalization depends on the Node.js version, and all nodes must produce the

@@ -56,7 +56,8 @@ export async function planUndo (database: Database, write: WholeWrite, caller: U
   })
   const { catalog: now, revision: current, steps } = history
   const later = steps.filter(({ revision }) => revision > write.revision)
-  const states = { now, current, later, schemaChanges, left: rewind(now.copy(), later), past: rewind(now.copy(), steps) }
+  const [left, past] = [rewind(now.copy(), later), rewind(now.copy(), steps)]
+  const states = { now, current, later, schemaChanges, left, past }
   // The history can be trimmed during the reads.
   const assertReadable = (): void => {
     for (const tenant of touched.keys()) assertReadableAt(database, write.previous, { ...allChanges, tenant })
