@@ -7,6 +7,9 @@ const base = ['formats/', 'model/', 'lib/']
 
 const server = ['app/', 'plugins/', 'discovery/', 'storage/']
 
+/** For plugins that use the other services, and that no service uses. */
+const aboveServices = ['plugins/', '!plugins/api/', '!plugins/console/', 'storage/', ...base]
+
 /** Returns the layers that a part of the command line may import: the named parts, and none of the server. */
 function cli (...parts) {
   const shared = ['app/config.ts', 'app/read-settings.ts', 'app/version.ts', 'clients/node/src/', 'presentation/', ...base]
@@ -44,6 +47,8 @@ const layers = {
   'app/': ['app/config.ts', 'app/read-settings.ts', 'app/version.ts', 'plugins/', 'discovery/', 'storage/', ...base],
   'plugins/api/': ['plugins/', '!plugins/console/', 'discovery/', 'storage/', ...base],
   'plugins/console/': base,
+  'plugins/proposals/rollouts/': aboveServices,
+  'plugins/retention/': aboveServices,
   'plugins/': ['plugins/http/', 'plugins/connections/', 'plugins/raft/core/', 'discovery/', 'storage/', ...base],
   'plugins/raft/core/': [],
   'plugins/http/': ['plugins/connections/', 'storage/', ...base],

@@ -26,6 +26,8 @@ test('refuses each kind of import from a higher layer', async (t) => {
     ['model/new.ts', "import '../lib/disk/directory.ts'"],
     ['model/new.ts', "import 'node:fs'"],
     ['model/new.ts', "import 'yaml'"],
+    ['plugins/proposals/new.ts', "import './rollouts/run.ts'"],
+    ['plugins/raft/new.ts', "import '../retention/index.ts'"],
     ['lib/new.ts', "import '../model/names.ts'"],
     ['formats/new.ts', "import '../storage/rows/keys.ts'"],
     ['storage/read/new.ts', "import '../plan/undo.ts'"],

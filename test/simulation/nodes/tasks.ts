@@ -34,12 +34,12 @@ export class NodeTasks {
     const { events, counts } = this.#env
     const command = (leader: SimNode): SingleCommand => (
       { ...draft, timestamp: clockOf(leader, events.now) } as SingleCommand)
-    logEvent(this.#env, this.#node.name, () => `decides ${JSON.stringify(proposal)}`)
+    logEvent(this.#env, this.#node.name, () => `decides ${JSON.stringify(draft)}`)
     return this.request((resolve) => {
       const send = (attemptsLeft: number): void => {
         forwardCommand(this.#env, this.#cluster, this.#node, command, (result) => {
           if (result.result === 'applied') {
-            if (!result.outcome!.ok) counts.add(`outdated ${proposal.kind} commands`)
+            if (!result.outcome!.ok) counts.add(`outdated ${draft.kind} commands`)
             resolve(result.outcome!)
           } else if (result.result !== 'unknown' && attemptsLeft > 0) {
             events.after(tickMicros, () => { if (this.#isAlive()) send(attemptsLeft - 1) })
