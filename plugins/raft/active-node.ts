@@ -5,7 +5,7 @@ import type { Availability } from './membership/availability.ts'
 import { LeadershipLog } from './membership/leadership-log.ts'
 import { withNodeNames } from './membership/node-names-log.ts'
 import { PeerLocator } from './membership/peer-locator.ts'
-import { MembershipReconciler } from './membership/reconciler.ts'
+import { startReconciler } from './membership/reconciler.ts'
 import type { RaftNodeOptions } from './node-options.ts'
 import type { Identify } from './peer-api/identity.ts'
 import { Runtime } from './runtime/runtime.ts'
@@ -29,7 +29,7 @@ export interface ActiveNodeOptions extends RaftNodeOptions {
 /** The parts of a node that exist only while it participates in a cluster. */
 export class ActiveNode {
   readonly runtime: Runtime
-  readonly #reconciler: MembershipReconciler
+  readonly #reconciler: NodeJS.Timeout
   readonly #peerLocator: PeerLocator
 
   constructor (options: ActiveNodeOptions) {
@@ -61,7 +61,7 @@ export class ActiveNode {
         if (error !== null) logger.error({ err: error }, 'raft log append failed, retrying')
       },
     })
-    this.#reconciler = new MembershipReconciler({
+    this.#reconciler = startReconciler({
       database,
       runtime: this.runtime,
       nodeId,
@@ -74,7 +74,7 @@ export class ActiveNode {
 
   /** After this call, this node proposes no membership changes. The runtime can still finish its writes. */
   stopMembership (): void {
-    this.#reconciler.close()
+    clearInterval(this.#reconciler)
     this.#peerLocator.close()
   }
 }

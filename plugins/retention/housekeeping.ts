@@ -23,26 +23,19 @@ const trimPauseMs = 20
 /**
  * On the leader, proposes to delete expired idempotency keys, outcomes and tokens, and history beyond the retention
  * limit. The deletions are commands in the Raft log, so that all nodes delete the same data at the same log position.
+ *
+ * @returns a task that runs until nothing is left to delete
  */
-export class Housekeeping {
-  readonly #options: HousekeepingOptions
-  readonly #tenantLimits: TenantHistoryLimits
-  readonly #tokens: TokenSweeper
-
-  constructor (options: HousekeepingOptions) {
-    this.#options = options
-    this.#tenantLimits = new TenantHistoryLimits(options.database)
-    this.#tokens = new TokenSweeper(options.database)
-  }
-
-  /** Proposes deletions until nothing is left to delete. */
-  async run (signal: AbortSignal): Promise<void> {
-    const { database, clock, isLeader, propose } = this.#options
+export function housekeeping (options: HousekeepingOptions): (signal: AbortSignal) => Promise<void> {
+  const { database, clock, isLeader, propose } = options
+  const tenantLimits = new TenantHistoryLimits(database)
+  const tokens = new TokenSweeper(database)
+  return async (signal) => {
     try {
       while (!signal.aborted && isLeader()) {
-        const sweep = this.#tokens.next(clock.timestamp)
+        const sweep = tokens.next(clock.timestamp)
         if (sweep !== null) await propose(sweep)
-        if (await this.#hasExpired()) {
+        if (await hasExpired(database, clock.timestamp)) {
           await propose({ kind: 'forget' })
           continue
         }
@@ -50,7 +43,7 @@ export class Housekeeping {
         const trim = await nextTrim(database, clock.timestamp)
         if (trim !== null) await propose(trim)
         else {
-          const revisions = await this.#tenantLimits.next(clock.timestamp)
+          const revisions = await tenantLimits.next(clock.timestamp)
           if (revisions === null) break
           if (revisions.length > 0) await propose({ kind: 'trim-tenants', revisions })
         }
@@ -58,28 +51,26 @@ export class Housekeeping {
         if (trim === null || database.usage.total().historyChanges < before) await sleep(trimPauseMs)
       }
     } catch (error) {
-      this.#tenantLimits.reset()
+      tenantLimits.reset()
       throw error
     }
   }
+}
 
-  async #hasExpired (): Promise<boolean> {
-    const { database, clock } = this.#options
-    const { newestOutcomes, timestamp } = database
-    const now = clock.timestamp
-    if (await this.#firstOf(expiredRange(database.retentionTimeAt(now))) !== null) return true
-    // The retention time advances only when a command is applied. Without client writes, this node must therefore
-    // propose a command, so that idempotency keys do not expire late.
-    const isIdle = now - timestamp > retentionStepMsMax / 2
-    if (isIdle && await this.#firstOf(expiredRange(Number.MAX_SAFE_INTEGER)) !== null) return true
-    const chunk = await this.#firstOf(closedChunks(newestOutcomes))
-    return chunk !== null && expiredChunks([chunk], now) !== null
-  }
+async function hasExpired (database: Database, now: number): Promise<boolean> {
+  const { newestOutcomes, timestamp } = database
+  if (await firstOf(database, expiredRange(database.retentionTimeAt(now))) !== null) return true
+  // The retention time advances only when a command is applied. Without client writes, this node must therefore
+  // propose a command, so that idempotency keys do not expire late.
+  const isIdle = now - timestamp > retentionStepMsMax / 2
+  if (isIdle && await firstOf(database, expiredRange(Number.MAX_SAFE_INTEGER)) !== null) return true
+  const chunk = await firstOf(database, closedChunks(newestOutcomes))
+  return chunk !== null && expiredChunks([chunk], now) !== null
+}
 
-  async #firstOf (range: Range): Promise<Row | null> {
-    const rows = this.#options.database.store.scan('requests', range, { limit: 1 })[Symbol.asyncIterator]()
-    const { done, value } = await rows.next()
-    await rows.return?.()
-    return done === true ? null : value
-  }
+async function firstOf (database: Database, range: Range): Promise<Row | null> {
+  const rows = database.store.scan('requests', range, { limit: 1 })[Symbol.asyncIterator]()
+  const { done, value } = await rows.next()
+  await rows.return?.()
+  return done === true ? null : value
 }

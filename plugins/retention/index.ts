@@ -1,17 +1,17 @@
 import type { FastifyInstance } from 'fastify'
 import fp from 'fastify-plugin'
 import { repeat } from '../../lib/periodic.ts'
-import { Housekeeping } from './housekeeping.ts'
+import { housekeeping } from './housekeeping.ts'
 
 const intervalMs = 1000
 
-/** Runs `Housekeeping` in the background. */
+/** Runs `housekeeping` in the background. */
 async function retention (app: FastifyInstance): Promise<void> {
   const { database, raft } = app
-  const housekeeping = new Housekeeping({
+  const task = housekeeping({
     database, clock: raft.clock, isLeader: () => raft.isLeader, propose: (draft) => raft.propose(draft),
   })
-  app.addHook('onClose', repeat(intervalMs, (signal) => housekeeping.run(signal), {
+  app.addHook('onClose', repeat(intervalMs, task, {
     onError: (err) => app.log.warn({ err }, 'cleanup of expired data failed, retrying'),
   }))
 }

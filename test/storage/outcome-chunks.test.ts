@@ -1,6 +1,6 @@
 import { test } from 'tap'
 import { BinaryWriter } from '../../lib/binary.ts'
-import { Housekeeping } from '../../plugins/retention/housekeeping.ts'
+import { housekeeping } from '../../plugins/retention/housekeeping.ts'
 import { Database } from '../../storage/database/database.ts'
 import { readReceipt } from '../../storage/read/receipts.ts'
 import { chunkKey, metaKeys } from '../../storage/rows/keys.ts'
@@ -31,13 +31,13 @@ test('proposes no cleanup if only the newest chunk has expired', async (t) => {
   await database.apply([{ index: 1, term: 1, command: { ...beginning, receipt } }])
   await database.apply([{ index: 2, term: 1, command: null }])
   let [checks, proposals] = [0, 0]
-  const housekeeping = new Housekeeping({
+  const task = housekeeping({
     database,
     clock: { timestamp: 1000 },
     isLeader: () => ++checks > 0,
     propose: () => Promise.reject(new Error(`unexpected proposal ${++proposals}`)),
   })
-  await housekeeping.run(new AbortController().signal)
+  await task(new AbortController().signal)
   t.equal(checks, 1)
   t.equal(proposals, 0)
 })

@@ -3,7 +3,7 @@ import { isJoint, isVoter, type Configuration, type MemberChange, type MemberSta
 import type { Runtime } from '../runtime/runtime.ts'
 import { bestTransferee } from './leadership-transfer.ts'
 
-export interface MembershipReconcilerOptions {
+export interface ReconcilerOptions {
   database: Database
   runtime: Runtime
   nodeId: NodeId
@@ -17,30 +17,18 @@ const intervalMs = 100
  * On the leader, changes the Raft configuration until it matches the member list. A new node starts as a learner and
  * becomes a voter when it has caught up. If the leader itself must leave or lose its vote, it first transfers its
  * leadership. If the leader fails, the next leader continues with the same member list.
+ *
+ * @returns the timer, which the caller must clear
  */
-export class MembershipReconciler {
-  readonly #options: MembershipReconcilerOptions
-  readonly #timer: NodeJS.Timeout
-  readonly #rounds = new CatchUpRounds()
-
-  constructor (options: MembershipReconcilerOptions) {
-    this.#options = options
-    this.#timer = setInterval(() => this.#reconcile(), intervalMs)
-    this.#timer.unref()
-  }
-
-  close (): void {
-    clearInterval(this.#timer)
-  }
-
-  #reconcile (): void {
-    const { database, runtime, nodeId, onChange } = this.#options
-    if (!runtime.isLeader) return this.#rounds.clear()
+export function startReconciler ({ database, runtime, nodeId, onChange }: ReconcilerOptions): NodeJS.Timeout {
+  const rounds = new CatchUpRounds()
+  return setInterval(() => {
+    if (!runtime.isLeader) return rounds.clear()
     const { configuration, members, lastIndex, applied, transferee } = runtime.status
     if (isJoint(configuration) || transferee !== null) return
-    this.#rounds.update(members, lastIndex, database.settings.electionMs)
+    rounds.update(members, lastIndex, database.settings.electionMs)
     const changes = [...database.nodes.values()].flatMap((node) => (
-      changeOf(node, configuration, this.#rounds.isCaughtUp(node.id))))
+      changeOf(node, configuration, rounds.isCaughtUp(node.id))))
     if (changes.length === 0) return
     if (changes.some(({ type, node }) => node === nodeId && type !== 'voter')) {
       const to = bestTransferee(members, database.nodes, nodeId)
@@ -51,7 +39,7 @@ export class MembershipReconciler {
     if (applied < runtime.status.commit) return
     onChange(changes)
     runtime.proposeChange({ transition: 'auto', changes })
-  }
+  }, intervalMs).unref()
 }
 
 /** Returns the next configuration change for a node. Empty if the node needs no change. */
