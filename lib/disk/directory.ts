@@ -55,3 +55,9 @@ export async function writeDurably (path: string, text: string): Promise<void> {
   await rename(`${path}.new`, path)
   await syncDirectory(dirname(resolve(path)))
 }
+
+/** For `catch`: returns null if a file does not exist, and throws all other errors. */
+export function nullIfMissing (error: NodeJS.ErrnoException): null {
+  if (error.code === 'ENOENT') return null
+  throw error
+}

@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto'
 import { access, open, readFile, rename } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
+import { nullIfMissing } from '../../lib/disk/directory.ts'
 import { ExplainedError } from '../../lib/explained-error.ts'
 
 /** Parts of the data directory are missing, damaged or do not match. The message says how to fix the problem. */
@@ -54,10 +55,7 @@ export async function assertNotRestoring (dataDir: string): Promise<void> {
 
 /** Returns the text without surrounding white space, or null if the file does not exist. */
 export function readIfPresent (path: string): Promise<string | null> {
-  return readFile(path, 'utf8').then((text) => text.trim(), (error: NodeJS.ErrnoException) => {
-    if (error.code === 'ENOENT') return null
-    throw error
-  })
+  return readFile(path, 'utf8').then((text) => text.trim(), nullIfMissing)
 }
 
 export function exists (path: string): Promise<boolean> {

@@ -6,7 +6,7 @@ import { existsSync } from 'node:fs'
 import { copyFile, link, open, readdir, rename, rm, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { runBackgroundJob } from '../../lib/pacing/thread-pool.ts'
-import { makeDirectory, syncDirectory } from '../../lib/disk/directory.ts'
+import { makeDirectory, nullIfMissing, syncDirectory } from '../../lib/disk/directory.ts'
 import { manifestName } from './record-files.ts'
 
 /** Returns true for a file that holds rows, or that says which files hold them. */
@@ -108,8 +108,5 @@ async function manifestState (directory: string): Promise<string> {
 
 /** Returns null if the file does not exist. */
 function sizeOf (path: string): Promise<number | null> {
-  return stat(path).then(({ size }) => size, (error: NodeJS.ErrnoException) => {
-    if (error.code === 'ENOENT') return null
-    throw error
-  })
+  return stat(path).then(({ size }) => size, nullIfMissing)
 }

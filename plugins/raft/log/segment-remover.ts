@@ -1,6 +1,6 @@
 import { unlink } from 'node:fs/promises'
 import { dirname } from 'node:path'
-import { syncDirectory } from '../../../lib/disk/directory.ts'
+import { nullIfMissing, syncDirectory } from '../../../lib/disk/directory.ts'
 import type { Segment } from './segment.ts'
 import type { LogEvent } from './types.ts'
 
@@ -35,7 +35,7 @@ export class SegmentRemover {
     for (let segment = this.#queue[0]; segment !== undefined; segment = this.#queue[0]) {
       const { file } = segment
       try {
-        await unlink(file).catch(ignoreMissing)
+        await unlink(file).catch(nullIfMissing)
         await syncDirectory(dirname(file))
       } catch (error) {
         this.#onEvent({ type: 'segment-remove-failed', file, error: error as Error })
@@ -46,8 +46,4 @@ export class SegmentRemover {
       this.#onEvent({ type: 'segment-removed', file })
     }
   }
-}
-
-function ignoreMissing (error: NodeJS.ErrnoException): void {
-  if (error.code !== 'ENOENT') throw error
 }

@@ -3,7 +3,7 @@ import { readFile, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { retry } from '../../../lib/retry.ts'
 import type { Claim, Proposed } from '../../../discovery/provider.ts'
-import { writeDurably } from '../../../lib/disk/directory.ts'
+import { nullIfMissing, writeDurably } from '../../../lib/disk/directory.ts'
 import type { NodeId } from '../core/index.ts'
 
 export interface ClusterClaimOptions {
@@ -47,10 +47,7 @@ export class ClusterClaim {
   }
 
   async #read (): Promise<string | null> {
-    const text = await readFile(this.#path, 'utf8').catch((error: NodeJS.ErrnoException) => {
-      if (error.code === 'ENOENT') return null
-      throw error
-    })
+    const text = await readFile(this.#path, 'utf8').catch(nullIfMissing)
     return text !== null && /^[0-9a-f]{16}$/.test(text) ? text : null
   }
 }

@@ -6,7 +6,7 @@ import type { Readable } from 'node:stream'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { runBackgroundJob, runStorageJob } from '../../../lib/pacing/thread-pool.ts'
 import type { Database } from '../../../storage/database/database.ts'
-import { makeDirectory, syncDirectory, writeDurably } from '../../../lib/disk/directory.ts'
+import { makeDirectory, nullIfMissing, syncDirectory, writeDurably } from '../../../lib/disk/directory.ts'
 import { installFiles, trailerBytes, verifyFiles, verifyTrailer } from '../../../storage/snapshots/file-image.ts'
 import { ImageError, installImage, readImage, type DatabaseCopy, type ImageHeader } from '../../../storage/snapshots/image.ts'
 import type { EntryId, InstallSnapshot, NodeId, Snapshot } from '../core/index.ts'
@@ -132,10 +132,7 @@ export class SnapshotFetcher {
    */
   async recover (): Promise<void> {
     const { images, markerPath } = this.#options
-    const marker = await readFile(markerPath, 'utf8').catch((error: NodeJS.ErrnoException) => {
-      if (error.code === 'ENOENT') return null
-      throw error
-    })
+    const marker = await readFile(markerPath, 'utf8').catch(nullIfMissing)
     if (marker !== null) {
       const id = JSON.parse(marker) as EntryId
       const file = await images.find(id)
