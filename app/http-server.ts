@@ -40,7 +40,7 @@ export function createHttpServer (
     clientErrorHandler: clientErrorHandler(errors, rawResponseHooks),
   }) as unknown as FastifyInstance
   app.server.on('connect', connectHandler(errors, app, rawResponseHooks))
-  for (const feature of unsupportedFeatures()) {
+  for (const feature of unsupportedFeatures(security.credentials.length > 0)) {
     logger.warn({ nodeVersion: process.version }, `${feature} disabled, unsupported Node.js version`)
   }
   paceClosing(app.server)

@@ -14,13 +14,17 @@ interface PrivateSocket extends Socket {
 /** Without this option, a probe would load all root certificates. */
 const noRoots = { ca: [] }
 
+const tlsProbes = {
+  'ordering of TLS handshakes': () => new TlsServer(noRoots).listenerCount('connection') === 1,
+  'pacing of running TLS handshakes': () => probeTls(canSetReading),
+  'logging of addresses after failed TLS handshakes': () => probeTls((socket) => socket._parent instanceof Socket),
+}
+
 /** For each feature, a test of the parts that it needs. The tests use no network. */
 const probes = {
   'fast path and pacing of pipelined requests': canInterceptInput,
   'pacing of closing connections': () => [Socket.prototype._final, Socket.prototype._destroy].every(Boolean),
-  'ordering of TLS handshakes': () => new TlsServer(noRoots).listenerCount('connection') === 1,
-  'pacing of running TLS handshakes': () => probeTls(canSetReading),
-  'logging of addresses after failed TLS handshakes': () => probeTls((socket) => socket._parent instanceof Socket),
+  ...tlsProbes,
   'responses to malformed requests on used connections' (socket: PrivateSocket) {
     const response = new ServerResponse(new IncomingMessage(socket))
     response.assignSocket(socket)
@@ -31,8 +35,9 @@ const probes = {
 type Feature = keyof typeof probes
 
 /** Returns the features for which this version of Node.js lacks a part. */
-export function unsupportedFeatures (): Feature[] {
-  return (Object.keys(probes) as Feature[]).filter((feature) => !supports(feature))
+export function unsupportedFeatures (usesTls: boolean): Feature[] {
+  const needed = (Object.keys(probes) as Feature[]).filter((feature) => usesTls || !(feature in tlsProbes))
+  return needed.filter((feature) => !supports(feature))
 }
 
 function supports (feature: Feature): boolean {

@@ -35,7 +35,7 @@ function send (socket: Socket, request: string): { socket: Socket, text: string,
 }
 
 test('finds all private parts in the running version of Node.js', async (t) => {
-  t.strictSame(unsupportedFeatures(), [])
+  t.strictSame(unsupportedFeatures(true), [])
 })
 
 for (const [part, feature] of Object.entries(features)) {
