@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
 import {
-  copyFileSync, existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, statSync, utimesSync,
+  copyFileSync, cpSync, existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, statSync, utimesSync,
   writeFileSync,
 } from 'node:fs'
 import { join } from 'node:path'
@@ -28,12 +28,25 @@ export function program (): string {
   return built
 }
 
+/** Like `program`, but nodes run with another text in one source file. */
+export function programWith (file: string, text: string): string {
+  const files = programFiles()
+  return join(buildOnce(files, (directory) => {
+    const source = join(directory, 'source')
+    for (const path of files) cpSync(join(project, path), join(source, path))
+    writeFileSync(join(source, file), text)
+    compile(directory, source)
+  }, file + text), 'app/main.cjs')
+}
+
 /**
  * Compiles files of the project into a directory and returns its path. All test files share one build until a file
  * changes.
+ *
+ * @param variant distinguishes builds of the same files
  */
-export function buildOnce (files: readonly string[], compile: (directory: string) => void): string {
-  const directory = join(builds, digest(files))
+export function buildOnce (files: readonly string[], compile: (directory: string) => void, variant = ''): string {
+  const directory = join(builds, digest(files, variant))
   if (existsSync(directory)) {
     const now = new Date()
     utimesSync(directory, now, now)
@@ -82,7 +95,7 @@ const moduleUrl = new URL('../plugins/console/index.js', import.meta['url']).hre
 const require = requireFrom(moduleUrl);`,
 }
 
-function compile (directory: string): void {
+function compile (directory: string, source = project): void {
   const bundle = (format: 'cjs' | 'esm', options: BuildOptions): unknown => buildSync({
     absWorkingDir: project,
     ...bundleOptions,
@@ -109,7 +122,7 @@ function compile (directory: string): void {
   cachedBundle('program.cjs', {
     stdin: {
       contents: "export const main = () => import('./main.ts'), loadServer = () => import('./server.ts')",
-      resolveDir: join(project, 'app'),
+      resolveDir: join(source, 'app'),
     },
     external: [...separatePackages, kubernetes],
   })
@@ -128,8 +141,8 @@ function programFiles (): string[] {
   return ['test/support/build.ts', loader, ...settings, ...include.flatMap(filesIn)]
 }
 
-function digest (files: readonly string[]): string {
-  const hash = createHash('sha256').update(String(isMeasured))
+function digest (files: readonly string[], variant: string): string {
+  const hash = createHash('sha256').update(`${isMeasured}${variant}`)
   for (const path of files) hash.update(`${path}\0`).update(readFileSync(join(project, path))).update('\0')
   return hash.digest('hex').slice(0, 16)
 }

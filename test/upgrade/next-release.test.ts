@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
-import { cpSync, readFileSync, writeFileSync } from 'node:fs'
-import { basename, dirname, join, relative } from 'node:path'
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
 import t from 'tap'
 import { supportedClusterVersion as version } from '../../model/cluster-version.ts'
-import { buildOnce, program } from '../support/build.ts'
+import { program, programWith } from '../support/build.ts'
 import { createCollection } from '../support/cluster/clients.ts'
 import { Cluster, type ClusterNode } from '../support/cluster/cluster.ts'
 import { project } from '../support/project.ts'
@@ -12,19 +12,18 @@ import { compactLog, makeLeader, restartWith, smallLog, waitForLine, waitForVers
 
 /** Returns a copy of this program that supports one more cluster version. Its new feature is the key `feature`. */
 function nextRelease (): string {
+  const file = 'model/cluster-version.ts'
+  const usesFeature = "draft.kind === 'write' && draft.then.some(({ key }) => key === 'feature')"
   const edits = new Map([
-    [new RegExp(`supportedClusterVersion = ${version};`), `supportedClusterVersion = ${version + 1};`],
-    // The bundler can rename the parameter.
-    [/function versionFor\((\w+)\) \{/, `$& if ($1.then?.some(({ key }) => key === 'feature')) return ${version + 1};`],
+    [`supportedClusterVersion = ${version}`, `supportedClusterVersion = ${version + 1}`],
+    ['= versionFor(draft)', `= ${usesFeature} ? ${version + 1} : versionFor(draft)`],
   ])
-  return join(buildOnce([relative(project, program()), 'test/upgrade/next-release.test.ts'], (directory) => {
-    cpSync(dirname(dirname(program())), directory, { recursive: true, filter: (path) => !basename(path).includes('.cache') })
-    const file = join(directory, 'app/program.cjs')
-    for (const [find, replacement] of edits) {
-      assert(find.test(readFileSync(file, 'utf8')), `the program does not contain: ${find}`)
-      writeFileSync(file, readFileSync(file, 'utf8').replace(find, replacement))
-    }
-  }), 'app/main.cjs')
+  let text = readFileSync(join(project, file), 'utf8')
+  for (const [find, replacement] of edits) {
+    assert(text.includes(find), `${file} does not contain: ${find}`)
+    text = text.replace(find, replacement)
+  }
+  return programWith(file, text)
 }
 
 const next = nextRelease()
