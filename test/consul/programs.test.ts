@@ -1,7 +1,7 @@
 /* Runs the programs of other projects against one node, with the examples of the documentation. */
 import { execFile, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
-import { copyFile, readFile, writeFile } from 'node:fs/promises'
+import { readFile, symlink, writeFile } from 'node:fs/promises'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
@@ -9,9 +9,10 @@ import { promisify } from 'node:util'
 import { test } from 'tap'
 import { bearer, files, tokenOf } from '../auth/files.ts'
 import { blocksOf, codeOf } from '../docs/code.ts'
+import { consulPrograms } from '../prepare/go.ts'
+import { springConsulJars } from '../prepare/maven.ts'
 import { startInBackground } from '../support/background.ts'
 import { freePort } from '../support/free-port.ts'
-import { buildGo } from '../support/go.ts'
 import { project } from '../support/project.ts'
 import { skipOutsideCi, without } from '../support/requirements.ts'
 import { buildSpringApp, startSpringApp } from '../support/spring-app.ts'
@@ -97,11 +98,8 @@ global: { checkNewVersion: false, sendAnonymousUsage: false }
     ])
   })
 
-  await t.test('programs in Go', { skip: without('go') }, async (t) => {
-    // One module for both programs compiles the client only once.
-    await copyFile(join(project, 'test/consul/go/main.go'), join(cwd, 'main.go'))
-    await writeFile(join(cwd, 'go.mod'), 'module client\ngo 1.24\nrequire github.com/hashicorp/consul-template v0.41.1\n')
-    await buildGo(cwd, '-mod=mod', '-o', 'bin/', '.', 'github.com/hashicorp/consul-template')
+  await t.test('programs in Go', { skip: consulPrograms.missing }, async (t) => {
+    await symlink(consulPrograms.path('bin'), join(cwd, 'bin'))
 
     await t.test("Consul's Go client", async (t) => {
       const lines = (await run('bin/client', [], options)).stdout.trim().split('\n')
@@ -126,7 +124,7 @@ global: { checkNewVersion: false, sendAnonymousUsage: false }
     })
   })
 
-  await t.test('Spring Boot refreshes after a write, and not after an unrelated one', { skip: without('mvn', 'javac') }, async (t) => {
+  await t.test('Spring Boot refreshes after a write, and not after an unrelated one', { skip: without('javac') || springConsulJars.missing }, async (t) => {
     await waitForWaiters(node, 0)
     await kv.put('config/shop/checkout.timeout', '250')
     const polls: string[] = []

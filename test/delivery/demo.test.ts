@@ -8,6 +8,7 @@ import { text } from 'node:stream/consumers'
 import { buildSync } from 'esbuild'
 import { test } from 'tap'
 import { run, start } from '../app/command.ts'
+import { springConsulJars } from '../prepare/maven.ts'
 import { Cluster } from '../support/cluster/cluster.ts'
 import { freePort } from '../support/free-port.ts'
 import { containing, matches } from '../support/matches.ts'
@@ -38,7 +39,7 @@ function serves (port: number, expected: string): Promise<void> {
   return waitFor(async () => await request(port).catch(() => null) === expected, `the response ${expected}`)
 }
 
-test('takes changes safely to nginx, Spring and Node.js', { skip: without('nginx', 'mvn', 'javac') }, async (t) => {
+test('takes changes safely to nginx, Spring and Node.js', { skip: without('nginx', 'javac') || springConsulJars.missing }, async (t) => {
   const folder = tempDir(t)
   const [cluster, springFolder] = await Promise.all([
     Cluster.start(t, 3, { CHANGEWELL_CONSUL_TENANT: 'acme/production' }), buildSpringApp(t),

@@ -1,15 +1,16 @@
 import { execFile, spawn } from 'node:child_process'
-import { copyFile, writeFile } from 'node:fs/promises'
+import { copyFile, symlink, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { isDeepStrictEqual, promisify } from 'node:util'
 import t, { type Test } from 'tap'
 import { blocksOf, codeOf } from '../docs/code.ts'
+import { goFlagd } from '../prepare/go.ts'
+import { nodeFlagd } from '../prepare/npm.ts'
+import { pythonFlagd } from '../prepare/python.ts'
 import { startInBackground } from '../support/background.ts'
 import { program } from '../support/build.ts'
-import { buildGo } from '../support/go.ts'
 import { startNode } from '../support/node.ts'
-import { npmEnvironment } from '../support/npm.ts'
 import { project } from '../support/project.ts'
 import { without } from '../support/requirements.ts'
 import { tempDir } from '../support/temp-dir.ts'
@@ -17,40 +18,35 @@ import { waitFor } from '../support/wait-for.ts'
 import { invalidFlags, validFlag } from './invalid-flags.ts'
 
 const page = 'docs/start/feature-flags.md'
-const [create, sync, npm, pip, goGet, oneCustomer, percentage, everyone, undo, misspelled] = await blocksOf(page, 'sh')
+// `test/prepare` runs the three commands that install the providers.
+const [create, sync, , , , oneCustomer, percentage, everyone, undo, misspelled] = await blocksOf(page, 'sh')
 const customers = ['globex', ...Array.from({ length: 399 }, (_, at) => `customer-${at}`)]
 
 const node = await startNode(t)
 const folder = tempDir(t)
 const env = {
-  ...npmEnvironment,
+  ...process.env,
   PATH: `${folder}:${process.env.PATH}`,
   CHANGEWELL_URL: node.url,
-  PIP_TARGET: join(folder, '_python'),
-  PYTHONPATH: join(folder, '_python'),
-  PIP_DISABLE_PIP_VERSION_CHECK: '1',
+  PYTHONPATH: pythonFlagd.folder,
 }
 const shell = (script?: string): Promise<unknown> => promisify(execFile)('sh', ['-ec', script!], { cwd: folder, env })
 
 const commands: Record<string, [string, ...string[]]> = {
   'Node.js': [process.execPath, join(folder, 'shop.mjs')],
   Python: ['python3', join(folder, 'shop.py')],
-  Go: [join(folder, 'shop')],
+  Go: [goFlagd.path('shop')],
 }
 
-async function install (): Promise<void> {
+async function writeFiles (): Promise<void> {
   const files = {
-    'package.json': '{}',
-    '.npmrc': 'audit=false\nfund=false\nupdate-notifier=false\nignore-scripts=true',
     'shop.mjs': await codeOf(page, 'js'),
     'shop.py': await codeOf(page, 'python'),
-    'shop.go': await codeOf(page, 'go'),
     changewell: `#!/bin/sh\nHOME='${folder}' exec '${process.execPath}' '${program()}' "$@"`,
   }
   for (const [name, text] of Object.entries(files)) await writeFile(join(folder, name), text, { mode: 0o700 })
   await copyFile(join(project, 'deploy/flags/flag.schema.json'), join(folder, 'flag.schema.json'))
-  await Promise.all([npm, pip, goGet].map(shell))
-  await buildGo(folder, '-o', 'shop', '.')
+  await symlink(nodeFlagd.path('node_modules'), join(folder, 'node_modules'))
 }
 
 /** Starts a program of the guide. The result returns the customers that have the flag, or null after an exit. */
@@ -72,8 +68,8 @@ function startShop (t: Test, language: string, cwd: string): () => Promise<strin
   }
 }
 
-t.test('the flagd providers', { skip: without('go', 'python3') }, async (t) => {
-  await install()
+t.test('the flagd providers', { skip: without('python3') || nodeFlagd.missing || pythonFlagd.missing || goFlagd.missing }, async (t) => {
+  await writeFiles()
   const languages = Object.keys(commands)
 
   await t.test('follow a rule for one customer, a percentage, a switch and an undo', async (t) => {

@@ -11,7 +11,8 @@ import { openReplica, type Replica } from '../../clients/node/src/index.ts'
 import { python, pythonEnv, withoutPythonTools } from '../../clients/python/test/tools.ts'
 import { keyIdOf, seal } from '../../model/sealed/cipher.ts'
 import { codeOf } from '../docs/code.ts'
-import { dependency, download } from '../support/maven.ts'
+import { goLibraries } from '../prepare/go.ts'
+import { nimbusJars } from '../prepare/maven.ts'
 import { startNode } from '../support/node.ts'
 import { without } from '../support/requirements.ts'
 import { tempDir } from '../support/temp-dir.ts'
@@ -84,9 +85,8 @@ t.test('the Node.js replica opens values with jose', async (t) => {
   checkCache(t, cwd)
 })
 
-t.test('the Java replica opens values with Nimbus', { skip: withoutJdk || without('mvn') }, async (t) => {
+t.test('the Java replica opens values with Nimbus', { skip: withoutJdk || nimbusJars.missing }, async (t) => {
   const cwd = await prepare(t)
-  t.equal(await download(cwd, '', dependency('dependency', 'com.nimbusds', 'nimbus-jose-jwt', '<version>10.10</version>')), null)
   await writeFile(join(cwd, 'Main.java'), `
     import com.nimbusds.jose.JWEObjectJSON; import com.nimbusds.jose.crypto.MultiDecrypter; import com.nimbusds.jose.jwk.JWK;
     import io.changewell.client.*; import java.nio.file.*; import java.time.Duration;
@@ -103,7 +103,7 @@ t.test('the Java replica opens values with Nimbus', { skip: withoutJdk || withou
       }
       replica.close();
     } }`)
-  await checkProgram(t, cwd, 'java', '-cp', `${javaClasspath()}:${await readFile(join(cwd, 'jars'), 'utf8')}`, 'Main.java', node.url)
+  await checkProgram(t, cwd, 'java', '-cp', `${javaClasspath()}:${nimbusJars.path('*')}`, 'Main.java', node.url)
   checkCache(t, cwd)
 })
 
@@ -134,9 +134,9 @@ except ValueError as error:
   checkCache(t, cwd)
 })
 
-t.test('the Go replica opens values with go-jose, also for a struct', { skip: without('go') }, async (t) => {
+t.test('the Go replica opens values with go-jose, also for a struct', { skip: without('go') || goLibraries.missing }, async (t) => {
   const cwd = await prepare(t)
-  const program = await buildProgram(t, 'github.com/go-jose/go-jose/v4 v4.1.9', `package main
+  const program = await buildProgram(t, `package main
     import ("changewell"; "context"; "fmt"; "os"; "strings"; "time"; "github.com/go-jose/go-jose/v4")
     ${await codeOf(page, 'go')}
     func main() {

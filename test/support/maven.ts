@@ -1,20 +1,25 @@
 import { execFile } from 'node:child_process'
-import { writeFile } from 'node:fs/promises'
-import { join } from 'node:path'
 import { promisify } from 'node:util'
 
 export const springBootParent = dependency('parent', 'org.springframework.boot', 'spring-boot-starter-parent', '<version>4.2.0</version>')
+export const nimbus = dependency('dependency', 'com.nimbusds', 'nimbus-jose-jwt', '<version>10.10</version>')
+export const dependencyPlugin = 'org.apache.maven.plugins:maven-dependency-plugin:3.9.0'
 
-/** Downloads the dependencies, and writes their paths to the file `jars`. Returns the reason if Maven fails. */
-export async function download (folder: string, parent: string, dependencies: string): Promise<string | null> {
-  await writeFile(join(folder, 'pom.xml'), `<project xmlns="http://maven.apache.org/POM/4.0.0">
+/** These options reduce the CPU time of a short process. */
+export const javaOptions = ['-XX:TieredStopAtLevel=1', '-XX:+UseSerialGC']
+
+export async function maven (cwd: string, args: string[]): Promise<void> {
+  const env = { ...process.env, MAVEN_OPTS: [process.env.MAVEN_OPTS, ...javaOptions].join(' ') }
+  await promisify(execFile)('mvn', ['--batch-mode', '--quiet', ...args], { cwd, env })
+    .catch((error: Error & { stdout: string }) => { throw new Error(error.message + error.stdout) })
+}
+
+export function pomOf (name: string, content: string): string {
+  return `<project>
     <modelVersion>4.0.0</modelVersion>
-    ${parent}
-    <groupId>test</groupId><artifactId>test</artifactId><version>1</version>
-    <dependencies>${dependencies}</dependencies>
-  </project>`)
-  return promisify(execFile)('mvn', ['-B', '-q', 'dependency:build-classpath', '-Dmdep.outputFile=jars'], { cwd: folder, timeout: 300_000 })
-    .then(() => null, (error: Error & { stdout?: string }) => `${error.message} ${error.stdout ?? ''}`)
+    <groupId>example</groupId><artifactId>${name}</artifactId><version>1</version>
+    ${content}
+  </project>`
 }
 
 export function dependency (element: string, group: string, artifact: string, version: string): string {

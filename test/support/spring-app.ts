@@ -1,16 +1,16 @@
 import { execFile } from 'node:child_process'
-import { readFile, writeFile } from 'node:fs/promises'
+import { writeFile } from 'node:fs/promises'
 import { delimiter, join } from 'node:path'
 import { promisify } from 'node:util'
 import type { Test } from 'tap'
 import { codeOf } from '../docs/code.ts'
+import { springConsulJars } from '../prepare/maven.ts'
 import { startInBackground } from './background.ts'
 import { freePort } from './free-port.ts'
-import { download, springBootParent } from './maven.ts'
 import { project } from './project.ts'
 import { tempDir } from './temp-dir.ts'
 
-/** The Spring Boot application in this page. Requires `mvn` and `javac`. */
+/** The Spring Boot application in this page. Requires `springConsulJars` and `javac`. */
 const page = 'docs/operating/consul-api.md'
 
 export interface SpringValues {
@@ -33,11 +33,9 @@ export interface SpringApp {
 /** Compiles the application, and returns its folder. */
 export async function buildSpringApp (t: Test): Promise<string> {
   const folder = tempDir(t)
-  const failure = await download(folder, springBootParent, await codeOf(page, 'xml'))
-  if (failure !== null) throw new Error(failure)
   await writeFile(join(folder, 'Beans.java'), await codeOf(page, 'java'))
   const sources = ['Beans.java', join(project, 'test/support/spring-app/Main.java')]
-  const options = ['-J-XX:TieredStopAtLevel=1', '-proc:none', '-parameters', '-d', '.', '-cp', await classPathOf(folder)]
+  const options = ['-J-XX:TieredStopAtLevel=1', '-proc:none', '-parameters', '-d', '.', '-cp', classPathOf(folder)]
   await promisify(execFile)('javac', [...options, ...sources], { cwd: folder })
   return folder
 }
@@ -49,7 +47,7 @@ export async function startSpringApp (t: Test, folder: string, nodeUrl: string, 
   const more = `spring.cloud.consul.config.acl-token=${token}\nspring.cloud.consul.config.watch.delay=50\n`
   await writeFile(join(cwd, 'application.properties'), properties + more)
   const port = await freePort()
-  const args = ['-XX:TieredStopAtLevel=1', '-XX:+UseSerialGC', '-cp', await classPathOf(folder), 'example.Main', String(port)]
+  const args = ['-XX:TieredStopAtLevel=1', '-XX:+UseSerialGC', '-cp', classPathOf(folder), 'example.Main', String(port)]
   const java = startInBackground(t, 'java', args, { cwd })
   const url = `http://127.0.0.1:${port}`
   const values = async (): Promise<SpringValues> => await (await fetch(url)).json() as SpringValues
@@ -62,6 +60,6 @@ export async function startSpringApp (t: Test, folder: string, nodeUrl: string, 
   return { url, values, waitFor }
 }
 
-async function classPathOf (folder: string): Promise<string> {
-  return [folder, await readFile(join(folder, 'jars'), 'utf8')].join(delimiter)
+function classPathOf (folder: string): string {
+  return [folder, springConsulJars.path('*')].join(delimiter)
 }

@@ -9,7 +9,7 @@ import { accessSettings, useFeatures } from './features-in-use.ts'
 import { compactLog, makeLeader, restartWith, runProgram, waitForLine, waitForVersion } from './steps.ts'
 import { UpgradingCluster } from './upgrading-cluster.ts'
 
-/** Upgrades three nodes of the previous release, while clients write and the libraries of both releases follow. */
+/** Upgrades three nodes from cluster version 2, while clients write and the libraries of both releases follow. */
 export async function rollingUpgrade (t: Test, release: string): Promise<void> {
   const [old, current] = [programIn(release), program()]
   const libraries = [...clientsIn(release, tempDir(t)), ...writingLanguages]

@@ -1,8 +1,9 @@
 import t from 'tap'
+import { version1Build } from '../prepare/releases.ts'
 import { program } from '../support/build.ts'
 import { createCollection } from '../support/cluster/clients.ts'
 import { Cluster } from '../support/cluster/cluster.ts'
-import { buildRelease, clientsIn, firstRollingRelease, programIn, withoutHistory as skip } from '../support/release.ts'
+import { clientsIn, programIn } from '../support/release.ts'
 import { tempDir } from '../support/temp-dir.ts'
 import { checkLogin, compareOutput } from './commands.ts'
 import { checkAvailable, checkRefused, createEnvironments } from './environments.ts'
@@ -10,8 +11,7 @@ import { checkNewLibraries } from './libraries.ts'
 import { restartWith, runProgram, waitForVersion } from './steps.ts'
 import { UpgradingCluster } from './upgrading-cluster.ts'
 
-// All tests of the release are in this file, so that the release is built only once.
-const release = skip ? '' : buildRelease(firstRollingRelease)
+const { folder: release, missing: skip } = version1Build
 const old = programIn(release)
 
 t.test('upgrades a cluster node by node, and skips a cluster version', { skip }, async (t) => {

@@ -1,10 +1,11 @@
 import t from 'tap'
 import { version } from '../../app/version.ts'
+import { version2Build } from '../prepare/releases.ts'
 import { program } from '../support/build.ts'
 import { createCollection } from '../support/cluster/clients.ts'
 import { Cluster } from '../support/cluster/cluster.ts'
 import { matches } from '../support/matches.ts'
-import { buildRelease, previousRelease, programIn, withoutHistory as skip } from '../support/release.ts'
+import { programIn } from '../support/release.ts'
 import { tempDir } from '../support/temp-dir.ts'
 import { waitFor } from '../support/wait-for.ts'
 import { withFiles } from '../tree/folders.ts'
@@ -12,8 +13,7 @@ import { checkLogin, compareOutput } from './commands.ts'
 import { rollingUpgrade } from './rolling-upgrade.ts'
 import { restartWith, runProgram, waitForVersion } from './steps.ts'
 
-// All tests of the release are in this file, so that the release is built only once.
-const release = skip ? '' : buildRelease(previousRelease)
+const { folder: release, missing: skip } = version2Build
 const old = programIn(release)
 
 t.test('upgrades a cluster node by node while it serves', { skip }, (t) => rollingUpgrade(t, release))

@@ -4,8 +4,10 @@ import { delimiter, join } from 'node:path'
 import { promisify } from 'node:util'
 import t from 'tap'
 import { files, tokenOf } from '../../../test/auth/files.ts'
+import { mavenRepository, offline } from '../../../test/prepare/maven.ts'
 import { authority, leaf, PemFolder } from '../../../test/support/certificates.ts'
 import { matches } from '../../../test/support/matches.ts'
+import { maven } from '../../../test/support/maven.ts'
 import { startNode, startNodeWithCollection } from '../../../test/support/node.ts'
 import { project } from '../../../test/support/project.ts'
 import { without } from '../../../test/support/requirements.ts'
@@ -25,9 +27,9 @@ t.test('the POM has the metadata for Maven Central, except the address of the re
   t.match(pom, `<name>${license}</name>`)
 })
 
-t.test('the Java client', { skip: without('mvn') }, async (t) => {
+t.test('the Java client', { skip: without('mvn') || mavenRepository.missing }, async (t) => {
   await t.test('passes its unit tests and builds jars with the version of the server', async (t) => {
-    await run('mvn', ['--batch-mode', '--quiet', 'package'], { cwd: folder })
+    await maven(folder, [...offline, 'package'])
     for (const kind of ['sources', 'javadoc']) t.ok(statSync(jar.replace('.jar', `-${kind}.jar`)).size > 10_000, kind)
   })
 

@@ -4,11 +4,10 @@ import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { buildSync } from 'esbuild'
 import t from 'tap'
+import { commonJsTools } from '../../../test/prepare/npm.ts'
 import { matches } from '../../../test/support/matches.ts'
 import { startNodeWithCollection } from '../../../test/support/node.ts'
-import { npmEnvironment } from '../../../test/support/npm.ts'
 import { project } from '../../../test/support/project.ts'
-import { skipOutsideCi } from '../../../test/support/requirements.ts'
 import { tempDir } from '../../../test/support/temp-dir.ts'
 
 const run = promisify(execFile)
@@ -53,8 +52,6 @@ const commonResult = '[{"list":[1]},"KEY_NOT_FOUND"]'
 const directory = tempDir(t)
 const write = (name: string, text: string): void => writeFileSync(join(directory, name), text)
 const node = (...args: string[]) => run(process.execPath, args, { cwd: directory, env: {} })
-const install = (...names: string[]) => (
-  run('npm', ['install', '--no-audit', '--no-fund', '--ignore-scripts', '--prefer-offline', ...names], { cwd: directory, env: npmEnvironment, timeout: 600_000 }))
 
 /** Returns the errors. */
 async function compile (compiler: string, ...args: string[]): Promise<string> {
@@ -66,10 +63,8 @@ async function compile (compiler: string, ...args: string[]): Promise<string> {
 const { stdout } = await run('npm', ['pack', '--json', '--pack-destination', directory, './clients/node'], { cwd: project })
 const [{ filename, size, files, version }] = JSON.parse(stdout.slice(stdout.indexOf('[\n')))
 write('package.json', '{}')
-await install(`./${filename}`)
-// Unlike later versions, TypeScript 5 ignores `exports` with `module: commonjs`.
-const failure = await install('jest@30', 'typescript@5').then(() => false as const, (error: Error) => error.message)
-const skip = skipOutsideCi(failure)
+await run('npm', ['install', '--no-audit', '--no-fund', '--ignore-scripts', '--offline', `./${filename}`], { cwd: directory })
+const skip = commonJsTools.missing
 symlinkSync(join(project, 'node_modules/fastify'), join(directory, 'node_modules/fastify'))
 const { url } = await startNodeWithCollection(t)
 
@@ -110,7 +105,7 @@ t.test('has the same classes and types for import and require', async (t) => {
 for (const module of ['commonjs', 'node16']) {
   t.test(`works in TypeScript with module ${module}`, { skip }, async (t) => {
     write('common.ts', commonProgram)
-    t.equal(await compile('node_modules/typescript/bin/tsc', '--module', module, '--outDir', module, 'common.ts'), '')
+    t.equal(await compile(commonJsTools.path('node_modules/typescript/bin/tsc'), '--module', module, '--outDir', module, 'common.ts'), '')
     const { stdout } = await node('--eval', `require('./${module}/common.js').main('${url}').then(JSON.stringify).then(console.log)`)
     t.equal(stdout, `${commonResult}\n`)
   })
@@ -128,6 +123,6 @@ t.test('works in Jest without a configuration', { skip }, async (t) => {
       await acme.close()
       expect(acme.status.storageProblem).toBe(null)
     }, 120000)`)
-  const { stdout } = await node('node_modules/jest/bin/jest.js', '--json', '--no-watchman', '--cacheDirectory', 'cache')
+  const { stdout } = await node(commonJsTools.path('node_modules/jest/bin/jest.js'), '--json', '--no-watchman', '--cacheDirectory', 'cache')
   matches(t, JSON.parse(stdout), { success: true, numPassedTests: 1 })
 })

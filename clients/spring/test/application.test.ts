@@ -8,22 +8,24 @@ import { start, type RunningCommand } from '../../../test/app/command.ts'
 import { files, tokenOf } from '../../../test/auth/files.ts'
 import { Site } from '../../../test/delivery/setup.ts'
 import { blocksOf, codeOf } from '../../../test/docs/code.ts'
+import { mavenRepository, offline } from '../../../test/prepare/maven.ts'
 import { authority, leaf, PemFolder } from '../../../test/support/certificates.ts'
 import { matches } from '../../../test/support/matches.ts'
+import { javaOptions } from '../../../test/support/maven.ts'
 import { startNode } from '../../../test/support/node.ts'
 import { project } from '../../../test/support/project.ts'
 import { without } from '../../../test/support/requirements.ts'
 import { tempDir } from '../../../test/support/temp-dir.ts'
 import { waitFor } from '../../../test/support/wait-for.ts'
 import { FaultProxy, hangUp } from '../../contract/fault-proxy.ts'
-import { buildApplication, javaOptions, page } from './build.ts'
+import { buildApplication, page } from './build.ts'
 
 const placeholder = (name: string): string => `\${${name}}`
 
-t.test('a Spring Boot application', { skip: without('mvn') }, async (t) => {
+t.test('a Spring Boot application', { skip: without('mvn') || mavenRepository.missing }, async (t) => {
   const site = await Site.start(t)
   const built = tempDir(t)
-  const classPath = await buildApplication(built)
+  const classPath = await buildApplication(built, offline)
   const proxy = await FaultProxy.open(t, site.node.url)
   const cwd = site.folder
   await writeFile(join(cwd, 'application.properties'), (await codeOf(page, 'properties')).replace('http://localhost:9000', proxy.url))

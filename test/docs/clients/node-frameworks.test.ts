@@ -1,33 +1,28 @@
-import { execFile, spawn } from 'node:child_process'
+import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdir, writeFile } from 'node:fs/promises'
+import { mkdir, symlink, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { promisify } from 'node:util'
 import { test, type Test } from 'tap'
 import ts from 'typescript'
+import { nodeFrameworks } from '../../prepare/npm.ts'
 import { freePort } from '../../support/free-port.ts'
 import { matches } from '../../support/matches.ts'
 import { keysPath, startNodeWithCollection } from '../../support/node.ts'
-import { npmEnvironment } from '../../support/npm.ts'
-import { skipOutsideCi } from '../../support/requirements.ts'
 import { tempDir } from '../../support/temp-dir.ts'
 import { waitFor } from '../../support/wait-for.ts'
 import { codeOf } from '../code.ts'
 import { installClient } from './install-client.ts'
 
-const run = promisify(execFile)
+const skip = nodeFrameworks.missing
 
-test('the documented example services receive new settings and report their health', async (t) => {
-  const folder = tempDir(t)
+test('the documented example services receive new settings and report their health', { skip }, async (t) => {
+  const root = tempDir(t)
+  await symlink(nodeFrameworks.path('node_modules'), join(root, 'node_modules'))
+  const folder = join(root, 'services')
   const services = {
     fastify: await codeOf('docs/clients/fastify.md', 'js'),
     express: await codeOf('docs/clients/express.md', 'js'),
     nestjs: compiled(await codeOf('docs/clients/nestjs.md', 'ts')),
-  }
-  const failure = await install(folder, Object.keys(services))
-  if (failure !== null) {
-    t.pass('npm can install the packages', { skip: skipOutsideCi(failure) })
-    return
   }
   await installClient(folder)
   for (const [name, code] of Object.entries(services)) {
@@ -63,14 +58,6 @@ async function checkService (t: Test, folder: string, code: string, isNest: bool
   const [exitCode, signal] = await once(service, 'exit') as [number | null, string | null]
   // Nest sends the signal again after the shutdown.
   matches(t, { exitCode, signal }, isNest ? { exitCode: null, signal: 'SIGTERM' } : { exitCode: 0, signal: null }, 'the service ends')
-}
-
-/** Installs the packages that the pages name. Returns the reason if npm fails. */
-async function install (folder: string, names: string[]): Promise<string | null> {
-  const commands = await Promise.all(names.map((name) => codeOf(`docs/clients/${name}.md`, 'sh')))
-  const packages = new Set(commands.flatMap((command) => command.trim().split(' ').slice(2)))
-  return run('npm', ['install', '--prefix', folder, '--no-audit', '--no-fund', '--ignore-scripts', '--engine-strict=false', ...packages], { env: npmEnvironment, timeout: 300_000 })
-    .then(() => null, (error: Error) => error.message)
 }
 
 /** Compiles TypeScript with decorators, like the command line interface of Nest. */

@@ -43,7 +43,7 @@ test('the program for Go installs from Git, and prints the documented output', {
     const [create, install] = await blocksOf(page, 'sh')
     // The folder `vendor` lets the build work without the temporary module cache.
     await promisify(execFile)('sh', ['-ec', `${create}${install}go mod vendor`], { cwd, env })
-    await buildGo(cwd, '.')
+    await buildGo(cwd, ['.'])
     return [join(cwd, 'settings')]
   })
 })

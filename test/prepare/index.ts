@@ -1,0 +1,42 @@
+/* Entry point of `npm run test:prepare`. Downloads and builds what tests need, unless it is already in `.cache`. */
+import { languages } from '../../clients/contract/languages.ts'
+import { consulPrograms, goFlagd, goLibraries } from './go.ts'
+import { mavenRepository, micronautJars, nimbusJars, springConsulJars } from './maven.ts'
+import { commonJsTools, nodeFlagd, nodeFrameworks } from './npm.ts'
+import type { Preparation } from './preparation.ts'
+import { pythonFlagd } from './python.ts'
+import { previousBuild, version1Build, version2Build } from './releases.ts'
+
+/** The lists run in parallel. Each tool has one list, because Maven does not lock its cache. */
+const ecosystem = [
+  [version2Build, version1Build, nodeFrameworks, nodeFlagd, commonJsTools, pythonFlagd],
+  [nimbusJars, springConsulJars, micronautJars, mavenRepository],
+  [goLibraries, consulPrograms, goFlagd],
+]
+
+const argument = process.argv.slice(2).join(' ')
+if (argument !== '' && argument !== 'ecosystem') {
+  process.stderr.write('Usage: npm run test:prepare [ecosystem]\n')
+  process.exit(2)
+}
+
+await Promise.all((argument === 'ecosystem' ? ecosystem : [[previousBuild]]).map(prepare))
+
+// Compiles the adapters. Otherwise, several test files would do that at the same time.
+for (const { missing, command } of languages) {
+  if (!missing) command({})
+}
+
+/** Continues after a failure, so that a missing tool affects only its own tests. */
+async function prepare (preparations: Preparation[]): Promise<void> {
+  for (const preparation of preparations.filter(({ isComplete }) => !isComplete)) {
+    const start = performance.now()
+    try {
+      await preparation.create()
+      process.stdout.write(`prepared ${preparation.name} (${Math.round((performance.now() - start) / 1000)} s)\n`)
+    } catch (error) {
+      process.stderr.write(`cannot prepare ${preparation.name}: ${(error as Error).message}\n`)
+      process.exitCode = 1
+    }
+  }
+}

@@ -1,0 +1,30 @@
+import { blocksOf, codeOf } from '../docs/code.ts'
+import { Preparation, shell } from './preparation.ts'
+
+/** npm ignores later versions. This date also pins indirect dependencies, and packages without a version. */
+const publishedBefore = '2026-12-28T00:00:00Z'
+
+const frameworkPages = ['fastify', 'express', 'nestjs'].map((name) => `docs/clients/${name}.md`)
+const [, , installFlagd] = await blocksOf('docs/start/feature-flags.md', 'sh')
+
+export const nodeFrameworks = packages('node-frameworks', await Promise.all(frameworkPages.map((page) => codeOf(page, 'sh'))))
+
+export const nodeFlagd = packages('node-flagd', [installFlagd!])
+
+/** Unlike later versions, TypeScript 5 ignores `exports` with `module: commonjs`. */
+export const commonJsTools = packages('commonjs-tools', ['npm install jest@30 typescript@5'])
+
+/** A folder with the `node_modules` that the commands install. */
+function packages (name: string, commands: string[]): Preparation {
+  const variables = {
+    npm_config_before: publishedBefore,
+    npm_config_audit: 'false',
+    npm_config_ignore_scripts: 'true',
+    npm_config_engine_strict: 'false',
+  }
+  return new Preparation(name, {
+    files: { 'package.json': '{}' },
+    inputs: [publishedBefore, ...commands],
+    install: (folder) => shell(folder, commands.join('\n'), variables),
+  })
+}
