@@ -18,7 +18,7 @@ export function accessSettings (t: Test): Environment {
 }
 
 /** Repeats a request while the cluster has no leader. */
-async function send (node: ClusterNode, ...request: Parameters<ClusterNode['call']>): Promise<ApiResponse> {
+export async function send (node: ClusterNode, ...request: Parameters<ClusterNode['call']>): Promise<ApiResponse> {
   let response!: ApiResponse
   await waitFor(async () => (response = await node.call(...request)).status < 500, `a response to ${request[1]}`, 120)
   if (response.status >= 400) throw new Error(`${node.name}: ${request[1]}: ${JSON.stringify(response.body)}`)
@@ -55,7 +55,7 @@ export async function useFeatures (t: Test, cluster: Cluster): Promise<(step: st
   }
 }
 
-/** Until all nodes are new, each node refuses a proposal, and none makes its write. */
+/** Before cluster version 3, each node refuses a proposal, and none makes its write. */
 async function tryProposal (t: Test, node: ClusterNode, token: Credentials): Promise<void> {
   const { clusterVersion, clusterVersionSupported } = (await send(node, 'GET', '/cluster')).body
   const request = { changes: [{ tenant: 'shop', collection: 'db', key: 'proposed', data: 1 }], propose: true }
