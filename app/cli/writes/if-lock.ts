@@ -47,7 +47,7 @@ export async function writeIfLocked (
 }
 
 /** @throws ExplainedError if the variables are missing or invalid */
-function lockCondition (): Compare {
+function lockCondition (): Compare & { revision: number } {
   const { lock, fencingToken } = loadLockSettings()
   const [, ...names] = /^\/tenants\/([^/]+)\/collections\/([^/]+)\/keys\/([^/]+)$/.exec(lock) ?? []
   const [tenant, collection, key] = names.map((name) => unescape(name))
