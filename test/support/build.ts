@@ -6,7 +6,6 @@ import {
 } from 'node:fs'
 import { join } from 'node:path'
 import { buildSync, type BuildOptions } from 'esbuild'
-import { usesPackage } from '../../app/uses-package.ts'
 import { project } from './project.ts'
 
 /** This directory is in the project, because Node.js looks for packages in the parent directories of the program. */
@@ -113,7 +112,7 @@ function compile (directory: string, source = project): void {
     bundle('cjs', { ...options, outfile })
     if (isMeasured) return
     const code = readFileSync(outfile, 'utf8')
-      .replace(/(?<=await |[?:] )import\(/g, 'importModule(')
+      .replace(/\bimport\(/g, 'importModule(')
       // ASCII needs no decoding and half of the memory.
       .replace(/[\u0080-\uffff]/g, (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`)
     writeFileSync(outfile, `(function (module, exports, require, __dirname, importModule) {${code}\n})`)
@@ -130,9 +129,15 @@ function compile (directory: string, source = project): void {
   copyFileSync(join(project, loader), join(directory, 'app/load-bundle.cjs'))
   execFileSync(process.execPath, ['build-command.js', join(directory, 'changewell.mjs')], { cwd: project })
   // changewell.mjs has no source maps for the coverage report.
-  writeFileSync(join(directory, 'app/main.cjs'), `
-    if (${isMeasured} || (${usesPackage})(process.argv.slice(2))) require('./load-bundle.cjs').loadBundle('program.cjs').main()
-    else import('../changewell.mjs')`)
+  const contents = `import { usesPackage } from './uses-package.ts'
+    if (${isMeasured} || usesPackage(process.argv.slice(2))) require('./load-bundle.cjs').loadBundle('program.cjs').main()
+    else import('../changewell.mjs')`
+  bundle('cjs', {
+    stdin: { contents, resolveDir: join(source, 'app') },
+    external: ['*/load-bundle.cjs', '*/changewell.mjs'],
+    outfile: join(directory, 'app/main.cjs'),
+    sourcemap: false,
+  })
 }
 
 function programFiles (): string[] {
