@@ -31,4 +31,4 @@ async function rollouts (app: FastifyInstance): Promise<void> {
   runInBackground(app, alarms)
 }
 
-export default fp(rollouts, { name: 'rollouts', fastify: '5.x', dependencies: ['proposals', 'auth', 'consumers', 'problems'] })
+export default fp(rollouts, { name: 'rollouts', fastify: '5.x', dependencies: ['storage', 'raft', 'proposals', 'auth', 'consumers', 'problems'] })
