@@ -1,7 +1,7 @@
 import { isUtf8 } from 'node:buffer'
 import { StringDecoder } from 'node:string_decoder'
 import { Problem } from '../problem.ts'
-import { Slices } from '../../lib/slices.ts'
+import { Slices } from '../../lib/pacing/slices.ts'
 import { invalidUtf8Offset } from './envelope.ts'
 
 /** A text value is a JSON string. These functions convert between the value and the bytes of the text. */

@@ -1,6 +1,6 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { Server, Socket } from 'node:net'
-import { nextTurn } from '../../lib/slices.ts'
+import { nextTurn } from '../../lib/pacing/slices.ts'
 import { TurnQueue } from '../../lib/pacing/turn-queue.ts'
 import { hasParser, interceptInput, isReceivingBody, onInterceptable, type Parse } from './node-internals.ts'
 

@@ -1,5 +1,5 @@
 import type { FastifyInstance } from 'fastify'
-import { Slices } from '../../lib/slices.ts'
+import { Slices } from '../../lib/pacing/slices.ts'
 import type { ChangeType } from '../../model/types.ts'
 import { readViewHistory } from '../../storage/read/branch.ts'
 import type { ReadableDatabase } from '../../storage/read/readable-database.ts'

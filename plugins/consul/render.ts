@@ -1,4 +1,4 @@
-import { Slices } from '../../lib/slices.ts'
+import { Slices } from '../../lib/pacing/slices.ts'
 import type { Store } from '../../storage/rows/store.ts'
 import { readFlags } from './flags.ts'
 import type { Item } from './scan.ts'

@@ -1,5 +1,5 @@
 import { consumerStates, type Consumer, type ConsumerList, type ConsumerState } from '../../model/consumer.ts'
-import { Slices } from '../../lib/slices.ts'
+import { Slices } from '../../lib/pacing/slices.ts'
 import type { TenantNode } from '../../storage/rows/catalog.ts'
 import { lagMax } from './backlog.ts'
 import { ReadBudget } from './read-budget.ts'

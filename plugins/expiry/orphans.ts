@@ -1,4 +1,4 @@
-import { Slices } from '../../lib/slices.ts'
+import { Slices } from '../../lib/pacing/slices.ts'
 import type { Database } from '../../storage/database/database.ts'
 import type { Lease } from '../../storage/rows/leases.ts'
 import type { Permissions } from '../auth/rights/permissions.ts'

@@ -1,7 +1,7 @@
 import type { FastifyReply } from 'fastify'
 import type { Change, StoredChange } from '../../storage/rows/change.ts'
 import { Problem } from '../../model/problem.ts'
-import { nextTurn } from '../../lib/slices.ts'
+import { nextTurn } from '../../lib/pacing/slices.ts'
 import { FairLimit } from '../fairness/fair-limit.ts'
 import { ChunkCache } from './chunks.ts'
 import { FeedStream, type EndReason, type StreamOptions } from './stream.ts'

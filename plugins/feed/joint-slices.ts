@@ -1,4 +1,4 @@
-import { Slices } from '../../lib/slices.ts'
+import { Slices } from '../../lib/pacing/slices.ts'
 
 /**
  * Like `Slices`, but for many tasks that run at the same time. With a slice for each task, thousands of tasks would

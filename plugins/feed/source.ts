@@ -3,7 +3,7 @@ import type { Database } from '../../storage/database/database.ts'
 import { firstRevisionOf } from '../../storage/read/history-gaps.ts'
 import { matches, readHistory, readTenantFeed, type Filter, type Page } from '../../storage/read/history.ts'
 import { Problem } from '../../model/problem.ts'
-import { Slices } from '../../lib/slices.ts'
+import { Slices } from '../../lib/pacing/slices.ts'
 import type { Tail } from './tail.ts'
 
 /** The changes that a request reads: the global history with a filter, or the feed of one tenant. */

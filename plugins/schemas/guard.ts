@@ -41,7 +41,7 @@ export interface DryRunOptions {
 }
 
 /** Holds back the puts that the new schemas of a write will bind, until the outcome of this write is known. */
-interface Gate {
+interface Barrier {
   write: GuardedWrite
   /** The ids of the tenants with new schemas, by the name of the collection. */
   tenants: Map<string, Set<number>>
@@ -54,7 +54,7 @@ interface Gate {
  */
 export class SchemaGuard {
   readonly #options: SchemaGuardOptions
-  readonly #gates = new Set<Gate>()
+  readonly #barriers = new Set<Barrier>()
   readonly #waiting = new Set<GuardedWrite>()
   readonly #order: KeyOrder
   #isCaughtUp = false
@@ -75,11 +75,11 @@ export class SchemaGuard {
     const values = this.#valuesOf(write)
     if (values instanceof Problem) return write.refuse(values)
     if (values.length === 0) return write.pass(undefined, this.#isStillUnbound)
-    const gate = this.#gateOf(write, values)
-    if (gate !== undefined) return this.#waitInOrder(write, gate.opened, () => this.checkValues(write))
+    const barrier = this.#barrierOf(write, values)
+    if (barrier !== undefined) return this.#waitInOrder(write, barrier.opened, () => this.checkValues(write))
     const isStillValid = (): boolean => {
       const current = this.#valuesOf(write)
-      return !(current instanceof Problem) && this.#gateOf(write, current) === undefined &&
+      return !(current instanceof Problem) && this.#barrierOf(write, current) === undefined &&
         haveSameSchemas(values, current)
     }
     if (this.#options.checker.acceptsAtOnce(values)) return write.pass(undefined, isStillValid)
@@ -100,14 +100,14 @@ export class SchemaGuard {
     if (schemas.length === 0) return write.pass()
     let resolve!: () => void
     const opened = new Promise<void>((_resolve) => { resolve = _resolve })
-    const tenants: Gate['tenants'] = new Map()
+    const tenants: Barrier['tenants'] = new Map()
     for (const { tenant, collection } of schemas) {
       tenants.set(collection, (tenants.get(collection) ?? new Set<number>()).add(tenant.id))
     }
-    const gate = { write, tenants, opened }
-    this.#gates.add(gate)
+    const barrier = { write, tenants, opened }
+    this.#barriers.add(barrier)
     const open = (): void => {
-      this.#gates.delete(gate)
+      this.#barriers.delete(barrier)
       resolve()
     }
     if (write.draft.skipsSchemas === true) return write.pass(open)
@@ -140,7 +140,7 @@ export class SchemaGuard {
   abandon (): void {
     this.#isCaughtUp = false
     this.#catchingUp = null
-    this.#gates.clear()
+    this.#barriers.clear()
     const waiting = [...this.#waiting]
     this.#waiting.clear()
     for (const write of waiting) {
@@ -196,9 +196,9 @@ export class SchemaGuard {
     return (this.#catchingUp = catchingUp)
   }
 
-  /** Returns the values that a schema binds or that a gate holds back. */
+  /** Returns the values that a schema binds or that a barrier holds back. */
   #valuesOf ({ draft }: GuardedWrite): readonly BoundValue[] | Problem {
-    const isWanted = this.#gates.size === 0 ? undefined : this.#hasGate
+    const isWanted = this.#barriers.size === 0 ? undefined : this.#hasBarrier
     return resultOrProblem(() => boundValuesOf(this.#options.database.catalog, draft, isWanted))
   }
 
@@ -207,24 +207,24 @@ export class SchemaGuard {
     return !(values instanceof Problem) && values.length === 0
   }
 
-  readonly #hasGate = (path: readonly number[] | null, collection: string): boolean => (
-    this.#gateAt(path, collection) !== undefined)
+  readonly #hasBarrier = (path: readonly number[] | null, collection: string): boolean => (
+    this.#barrierAt(path, collection) !== undefined)
 
-  /** @param except a write does not wait for its own gate */
-  #gateAt (path: readonly number[] | null, collection: string, except?: GuardedWrite): Gate | undefined {
-    for (const gate of this.#gates) {
-      const ids = gate.write === except ? undefined : gate.tenants.get(collection)
-      if (ids !== undefined && (path === null || path.some((id) => ids.has(id)))) return gate
+  /** @param except a write does not wait for its own barrier */
+  #barrierAt (path: readonly number[] | null, collection: string, except?: GuardedWrite): Barrier | undefined {
+    for (const barrier of this.#barriers) {
+      const ids = barrier.write === except ? undefined : barrier.tenants.get(collection)
+      if (ids !== undefined && (path === null || path.some((id) => ids.has(id)))) return barrier
     }
     return undefined
   }
 
-  #gateOf (write: GuardedWrite, values: readonly BoundValue[]): Gate | undefined {
-    if (this.#gates.size === 0) return undefined
+  #barrierOf (write: GuardedWrite, values: readonly BoundValue[]): Barrier | undefined {
+    if (this.#barriers.size === 0) return undefined
     for (const { path, collection } of values) {
       // Only a value for an unknown tenant id has no path.
-      const gate = this.#gateAt(path.length === 0 ? null : path, collection, write)
-      if (gate !== undefined) return gate
+      const barrier = this.#barrierAt(path.length === 0 ? null : path, collection, write)
+      if (barrier !== undefined) return barrier
     }
     return undefined
   }

@@ -1,7 +1,7 @@
 /* Reverts, undos and promotions are planned writes: the node computes their changes, and a dry run shows them. */
 import { createHash } from 'node:crypto'
 import type { FastifyReply, FastifyRequest } from 'fastify'
-import { Slices } from '../../lib/slices.ts'
+import { Slices } from '../../lib/pacing/slices.ts'
 import { jsonArray, jsonBytesWith } from '../../model/json/raw-json.ts'
 import { validateMessage } from '../../model/names.ts'
 import { Problem, type ProblemCode } from '../../model/problem.ts'

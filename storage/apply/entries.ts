@@ -1,4 +1,4 @@
-import { nextTurn } from '../../lib/slices.ts'
+import { nextTurn } from '../../lib/pacing/slices.ts'
 import type { Command, Outcome, SingleCommand, WriteCommand } from '../../model/types.ts'
 import type { AppliedConfiguration } from '../rows/meta.ts'
 import type { Cluster } from './cluster.ts'

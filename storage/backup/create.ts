@@ -1,7 +1,7 @@
 import { firstClusterVersion } from '../../model/cluster-version.ts'
 import { Problem } from '../../model/problem.ts'
 import { readU64 } from '../../lib/binary.ts'
-import { Slices } from '../../lib/slices.ts'
+import { Slices } from '../../lib/pacing/slices.ts'
 import { Catalog, toTenant, type TenantNode, type TenantRow } from '../rows/catalog.ts'
 import type { Range, View } from '../rows/store.ts'
 import { readViewHistory, type ViewHistory } from '../read/branch.ts'

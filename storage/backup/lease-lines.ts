@@ -1,5 +1,5 @@
 import type { LeaseGrant } from '../../model/types.ts'
-import { Slices } from '../../lib/slices.ts'
+import { Slices } from '../../lib/pacing/slices.ts'
 import { readLeases } from '../read/expiry.ts'
 import { encodeLease, leaseRowKey } from '../rows/leases.ts'
 import type { Batch, View } from '../rows/store.ts'

@@ -1,5 +1,5 @@
 import type { ProposalContent, ProposalRecord } from '../../model/proposal-record.ts'
-import { Slices } from '../../lib/slices.ts'
+import { Slices } from '../../lib/pacing/slices.ts'
 import { readProposals } from '../read/proposals.ts'
 import { proposalContentKey, proposalCountersKey, proposalRecordKey, type ProposalCounters } from '../rows/proposals.ts'
 import type { Batch, View } from '../rows/store.ts'

@@ -1,5 +1,5 @@
 import type { ProposalContent, ProposedChange } from '../../model/proposal-record.ts'
-import { Slices } from '../../lib/slices.ts'
+import { Slices } from '../../lib/pacing/slices.ts'
 import type { Compare } from '../../model/types.ts'
 import { isAsExpected, type Catalog } from '../rows/catalog.ts'
 import { readNewestEffectiveValue, sourcesOf, type CachedDatabase } from '../read/inheritance.ts'

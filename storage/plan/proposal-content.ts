@@ -1,7 +1,7 @@
 import { decodeCollectionUpdate, encodeCollectionUpdate } from '../../model/collection-update.ts'
 import { Problem } from '../../model/problem.ts'
 import { proposalLimits as limits, type ProposalContent, type ProposedChange } from '../../model/proposal-record.ts'
-import { Slices } from '../../lib/slices.ts'
+import { Slices } from '../../lib/pacing/slices.ts'
 import type { Compare, ExpectedCollection, Operation, WriteDraft } from '../../model/types.ts'
 import { expectedCollection, type Catalog, type CollectionRow, type TenantNode } from '../rows/catalog.ts'
 import { readNewestEffectiveValue, sourcesOf, type CachedDatabase } from '../read/inheritance.ts'

@@ -1,5 +1,5 @@
 import type { ProposalContent, ProposedChange } from '../../model/proposal-record.ts'
-import { Slices } from '../../lib/slices.ts'
+import { Slices } from '../../lib/pacing/slices.ts'
 import type { TenantNode } from '../rows/catalog.ts'
 import { isSourceOf, sourcesOf } from '../rows/sources.ts'
 import type { CachedDatabase } from '../read/inheritance.ts'

@@ -1,6 +1,6 @@
 import { isDecimal } from '../../model/names.ts'
 import { Problem } from '../../model/problem.ts'
-import { Slices } from '../../lib/slices.ts'
+import { Slices } from '../../lib/pacing/slices.ts'
 import type { CollectionIds, ExpectedTenantName, StoredValue } from '../../model/types.ts'
 import { idsOf, type CollectionRow, type TenantNode } from '../rows/catalog.ts'
 import { revisionOfKey, versionKeyName } from '../rows/keys.ts'

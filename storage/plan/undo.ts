@@ -1,6 +1,6 @@
 /* Takes back one atomic write, and leaves all other data alone (docs/decisions/0132). */
 import { Problem } from '../../model/problem.ts'
-import { Slices } from '../../lib/slices.ts'
+import { Slices } from '../../lib/pacing/slices.ts'
 import type { Authored, ExpectedCollection, ExpectedTenantName } from '../../model/types.ts'
 import {
   expectedCollection, idsOf, rowOf, type Catalog, type CollectionRow, type SchemaRow, type TenantNode,

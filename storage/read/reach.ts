@@ -1,5 +1,5 @@
 import { Problem } from '../../model/problem.ts'
-import { Slices } from '../../lib/slices.ts'
+import { Slices } from '../../lib/pacing/slices.ts'
 import type { Catalog, CollectionRow, TenantNode } from '../rows/catalog.ts'
 import { isSourceOf } from '../rows/sources.ts'
 import { canReadAt, readValueAt, type CachedDatabase } from './inheritance.ts'

@@ -1,5 +1,5 @@
 import { test } from 'tap'
-import { nextTurn } from '../../lib/slices.ts'
+import { nextTurn } from '../../lib/pacing/slices.ts'
 import { convertToNewCluster } from '../support/convert-to-new-cluster.ts'
 import { matches } from '../support/matches.ts'
 import { startNode } from '../support/node.ts'

@@ -1,4 +1,4 @@
-import { Slices } from '../../../lib/slices.ts'
+import { Slices } from '../../../lib/pacing/slices.ts'
 
 /**
  * A JSON value that can be changed. A string is valid JSON text without white space between tokens. Only the arrays and

@@ -1,7 +1,7 @@
 import type { ServerResponse } from 'node:http'
 import type { Readable } from 'node:stream'
 import { Problem } from '../../../model/problem.ts'
-import { Slices } from '../../../lib/slices.ts'
+import { Slices } from '../../../lib/pacing/slices.ts'
 import type { Outcome } from '../../../model/types.ts'
 import type { RenderedProblem } from '../../http/problems/render.ts'
 import { objectBytes } from '../../fairness/bodies.ts'

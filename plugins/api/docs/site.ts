@@ -1,5 +1,5 @@
 import type { FastifyInstance, FastifySchema, RouteOptions } from 'fastify'
-import { nextTurn, Slices } from '../../../lib/slices.ts'
+import { nextTurn, Slices } from '../../../lib/pacing/slices.ts'
 import { applyLimits } from './apply-limits.ts'
 import { finishDocument, type Document } from './document.ts'
 import type { ExplainedError } from './errors-page.ts'

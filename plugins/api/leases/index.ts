@@ -7,7 +7,7 @@ import { leaseDescriptionCharactersMax, leaseKeysMax, leasesMax, leaseTtlSeconds
 import { validateMessage } from '../../../model/names.ts'
 import { Problem } from '../../../model/problem.ts'
 import { Type } from '../../../lib/schema-type.ts'
-import { Slices } from '../../../lib/slices.ts'
+import { Slices } from '../../../lib/pacing/slices.ts'
 import type { Outcome, CommandDraft } from '../../../model/types.ts'
 import { collectionNames } from '../../../storage/rows/catalog.ts'
 import { isHeldBy, type Lease } from '../../../storage/rows/leases.ts'

@@ -4,7 +4,7 @@ import {
   approvalOf, writeOf, type NewProposal, type ProposalContent, type ProposalEvent, type ProposalRecord,
 } from '../../../model/proposal-record.ts'
 import type { Stage } from '../../../model/rollout.ts'
-import { Slices } from '../../../lib/slices.ts'
+import { Slices } from '../../../lib/pacing/slices.ts'
 import { referenceTo } from '../../http/references.ts'
 import { pauseCauseOf } from '../../proposals/causes.ts'
 import { expiryOf } from '../../proposals/keeper.ts'

@@ -1,5 +1,5 @@
 import { setImmediate } from 'node:timers/promises'
-import { nextTurn } from '../../../lib/slices.ts'
+import { nextTurn } from '../../../lib/pacing/slices.ts'
 import { EnvelopeParser, type EnvelopeLimits } from '../../../model/json/envelope.ts'
 
 /** Parsing this many bytes takes up to 10 ms, if they consist of tiny values. */

@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto'
 import { addTimestamp, encodeOwnCommand } from '../../../model/command.ts'
 import { Problem } from '../../../model/problem.ts'
-import { nextTurn } from '../../../lib/slices.ts'
+import { nextTurn } from '../../../lib/pacing/slices.ts'
 import type { CommandDraft } from '../../../model/types.ts'
 import type { Database } from '../../../storage/database/database.ts'
 import {
