@@ -1,5 +1,6 @@
 /* Decides which changes of a proposal each stage writes into which rings. */
 import { randomBytes } from 'node:crypto'
+import { parentOf } from '../../model/names.ts'
 import { Problem } from '../../model/problem.ts'
 import type { ProposalContent, ProposedChange } from '../../model/proposal-record.ts'
 import { rolloutLimits, type Rollout, type Stage, type StageRequest } from '../../model/rollout.ts'
@@ -136,10 +137,6 @@ function lastPuts ({ changes }: ProposalContent): Map<string, ProposedChange[]> 
     else byTenant.set(change.tenant, [change])
   }
   return byTenant
-}
-
-function parentOf (ring: string): string {
-  return ring.slice(0, ring.lastIndexOf('/'))
 }
 
 function invalid (member: string, reason: string): Problem {

@@ -2,6 +2,7 @@ import { Problem } from '../../model/problem.ts'
 import type { Violations } from '../../model/schema-violation.ts'
 import type { WriteDraft } from '../../model/types.ts'
 import type { Database } from '../../storage/database/database.ts'
+import { CatchUp } from '../raft/requests/catch-up.ts'
 import { boundValuesOf, haveSameSchemas, type BoundValue } from './bindings.ts'
 import type { SchemaChecker } from './checker.ts'
 import { assertExistingValues, newSchemasOf, type NewSchema } from './existing-values.ts'
@@ -57,8 +58,7 @@ export class SchemaGuard {
   readonly #barriers = new Set<Barrier>()
   readonly #waiting = new Set<GuardedWrite>()
   readonly #order: KeyOrder
-  #isCaughtUp = false
-  #catchingUp: Promise<void> | null = null
+  #catchUp = new CatchUp()
 
   constructor (options: SchemaGuardOptions) {
     this.#options = options
@@ -66,8 +66,9 @@ export class SchemaGuard {
   }
 
   checkValues (write: GuardedWrite): void {
-    if (!this.#isCaughtUp) {
-      return this.#wait(write, this.#catchUp(), () => this.checkValues(write), () => write.refuse(null))
+    if (!this.#catchUp.isDone) {
+      const caughtUp = this.#catchUp.run(this.#options.catchUp)
+      return this.#wait(write, caughtUp, () => this.checkValues(write), () => write.refuse(null))
     }
     if (write.draft.skipsSchemas === true) return write.pass()
     const earlier = this.#order.earlierThan(write.draft)
@@ -138,8 +139,7 @@ export class SchemaGuard {
 
   /** Refuses all waiting writes, because this node is no longer the leader or shuts down. */
   abandon (): void {
-    this.#isCaughtUp = false
-    this.#catchingUp = null
+    this.#catchUp = new CatchUp()
     this.#barriers.clear()
     const waiting = [...this.#waiting]
     this.#waiting.clear()
@@ -184,16 +184,6 @@ export class SchemaGuard {
     if (renamed !== undefined) return write.refuse(new Problem('TENANT_RENAMED', { tenant: renamed.id }))
     onRefused(error)
     write.refuse(error)
-  }
-
-  #catchUp (): Promise<void> {
-    if (this.#catchingUp !== null) return this.#catchingUp
-    const catchingUp = this.#options.catchUp().then(() => {
-      if (this.#catchingUp === catchingUp) this.#isCaughtUp = true
-    }).finally(() => {
-      if (this.#catchingUp === catchingUp) this.#catchingUp = null
-    })
-    return (this.#catchingUp = catchingUp)
   }
 
   /** Returns the values that a schema binds or that a barrier holds back. */

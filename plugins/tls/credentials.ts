@@ -1,6 +1,6 @@
 import { constants, type X509Certificate } from 'node:crypto'
-import { stat } from 'node:fs/promises'
 import type { SecureContextOptions, SecureVersion, Server } from 'node:tls'
+import { FileChanges } from '../../lib/disk/file-changes.ts'
 import { loadBundle, type Bundle, type BundleFiles } from './bundle.ts'
 import type { ReconnectQueue } from '../connections/reconnect-queue.ts'
 import { scheduleHandshakes } from '../connections/schedule-handshakes.ts'
@@ -51,9 +51,7 @@ export class Credentials {
   readonly #servers = new Set<Server>()
   readonly #listeners = new Set<() => void>()
   #bundle: Bundle | null = null
-  /** File versions at the last load and the last poll. */
-  #loadedVersion = ''
-  #polledVersion = ''
+  readonly #changes = new FileChanges()
 
   constructor ({ use, files, minVersion }: CredentialsOptions) {
     this.use = use
@@ -120,8 +118,7 @@ export class Credentials {
 
   /** Loads the files, even if they did not change. */
   async load (): Promise<LoadResult> {
-    // Determine the version first. If the files change while they are read, the next poll then detects the change.
-    this.#loadedVersion = this.#polledVersion = await this.#version()
+    await this.#changes.markLoaded(this.paths)
     const { bundle, faults } = await loadBundle(this.#files)
     if (bundle === null) return { result: 'refused', faults }
     const handshakeFaults = await testHandshake(this.#files, bundle, this.#optionsOf(bundle))
@@ -136,27 +133,7 @@ export class Credentials {
     return { result: 'loaded' }
   }
 
-  /**
-   * Loads changed files as soon as two consecutive polls find the same versions. Until then, a program may still be
-   * writing to the files.
-   */
   async poll (): Promise<LoadResult> {
-    const version = await this.#version()
-    const isStable = version === this.#polledVersion
-    this.#polledVersion = version
-    return isStable && version !== this.#loadedVersion ? this.load() : { result: 'unchanged' }
-  }
-
-  /** Returns a text that identifies the current versions of the files. */
-  async #version (): Promise<string> {
-    const versions = await Promise.all(this.paths.map(async (path) => {
-      try {
-        const { ino, size, mtimeNs, ctimeNs } = await stat(path, { bigint: true })
-        return `${ino} ${size} ${mtimeNs} ${ctimeNs}`
-      } catch (error) {
-        return String((error as NodeJS.ErrnoException).code)
-      }
-    }))
-    return versions.join(', ')
+    return await this.#changes.poll(this.paths) ? this.load() : { result: 'unchanged' }
   }
 }

@@ -5,6 +5,7 @@ import { Problem } from '../../model/problem.ts'
 import { receiptRequestKey } from '../../model/receipt.ts'
 import type { Webhook, WriteCommand } from '../../model/types.ts'
 import { FairLimit } from '../fairness/fair-limit.ts'
+import { CatchUp } from '../raft/requests/catch-up.ts'
 import { callHook, type Verdict } from './call.ts'
 import { inputFor, renderPayload } from './payload.ts'
 
@@ -59,9 +60,7 @@ export class HookValidator {
   /** Size of the payloads of all pending calls. */
   readonly #bytes: FairLimit
   #sweep: NodeJS.Timeout | null = null
-  #isCaughtUp = false
-  /** The pending call of `catchUp`, shared by all waiting writes. */
-  #catchingUp: Promise<void> | null = null
+  #catchUp = new CatchUp()
 
   constructor (options: HookValidatorOptions) {
     this.#options = options
@@ -74,8 +73,8 @@ export class HookValidator {
   }
 
   validate (write: PendingWrite): void {
-    if (this.#isCaughtUp && this.#hasNoHooks()) return write.pass(undefined, this.#hasNoHooks)
-    const payloads = this.#isCaughtUp ? this.#payloadsFor(write) : null
+    if (this.#catchUp.isDone && this.#hasNoHooks()) return write.pass(undefined, this.#hasNoHooks)
+    const payloads = this.#catchUp.isDone ? this.#payloadsFor(write) : null
     if (payloads?.size === 0) return write.pass(undefined, () => this.#confirm(payloads, write))
     void this.#callHooks(write, payloads)
   }
@@ -98,8 +97,7 @@ export class HookValidator {
 
   /** Refuses all pending writes, because this node is no longer the leader or shuts down. */
   abandon (): void {
-    this.#isCaughtUp = false
-    this.#catchingUp = null
+    this.#catchUp = new CatchUp()
     for (const refuse of this.#pending.values()) refuse(null)
   }
 
@@ -158,18 +156,6 @@ export class HookValidator {
     return true
   }
 
-  /** Waits until this leader has applied all earlier changes, because they may change the list of hooks. */
-  #catchUp (): Promise<void> {
-    if (this.#catchingUp !== null) return this.#catchingUp
-    const catchingUp = this.#options.catchUp().then(() => {
-      if (this.#catchingUp === catchingUp) this.#isCaughtUp = true
-    }).finally(() => {
-      if (this.#catchingUp === catchingUp) this.#catchingUp = null
-    })
-    this.#catchingUp = catchingUp
-    return catchingUp
-  }
-
   /** @param known the payloads, or null if this leader has to catch up first */
   async #callHooks (write: PendingWrite, known: Map<Webhook, Buffer> | null): Promise<void> {
     const { draft, requestId } = write
@@ -188,7 +174,8 @@ export class HookValidator {
     const refuse = (problem: Problem | null): void => settle(() => write.refuse(problem))
     this.#pending.set(write, refuse)
     this.#sweep ??= setInterval(() => this.#refuseUnwanted(), sweepMs).unref()
-    if (known === null && !await this.#catchUp().then(() => true, () => false)) return refuse(null)
+    const isCaughtUp = known !== null || await this.#catchUp.run(this.#options.catchUp).then(() => true, () => false)
+    if (!isCaughtUp) return refuse(null)
     if (isSettled) return
     const payloads = known ?? this.#payloadsFor(write)
     const passUnlessChanged = (): void => write.pass(undefined, () => this.#confirm(payloads, write))

@@ -20,6 +20,7 @@ const folders = {
 
 /** Files whose subject is another program, a package or an older release. */
 const ecosystem = {
+  'clients/go/test': ['koanf'],
   'clients/node/test': ['expiry', 'package', 'reference'],
   'test/app': ['package'],
   'test/consul': ['differential', 'programs'],

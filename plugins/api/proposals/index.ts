@@ -14,6 +14,7 @@ import { decide, findProposal, type Decision } from '../../proposals/act.ts'
 import { authorRefusal } from '../../proposals/author.ts'
 import { renew } from '../../proposals/renew.ts'
 import { consumersOfRings } from '../../proposals/rollouts/verdict.ts'
+import { jsonBytesWith } from '../../../model/json/raw-json.ts'
 import { effectsRoute } from './effects.ts'
 import { listRoutes } from './lists.ts'
 import { acceptSubmission, renderChanges, renderEvent, renderProposal } from './render.ts'
@@ -71,7 +72,7 @@ async function proposalRoutes (instance: FastifyInstance): Promise<void> {
       skipsSchemas: content.skipsSchemas,
       events: record.events.map((event) => renderEvent(request, record, event)),
     }
-    return sendJson(reply, Buffer.from(`${JSON.stringify(fields).slice(0, -1)},"changes":${await renderChanges(record, content)}}`))
+    return sendJson(reply, jsonBytesWith(fields, { changes: await renderChanges(record, content) }))
   })
 
   effectsRoute(instance)

@@ -1,5 +1,6 @@
 import type { FastifyReply, FastifyRequest } from 'fastify'
 import type { Static } from 'typebox'
+import { jsonWith } from '../../../model/json/raw-json.ts'
 import {
   approvalOf, writeOf, type NewProposal, type ProposalContent, type ProposalEvent, type ProposalRecord,
 } from '../../../model/proposal-record.ts'
@@ -90,8 +91,7 @@ export async function renderChanges ({ rollout }: ProposalRecord, content: Propo
   for (const change of content.changes) {
     if (slices.isOver) await slices.next()
     const { inherited, before, data, continues, keepsExpiry, ...names } = change
-    const values = Object.entries({ inherited, before, data }).map(([name, text]) => text === undefined ? '' : `,"${name}":${text}`)
-    texts.push(`${JSON.stringify({ ...names, staged: staged?.has(change) }).slice(0, -1)}${values.join('')}}`)
+    texts.push(jsonWith({ ...names, staged: staged?.has(change) }, { inherited, before, data }))
   }
   return `[${texts.join()}]`
 }

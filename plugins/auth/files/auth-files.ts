@@ -1,6 +1,7 @@
 import { hash } from 'node:crypto'
-import { readFile, stat } from 'node:fs/promises'
+import { readFile } from 'node:fs/promises'
 import type { FastifyBaseLogger } from 'fastify'
+import { FileChanges } from '../../../lib/disk/file-changes.ts'
 import { encodingFault, linesOf, type Fault, type Parsed } from './parsing.ts'
 import { parseHtpasswd, type Hashes } from './password-file.ts'
 import { defaultPolicy, parsePolicy, type Policy } from './policy-file.ts'
@@ -156,10 +157,7 @@ interface WatchedFileOptions<Value> {
 
 type LoadResult = { result: 'unchanged' | 'loaded' } | { result: 'refused', lines: string[] }
 
-/**
- * A file that is reloaded when it changes. An invalid file does not replace the last valid version. The file is polled,
- * because `fs.watch` reports no change when a symbolic link in the path is replaced, as Kubernetes does for secrets.
- */
+/** A file that is reloaded when it changes. An invalid file does not replace the last valid version. */
 class WatchedFile<Value> {
   readonly contents: string
   readonly setting: string
@@ -168,8 +166,7 @@ class WatchedFile<Value> {
   readonly #logger: FastifyBaseLogger
   #value: Value
   #text: string | null = null
-  #loadedVersion = ''
-  #polledVersion = ''
+  readonly #changes = new FileChanges()
 
   constructor ({ contents, setting, path, parse, initialValue, logger }: WatchedFileOptions<Value>) {
     this.contents = contents
@@ -196,9 +193,7 @@ class WatchedFile<Value> {
   /** Loads the file, even if it did not change. */
   async load (): Promise<LoadResult> {
     if (!this.isConfigured) return { result: 'unchanged' }
-    // Determine the version of the file before reading it. If the file changes during the read, the next poll then
-    // detects the change.
-    this.#loadedVersion = this.#polledVersion = await versionOf(this.path)
+    await this.#changes.markLoaded([this.path])
     let text: string
     try {
       const bytes = await readFile(this.path)
@@ -219,29 +214,11 @@ class WatchedFile<Value> {
     return { result: 'loaded' }
   }
 
-  /**
-   * Loads a changed file only after two consecutive polls find the same version, because a program may still be writing
-   * to the file.
-   */
   async poll (): Promise<LoadResult> {
-    if (!this.isConfigured) return { result: 'unchanged' }
-    const version = await versionOf(this.path)
-    const isStable = version === this.#polledVersion
-    this.#polledVersion = version
-    return isStable && version !== this.#loadedVersion ? this.load() : { result: 'unchanged' }
+    return this.isConfigured && await this.#changes.poll([this.path]) ? this.load() : { result: 'unchanged' }
   }
 
   #line ({ line, reason }: Fault): string {
     return `${this.path}${line === 0 ? '' : `:${line}`}: ${reason}.`
-  }
-}
-
-/** Returns a text that identifies the current version of the file. */
-async function versionOf (path: string): Promise<string> {
-  try {
-    const { ino, size, mtimeNs, ctimeNs } = await stat(path, { bigint: true })
-    return `${ino} ${size} ${mtimeNs} ${ctimeNs}`
-  } catch (error) {
-    return String((error as NodeJS.ErrnoException).code)
   }
 }

@@ -93,11 +93,6 @@ export function writeMessage (message: Message, target: Buffer, at: number): num
   return output.at
 }
 
-export function encodeMessage (message: Message): Buffer {
-  const target = Buffer.allocUnsafe(messageBytesMax(message))
-  return target.subarray(0, writeMessage(message, target, 0))
-}
-
 /**
  * The data of each entry is a view of the message buffer. Entries stay in memory for a long time, so a small message in
  * a large buffer is copied first. Otherwise, the entries of the message would keep the whole buffer in memory.

@@ -3,10 +3,10 @@ import t from 'tap'
 import type { Append } from '../../../plugins/raft/core/messages.ts'
 import { BinaryReader, BinaryWriter } from '../../../lib/binary.ts'
 import {
-  decodeMessage, encodeMessage, messageBytesMax, readConfiguration, writeConfiguration, writeMessage,
+  decodeMessage, messageBytesMax, readConfiguration, writeConfiguration, writeMessage,
 } from '../../../plugins/raft/transport/codec.ts'
 import fc from '../../support/fast-check.ts'
-import { anyMessage, configuration, messages } from './messages.ts'
+import { anyMessage, configuration, encodeMessage, messages } from './messages.ts'
 
 for (const [type, message] of Object.entries(messages)) {
   t.test(`encodes and decodes ${type}`, async (t) => {

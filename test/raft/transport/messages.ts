@@ -1,3 +1,4 @@
+import { messageBytesMax, writeMessage } from '../../../plugins/raft/transport/codec.ts'
 import type { Configuration, Message, NodeId } from '../../../plugins/raft/core/index.ts'
 import fc from '../../support/fast-check.ts'
 
@@ -73,4 +74,9 @@ function voteResponse (type: 'vote-response' | 'pre-vote-response'): fc.Arbitrar
     fc.record({ type: fc.constant(type), ...envelope, reject }),
     fc.record({ type: fc.constant(type), ...envelope, reject, committed: fc.record({ index, term }) })
   )
+}
+
+export function encodeMessage (message: Message): Buffer {
+  const target = Buffer.allocUnsafe(messageBytesMax(message))
+  return target.subarray(0, writeMessage(message, target, 0))
 }

@@ -1,11 +1,11 @@
 import t, { type Test } from 'tap'
 import { get } from 'node:http'
 import { once } from 'node:events'
-import { encodeMessage } from '../../../plugins/raft/transport/codec.ts'
 import { frameKinds } from '../../../plugins/raft/transport/frames.ts'
 import type { TransportOptions } from '../../../plugins/raft/transport/index.ts'
 import { matches } from '../../support/matches.ts'
 import { waitFor } from '../../support/wait-for.ts'
+import { encodeMessage } from './messages.ts'
 import { a, b, c, commits, connectAll, encodeFrame, heartbeat, RawPeer, startNodes, type TestNode } from './node.ts'
 
 /** Starts two connected nodes. `assertPeerUnaffected` checks that messages from the second node still arrive. */
