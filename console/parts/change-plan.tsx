@@ -59,6 +59,30 @@ export class OutdatedPlanError extends Error {
   }
 }
 
+/** A validation hook can reject a preview only because of its message, so the user must be able to enter one. */
+function isFromHook (error: Error | undefined): boolean {
+  return error instanceof ApiError && error.code === 'WRITE_REJECTED'
+}
+
+interface PreviewFailureProps {
+  error: Error | undefined
+  message: string | undefined
+  onRetry: (fields: Submission) => void
+}
+
+/** Shows why there is no preview, or nothing. */
+export function PreviewFailure ({ error, message, onRetry }: PreviewFailureProps) {
+  const { onSubmit } = useSubmit(onRetry)
+  if (!isFromHook(error)) return <Failure error={error} />
+  return (
+    <form class='panel plan' onSubmit={onSubmit}>
+      <Failure error={error} />
+      <label>Message<input name='message' defaultValue={message} autocomplete='off' /></label>
+      <div class='actions'><button class='primary'>Preview with this message</button></div>
+    </form>
+  )
+}
+
 interface Props {
   changes: readonly PlannedChange[]
   warnings?: readonly string[]
@@ -66,6 +90,8 @@ interface Props {
   label: string
   /** The highest role of the caller for these changes */
   role: Role
+  /** The message that the preview was made with */
+  message?: string | undefined
   /** The reason why the changes cannot be made */
   refusal?: Error | undefined
   /** The checks that the preview lacks, because the caller may not make the changes */
@@ -85,9 +111,9 @@ const reachesMax = 20
 
 /** Shows changes before they are made or proposed. */
 export function ChangePlan (props: Props) {
-  const { changes, warnings = [], label, role, refusal, skippedChecks, onConfirm, onCancel } = props
+  const { changes, warnings = [], label, role, message, refusal, skippedChecks, onConfirm, onCancel } = props
   const { onSubmit, isBusy, error } = useSubmit(onConfirm)
-  const isPossible = changes.length > 0 && role !== 'read' && refusal === undefined
+  const isPossible = changes.length > 0 && role !== 'read' && (refusal === undefined || isFromHook(refusal))
   const stagedTenant = changes.find(({ type }) => type === 'put')?.tenant
   const deletions = changes.filter(isDeletion)
   // The list is limited, and must not hide the deletions.
@@ -109,9 +135,9 @@ export function ChangePlan (props: Props) {
       ))}
       {changes.length > shownMax && <p class='muted'>and {numberText(changes.length - shownMax)} more</p>}
       {keysByCollection(changes).slice(0, reachesMax).map((place) => <Reach key={placeOf(place)} {...place} />)}
-      <Failure error={refusal ?? error} />
+      <Failure error={isPossible ? error ?? refusal : refusal ?? error} />
       {isPossible
-        ? <Submit label={label} mayWrite={role === 'write'} stagedTenant={stagedTenant} isDisabled={isBusy} onCancel={onCancel} />
+        ? <Submit label={label} mayWrite={role === 'write'} stagedTenant={stagedTenant} message={message} isDisabled={isBusy} onCancel={onCancel} />
         : <div class='actions'><button type='button' onClick={onCancel}>Cancel</button></div>}
     </form>
   )

@@ -5,8 +5,7 @@ import { url } from '../api/call.ts'
 import { roleOf, useCaller } from '../api/caller.ts'
 import { dryRunOf, isSubmitted, type Submission } from '../api/submission.ts'
 import type { Written } from '../api/written.ts'
-import { ChangePlan, confirmPlan, readPlan, warningsOf } from './change-plan.tsx'
-import { Failure } from './notice.tsx'
+import { ChangePlan, confirmPlan, PreviewFailure, readPlan, warningsOf } from './change-plan.tsx'
 import { openSubmitted } from './submit.tsx'
 
 interface Props {
@@ -20,16 +19,20 @@ interface Props {
   onCancel: () => void
 }
 
+type Target = { revision: number } | { at: string }
+
 /** Reverts a tenant, a collection or a key to an earlier revision, after a preview. */
 export function Revert ({ tenant, collection, name, revision, onDone, onCancel }: Props) {
   const [plan, setPlan] = useState<Plan<string>>()
   const [error, setError] = useState<Error>()
+  const [retry, setRetry] = useState<Submission>({})
+  const [chosen, setChosen] = useState<Target | undefined>(revision === undefined ? undefined : { revision })
   const role = roleOf(useCaller(), tenant)
   const address = url`tenants/${tenant}/revert`
   const scope = { collection, key: name }
-  const preview = (target: { revision: number } | { at: string }): Promise<void> => (
-    readPlan<Plan<string>>(address, { ...scope, ...target, ...dryRunOf(role) }).then(setPlan))
-  useEffect(() => { if (revision !== undefined) preview({ revision }).catch(setError) }, [])
+  const preview = (target: Target): Promise<void> => (
+    readPlan<Plan<string>>(address, { ...scope, ...target, ...retry, ...dryRunOf(role) }).then(setPlan))
+  useEffect(() => { if (chosen !== undefined) preview(chosen).catch(setError) }, [chosen, retry])
 
   if (plan !== undefined) {
     const target = { revision: plan.from }
@@ -42,7 +45,7 @@ export function Revert ({ tenant, collection, name, revision, onDone, onCancel }
     return (
       <ChangePlan
         label={`Revert to revision ${plan.from}`} role={role} changes={plan.changes} warnings={warningsOf(plan)}
-        onConfirm={confirm} onCancel={onCancel}
+        message={retry.message} onConfirm={confirm} onCancel={onCancel}
       />
     )
   }
@@ -50,17 +53,19 @@ export function Revert ({ tenant, collection, name, revision, onDone, onCancel }
     event.preventDefault()
     const time = String(new FormData(event.currentTarget as HTMLFormElement).get('time'))
     const instants = instantsOf(Date.parse(`${time}Z`))
-    if (instants.length === 1) preview({ at: instants[0]!.toISOString() }).catch(setError)
+    if (instants.length === 1) setChosen({ at: instants[0]!.toISOString() })
     else setError(new Error('A change of the clocks has skipped or repeated this time. Choose another time, or a change in the history.'))
   }
   return (
-    <form class='panel plan' onSubmit={onSubmit}>
-      <Failure error={error} />
-      {revision === undefined && <label>Time to revert to<input type='datetime-local' name='time' step='1' required /></label>}
-      <div class='actions'>
-        {revision === undefined && <button class='primary'>Preview</button>}
-        <button type='button' onClick={onCancel}>Cancel</button>
-      </div>
-    </form>
+    <>
+      <PreviewFailure error={error} message={retry.message} onRetry={setRetry} />
+      <form class='panel plan' onSubmit={onSubmit}>
+        {revision === undefined && <label>Time to revert to<input type='datetime-local' name='time' step='1' required /></label>}
+        <div class='actions'>
+          {revision === undefined && <button class='primary'>Preview</button>}
+          <button type='button' onClick={onCancel}>Cancel</button>
+        </div>
+      </form>
+    </>
   )
 }

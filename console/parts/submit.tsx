@@ -15,6 +15,8 @@ interface Props {
   mayWrite: boolean
   /** The tenant whose rings can test the change. Rings cannot test a deletion. */
   stagedTenant?: string | undefined
+  /** The first text of the message field */
+  message?: string | undefined
   /** Offers only a preview for now. */
   needsPreview?: boolean
   isDisabled: boolean
@@ -23,7 +25,8 @@ interface Props {
 }
 
 /** The message, the stages and the buttons. `useSubmit` reads them. */
-export function Submit ({ label, mayWrite, stagedTenant, needsPreview, isDisabled, hasFocus, onCancel }: Props) {
+export function Submit (props: Props) {
+  const { label, mayWrite, stagedTenant, message, needsPreview, isDisabled, hasFocus, onCancel } = props
   // A proposal needs an author.
   const offersBoth = useCaller().identity !== null && mayWrite && !needsPreview
   const [stages, setStages] = useState('')
@@ -32,7 +35,7 @@ export function Submit ({ label, mayWrite, stagedTenant, needsPreview, isDisable
   return (
     <div class='submit'>
       <div class='fields'>
-        <label>Message (optional)<input name='message' placeholder='Reason for the change' autocomplete='off' /></label>
+        <label>Message (optional)<input name='message' defaultValue={message} placeholder='Reason for the change' autocomplete='off' /></label>
         {stagedTenant !== undefined && <StagesField tenant={stagedTenant} onChange={setStages} />}
       </div>
       <div class='actions'>

@@ -3,8 +3,7 @@ import type { Undo as Plan } from '../../presentation/responses.ts'
 import { url, type ApiError } from '../api/call.ts'
 import type { Role } from '../api/caller.ts'
 import { dryRunOf, isSubmitted, type Submission } from '../api/submission.ts'
-import { ChangePlan, confirmPlan, readPlan, warningsOf } from './change-plan.tsx'
-import { Failure } from './notice.tsx'
+import { ChangePlan, confirmPlan, PreviewFailure, readPlan, warningsOf } from './change-plan.tsx'
 import { openSubmitted } from './submit.tsx'
 
 interface Props {
@@ -19,20 +18,21 @@ interface Props {
 export function Undo ({ revision, onDone, onCancel }: Props) {
   const [plan, setPlan] = useState<Plan<string> & { role: Role }>()
   const [error, setError] = useState<Error>()
+  const [retry, setRetry] = useState<Submission>({})
   const address = url`changes/${revision}/undo`
   const previewAs = async (role: Role): Promise<void> => {
-    setPlan({ ...await readPlan<Plan<string>>(address, dryRunOf(role)), role })
+    setPlan({ ...await readPlan<Plan<string>>(address, { ...retry, ...dryRunOf(role) }), role })
   }
   // The undo of an approved proposal needs no `write`, so only the node knows whether a second person is necessary.
   const preview = (): Promise<void> => previewAs('write').catch((reason: ApiError) => {
     if (reason.code !== 'FORBIDDEN') throw reason
     return previewAs('propose')
   })
-  useEffect(() => { preview().catch(setError) }, [])
+  useEffect(() => { preview().catch(setError) }, [retry])
   if (plan === undefined) {
     return (
       <div class='panel plan'>
-        <Failure error={error} />
+        <PreviewFailure error={error} message={retry.message} onRetry={setRetry} />
         <div class='actions'><button onClick={onCancel}>Cancel</button></div>
       </div>
     )
@@ -43,6 +43,9 @@ export function Undo ({ revision, onDone, onCancel }: Props) {
     else onDone(result.revision)
   }
   return (
-    <ChangePlan label='Undo the write' role={plan.role} changes={plan.changes} warnings={warningsOf(plan)} onConfirm={confirm} onCancel={onCancel} />
+    <ChangePlan
+      label='Undo the write' role={plan.role} changes={plan.changes} warnings={warningsOf(plan)}
+      message={retry.message} onConfirm={confirm} onCancel={onCancel}
+    />
   )
 }

@@ -4,6 +4,7 @@ import { files } from '../auth/files.ts'
 import { startNodeProcess } from '../support/node-process.ts'
 import { without } from '../support/requirements.ts'
 import { waitFor } from '../support/wait-for.ts'
+import { pass, refuse, startHook } from '../webhooks/hook.ts'
 import { checkout, fill, send, valuesOf } from './data.ts'
 import { addConsole, changedLines, openPage } from './page.ts'
 
@@ -108,4 +109,51 @@ test('reverts a whole write from a change inside it, and announces the deletions
   await send(url, 'PUT', 'tenants/acme', { name: 'globex' })
   await page.goto(`${url}/#/changes/6`)
   t.strictSame(await changedLines(page), ['-4', '+6'], 'a rename does not hide the previous value')
+})
+
+test('takes a message after a validation hook has rejected a preview', { skip }, async (t) => {
+  const { url } = await startNodeProcess(t)
+  await fill(url)
+  await send(url, 'PUT', checkout, { data: 4 })
+  await send(url, 'POST', 'tenants', { name: 'staging' })
+  await send(url, 'POST', 'tenants/staging/collections', { name: 'settings' })
+  await send(url, 'PUT', 'tenants/staging/collections/settings/keys/checkout', { data: 7 })
+  const hook = await startHook(t, (response, call) => (
+    call.body.then[0]!.message === 'OPS-1' ? pass(response) : refuse('Name a ticket')(response, call)))
+  await send(url, 'PUT', 'cluster/settings', { webhooks: [{ name: 'tickets', url: hook.url }] })
+  const page = await openPage(t, url, 'changes/4')
+  const click = (name: string): Promise<void> => page.getByRole('button', { name }).click()
+  const enterTicket = async (): Promise<void> => {
+    await page.getByText('Name a ticket').waitFor()
+    await page.getByLabel('Message').fill('OPS-1')
+    await page.keyboard.press('Enter')
+  }
+
+  await click('Revert the collection')
+  await enterTicket()
+  await click('Revert to revision 3')
+  await page.getByRole('table', { name: 'Keys' }).waitFor()
+  t.strictSame(await valuesOf(url), { checkout: { retries: 3 } }, 'revert')
+
+  await page.goto(`${url}/#/changes/8`)
+  await click('Undo this write')
+  await enterTicket()
+  await click('Undo the write')
+  await page.getByRole('heading', { name: 'Revision 9' }).waitFor()
+  t.strictSame(await valuesOf(url), { checkout: 4 }, 'undo')
+
+  await page.goto(`${url}/#/compare?tenant=staging&tenant=acme&collection=settings`)
+  await click('Promote all keys')
+  await page.getByRole('dialog').getByLabel('To').first().selectOption('acme')
+  await enterTicket()
+  await click('Promote to acme')
+  await page.getByText('Promoted 1 key').waitFor()
+  t.strictSame(await valuesOf(url), { checkout: 7 }, 'promotion')
+
+  await page.goto(`${url}/#/data/acme/settings`)
+  await click('Import')
+  await page.getByLabel('File with').setInputFiles({ name: 'a.json', mimeType: 'application/json', buffer: Buffer.from('{"checkout":11}') })
+  await enterTicket()
+  await page.getByText('Imported 1 key.').waitFor()
+  t.strictSame(await valuesOf(url), { checkout: 11 }, 'import')
 })

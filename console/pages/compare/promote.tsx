@@ -3,8 +3,7 @@ import type { Promotion } from '../../../presentation/responses.ts'
 import { countText, shortList } from '../../../lib/amounts.ts'
 import { roleOf, useCaller } from '../../api/caller.ts'
 import { dryRunOf, isSubmitted, type Submission } from '../../api/submission.ts'
-import { ChangePlan, confirmPlan, readPlan } from '../../parts/change-plan.tsx'
-import { Failure } from '../../parts/notice.tsx'
+import { ChangePlan, confirmPlan, PreviewFailure, readPlan } from '../../parts/change-plan.tsx'
 import { openSubmitted } from '../../parts/submit.tsx'
 import type { Written } from '../../api/written.ts'
 import type { Comparison } from './comparison.ts'
@@ -28,6 +27,7 @@ export function Promote ({ comparison, source, keys, onDone, onCancel }: Props) 
   const [scope, setScope] = useState<Scope>(keys.length > 0 ? 'keys' : 'collection')
   const [deletes, setDeletes] = useState(false)
   const [{ plan, error }, setPreview] = useState<{ plan?: Promotion<string>, error?: Error }>({})
+  const [retry, setRetry] = useState<Submission>({})
   // The node rejects a key that neither tenant sets itself.
   const unset = new Set(rows.filter(({ cells }) => (
     [from, to].every((tenant) => cells[tenants.indexOf(tenant)]?.value?.from !== tenant))).map(({ key }) => key))
@@ -35,7 +35,7 @@ export function Promote ({ comparison, source, keys, onDone, onCancel }: Props) 
   const isEmpty = to !== '' && scope === 'keys' && sent.length === 0
   const request = { from, to, ...scope !== 'tenant' && { collection }, ...scope === 'keys' && { keys: sent }, delete: deletes }
   const role = roleOf(useCaller(), to)
-  const dryRun = (): Promise<Promotion<string>> => readPlan('promotions', { ...request, ...dryRunOf(role) })
+  const dryRun = (): Promise<Promotion<string>> => readPlan('promotions', { ...request, ...retry, ...dryRunOf(role) })
 
   useLayoutEffect(() => {
     let isCurrent = true
@@ -44,7 +44,7 @@ export function Promote ({ comparison, source, keys, onDone, onCancel }: Props) 
     dryRun().then((found) => ({ plan: found }), (reason: Error) => ({ error: reason }))
       .then((preview) => { if (isCurrent) setPreview(preview) })
     return () => { isCurrent = false }
-  }, [JSON.stringify(request)])
+  }, [JSON.stringify(request), retry])
 
   const confirm = async (submission: Submission): Promise<void> => {
     const refresh = async (): Promise<void> => setPreview({ plan: await dryRun() })
@@ -99,11 +99,11 @@ export function Promote ({ comparison, source, keys, onDone, onCancel }: Props) 
         <p>Not promoted, because they are sealed: {shortList(plan.sealed.map(pathOf), plan.sealedCount)}</p>
       )}
       {isEmpty && <p>Nothing would change, because {from} does not set these keys itself.</p>}
-      <Failure error={error} />
+      <PreviewFailure error={error} message={retry.message} onRetry={setRetry} />
       {plan !== undefined && (
         <ChangePlan
           label={`Promote to ${to}`} role={role} changes={plan.changes} skippedChecks={plan.skippedChecks}
-          onConfirm={confirm} onCancel={onCancel}
+          message={retry.message} onConfirm={confirm} onCancel={onCancel}
         />
       )}
     </>
