@@ -8,7 +8,7 @@ const base = ['formats/', 'model/', 'lib/']
 const server = ['app/', 'plugins/', 'discovery/', 'storage/']
 
 /** For plugins that use the other services, and that no service uses. */
-const aboveServices = ['plugins/', '!plugins/api/', '!plugins/console/', 'storage/', ...base]
+const aboveServices = ['plugins/', '!plugins/api/', '!plugins/console/', 'discovery/', 'storage/', ...base]
 
 /** Returns the layers that a part of the command line may import: the named parts, and none of the server. */
 function cli (...parts) {

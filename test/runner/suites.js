@@ -21,7 +21,7 @@ const folders = {
 /** Files whose subject is another program, a package or an older release. */
 const ecosystem = {
   'clients/go/test': ['koanf'],
-  'clients/node/test': ['expiry', 'package', 'reference'],
+  'clients/node/test': ['package', 'reference'],
   'test/app': ['package'],
   'test/consul': ['differential', 'programs'],
   'test/delivery': ['demo'],
@@ -41,6 +41,7 @@ const exceptions = {
 
 /** Slow files that need another program, a terminal, the last release, Linux or root access. */
 const dependent = {
+  'clients/node/test': ['expiry'],
   'test/api': ['errors'],
   'test/app': [
     'blocked-output', 'certs', 'closed-terminal', 'confirm', 'main', 'one-file', 'progress', 'serve', 'terminal-output',

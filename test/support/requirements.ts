@@ -1,6 +1,6 @@
 import { spawnSync } from 'node:child_process'
 
-/** The programs that tests use, and where to get them. `.ci/run` installs each of them. */
+/** The programs that tests use, and where to get them. `.ci/install` installs each of them. */
 const packages = {
   chromium: 'Debian package: chromium',
   consul: 'conda-forge package: consul',
