@@ -40,6 +40,7 @@ if (values.help) end(usage)
 // Tests also wait for disks and timeouts, so the CPU cores have time for two more files.
 const jobs = Math.min(Number(values.jobs ?? availableParallelism() + 2), jobsMax)
 if (!(jobs >= 1)) fail('--jobs must be a positive number.')
+if (values.explore && values.failed) fail('--explore takes a new seed. To repeat its failures, use --seed N --failed.')
 const seed = values.seed ?? (values.explore ? String(randomInt(seedLimit)) : process.env.TEST_SEED)
 if (seed !== undefined && !(/^\d+$/.test(seed) && seed < seedLimit)) fail(`The seed must be an integer from 0 to ${seedLimit - 1}.`)
 
@@ -69,6 +70,7 @@ await Promise.all(Array.from({ length: jobs }, async (_, job) => {
 }))
 if (values.coverage) await reportCoverage()
 rmSync(output, { recursive: true })
+if (values.grep !== undefined && finished.every(({ isOk, counts }) => isOk && counts.pass === 0)) fail('No test has run. Check --grep.')
 printSummary()
 process.exitCode = finished.every(({ isOk }) => isOk) ? 0 : 1
 

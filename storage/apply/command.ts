@@ -77,7 +77,9 @@ function execute (workspace: Workspace, cluster: Cluster, command: SingleCommand
 function executeWithReceipt (workspace: Workspace, command: WriteCommand): Outcome {
   const { receipt } = command
   if (receipt === undefined) return executeWithIdempotencyKey(workspace, command)
-  if (receipt.isDeduplicated) return executeOnce(workspace, receipt, () => executeWithIdempotencyKey(workspace, command))
+  if (receipt.isDeduplicated) {
+    return executeOnce(workspace, receipt, () => executeWithIdempotencyKey(workspace, command))
+  }
   const expired = expiredOutcome(workspace, receipt)
   if (expired !== null) return expired
   const outcome = executeWithIdempotencyKey(workspace, command)

@@ -77,7 +77,9 @@ function update (workspace: Workspace, command: WriteCommand, step: Update): Res
 }
 
 /** The overrides of a rollout are the keys of its lease. Each step that ends the rollout deletes them. */
-function executeRolloutWrite (workspace: Workspace, command: WriteCommand, record: ProposalRecord, step: Update): Result {
+function executeRolloutWrite (
+  workspace: Workspace, command: WriteCommand, record: ProposalRecord, step: Update
+): Result {
   const { leases, position } = workspace
   const { id, rollout, message } = record
   const { lease, overrides } = rollout!

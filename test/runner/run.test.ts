@@ -40,6 +40,7 @@ test('ends with each failure, repeats only those, and keeps their logs', async (
   t.strictSame(summary.match(/(?<=^ {2}node test\/run.js ).*/gm)!.sort(), ['--failed', 'test/killed.test.ts', 'test/wrong.test.ts'])
 
   t.equal(run('node test/run.js --grep a test/wrong.test.ts').status, 0)
+  t.equal(run('node test/run.js --grep c test/wrong.test.ts').status, 2, 'no test has this name')
   for (const name of ['wrong', 'killed']) writeTest(name, 't.pass()')
   t.match(run('node test/run.js --failed').stdout, /^(ok \d\/2 test\/(wrong|killed).*\n){2}2 passed, 0 failed\n$/)
   t.match(run('node test/run.js --failed').stdout, /^No recorded run has failed/)

@@ -37,7 +37,7 @@ export class LostMemberRemoval {
   }
 
   /** @param now a monotonic clock, in milliseconds */
-  async check (now: number, signal = new AbortController().signal): Promise<void> {
+  async check (now: number, signal: AbortSignal = new AbortController().signal): Promise<void> {
     const disconnected = this.#disconnected()
     for (const byMember of [this.#goneSince, this.#loggedErrors]) {
       for (const id of byMember.keys()) if (!disconnected.includes(id)) byMember.delete(id)

@@ -45,7 +45,7 @@ async function build (t: Test, leaderWaitSeconds = 30, isOpen = true): Promise<{
       notify = listener
       return () => {}
     },
-    propose: (_proposal: CommandDraft, _waitFor: string, _timer: unknown, onResult: (result: RequestResult) => void) => {
+    propose: (_draft: CommandDraft, _waitFor: string, _timer: unknown, onResult: (result: RequestResult) => void) => {
       local.push(onResult)
     },
   }
