@@ -1,3 +1,4 @@
+import { promisify } from 'node:util'
 import type { FastifyInstance, FastifyReply, FastifyRequest, RouteOptions } from 'fastify'
 import fp from 'fastify-plugin'
 import { collectDefaultMetrics, Gauge, Registry } from 'prom-client'
@@ -43,7 +44,7 @@ async function metrics (app: FastifyInstance) {
     name: 'changewell_http_connections',
     help: 'Open connections',
     registers: [registry],
-    async collect () { this.set(await openConnections(app)) },
+    async collect () { this.set(await promisify(app.server.getConnections).call(app.server)) },
   }).set(0)
 }
 
@@ -89,12 +90,6 @@ function countAbortedResponses (route: RouteOptions, meter: RouteMeter): void {
 function measure (meter: RouteMeter, request: FastifyRequest, reply: FastifyReply): void {
   meter.count(reply.statusCode)
   if (!request.blocked) meter.time(reply.elapsedTime / 1000)
-}
-
-function openConnections (app: FastifyInstance): Promise<number> {
-  return new Promise((resolve, reject) => {
-    app.server.getConnections((error, count) => error === null ? resolve(count) : reject(error))
-  })
 }
 
 export default fp(metrics, { name: 'metrics', fastify: '5.x' })

@@ -1,24 +1,13 @@
-import { Counter, Histogram, type Registry } from 'prom-client'
-import { gauge } from '../metrics/collectors.ts'
+import type { Registry } from 'prom-client'
+import { eventCounter, gauge, histogram } from '../metrics/collectors.ts'
 import type { Queue, Result } from './queue.ts'
 
 const secondsBuckets = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 60, 600, 3600]
 
 /** Returns a function that measures the writes that leave the queue. */
 export function queueMetrics (registry: Registry, queue: () => Queue): (result: Result, seconds: number) => void {
-  const registers = [registry]
-  const done = new Counter({
-    name: 'changewell_queue_done_total',
-    help: 'Writes that left the queue, by outcome',
-    labelNames: ['outcome'],
-    registers,
-  })
-  const wait = new Histogram({
-    name: 'changewell_queue_wait_seconds',
-    help: 'Time that writes spend in the queue',
-    buckets: secondsBuckets,
-    registers,
-  })
+  const done = eventCounter(registry, 'changewell_queue_done_total', 'Writes that left the queue, by outcome', ['outcome'])
+  const wait = histogram(registry, 'changewell_queue_wait_seconds', 'Time that writes spend in the queue', secondsBuckets)
   gauge(registry, 'changewell_queue_writes', 'Writes in this node\'s queue', () => queue().items.length)
   gauge(registry, 'changewell_queue_bytes', 'Size of this node\'s queue', () => queue().bytes)
   gauge(registry, 'changewell_queue_oldest_seconds', 'Age of the oldest write in the queue', () => {

@@ -87,13 +87,7 @@ async function raft (app: FastifyInstance): Promise<void> {
       log: app.log,
     })
   const clockMonitor = watchClock(node, app.log)
-  metrics.watch({
-    database,
-    clock: node.clock,
-    status: () => node.status,
-    members: () => node.members,
-    pending: () => node.pending,
-  })
+  metrics.watch(node, database)
   app.readiness.register('raft', () => node.notReadyReason)
   app.readiness.register('clock-jump', () => node.isLeader ? node.clock.jumpReason : null)
   app.readiness.registerWarning('voters', () => node.unreachableVoters)

@@ -1,10 +1,9 @@
 import type { FastifyInstance } from 'fastify'
 import fp from 'fastify-plugin'
-import { Counter } from 'prom-client'
 import type { WriteDraft } from '../../model/types.ts'
 import { requestKey } from '../../storage/rows/keys.ts'
 import { decodeRequest } from '../../storage/rows/outcomes.ts'
-import { gauge } from '../metrics/collectors.ts'
+import { eventCounter, gauge } from '../metrics/collectors.ts'
 import { SchemaChecker } from './checker.ts'
 import { SchemaGuard, type DryRunOptions } from './guard.ts'
 
@@ -30,9 +29,7 @@ async function schemas (app: FastifyInstance): Promise<void> {
     // A parsed value can need 40 times its size.
     heapMegabytesMax: 512 + Math.ceil(40 * config.bodyBytesMax / 1024 / 1024),
   })
-  const refusals = new Counter({
-    name: 'changewell_schema_refusals_total', help: 'Writes that a schema check refused, by error code', labelNames: ['code'], registers: [registry],
-  })
+  const refusals = eventCounter(registry, 'changewell_schema_refusals_total', 'Writes that a schema check refused, by error code', ['code'])
   gauge(registry, 'changewell_schema_jobs', 'Schema checks that run in a worker thread or wait for one', () => checker.jobs)
   const guard = new SchemaGuard({
     database,

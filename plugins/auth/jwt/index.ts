@@ -1,12 +1,12 @@
 import type { FastifyInstance } from 'fastify'
 import fp from 'fastify-plugin'
-import { Gauge } from 'prom-client'
 import type { IssuerRecord } from '../../../model/access.ts'
 import { Problem } from '../../../model/problem.ts'
 import { FailureLimiter } from '../credentials/failure-limiter.ts'
 import { InvalidToken } from './claims.ts'
 import type { IssuerSettings } from './settings.ts'
 import { ExpiredToken, isJwt, JwtVerifier } from './verifier.ts'
+import { labeledGauge } from '../../metrics/collectors.ts'
 
 declare module 'fastify' {
   interface FastifyInstance {
@@ -58,18 +58,8 @@ async function jwt (app: FastifyInstance): Promise<void> {
   database.onAccessChange(readIssuers)
   access.setVerifier((token) => verifier.cached(token) ?? (isJwt(token) ? verifier.verify(token).catch(reject) : null))
   app.decorate('jwt', verifier)
-  app.metrics.registry.registerMetric(new Gauge({
-    name: 'changewell_issuer_up',
-    help: '0 if the last attempt to load the keys of an issuer has failed',
-    labelNames: ['issuer'],
-    registers: [],
-    collect () {
-      this.reset()
-      for (const { name, keyCache } of verifier.issuers.values()) {
-        this.set({ issuer: name }, Number(keyCache.failure === null))
-      }
-    },
-  }))
+  labeledGauge(app.metrics.registry, 'changewell_issuer_up', '0 if the last attempt to load the keys of an issuer has failed', ['issuer'], () => (
+    [...verifier.issuers.values()].map(({ name, keyCache }) => [{ issuer: name }, Number(keyCache.failure === null)])))
   const timer = setInterval(() => verifier.refreshKeys(), refreshIntervalMs).unref()
   app.addHook('preClose', async () => {
     clearInterval(timer)
