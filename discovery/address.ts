@@ -24,6 +24,22 @@ export function splitAddress (address: string): Address {
   return { host: match[1] ?? match[2]!, port }
 }
 
+export interface HostPort {
+  host: string
+  /** Null if the text has no port. */
+  port: number | null
+}
+
+/** Like `splitAddress`, but the port is optional. */
+export function splitHostPort (text: string): HostPort {
+  const bare = /^\[([^[\]]+)\]$/.exec(text)?.[1] ?? text
+  try {
+    // If adding a port makes the text a valid address, the text is a host without a port.
+    if (splitAddress(joinAddress(bare, 1)).host === bare) return { host: bare, port: null }
+  } catch {}
+  return splitAddress(text)
+}
+
 export function joinAddress (host: string, port: number): string {
   return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`
 }

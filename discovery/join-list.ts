@@ -1,14 +1,11 @@
 import { isIP } from 'node:net'
-import { joinAddress, splitAddress, type Address } from './address.ts'
+import { joinAddress, splitHostPort, type Address, type HostPort } from './address.ts'
 import type { NameResolver } from './names.ts'
 import { DiscoveryError, type Candidate } from './provider.ts'
 
-/** One entry of CHANGEWELL_JOIN. */
-export interface JoinEntry {
+/** One entry of CHANGEWELL_JOIN. A missing port comes from SRV records, or is the default port. */
+export interface JoinEntry extends HostPort {
   text: string
-  host: string
-  /** Null if the entry has no port. The port then comes from SRV records, or is the default port. */
-  port: number | null
 }
 
 /** Default value of CHANGEWELL_PEER_PORT. */
@@ -82,13 +79,8 @@ function failedLookup (error: unknown, signal: AbortSignal): LookupResult {
 }
 
 function entryOf (text: string): JoinEntry {
-  const bare = /^\[([^[\]]+)\]$/.exec(text)?.[1] ?? text
   try {
-    // If adding a port makes the text a valid address, the text is a host without a port.
-    if (splitAddress(joinAddress(bare, 1)).host === bare) return { text, host: bare, port: null }
-  } catch {}
-  try {
-    return { text, ...splitAddress(text) }
+    return { text, ...splitHostPort(text) }
   } catch (cause) {
     throw new DiscoveryError('DISCOVERY_SETTINGS', `CHANGEWELL_JOIN contains the invalid address ${text}. Set it to a comma-separated ` +
       'list such as 10.0.0.7:9001,members.example.org:9001.', { cause })

@@ -2,6 +2,7 @@ import { lookup, Resolver } from 'node:dns/promises'
 import { isIP, type LookupFunction } from 'node:net'
 import { runBackgroundJob } from '../lib/pacing/thread-pool.ts'
 import { DiscoveryError } from './provider.ts'
+import { untilAborted, withDeadline } from './deadline.ts'
 
 /** Functions for DNS lookups. Tests replace them. */
 export interface NameSystem {
@@ -92,24 +93,13 @@ function familyOf (family: number | 'IPv4' | 'IPv6' | undefined): number | undef
 
 async function waitForLookup<Result> (found: Promise<Result>, name: string, signal: AbortSignal): Promise<Result> {
   signal.throwIfAborted()
-  let timer: NodeJS.Timeout | undefined
-  let abort = (): void => {}
-  const ended = new Promise<never>((_resolve, reject) => {
-    const reason = `was not resolved within ${timeoutMs} ms; check the DNS server`
-    timer = setTimeout(() => reject(unavailable(name, reason)), timeoutMs)
-    abort = () => reject(new Error('the DNS lookup was aborted', { cause: signal.reason }))
-    signal.addEventListener('abort', abort, { once: true })
-  })
   try {
-    return await Promise.race([found, ended])
+    return await withDeadline(timeoutMs, signal, (limited) => untilAborted(found, limited))
   } catch (error) {
-    if (signal.aborted || error instanceof DiscoveryError) throw error
+    if (signal.aborted) throw new Error('the DNS lookup was aborted', { cause: signal.reason })
+    const isLate = (error as Error).name === 'TimeoutError'
+    if (isLate) throw unavailable(name, `was not resolved within ${timeoutMs} ms; check the DNS server`)
     throw unavailable(name, reasonOf(error as NodeJS.ErrnoException), error)
-  } finally {
-    clearTimeout(timer)
-    signal.removeEventListener('abort', abort)
-    // Avoids an unhandled rejection if the lookup fails after the timeout.
-    found.catch(() => {})
   }
 }
 

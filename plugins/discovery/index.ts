@@ -1,7 +1,7 @@
 import type { FastifyInstance } from 'fastify'
 import fp from 'fastify-plugin'
 import { DiscoveryError } from '../../discovery/provider.ts'
-import { Discovery } from './discovery.ts'
+import { createDiscovery, type Discovery } from './discovery.ts'
 import { openProvider } from './open-provider.ts'
 import { readOverride } from './override.ts'
 
@@ -21,7 +21,7 @@ async function discovery (app: FastifyInstance): Promise<void> {
     throw new DiscoveryError('DISCOVERY_SETTINGS', `CHANGEWELL_REMOVE_GONE_SECONDS is ${config.removeGoneSeconds}, but the ` +
       `discovery provider ${provider.name} cannot detect lost nodes. Unset this setting, and remove members with changewell member remove.`)
   }
-  const discovery = new Discovery({ provider, override, logger: app.log })
+  const discovery = createDiscovery(provider, override, app.log)
   app.decorate('discovery', discovery)
   app.addHook('onClose', () => discovery.close())
 }

@@ -1,19 +1,13 @@
-import { isWildcard, joinAddress, splitAddress } from '../../discovery/address.ts'
+import { isWildcard, joinAddress, splitHostPort, type HostPort } from '../../discovery/address.ts'
 import { DiscoveryError, type Advertised, type Listening } from '../../discovery/provider.ts'
 
 /**
  * The value of CHANGEWELL_ADVERTISE: an address for peers and, after a comma, an address for clients. The ports are
- * optional.
+ * optional, and default to the listen ports.
  */
 export interface Override {
   peer: HostPort | null
   api: HostPort | null
-}
-
-interface HostPort {
-  host: string
-  /** Null to use the listen port. */
-  port: number | null
 }
 
 /** @throws DiscoveryError */
@@ -47,13 +41,8 @@ function defaultApiAddress (peerHost: string, { api: { host, port } }: Listening
 }
 
 function parseHostPort (text: string, part: string): HostPort {
-  const bare = /^\[([^[\]]+)\]$/.exec(part)?.[1] ?? part
   try {
-    // `splitAddress` requires a port, so add one to check whether the text is a valid host.
-    if (splitAddress(joinAddress(bare, 1)).host === bare) return { host: bare, port: null }
-  } catch {}
-  try {
-    return splitAddress(part)
+    return splitHostPort(part)
   } catch (error) {
     throw invalid(text, (error as Error).message, error)
   }

@@ -80,7 +80,8 @@ async function raft (app: FastifyInstance): Promise<void> {
     ? null
     : new LostMemberRemoval({
       seconds: config.removeGoneSeconds,
-      isGone: (id, signal) => app.discovery.isGone(id, signal),
+      // The discovery plugin refuses this setting if the provider lacks the method.
+      isGone: (id, signal) => app.discovery.isGone!(id, signal),
       isLeader: () => node.isLeader,
       members: () => node.members,
       propose: (draft) => node.propose(draft),

@@ -1,5 +1,4 @@
 import type { FastifyBaseLogger } from 'fastify'
-import type { Advertised, Listening, Provider, Self } from '../../discovery/provider.ts'
 import type { Database, NodeRecord } from '../../storage/database/database.ts'
 import type { NodeId } from './core/index.ts'
 import type { WriteAheadLog } from './log/index.ts'
@@ -7,6 +6,7 @@ import type { RenderProblem } from './peer-api/listener.ts'
 import type { SnapshotProgress } from './snapshot-transfer/index.ts'
 import type { PeerStatus } from './transport/index.ts'
 import type { PeerSecurity } from './transport/security.ts'
+import type { Discovery } from '../discovery/discovery.ts'
 
 export interface RaftNodeOptions {
   nodeId: NodeId
@@ -17,7 +17,7 @@ export interface RaftNodeOptions {
   database: Database
   log: WriteAheadLog
   logger: FastifyBaseLogger
-  discovery: NodeDiscovery
+  discovery: Discovery
   role: 'voter' | 'replica'
   /** The highest cluster version that this node supports. */
   clusterVersionMax: number
@@ -44,12 +44,6 @@ export interface RaftNodeOptions {
   onSnapshot?: (event: SnapshotProgress) => void
   /** Called when this node detects a new leader or loses the leader. */
   onLeader?: () => void
-}
-
-/** The discovery provider, with retries. */
-export type NodeDiscovery = Pick<Provider, 'name' | 'decidesAlone' | 'claim' | 'candidates' | 'resolve' | 'watch'> & {
-  advertise: (listening: Listening, signal: AbortSignal, onWaiting: (reason: string) => void) => Promise<Advertised>
-  publish: (self: Self) => void
 }
 
 /** The addresses that this node advertises to peers and to clients. */

@@ -4,9 +4,10 @@ import { backoffMs } from '../../../lib/retry.ts'
 import { Problem } from '../../../model/problem.ts'
 import type { Database } from '../../../storage/database/database.ts'
 import type { NodeId } from '../core/index.ts'
-import type { NodeDiscovery, OwnAddresses } from '../node-options.ts'
+import type { OwnAddresses } from '../node-options.ts'
 import type { Identify } from '../peer-api/identity.ts'
 import type { JoinRequest } from './join.ts'
+import type { Discovery } from '../../discovery/discovery.ts'
 
 export interface AnnouncementOptions {
   nodeId: NodeId
@@ -55,7 +56,7 @@ export async function announceAddresses (options: AnnouncementOptions): Promise<
 export interface OtherClustersOptions {
   /** The cluster of this node. */
   clusterId: string
-  discovery: Pick<NodeDiscovery, 'candidates'>
+  discovery: Pick<Discovery, 'candidates'>
   identify: Identify
   logger: FastifyBaseLogger
   signal: AbortSignal

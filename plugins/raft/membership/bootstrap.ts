@@ -4,18 +4,19 @@ import { encodeCommand } from '../../../model/command.ts'
 import type { Command } from '../../../model/types.ts'
 import { encodeChange, entryTypes, type NodeId } from '../core/index.ts'
 import type { WriteAheadLog } from '../log/index.ts'
-import type { NodeDiscovery, OwnAddresses } from '../node-options.ts'
+import type { OwnAddresses } from '../node-options.ts'
 import { postPeer, type PeerClient } from '../peer-api/client.ts'
 import { identify } from '../peer-api/identity.ts'
 import { ClusterClaim } from './cluster-claim.ts'
 import { joinCluster, JoinRecord, type JoinResponse } from './join.ts'
+import type { Discovery } from '../../discovery/discovery.ts'
 
 export interface ClusterBootstrapOptions {
   dataDir: string
   peerClient: PeerClient
   log: WriteAheadLog
   logger: FastifyBaseLogger
-  discovery: NodeDiscovery
+  discovery: Discovery
   role: 'voter' | 'replica'
   nodeName: string
   clusterVersionMax: number

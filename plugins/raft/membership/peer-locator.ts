@@ -1,13 +1,13 @@
 import type { FastifyBaseLogger } from 'fastify'
 import { backoffMs } from '../../../lib/retry.ts'
 import type { NodeId } from '../core/index.ts'
-import type { NodeDiscovery } from '../node-options.ts'
 import type { Identify } from '../peer-api/identity.ts'
 import type { PeerStatus, Transport } from '../transport/index.ts'
 import type { AddressBook } from './address-book.ts'
+import type { Discovery } from '../../discovery/discovery.ts'
 
 export interface PeerLocatorOptions {
-  discovery: Pick<NodeDiscovery, 'resolve' | 'candidates' | 'watch'>
+  discovery: Pick<Discovery, 'resolve' | 'candidates' | 'watch'>
   transport: Pick<Transport, 'peers'>
   identify: Identify
   addresses: Pick<AddressBook, 'learn'>
