@@ -12,6 +12,7 @@ import { announceAddresses, warnAboutOtherClusters } from './membership/announce
 import { Availability } from './membership/availability.ts'
 import { ClusterBootstrap, formCluster } from './membership/bootstrap.ts'
 import { checkMember } from './membership/check-member.ts'
+import { readJoinRecord } from './membership/join.ts'
 import { bestTransferee, transferLeadership } from './membership/leadership-transfer.ts'
 import { withNodeNames } from './membership/node-names-log.ts'
 import { VersionRaiser } from './membership/version-raiser.ts'
@@ -413,7 +414,7 @@ export class RaftNode implements Consensus {
     }
     assertLogMatchesDatabase(database, log)
     assertVersionAllowed(database.clusterVersion, this.#options.clusterVersionMax)
-    this.#addressBook.joinResponse = await this.#bootstrap.readJoinRecord()
+    this.#addressBook.joinResponse = await readJoinRecord(this.#options.dataDir)
     const isEmpty = database.clusterId === null && log.lastIndex === 0 && log.hardState.term === 0
     const isNew = isEmpty && this.#addressBook.joinResponse === null
     if (isNew && !await this.#bootstrap.formIfDecided()) return

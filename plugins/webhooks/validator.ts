@@ -1,6 +1,5 @@
 import { isDeepStrictEqual } from 'node:util'
-import { expectedTenantNames } from '../../storage/rows/catalog.ts'
-import type { Catalog } from '../../storage/rows/catalog.ts'
+import { expectedTenantNames, type Catalog } from '../../storage/rows/catalog.ts'
 import { Problem } from '../../model/problem.ts'
 import { receiptRequestKey } from '../../model/receipt.ts'
 import type { Webhook, WriteCommand } from '../../model/types.ts'

@@ -1,25 +1,20 @@
-import type { FastifyBaseLogger } from 'fastify'
+import { randomBytes } from 'node:crypto'
+import { readFile, rm } from 'node:fs/promises'
+import { join } from 'node:path'
+import { nullIfMissing, writeDurably } from '../../../lib/disk/directory.ts'
+import { retry } from '../../../lib/retry.ts'
 import { firstClusterVersion } from '../../../model/cluster-version.ts'
 import { encodeCommand } from '../../../model/command.ts'
 import type { Command } from '../../../model/types.ts'
 import { encodeChange, entryTypes, type NodeId } from '../core/index.ts'
 import type { WriteAheadLog } from '../log/index.ts'
-import type { OwnAddresses } from '../node-options.ts'
+import type { OwnAddresses, RaftNodeOptions } from '../node-options.ts'
 import { postPeer, type PeerClient } from '../peer-api/client.ts'
 import { identify } from '../peer-api/identity.ts'
-import { ClusterClaim } from './cluster-claim.ts'
-import { joinCluster, JoinRecord, type JoinResponse } from './join.ts'
-import type { Discovery } from '../../discovery/discovery.ts'
+import { joinCluster, writeJoinRecord, type JoinResponse } from './join.ts'
 
-export interface ClusterBootstrapOptions {
-  dataDir: string
+export interface ClusterBootstrapOptions extends Omit<RaftNodeOptions, 'nodeId' | 'renewNodeId'> {
   peerClient: PeerClient
-  log: WriteAheadLog
-  logger: FastifyBaseLogger
-  discovery: Discovery
-  role: 'voter' | 'replica'
-  nodeName: string
-  clusterVersionMax: number
   nodeId: () => NodeId
   addresses: () => OwnAddresses
   /** Gives this node a new id. */
@@ -31,31 +26,22 @@ export interface ClusterBootstrapOptions {
 /** Timeout for a join request. Must be longer than the reachability check that the members run for this node. */
 const joinTimeoutMs = 20_000
 
+const claimBackoffMaxMs = 5000
+
 /**
  * Makes a new node part of a cluster. The discovery provider decides whether the node forms a new cluster or joins an
  * existing one.
  */
 export class ClusterBootstrap {
   readonly #options: ClusterBootstrapOptions
-  readonly #joinRecord: JoinRecord
-  readonly #claim: ClusterClaim
+  readonly #claimPath: string
   #loggedReason = ''
   /** Id of the existing cluster, or null if the discovery provider has not returned one. */
   #clusterId: string | null = null
 
   constructor (options: ClusterBootstrapOptions) {
     this.#options = options
-    this.#joinRecord = new JoinRecord(options.dataDir)
-    this.#claim = new ClusterClaim({
-      dataDir: options.dataDir,
-      claim: (proposed, signal) => options.discovery.claim(proposed, signal),
-      onWaiting: (reason) => this.#waiting(`waiting for ${options.discovery.name} discovery: ${reason}`),
-    })
-  }
-
-  /** Returns the stored response to the join request. Null if the node has not joined a cluster. */
-  readJoinRecord (): Promise<JoinResponse | null> {
-    return this.#joinRecord.read()
+    this.#claimPath = join(options.dataDir, 'forming')
   }
 
   /**
@@ -91,23 +77,34 @@ export class ClusterBootstrap {
       onWaiting: (reason) => this.#waiting(`waiting to join the cluster: ${reason}`),
       signal,
     })
-    await this.#joinRecord.write(response)
-    await this.#claim.done()
+    await writeJoinRecord(this.#options.dataDir, response)
+    await this.done()
     logger.info({ clusterId: response.clusterId, members: response.members }, 'joined cluster')
     return response
   }
 
   /** Deletes the files that only a node without a cluster needs. */
   async done (): Promise<void> {
-    await this.#claim.done()
+    await rm(this.#claimPath, { force: true })
   }
 
+  /**
+   * Asks the discovery provider whether this node may form a new cluster, and retries until it decides. The proposed
+   * cluster id is written to disk before the request, and deleted once the log has its first entries. If the node
+   * restarts before the deletion, it proposes the same cluster id again.
+   */
   async #formIfClaimed (): Promise<boolean> {
-    const { nodeId, log, clusterVersionMax, onWaiting, signal } = this.#options
-    const claim = await this.#claim.claim(nodeId(), signal)
+    const { discovery, nodeId, log, clusterVersionMax, onWaiting, signal } = this.#options
+    const stored = await readFile(this.#claimPath, 'utf8').catch(nullIfMissing)
+    const clusterId = stored !== null && /^[0-9a-f]{16}$/.test(stored) ? stored : randomBytes(8).toString('hex')
+    await writeDurably(this.#claimPath, clusterId)
+    const onFailure = ({ message }: Error): void => this.#waiting(`waiting for ${discovery.name} discovery: ${message}`)
+    const claim = await retry(() => discovery.claim({ clusterId, nodeId: nodeId() }, signal), {
+      maxMs: claimBackoffMaxMs, signal, onFailure,
+    })
     if (claim.forms) {
-      await formCluster(log, nodeId(), { clusterId: claim.clusterId, version: clusterVersionMax })
-      await this.#claim.done()
+      await formCluster(log, nodeId(), { clusterId, version: clusterVersionMax })
+      await this.done()
     } else {
       this.#clusterId = claim.clusterId
       onWaiting(claim.reason)

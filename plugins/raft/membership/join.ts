@@ -123,33 +123,30 @@ function isJoinResponse (response: unknown): response is JoinResponse {
 }
 
 /** Stores the response to the join request, until the database of the new node contains the same information. */
-export class JoinRecord {
-  readonly #path: string
+export async function writeJoinRecord (dataDir: string, response: JoinResponse): Promise<void> {
+  await writeDurably(join(dataDir, 'joined'), JSON.stringify(response))
+}
 
-  constructor (dataDir: string) {
-    this.#path = join(dataDir, 'joined')
+/**
+ * Returns null if the node has not joined a cluster.
+ *
+ * @throws DataDirectoryError JOINED_DAMAGED
+ */
+export async function readJoinRecord (dataDir: string): Promise<JoinResponse | null> {
+  const path = join(dataDir, 'joined')
+  const text = await readFile(path, 'utf8').catch((error: NodeJS.ErrnoException) => {
+    if (error.code === 'ENOENT') return null
+    if (error.code === 'EISDIR') return ''
+    throw error
+  })
+  if (text === null) return null
+  try {
+    const response = JSON.parse(text) as JoinResponse
+    if (typeof response.clusterId === 'string' && Array.isArray(response.members)) return response
+  } catch {
+    // Reported below.
   }
-
-  /** @throws DataDirectoryError JOINED_DAMAGED */
-  async read (): Promise<JoinResponse | null> {
-    const text = await readFile(this.#path, 'utf8').catch((error: NodeJS.ErrnoException) => {
-      if (error.code === 'ENOENT') return null
-      if (error.code === 'EISDIR') return ''
-      throw error
-    })
-    if (text === null) return null
-    try {
-      const response = JSON.parse(text) as JoinResponse
-      if (typeof response.clusterId === 'string' && Array.isArray(response.members)) return response
-    } catch {
-      // Reported below.
-    }
-    throw new DataDirectoryError('JOINED_DAMAGED', `${this.#path} does not contain valid cluster information. Restore the file ` +
-      'from a backup, or delete it. A node with data still knows its cluster, and a node without data joins again ' +
-      '(CHANGEWELL_JOIN).')
-  }
-
-  async write (response: JoinResponse): Promise<void> {
-    await writeDurably(this.#path, JSON.stringify(response))
-  }
+  throw new DataDirectoryError('JOINED_DAMAGED', `${path} does not contain valid cluster information. Restore the file ` +
+    'from a backup, or delete it. A node with data still knows its cluster, and a node without data joins again ' +
+    '(CHANGEWELL_JOIN).')
 }

@@ -12,8 +12,7 @@ import type { NodeId } from '../core/index.ts'
 import type { Identity } from './identity.ts'
 import type { JoinRequest, JoinResponse } from '../membership/join.ts'
 import type { PeerSecurity } from '../transport/security.ts'
-import type { ImageFile, ImageDirectory } from '../snapshot-transfer/image-directory.ts'
-import { parseImageName } from '../snapshot-transfer/image-directory.ts'
+import { parseImageName, type ImageDirectory, type ImageFile } from '../snapshot-transfer/image-directory.ts'
 import { hostOf, readCaller, type Caller, type PeerClaim, type Transport } from '../transport/index.ts'
 
 export type RenderProblem = (problem: Problem) => { status: number, headers: Record<string, string>, body: string }
@@ -65,7 +64,6 @@ const joinBody = {
 /** The server on the peer port: identity and join requests, snapshot downloads, and upgrades to Raft connections. */
 export class PeerListener {
   readonly #app: FastifyInstance
-  #address: string | null = null
 
   constructor (options: PeerListenerOptions) {
     const { transport, security, images, imageAt, addressOf, isMember, log, renderProblem } = options
@@ -136,16 +134,10 @@ export class PeerListener {
     this.#app.get('/snapshots/:name/:copy/:listed', sendSnapshot)
   }
 
-  /** Address as host:port. Null until `listen` resolves. */
-  get address (): string | null {
-    return this.#address
-  }
-
   async listen (host: string, port: number): Promise<string> {
     await this.#app.listen({ host, port, listenTextResolver: (address) => `listening for peers at ${new URL(address).host}` })
     const { address, port: actual } = this.#app.server.address() as AddressInfo
-    this.#address = joinAddress(address, actual)
-    return this.#address
+    return joinAddress(address, actual)
   }
 
   async close (): Promise<void> {

@@ -29,7 +29,8 @@ export class InboundConnections {
   readonly #options: InboundOptions
   readonly #connections = new Map<NodeId, InboundConnection>()
   readonly #pending: PendingConnections
-  readonly #rejectionLog = new Deduplicator()
+  /** The last rejection reason of each peer or address. Port scans can come from many addresses. */
+  readonly #rejections = new BoundedMap<string, string>(1000)
   readonly #instances: InstanceRegistry
   /** All open sockets that have received a handshake request, including replaced and rejected connections. */
   readonly #sockets = new Set<Duplex>()
@@ -119,7 +120,7 @@ export class InboundConnections {
     const { from, instance, address, versions } = hello
     const version = commonVersion(versions, this.#options.versions)!
     const { nodeId, log, onAddress, onAccepted, onReceived } = this.#options
-    this.#rejectionLog.delete(from)
+    this.#rejections.delete(from)
     this.#instances.setCurrent(from, { instance, address })
     // The previous connection may belong to a process that has crashed.
     this.#connections.get(from)?.close('replaced by a newer connection')
@@ -142,7 +143,7 @@ export class InboundConnections {
   }
 
   #reject (socket: Socket, { from }: Hello, rejection: PeerRejection): void {
-    if (this.#rejectionLog.isNew(from, `${rejection.code} ${rejection.reason}`)) {
+    if (this.#isNewRejection(from, `${rejection.code} ${rejection.reason}`)) {
       // Peers may connect before this node has joined the cluster.
       const level = rejection.code === 'not-ready' ? 'debug' : 'warn'
       this.#options.log[level]({ peer: from, remoteAddress: socket.remoteAddress, ...rejection }, 'rejected peer')
@@ -161,8 +162,15 @@ export class InboundConnections {
 
   #logRejectedConnection (socket: Duplex, reason: string): void {
     const remoteAddress = remoteAddressOf(socket)
-    if (!this.#rejectionLog.isNew(`address ${remoteAddress}`, reason)) return
+    if (!this.#isNewRejection(`address ${remoteAddress}`, reason)) return
     this.#options.log.warn({ remoteAddress, reason }, 'rejected connection on the peer port')
+  }
+
+  /** A repeated rejection is logged only once. */
+  #isNewRejection (source: string, reason: string): boolean {
+    if (this.#rejections.get(source) === reason) return false
+    this.#rejections.set(source, reason)
+    return true
   }
 }
 
@@ -240,21 +248,5 @@ class InboundConnection {
     if (body.length + 5 <= frameBytesMax) return writer.writeFrame(kind, [number, body])
     const message = `response of ${body.length} bytes exceeds the frame size limit`
     writer.writeFrame(frameKinds.failure, [number, Buffer.from(message)])
-  }
-}
-
-/** Remembers the last rejection reason of each peer or address, so that a repeated rejection is logged only once. */
-class Deduplicator {
-  /** Port scans can come from many addresses. */
-  readonly #last = new BoundedMap<string, string>(1000)
-
-  isNew (source: string, message: string): boolean {
-    if (this.#last.get(source) === message) return false
-    this.#last.set(source, message)
-    return true
-  }
-
-  delete (source: string): void {
-    this.#last.delete(source)
   }
 }
