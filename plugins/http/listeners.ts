@@ -1,3 +1,4 @@
+import { once } from 'node:events'
 import { createServer, type IncomingMessage, type RequestListener, type Server, type ServerOptions, type ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import type { FastifyInstance } from 'fastify'
@@ -37,10 +38,7 @@ async function listeners (app: FastifyInstance): Promise<void> {
     paceClosing(server)
     app.connections.watch(server)
     app.closeDeadConnectionsOf(server)
-    await new Promise<void>((resolve, reject) => {
-      server.once('error', reject)
-      server.listen(port, host, () => resolve(server.off('error', reject) && undefined))
-    })
+    await once(server.listen(port, host), 'listening')
     servers.push({ server, releaseInput })
     const { address, family, port: actual } = server.address() as AddressInfo
     return `http://${family === 'IPv6' ? `[${address}]` : address}:${actual}`

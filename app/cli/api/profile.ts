@@ -5,11 +5,11 @@ import { Readable } from 'node:stream'
 import { buffer } from 'node:stream/consumers'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { InvalidArgumentError, Option } from 'commander'
-import { makeDirectory } from '../../../lib/disk/directory.ts'
+import { makeDirectory, nullIfMissing } from '../../../lib/disk/directory.ts'
 import { replaceFile } from '../../../lib/disk/draft.ts'
 import { configDirectory, type CallSettings } from '../../config.ts'
 import { ExplainedError } from '../../../lib/explained-error.ts'
-import { explainPathFailure } from '../failures/path-failure.ts'
+import { explainPathFailure, throwPathFailure } from '../failures/path-failure.ts'
 import { decodeText } from '../../../formats/config/parse/decode-text.ts'
 
 /** Settings that are empty or missing are not set. */
@@ -90,13 +90,7 @@ export async function saveProfile (name: string, profile: Profile): Promise<void
 export async function deleteProfile (name: string): Promise<boolean> {
   const path = pathOf(name)
   if (path === null) return false
-  try {
-    await rm(path)
-    return true
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return false
-    throw explainPathFailure(error, path)
-  }
+  return await rm(path).catch(nullIfMissing).catch(throwPathFailure(path)) !== null
 }
 
 /** Calls `work` while no other command renews, replaces or deletes the profile. */

@@ -30,3 +30,8 @@ export function explainPathFailure (error: unknown, path: string): unknown {
     default: return error
   }
 }
+
+/** For `catch`: throws the result of `explainPathFailure`. */
+export function throwPathFailure (path: string): (error: unknown) => never {
+  return (error) => { throw explainPathFailure(error, path) }
+}

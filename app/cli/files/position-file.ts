@@ -3,9 +3,10 @@ import { Readable } from 'node:stream'
 import { buffer } from 'node:stream/consumers'
 import { replaceFile } from '../../../lib/disk/draft.ts'
 import { ExplainedError } from '../../../lib/explained-error.ts'
-import { explainPathFailure } from '../failures/path-failure.ts'
+import { throwPathFailure } from '../failures/path-failure.ts'
 import type { Position } from '../api/follow.ts'
 import { decodeText } from '../../../formats/config/parse/decode-text.ts'
+import { nullIfMissing } from '../../../lib/disk/directory.ts'
 
 /**
  * Reads the position of `changewell watch`. Returns null if the file does not exist.
@@ -13,13 +14,8 @@ import { decodeText } from '../../../formats/config/parse/decode-text.ts'
  * @param place name of the tenant or collection that is followed
  */
 export async function readPosition (path: string, place: string): Promise<Position | null> {
-  let content: Buffer
-  try {
-    content = await readFile(path)
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return null
-    throw explainPathFailure(error, path)
-  }
+  const content = await readFile(path).catch(nullIfMissing).catch(throwPathFailure(path))
+  if (content === null) return null
   const { place: savedPlace, clusterId, revision, children, sequence } = parse(content, path)
   if (typeof clusterId !== 'string' || !Number.isSafeInteger(revision) || !Number.isSafeInteger(sequence ?? 0)) {
     throw new ExplainedError(`${path} contains no position. Choose another file.`, 2)
@@ -40,9 +36,5 @@ function parse (content: Buffer, path: string): Partial<Position & { place: stri
 export async function savePosition (path: string, place: string, position: Position): Promise<void> {
   const { clusterId, revision, children, sequence } = position
   const line = Buffer.from(`${JSON.stringify({ place, clusterId, revision, children, sequence })}\n`)
-  try {
-    await replaceFile(path, Readable.from([line]), async (written) => buffer(written))
-  } catch (error) {
-    throw explainPathFailure(error, path)
-  }
+  await replaceFile(path, Readable.from([line]), buffer).catch(throwPathFailure(path))
 }

@@ -8,7 +8,7 @@ import { compactJson } from '../../../model/json/envelope.ts'
 import { valueOfText } from '../../../model/json/text-value.ts'
 import { Problem } from '../../../model/problem.ts'
 import { ExplainedError } from '../../../lib/explained-error.ts'
-import { explainPathFailure } from '../failures/path-failure.ts'
+import { throwPathFailure } from '../failures/path-failure.ts'
 import { formatOf, toJson } from './format.ts'
 import { shellWord } from '../terminal/shell-word.ts'
 
@@ -35,13 +35,14 @@ export async function readJson ({ argument, file }: ValueInput, noun: 'value' | 
     const alternative = noun === 'value' || noun === 'secret' ? ' To store the file as a text, add --text.' : ''
     throw new ExplainedError(`${file} has an unknown format. Choose a ${extensions} file.${alternative}`, 2)
   }
-  return toJson(await read(file), format, file, options)
+  return toJson(await readInput(file), format, file, options)
 }
 
 /** Returns the JSON string with exactly the bytes of the input. */
 export async function readText ({ argument, file }: ValueInput): Promise<Buffer> {
   if (argument === '-' || file === '-') return textToJson(await buffer(stdin), 'standard input')
-  return file === undefined ? valueOfText(Buffer.from(await checked(argument!))) : textToJson(await read(file), file)
+  if (file !== undefined) return textToJson(await readInput(file), file)
+  return valueOfText(Buffer.from(await checked(argument!)))
 }
 
 /** @param name the source of the text, for errors */
@@ -53,8 +54,9 @@ export async function textToJson (text: Buffer, name: string): Promise<Buffer> {
   })
 }
 
-function read (path: string): Promise<Buffer> {
-  return readFile(path).catch((error: unknown) => { throw explainPathFailure(error, path) })
+/** @param path a file, or - for standard input */
+export function readInput (path: string): Promise<Buffer> {
+  return (path === '-' ? buffer(stdin) : readFile(path)).catch(throwPathFailure(path))
 }
 
 /** Node.js replaces invalid bytes in arguments with U+FFFD. Only Linux shows the original bytes. */

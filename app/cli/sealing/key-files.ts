@@ -5,7 +5,7 @@ import { ExplainedError } from '../../../lib/explained-error.ts'
 import { decodeText } from '../../../formats/config/parse/decode-text.ts'
 import { recipientNamePattern } from '../../../model/sealed/format.ts'
 import type { PrivateKey, PublicKey, Recipient } from '../../../model/sealed/recipient.ts'
-import { explainPathFailure } from '../failures/path-failure.ts'
+import { throwPathFailure } from '../failures/path-failure.ts'
 
 /* A key file contains one key on the curve P-256, as a JSON Web Key or as PEM. No error quotes its content. */
 
@@ -51,7 +51,7 @@ export function publicPartOf ({ kty, crv, x, y }: PublicKey): PublicKey {
 
 /** Returns parsed JSON, or the text of another format. */
 async function readContent (path: string): Promise<object | string> {
-  const bytes = await readFile(path).catch((error: unknown) => { throw explainPathFailure(error, path) })
+  const bytes = await readFile(path).catch(throwPathFailure(path))
   const text = decodeText(bytes, path)
   if (text.trim() === '') throw new ExplainedError(`${path} is empty. Check the command or the secret that provides it.`, 2)
   // Editors and YAML files add indentation, which OpenSSL rejects.

@@ -2,7 +2,7 @@ import { rmSync } from 'node:fs'
 import { mkdtemp } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { explainPathFailure } from '../failures/path-failure.ts'
+import { throwPathFailure } from '../failures/path-failure.ts'
 
 const signals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const
 
@@ -12,7 +12,7 @@ const signals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const
  */
 export async function useTempDirectory (use: (directory: string) => Promise<void>): Promise<void> {
   const directory = await mkdtemp(join(tmpdir(), 'changewell-'))
-    .catch((error: unknown) => { throw explainPathFailure(error, tmpdir()) })
+    .catch(throwPathFailure(tmpdir()))
   const remove = (): void => removeDirectory(directory)
   const stop = (signal: NodeJS.Signals): void => {
     remove()

@@ -3,7 +3,7 @@ import { open, rm, type FileHandle } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { stdin } from 'node:process'
-import { explainPathFailure } from '../failures/path-failure.ts'
+import { explainPathFailure, throwPathFailure } from '../failures/path-failure.ts'
 
 /**
  * Opens a file that is read more than once, and passes it to a function. Standard input and pipes are first copied to a
@@ -36,7 +36,7 @@ async function openFile (path: string): Promise<FileHandle> {
 
 /** The copy has no name, so it is deleted when this process ends. */
 async function copyOf (chunks: AsyncIterable<Buffer>): Promise<FileHandle> {
-  const explain = (error: unknown): never => { throw explainPathFailure(error, tmpdir()) }
+  const explain = throwPathFailure(tmpdir())
   const path = join(tmpdir(), `changewell-${randomUUID()}`)
   const file = await open(path, 'wx+', 0o600).catch(explain)
   await rm(path)

@@ -1,17 +1,15 @@
 import { createPublicKey } from 'node:crypto'
-import { readFile } from 'node:fs/promises'
-import { stderr, stdin, stdout } from 'node:process'
-import { buffer } from 'node:stream/consumers'
+import { stderr, stdout } from 'node:process'
 import { InvalidArgumentError, type Command } from 'commander'
 import type { Issuer, IssuerList } from '../../../../presentation/responses.ts'
 import { ExplainedError } from '../../../../lib/explained-error.ts'
 import { callOnce, openCall, type Call } from '../../api/call.ts'
 import { addNodeCommand, type NodeOptions } from '../../options/node-options.ts'
-import { explainPathFailure } from '../../failures/path-failure.ts'
 import { printJson } from '../../terminal/print-json.ts'
 import { printRows } from '../../terminal/print-rows.ts'
 import { decodePem } from '../../../../formats/config/parse/decode-pem.ts'
 import { decodeText } from '../../../../formats/config/parse/decode-text.ts'
+import { readInput } from '../../files/value-input.ts'
 
 interface SetOptions extends NodeOptions {
   audience?: string
@@ -124,9 +122,7 @@ function pathOf (name: string): string {
 /** Returns the text of a file without white space and a byte order mark at its ends. */
 async function read (path: string | undefined, decode = decodeText): Promise<string | undefined> {
   if (path === undefined) return undefined
-  const content = path === '-' ? buffer(stdin) : readFile(path)
-  const bytes = await content.catch((error: unknown) => { throw explainPathFailure(error, path) })
-  return decode(bytes, path).trim()
+  return decode(await readInput(path), path).trim()
 }
 
 /** Reads a JSON Web Key Set, or public keys and certificates in the PEM format. */

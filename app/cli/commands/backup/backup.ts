@@ -1,4 +1,4 @@
-import { access } from 'node:fs/promises'
+import { existsSync } from 'node:fs'
 import { stderr, stdout } from 'node:process'
 import type { Readable } from 'node:stream'
 import { Option, type Command } from 'commander'
@@ -14,7 +14,7 @@ import { openStreamCall, RejectedError, type StreamCall } from '../../api/call.t
 import { mayInherit, warnOfOmittedInheritance } from '../../api/omitted-inheritance.ts'
 import { addNodeOptions } from '../../options/node-options.ts'
 import { integerOption } from '../../options/arguments.ts'
-import { explainPathFailure } from '../../failures/path-failure.ts'
+import { explainPathFailure, throwPathFailure } from '../../failures/path-failure.ts'
 import { withProgress } from '../../terminal/progress.ts'
 
 interface Options {
@@ -62,7 +62,7 @@ async function run (file: string | undefined, options: Options, command: Command
   if (stdout.isTTY && isStandardOutput(path)) command.error('a backup is binary data. Redirect standard output, or choose a file.')
   try {
     if (dir !== undefined) await saveInDirectory(dir, options)
-    else if (since !== undefined && !isStandardOutput(since) && await exists(since)) await extend(since, options)
+    else if (since !== undefined && !isStandardOutput(since) && existsSync(since)) await extend(since, options)
     else await save(path, null, options)
   } catch (error) {
     throw explainPathFailure(error, path)
@@ -118,10 +118,6 @@ async function save (path: string, last: LastPart | null, options: Options): Pro
   return summary
 }
 
-function exists (path: string): Promise<boolean> {
-  return access(path).then(() => true, () => false)
-}
-
 async function download (send: StreamCall, { tenant, local }: Options, last: LastPart | null): Promise<Readable> {
   const query = new URLSearchParams({ consistency: local === true ? 'local' : 'linearizable' })
   if (tenant !== undefined) query.set('tenant', tenant)
@@ -137,14 +133,10 @@ async function download (send: StreamCall, { tenant, local }: Options, last: Las
 }
 
 async function verify (path: string): Promise<void> {
-  try {
-    const summary = await readWithProgress('verifying', path, null, verifyBackup)
-    const { parts, header: { tenant, clusterId } } = summary
-    stdout.write(`The backup is complete: ${describeBackup(summary)} of cluster ${clusterId}, ` +
-      `in ${count(parts, 'part')}.\n` +
-      `${tenant === undefined ? '' : `It contains only tenant ${tenant.name} and its child tenants.\n`}`)
-    if (tenant !== undefined) warnOfOmittedInheritance('the backup', tenant.name)
-  } catch (error) {
-    throw explainPathFailure(error, path)
-  }
+  const summary = await readWithProgress('verifying', path, null, verifyBackup).catch(throwPathFailure(path))
+  const { parts, header: { tenant, clusterId } } = summary
+  stdout.write(`The backup is complete: ${describeBackup(summary)} of cluster ${clusterId}, ` +
+    `in ${count(parts, 'part')}.\n` +
+    `${tenant === undefined ? '' : `It contains only tenant ${tenant.name} and its child tenants.\n`}`)
+  if (tenant !== undefined) warnOfOmittedInheritance('the backup', tenant.name)
 }

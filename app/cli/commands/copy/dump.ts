@@ -6,7 +6,7 @@ import { readDumpLines } from '../../api/read-dump.ts'
 import { isStandardOutput, saveOrPrint } from '../../files/standard-output.ts'
 import { openStreamCall } from '../../api/call.ts'
 import { addNodeOptions } from '../../options/node-options.ts'
-import { explainPathFailure } from '../../failures/path-failure.ts'
+import { throwPathFailure } from '../../failures/path-failure.ts'
 import { momentOption } from '../../options/moment.ts'
 import type { Moment } from '../../api/place.ts'
 import { withProgress } from '../../terminal/progress.ts'
@@ -36,22 +36,18 @@ async function run (path: string, { url, tenant, at }: Options): Promise<void> {
   const { body } = await send('GET', `/snapshot?${new URLSearchParams({ ...tenant !== undefined && { tenant }, ...at })}`)
   // `tenant` can be an id. The header has the name.
   let name: string | undefined
-  try {
-    const keys = await withProgress({ label: 'saving', unit: 'keys', total: null }, (update) => {
-      const check = async (written: AsyncIterable<Buffer>): Promise<number> => {
-        let count = 0
-        for await (const { kind, content } of readDumpLines(written, url)) {
-          if (kind === 'dump') name = (JSON.parse(content.toString()) as { tenant?: string }).tenant
-          if (kind === 'entry') update(++count)
-        }
-        return count
+  const keys = await withProgress({ label: 'saving', unit: 'keys', total: null }, (update) => {
+    const check = async (written: AsyncIterable<Buffer>): Promise<number> => {
+      let count = 0
+      for await (const { kind, content } of readDumpLines(written, url)) {
+        if (kind === 'dump') name = (JSON.parse(content.toString()) as { tenant?: string }).tenant
+        if (kind === 'entry') update(++count)
       }
-      return saveOrPrint(path, body, check)
-    }).finally(() => body.destroy())
-    if (!isStandardOutput(path)) stdout.write(`Saved ${numberText(keys)} keys in ${path}.\n`)
-  } catch (error) {
-    throw explainPathFailure(error, path)
-  }
+      return count
+    }
+    return saveOrPrint(path, body, check)
+  }).finally(() => body.destroy()).catch(throwPathFailure(path))
+  if (!isStandardOutput(path)) stdout.write(`Saved ${numberText(keys)} keys in ${path}.\n`)
   if (name === undefined) return
   // The ancestors may have had other collections at an earlier time.
   if (at !== undefined || await mayInherit(send, name)) warnOfOmittedInheritance('the dump', name)

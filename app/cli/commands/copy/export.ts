@@ -15,7 +15,7 @@ import { isStandardOutput } from '../../files/standard-output.ts'
 import { callOf, openStreamCall } from '../../api/call.ts'
 import { addNodeOptions } from '../../options/node-options.ts'
 import { collectionArgument } from '../../options/arguments.ts'
-import { explainPathFailure } from '../../failures/path-failure.ts'
+import { throwPathFailure } from '../../failures/path-failure.ts'
 import { momentOption } from '../../options/moment.ts'
 import { withProgress } from '../../terminal/progress.ts'
 import { mayInherit, warnOfOmittedInheritance } from '../../api/omitted-inheritance.ts'
@@ -70,7 +70,7 @@ async function exportTree (tenant: string, path: string, options: Options, comma
   const collections = [...tree.values()].flatMap((byName) => [...byName.values()])
   for (const { values } of collections) usePermanentValues(values)
   const removed = await writeFolder(path, tree, command.getOptionValueSource('format') === 'cli' ? format : 'yaml')
-    .catch((error: unknown) => { throw explainPathFailure(error, path) })
+    .catch(throwPathFailure(path))
   const values = collections.flatMap(({ values }) => [...values.values()])
   const temporary = values.filter(isTemporary).length
   if (temporary > 0) printWarning(`the export leaves out ${countText(temporary, 'value')} with a lease or an expiry`)
@@ -112,7 +112,7 @@ async function run (target: Target, path: string, options: Options, command: Com
   }
   const warn = (warning: string): void => warnings.add(warning)
   await withProgress({ label: 'exporting', unit: 'keys', total: null }, (update) => writeFiles(path, values(update), { ...style, warn }))
-    .catch((error: unknown) => { throw explainPathFailure(error, path) })
+    .catch(throwPathFailure(path))
   if (warnings.count > 0) for (const warning of warnings.text.split('\n')) printWarning(warning)
   if (opener.hasOpened && !isStandardOutput(path) && formatOf(path) !== null) await warnIfPublic(path)
   if (inherited > 0) {

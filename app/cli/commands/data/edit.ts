@@ -7,7 +7,7 @@ import { indentJson } from '../../../../model/json/json-text.ts'
 import { textOfValue } from '../../../../model/json/text-value.ts'
 import { ExplainedError } from '../../../../lib/explained-error.ts'
 import { stagesText } from '../../../../presentation/stages.ts'
-import { explainPathFailure } from '../../failures/path-failure.ts'
+import { throwPathFailure } from '../../failures/path-failure.ts'
 import { ask } from '../../terminal/ask.ts'
 import { runEditor } from '../../terminal/run-editor.ts'
 import { toJson } from '../../files/format.ts'
@@ -59,7 +59,7 @@ async function run (target: Target, key: string, options: WriteOptions): Promise
   assertCanSubmitEdit(stored, options)
   // The directory is private, because values can be secrets. It survives a signal, so that saved work is not lost.
   const directory = await mkdtemp(join(tmpdir(), 'changewell-edit-'))
-    .catch((error: unknown) => { throw explainPathFailure(error, tmpdir()) })
+    .catch(throwPathFailure(tmpdir()))
   const draft = await createDraft(directory, key, stored.data.bytes)
   try {
     await editAndSave(draft, async (data) => {
@@ -89,7 +89,7 @@ async function createDraft (directory: string, key: string, value: Buffer): Prom
   const name = key.replace(/[^\w.-]/g, '_').slice(-100)
   const path = join(directory, text !== null || name.endsWith('.json') ? name : `${name}.json`)
   const original = text ?? Buffer.from(`${indentJson(value.toString())}\n`)
-  await writeFile(path, original).catch((error: unknown) => { throw explainPathFailure(error, path) })
+  await writeFile(path, original).catch(throwPathFailure(path))
   return { path, isText: text !== null, original, value }
 }
 
@@ -114,7 +114,7 @@ async function editAndSave (draft: Draft, save: (data: Buffer) => Promise<void>)
 
 /** Returns the new value as JSON, or null if it is unchanged. */
 async function readDraft ({ path, isText, original, value }: Draft): Promise<Buffer | null> {
-  let content = await readFile(path).catch((error: unknown) => { throw explainPathFailure(error, path) })
+  let content = await readFile(path).catch(throwPathFailure(path))
   // Many editors add a line end to the last line. It would change a text such as a password.
   if (isText && original.at(-1) !== 0x0a && content.at(-1) === 0x0a) {
     content = content.subarray(0, content.at(-2) === 0x0d && original.at(-1) !== 0x0d ? -2 : -1)

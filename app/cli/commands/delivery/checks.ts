@@ -1,17 +1,15 @@
-import { readFile } from 'node:fs/promises'
-import { stdin, stdout } from 'node:process'
-import { buffer } from 'node:stream/consumers'
+import { stdout } from 'node:process'
 import { InvalidArgumentError, type Command } from 'commander'
 import type { Settings } from '../../../../presentation/responses.ts'
 import { ExplainedError } from '../../../../lib/explained-error.ts'
 import { decodeText } from '../../../../formats/config/parse/decode-text.ts'
 import type { HealthCheck } from '../../../../model/rollout.ts'
 import { callOnce } from '../../api/call.ts'
-import { explainPathFailure } from '../../failures/path-failure.ts'
 import { durationOption } from '../../options/duration.ts'
 import { addNodeCommand, type NodeOptions } from '../../options/node-options.ts'
 import { printJson } from '../../terminal/print-json.ts'
 import { printRows } from '../../terminal/print-rows.ts'
+import { readInput } from '../../files/value-input.ts'
 
 interface SetOptions extends NodeOptions {
   query?: string
@@ -101,9 +99,7 @@ function queryUrl (prometheus: string, query: string): string {
 }
 
 async function readHeaders (path: string): Promise<HealthCheck['headers']> {
-  const content = path === '-' ? buffer(stdin) : readFile(path)
-  const bytes = await content.catch((error: unknown) => { throw explainPathFailure(error, path) })
-  return Object.fromEntries(decodeText(bytes, path).split('\n').flatMap((line, at) => {
+  return Object.fromEntries(decodeText(await readInput(path), path).split('\n').flatMap((line, at) => {
     if (line.trim() === '') return []
     const [, name, value] = /^([^\s:]+):\s*(.*)$/.exec(line.trim()) ?? []
     // The error omits the line, which may be a secret.

@@ -18,6 +18,7 @@ import { table } from '../../terminal/table.ts'
 import { durationText, timeText } from '../../terminal/time.ts'
 import { rolloutExitCodes, waitForRollout } from '../../writes/wait-for-rollout.ts'
 import { addDefaultStages } from './default-stages.ts'
+import { stateText } from '../../writes/describe-proposal.ts'
 
 const decisions = {
   pause: 'Stop the time of a rollout until you resume it. A failure still aborts it.',
@@ -119,11 +120,6 @@ async function show (id: number, { url, json }: NodeOptions): Promise<void> {
     table(events.map((event) => [timeText(event.timestamp), eventText(event)])),
   ].join('\n'))
   if (gaps.length > 0) printWarning(`consumers can be missing. ${gaps.join(' ')}`)
-}
-
-function stateText ({ state, reason, revision }: ProposalSummary): string {
-  if (state === 'applied') return `applied at revision ${revision}`
-  return reason === undefined ? state : `${state} (${escapeLine(reason)})`
 }
 
 async function request<Body> (url: string, method: 'GET' | 'POST', path: string, body?: object): Promise<Body> {
