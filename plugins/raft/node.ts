@@ -232,10 +232,6 @@ export class RaftNode implements Consensus {
     return this.#router.pending
   }
 
-  get failure (): Error | null {
-    return this.#active?.runtime.failure ?? null
-  }
-
   /** Why the node is not ready to serve, or null. */
   get notReadyReason (): string | null {
     return this.#availability.notReadyReason
