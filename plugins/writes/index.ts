@@ -47,6 +47,8 @@ export interface WriteRequest {
   expectedCollections?: ExpectedCollection[]
   /** Only for a dry run: the role `read` is enough for operations that the caller may not make. */
   allowsReaders?: boolean
+  /** Only for a dry run: the request holds no turn while it waits for hooks. */
+  yieldsTurn?: boolean
   /** Replaces `write` as the role that the operations need. */
   role?: DataRole
   /** Marks a dry run for a proposal or a rollout in the calls of hooks. */
@@ -197,8 +199,11 @@ async function writes (app: FastifyInstance): Promise<void> {
       isWanted: () => !request.socket.destroyed && performance.now() < deadline,
       reader: isReader ? { owner: request.owner, rights } : undefined,
     })
+    const yieldsTurn = write.yieldsTurn === true && !isReader && app.database.settings.webhooks.length > 0
+    if (yieldsTurn) request.endTurn?.()
     if (!isReader) await app.webhooks.dryRun(draft, request.id, write.isProposed === true ? { proposed: true } : {})
-    const outcome = await app.database.tryWrite(draft)
+    const execute = (): Promise<Outcome> => app.database.tryWrite(draft)
+    const outcome = await (yieldsTurn ? app.responses.inTurn(request, execute) : execute())
     // The quotas are the last check. A reader may not see them, or the usage of an ancestor.
     const isSkipped = !outcome.ok && outcome.code === 'QUOTA_EXCEEDED' && isReader
     if (!outcome.ok && !isSkipped) throw app.rejectionOf(request, write, outcome)

@@ -73,9 +73,10 @@ export async function runPlan (
     if (plan.changes.length === 0) return { fields, changes }
     const write = { ...plan.write, then: operationsOf(request, plan) }
     if (isSubmission(body)) return { fields, changes, submitted: await submit(app, request, write, body) }
-    if (body.dryRun === true) return { fields: { ...fields, ...await app.tryWrite(request, write) }, changes }
     // A slow hook must not delay reads. Retries keep their turns, so that only a few of them compete.
-    if (changes.length <= smallBytesMax && !isRetry) request.endTurn?.()
+    write.yieldsTurn = changes.length <= smallBytesMax && !isRetry
+    if (body.dryRun === true) return { fields: { ...fields, ...await app.tryWrite(request, write) }, changes }
+    if (write.yieldsTurn) request.endTurn?.()
     return { fields: { ...fields, ...await writeUnlessLeft(request, reply, write) }, changes }
   }
 

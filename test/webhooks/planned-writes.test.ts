@@ -26,14 +26,21 @@ t.test('calls the hooks in the dry run of a revert, an undo and a promotion', as
   t.equal(await node.revision(), revision)
 })
 
-t.test('serves a read while more promotions wait for a hook than there are turns', async (t) => {
-  const waiting: ServerResponse[] = []
-  const allWait = new Promise<void>((resolve) => {
-    hook.answer = (response) => { if (waiting.push(response) === customers.length) resolve() }
+const plans = {
+  promotions: (to: string) => node.post('/promotions', { from: 'staging', to }),
+  'dry runs': () => node.post('/tenants/staging/revert', { revision: revision - 1, dryRun: true }),
+}
+
+for (const [name, send] of Object.entries(plans)) {
+  t.test(`serves a read while more ${name} wait for a hook than there are turns`, async (t) => {
+    const waiting: ServerResponse[] = []
+    const allWait = new Promise<void>((resolve) => {
+      hook.answer = (response) => { if (waiting.push(response) === customers.length) resolve() }
+    })
+    const responses = Promise.all(customers.map(send))
+    await Promise.race([allWait, responses])
+    t.equal((await node.get('/tenants')).status, 200)
+    waiting.forEach(pass)
+    t.strictSame((await responses).map(({ status }) => status), customers.map(() => 200))
   })
-  const promotions = Promise.all(customers.map((to) => node.post('/promotions', { from: 'staging', to })))
-  await Promise.race([allWait, promotions])
-  t.equal((await node.get('/tenants')).status, 200)
-  waiting.forEach(pass)
-  t.strictSame((await promotions).map(({ status }) => status), customers.map(() => 200))
-})
+}
