@@ -1,5 +1,6 @@
 /* Applies the decisions of people about a stored proposal. */
 import type { FastifyInstance, FastifyRequest } from 'fastify'
+import { assertClusterVersion } from '../../model/cluster-version.ts'
 import { Problem } from '../../model/problem.ts'
 import {
   approvalOf, proposalLimits, type NewEvent, type ProposalContent, type ProposalRecord, type ProposalState,
@@ -45,8 +46,7 @@ export async function findProposal (
 /** @throws Problem CLUSTER_VERSION_TOO_LOW, and those of a read barrier */
 export async function catchUp ({ raft, database }: FastifyInstance): Promise<void> {
   await raft.readBarrier()
-  const { clusterVersion } = database
-  if (clusterVersion < 3) throw new Problem('CLUSTER_VERSION_TOO_LOW', { required: 3, clusterVersion })
+  assertClusterVersion(database, 3)
 }
 
 /** Applies a decision, and returns the proposal afterwards. A repeated decision succeeds without a change. */
