@@ -112,7 +112,7 @@ t.test('gives more time after many cuts, and limits the ended streams of each ow
 t.test('does not blame a stage for an earlier death when the nodes forget the lost stream', async (t) => {
   const deadFor = (silentSeconds: number) => [{ name: 'web', tenant: 'acme', state: 'silent', revision: 1, silentSeconds } as Consumer]
   const start = 1_000_000
-  const stage = { silentBefore: silentBeforeOf(deadFor(300), start) } as Stage
+  const stage = { rings: [{ name: 'acme/canary' }], silentBefore: silentBeforeOf(deadFor(300), start) } as Stage
   const silenceAfterMinute = (seconds: number) => (
     judge(deadFor(seconds), stage, { since: 1, until: 2 }, start + 60_000).silence)
   t.equal(silenceAfterMinute(353), null, 'three missed reports take seven seconds longer than a lost stream')

@@ -156,3 +156,22 @@ t.test('hides a tenant on which a proposed undo depends without changing it', as
   matches(t, await approve(), { code: 'PROPOSAL_OUTDATED', reason })
   matches(t, (await node.get(`/proposals/${id}`, reader)).body, { reason, events: [{ type: 'proposed' }, { reason }] })
 })
+
+t.test('does not name a consumer that rejects the values after a rename of its tenant', async (t) => {
+  await createTenant('f')
+  const reader = await create('reads-f', { read: ['f'] })
+  const id = await start(put('K', 2, 'f'))
+  const revision = await node.revision()
+  const { raft } = node.app
+  const { propose } = raft
+  t.teardown(() => { raft.propose = propose })
+  // The rejection must arrive before the leader aborts the rollout because of the rename.
+  raft.propose = async (...write) => {
+    if (JSON.stringify(write[0]).includes('the tenant f was renamed')) throw new Error('delayed')
+    return await propose.apply(raft, write)
+  }
+  await node.put('/tenants/f', { name: 'new-name' }, admin)
+  await report('new-name/canary', { failed: true, rejected: { revision, reason: 'secret' } })
+  await until(id, 'aborted')
+  t.equal(await reasonFor(reader, id), 'a consumer in a renamed tenant: details are hidden')
+})

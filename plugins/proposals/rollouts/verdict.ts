@@ -1,6 +1,7 @@
 /* Decides from the reports of its consumers whether a stage is healthy. */
 import { count } from '../../../lib/amounts.ts'
 import { consumerName, consumerProblem, type Consumer } from '../../../model/consumer.ts'
+import { isWithin, parentOf } from '../../../model/names.ts'
 import type { ProposalRecord } from '../../../model/proposal-record.ts'
 import type { Stage } from '../../../model/rollout.ts'
 import type { Catalog } from '../../../storage/rows/catalog.ts'
@@ -41,7 +42,7 @@ export function consumersOfRings (catalog: Catalog, rings: Stage['rings']): { te
  * @param time the time of the list, in milliseconds since 1970
  */
 export function judge (
-  consumers: Consumer[], { silentBefore = 0 }: Stage, { since, until }: StageWrite, time: number
+  consumers: Consumer[], { rings, silentBefore = 0 }: Stage, { since, until }: StageWrite, time: number
 ): Verdict {
   const running = consumers.filter(isRunning)
   // The lag alone can be an assumption, if the history of a long stage was trimmed or is too long to read.
@@ -58,7 +59,8 @@ export function judge (
     return consumer.revision >= until || (consumer.revoked !== true && silentSince(consumer, time) > silentBefore)
   })
   const late = running.filter((consumer) => lacksValues(consumer) || consumer.rejected !== undefined)
-  return { rejection: describe(rejecting), silence: describe(silent), delay: describe(late), running }
+  const textOf = (found: Consumer[]): string | null => describe(found, rings)
+  return { rejection: textOf(rejecting), silence: textOf(silent), delay: textOf(late), running }
 }
 
 /** Returns `Stage.silentBefore` for a stage that starts now. The margin covers the clock of another leader. */
@@ -81,8 +83,11 @@ function programOf ({ tenantId, name, instance }: Consumer): string {
   return JSON.stringify([tenantId, name, instance])
 }
 
-function describe ([first, ...others]: Consumer[]): string | null {
+function describe ([first, ...others]: Consumer[], rings: Stage['rings']): string | null {
   if (first === undefined) return null
+  // The readers of a rollout have rights for the names at its start.
+  const isRenamed = !rings.some(({ name }) => isWithin(first.tenant, parentOf(name)))
+  if (isRenamed) return 'a consumer in a renamed tenant: details are hidden'
   const more = others.length === 0 ? '' : ` and ${count(others.length, 'other consumer')}`
   return `${consumerName(first)}${more}: ${consumerProblem(first)}`
 }
