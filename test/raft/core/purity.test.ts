@@ -45,7 +45,7 @@ t.test('the core has no import cycles, not even between types', async (t) => {
 })
 
 t.test('the driver imports only the core', async (t) => {
-  const text = source(new URL('replica/driver.ts', raft))
+  const text = source(new URL('runtime/driver.ts', raft))
   t.strictSame([...new Set(imports(text))], ['../core/index.ts'])
   for (const [what, sign] of Object.entries(impure)) t.notMatch(text, new RegExp(sign), `the driver does not use ${what}`)
 })
