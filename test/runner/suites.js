@@ -8,60 +8,60 @@ export const suites = ['quick', 'slow', 'ecosystem']
 
 const folders = {
   slow: [
-    'clients/contract', 'clients/go', 'clients/python', 'test/cluster', 'test/console', 'test/crash', 'test/delivery/model',
-    'test/discovery/network', 'test/formats', 'test/fuzz', 'test/raft/conformance', 'test/runner', 'test/simulation',
-    'test/stalled-clients',
+    'clients/contract', 'clients/go', 'clients/python', 'test/cluster', 'test/crash', 'test/delivery/model', 'test/formats',
+    'test/fuzz', 'test/raft/conformance', 'test/runner', 'test/simulation', 'test/stalled-clients',
   ],
   ecosystem: [
-    'clients/java', 'clients/spring', 'test/bench', 'test/deploy', 'test/docs/clients', 'test/kubernetes', 'test/proxies',
-    'test/upgrade',
+    'clients/java', 'clients/spring', 'test/bench', 'test/console', 'test/deploy', 'test/discovery/network',
+    'test/docs/clients', 'test/kubernetes', 'test/proxies', 'test/upgrade',
   ],
 }
 
-/** Files whose subject is another program, a package or an older release. */
+/** Files that test the product with another program or a terminal, as a package, or as the manual describes it. */
 const ecosystem = {
   'clients/go/test': ['koanf'],
-  'clients/node/test': ['package', 'reference'],
-  'test/app': ['package'],
-  'test/consul': ['differential', 'programs'],
-  'test/delivery': ['demo'],
-  'test/docs': ['schemathesis'],
-  'test/flags': ['providers'],
-  'test/sealed': ['recipes'],
-  'test/transfer': ['incomplete-sources', 'other-readers'],
-  'test/uploads': ['clients'],
-}
-
-/** Files in slow folders that `npm test` still runs. */
-const exceptions = {
-  'test/cluster': ['failover', 'lost-majority'],
-  'test/console': ['functions'],
-  'test/crash': ['atomic-batches'],
-}
-
-/** Slow files that need another program, a terminal, the last release, Linux or root access. */
-const dependent = {
-  'clients/node/test': ['expiry'],
-  'test/api': ['errors'],
+  'clients/node/test': ['expiry', 'package', 'reference'],
   'test/app': [
-    'blocked-output', 'certs', 'closed-terminal', 'confirm', 'main', 'one-file', 'progress', 'serve', 'terminal-output',
+    'blocked-output', 'build', 'certs', 'closed-terminal', 'cluster', 'confirm', 'native-modules', 'one-file', 'package', 'progress',
+    'terminal-output',
   ],
   'test/app/commands': [
     'completion', 'control-characters', 'edit', 'expiry', 'inheritance', 'login', 'past', 'patch', 'promote', 'proposals',
     'revert-question', 'slow', 'standard-output', 'tenants', 'text-differences', 'undo',
   ],
   'test/auth': ['allowed-origins', 'attribution', 'web-pages'],
+  'test/consul': ['differential', 'programs'],
+  'test/delivery': ['demo', 'examples', 'run-terminal'],
+  'test/discovery': ['documented-provider'],
+  'test/docs': ['event-source', 'examples', 'identity-providers', 'openapi', 'schemathesis', 'single-sign-on'],
+  'test/flags': ['providers'],
+  'test/sealed': ['recipes', 'terminal'],
+  'test/tls': ['curl-and-openssl'],
+  'test/transfer': ['incomplete-sources', 'other-readers'],
+  'test/uploads': ['clients'],
+}
+
+/** Files in the folders above that `npm test` still runs. */
+const exceptions = {
+  'test/cluster': ['failover', 'lost-majority'],
+  'test/console': ['functions'],
+  'test/crash': ['atomic-batches'],
+}
+
+/** Slow files that need Linux, root access, a program that causes a fault, a browser or the last release. */
+const dependent = {
+  'test/api': ['errors'],
+  'test/app': ['main', 'serve'],
   'test/backup': ['existing-file', 'interruptions'],
-  'test/delivery': ['examples', 'run-signals', 'run-terminal', 'sync-files'],
-  'test/docs': ['event-source', 'examples'],
+  'test/console': ['console'],
+  'test/delivery': ['run-signals', 'sync-files'],
   'test/expiry': ['faults'],
   'test/proposals': ['lost-lock'],
   'test/raft': ['cluster-clock'],
   'test/raft/log': ['full-disk'],
-  'test/sealed': ['terminal'],
   'test/storage': ['data-directory', 'info-log'],
   'test/support': ['requirements'],
-  'test/tls': ['curl-and-openssl', 'faults'],
+  'test/tls': ['faults'],
   'test/transfer': ['atomic'],
   'test/upgrade': ['previous-release'],
 }
@@ -70,14 +70,13 @@ const dependent = {
 const long = {
   'clients/node/test': ['backoff', 'outages', 'writes'],
   'test/api': ['crowds', 'list-cache', 'retry-receipts', 'stalls'],
-  'test/app': ['build', 'call', 'cluster', 'loaded-modules', 'native-modules', 'plugins'],
+  'test/app': ['call', 'loaded-modules', 'plugins'],
   'test/app/commands': ['lock', 'outages', 'status', 'watch-gaps', 'watch-signals', 'watch-trimmed'],
   'test/auth': ['reloads', 'rights-changes', 'visibility'],
   'test/backup': ['cluster', 'directory', 'format'],
   'test/consul': ['blocking', 'outage'],
   'test/delivery': ['arrivals', 'confirmation', 'consumers', 'run-failures', 'scripts', 'streams', 'sync-repair'],
-  'test/discovery': ['broken-provider', 'documented-provider', 'joining'],
-  'test/docs': ['identity-providers', 'openapi', 'single-sign-on'],
+  'test/discovery': ['broken-provider', 'joining'],
   'test/feeds': ['concurrent', 'copies', 'cut', 'deleted-tenant', 'history', 'many', 'progress', 'shutdown', 'slow'],
   'test/json': ['patch'],
   'test/proposals': ['audit', 'notifications'],
