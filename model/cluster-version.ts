@@ -11,7 +11,7 @@ import type { Operation, CommandDraft } from './types.ts'
 export const firstClusterVersion = 1
 
 /** The highest version that this release can apply. */
-export const supportedClusterVersion = 3
+export const supportedClusterVersion = 4
 
 /** Returns the lowest cluster version at which all members can apply a command. */
 function versionFor (draft: CommandDraft): number {

@@ -8,7 +8,7 @@ x-node: &node
   build:
     context: ../..
     dockerfile: deploy/docker/Dockerfile
-  image: changewell:0.3.0
+  image: changewell:0.4.0
   restart: unless-stopped
   read_only: true
   cap_drop: ["ALL"]

@@ -14,7 +14,7 @@ components:
 images:
   - name: changewell
     newName: registry.example.org/changewell
-    newTag: 0.3.0
+    newTag: 0.4.0
 patches:
   - target:
       kind: ServiceMonitor
