@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { gunzipSync } from 'node:zlib'
 import t, { type Test } from 'tap'
+import { supportedClusterVersion } from '../../model/cluster-version.ts'
 import { run } from '../app/command.ts'
 import { secure, withSecret } from '../auth/secured.ts'
 import { startNode, type TestNode } from '../support/node.ts'
@@ -40,7 +41,7 @@ t.test('restores the tokens, rules and audit log of the last part, and names wha
   t.match(stdout, /Took over 2 hooks: check \(http:\/\/127\.0\.0\.1:\d+\), errors \(http:\/\/127\.0\.0\.1:\d+\)\./)
   t.equal(stderr, '')
   t.equal(copy.app.database.access.loginKey, 'key')
-  t.equal(copy.app.database.clusterVersion, 3)
+  t.equal(copy.app.database.clusterVersion, supportedClusterVersion)
   t.strictSame(await statusesAt(copy), [200, 401, 401])
   // The last record is that of the new member.
   const [, newest, ...earlier] = (await copy.get('/audit', admin)).body.records
@@ -69,7 +70,7 @@ t.test('leaves access out of the backup of a tenant, and warns that its restore 
   t.notMatch(gunzipSync(readFileSync(path)).toString(), /^\{"(access|token|rule|audit)"/m)
   const { copy, stderr } = await restore(t, path)
   t.match(stderr, /Every caller has all permissions/)
-  t.equal(copy.app.database.clusterVersion, 3)
+  t.equal(copy.app.database.clusterVersion, supportedClusterVersion)
 })
 
 t.test('salvages and recovers the data of a node, with or without its tokens and hooks', async (t) => {

@@ -146,7 +146,7 @@ export const cluster = Type.Object({
     id: exampleMember.id,
     clusterId: '6aa1e34af74864e9',
     clusterVersion: 4,
-    clusterVersionSupported: 3,
+    clusterVersionSupported: 4,
     leader: exampleMember.id,
     term: 3,
     revision: 1042,
