@@ -1,7 +1,7 @@
 import { createReadStream } from 'node:fs'
 import { open, rm, stat, type FileHandle } from 'node:fs/promises'
 import { followLinks, isOnlyDraft, newDraft, replaceFile, writeDraft } from '../../lib/disk/draft.ts'
-import type { BackupEnd, BackupHeader } from './header.ts'
+import { clusterVersionOf, type BackupEnd, type BackupHeader } from './header.ts'
 import { BackupError, isEnd, readLastMember } from './members.ts'
 import { decodeEnd, readBackup, verifyBackup, type BackupSummary } from './read.ts'
 
@@ -11,6 +11,10 @@ export interface LastPart {
   /** Offset of the first byte after the part. Later bytes belong to a part that was not completed. */
   offset: number
   fileBytes: number
+}
+
+export interface VerifiedPart extends LastPart {
+  header: BackupHeader
 }
 
 /** The last gzip member of a part always has fewer bytes than this limit. */
@@ -43,11 +47,12 @@ export async function findLastPartOf (file: FileHandle): Promise<LastPart> {
  * @throws BackupError if no part is complete, if the file is damaged, or if it contains only one tenant; any error of
  * the file system
  */
-export async function verifyParts (path: string): Promise<LastPart> {
+export async function verifyParts (path: string): Promise<VerifiedPart> {
   const file = await open(path, 'r')
   try {
-    const { last, header: { tenant } } = await readAllParts(file)
-    if (tenant === undefined) return last
+    const { last, header } = await readAllParts(file)
+    const { tenant } = header
+    if (tenant === undefined) return { ...last, header }
     throw new BackupError('BACKUP_ORDER', `the backup contains only tenant ${tenant.name}, so the changes of all tenants cannot be ` +
       'added. Create a new backup in another file.')
   } finally {
@@ -114,15 +119,19 @@ export async function writeBackupFile (path: string, chunks: AsyncIterable<Buffe
  * can be incomplete. `findLastPart` then returns the previous part, and the next call of this function replaces the
  * incomplete part.
  *
- * @throws BackupError; the error of `chunks` or of the file system
+ * @param beforeUpgrade called before a part with a later cluster version is added. The previous release refuses
+ * the whole file afterwards.
+ * @throws BackupError; the error of `chunks`, of `beforeUpgrade` or of the file system
  */
 export async function extendBackupFile (
-  path: string, { end, offset, fileBytes }: LastPart, chunks: AsyncIterable<Buffer>
+  path: string, { end, offset, fileBytes, header }: VerifiedPart, chunks: AsyncIterable<Buffer>,
+  beforeUpgrade: () => Promise<void>
 ): Promise<BackupSummary> {
   const draft = await newDraft(await followLinks(path))
   const summary = await writeDraft(draft, chunks, (written) => verifyBackup(written, end))
   const file = await open(path, 'a')
   try {
+    if (clusterVersionOf(summary.header) > clusterVersionOf(header)) await beforeUpgrade()
     // The temporary file remains until the part is complete, so other processes can detect it.
     if (!await isOnlyDraft(draft) || (await file.stat()).size !== fileBytes) {
       throw new BackupError('BACKUP_IN_USE', 'another process adds changes to this backup. Run the command again.')

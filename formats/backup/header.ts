@@ -1,3 +1,4 @@
+import { firstClusterVersion } from '../../model/cluster-version.ts'
 import type { LostRange, Settings } from '../../model/types.ts'
 
 /** Version of the dump format. A release reads only its own version. */
@@ -41,6 +42,10 @@ export interface BackupHeader {
   lostRanges: LostRange[]
   /** Set if the backup contains only this tenant and its child tenants. */
   tenant?: { id: string, name: string }
+}
+
+export function clusterVersionOf ({ clusterVersion }: BackupHeader): number {
+  return clusterVersion ?? firstClusterVersion
 }
 
 /** The last line of each part. */

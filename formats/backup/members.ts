@@ -7,7 +7,7 @@ import { crc32c } from '../../lib/crc32c.ts'
 /** Thrown if a backup cannot be used. The message contains the reason and the solution. */
 export class BackupError extends Error {
   readonly code: 'BACKUP_DAMAGED' | 'BACKUP_TRUNCATED' | 'BACKUP_VERSION' | 'BACKUP_ORDER' | 'BACKUP_OTHER_CLUSTER' |
-    'BACKUP_IN_USE'
+    'BACKUP_IN_USE' | 'BACKUP_BEFORE_UPGRADE'
 
   constructor (code: BackupError['code'], message: string) {
     super(message)

@@ -2,9 +2,12 @@ import { copyFileSync, readdirSync, readFileSync, truncateSync, writeFileSync } 
 import { join } from 'node:path'
 import t from 'tap'
 import { run } from '../app/command.ts'
+import { createCollection } from '../support/cluster/clients.ts'
+import { Cluster } from '../support/cluster/cluster.ts'
 import { matches } from '../support/matches.ts'
 import { keysPath, startNode, startNodeWithCollection } from '../support/node.ts'
 import { tempDir } from '../support/temp-dir.ts'
+import { restartWith, waitForVersion } from '../upgrade/steps.ts'
 
 t.test('adds changes to the backup of the current day, and deletes old backups', async (t) => {
   const directory = tempDir(t)
@@ -61,6 +64,28 @@ t.test('creates a new backup if changes cannot be added to the backup of the day
   writeFileSync(third, content)
   matches(t, await backUp(other.url), { code: 0, stdout: /^Saved/, stderr: `changewell: cannot add changes to ${third} (BACKUP_DAMAGED). Creating a new file.\n` })
   matches(t, await run(t, ['backup', 'verify', join(directory, readdirSync(directory)[3]!)]), { code: 0 })
+})
+
+t.test('keeps the backup from before an upgrade readable for the previous release', async (t) => {
+  const [directory, file] = [tempDir(t), join(tempDir(t), 'file.backup')]
+  const backUp = (url: string) => Promise.all([['--dir', directory, '--keep-days', '1'], ['--since', file]].map(
+    (args) => run(t, ['backup', '--url', url, ...args])))
+  const cluster = new Cluster(t, {})
+  const node = await cluster.add({ CHANGEWELL_CLUSTER_VERSION_MAX: '3' })
+  await createCollection(node)
+  await backUp(node.url)
+  const first = join(directory, readdirSync(directory)[0]!)
+  const before = [first, file].map((path) => readFileSync(path))
+
+  await restartWith(node, node.program, { CHANGEWELL_CLUSTER_VERSION_MAX: '4' })
+  await waitForVersion(cluster, 4)
+  await node.set('k', 1)
+  matches(t, await backUp(node.url), [
+    { code: 0, stdout: /^Saved 3 changes /, stderr: /BACKUP_BEFORE_UPGRADE/ },
+    { code: 0, stdout: /^Added 1 changes /, stderr: /before the upgrade in .*file\.backup\.version-3\.\n$/ },
+  ])
+  matches(t, await backUp(node.url), Array(2).fill({ code: 0, stdout: /^Added 0 changes /, stderr: '' }))
+  t.strictSame([first, `${file}.version-3`].map((path) => readFileSync(path)), before)
 })
 
 t.test('creates the directory, and accepts several backups at the same time', async (t) => {

@@ -1,10 +1,11 @@
-import { existsSync } from 'node:fs'
+import { createReadStream, existsSync } from 'node:fs'
 import { stderr, stdout } from 'node:process'
 import type { Readable } from 'node:stream'
 import { Option, type Command } from 'commander'
 import { count } from '../../../../lib/amounts.ts'
 import { deleteInterruptedBackups, deleteOldBackups, findBackupOfDay, newBackupPath } from '../../../../formats/backup/directory.ts'
-import { extendBackupFile, verifyParts, writeBackupFile, type LastPart } from '../../../../formats/backup/file.ts'
+import { extendBackupFile, verifyParts, writeBackupFile, type VerifiedPart } from '../../../../formats/backup/file.ts'
+import { clusterVersionOf } from '../../../../formats/backup/header.ts'
 import { BackupError } from '../../../../formats/backup/members.ts'
 import { verifyBackup, type BackupSummary } from '../../../../formats/backup/read.ts'
 import { makeDirectory } from '../../../../lib/disk/directory.ts'
@@ -85,8 +86,8 @@ async function saveInDirectory (directory: string, options: Options): Promise<vo
 }
 
 /**
- * Returns null if the file is damaged or belongs to another cluster, or if the node no longer has all changes since the
- * last backup.
+ * Returns null if the file is damaged, belongs to another cluster or has an earlier cluster version, or if the node no
+ * longer has all changes since the last backup.
  */
 async function tryToExtend (path: string, options: Options): Promise<BackupSummary | null> {
   try {
@@ -104,13 +105,14 @@ async function extend (path: string, options: Options): Promise<BackupSummary> {
 }
 
 /** @param last the end of the existing file, or null to create the file */
-async function save (path: string, last: LastPart | null, options: Options): Promise<BackupSummary> {
+async function save (path: string, last: VerifiedPart | null, options: Options): Promise<BackupSummary> {
   const send = await openStreamCall(options.url)
   const chunks = await download(send, options, last)
   const summary = await withProgress({ label: 'backing up', unit: 'bytes', total: null }, (update) => {
     const received = counted(chunks, update)
     if (isStandardOutput(path)) return verifyBackup(printed(received))
-    return last === null ? writeBackupFile(path, received) : extendBackupFile(path, last, received)
+    if (last === null) return writeBackupFile(path, received)
+    return extendBackupFile(path, last, received, () => keepForPreviousRelease(path, last, options))
   }).finally(() => chunks.destroy())
   if (!isStandardOutput(path)) stdout.write(`${last === null ? 'Saved' : 'Added'} ${describeBackup(summary)} ${last === null ? 'in' : 'to'} ${path}.\n`)
   const { tenant } = summary.header
@@ -118,7 +120,17 @@ async function save (path: string, last: LastPart | null, options: Options): Pro
   return summary
 }
 
-async function download (send: StreamCall, { tenant, local }: Options, last: LastPart | null): Promise<Readable> {
+/** The backup from before an upgrade is the only way back. With `--since`, later parts must keep the file name. */
+async function keepForPreviousRelease (
+  path: string, { header, offset }: VerifiedPart, { dir }: Options
+): Promise<void> {
+  if (dir !== undefined) throw new BackupError('BACKUP_BEFORE_UPGRADE', 'the backup has an earlier cluster version.')
+  const copy = `${path}.version-${clusterVersionOf(header)}`
+  await writeBackupFile(copy, createReadStream(path, { end: offset - 1 }))
+  stderr.write(`changewell: the cluster version has risen. Saved the backup from before the upgrade in ${copy}.\n`)
+}
+
+async function download (send: StreamCall, { tenant, local }: Options, last: VerifiedPart | null): Promise<Readable> {
   const query = new URLSearchParams({ consistency: local === true ? 'local' : 'linearizable' })
   if (tenant !== undefined) query.set('tenant', tenant)
   if (last !== null) {
