@@ -1,4 +1,4 @@
-import { writeFileSync } from 'node:fs'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import t, { test } from 'tap'
 import { inferSchema } from '../../app/cli/commands/schema/infer.ts'
@@ -74,18 +74,38 @@ test('copies schemas and sharing with dump and load', async (t) => {
   const target = await startSchemaNode(t)
   const load = (...args: string[]): ReturnType<typeof changewell> => commandsOf(t, target)('load', dump, ...args)
   const updates = '~ copied/config/: schema for old set\n~ copied/config/: schema for __proto__ set\n~ copied/config/: shared\n'
+  const edited = file('edited.ndjson', readFileSync(dump, 'utf8').split('\n').slice(1, -2).join('\n'))
   for (const args of [['--dry-run'], []]) {
     const stderr = /nothing was written.*\n.*\n {2}copied\/config old: .*\n.*add --force/
-    matches(t, await load(...args), { code: 1, stderr })
+    matches(t, await commandsOf(t, target)('load', edited, ...args), { code: 1, stderr })
   }
   t.equal(target.app.database.revision, 0)
-  t.ok((await load('--dry-run', '--force')).stdout.includes(updates))
-  matches(t, await load('--force'), { code: 0, stdout: `${updates}1 added, 0 changed, 0 deleted, 0 unchanged\n`, stderr: /existing values violate it.\n {2}copied\/config old/ })
+  matches(t, await load('--dry-run'), { code: 0, stdout: new RegExp(updates), stderr: /even if values violate them/ })
+  const loaded = { code: 0, stdout: `${updates}1 added, 0 changed, 0 deleted, 0 unchanged\n`, stderr: /existing values violate it.\n {2}copied\/config old/ }
+  matches(t, await load(), loaded)
+  matches(t, await commandsOf(t, await startSchemaNode(t))('load', edited, '--force'), loaded)
   t.match((await target.get(`${configOf('copied')}/schemas/__proto__`)).text, /"const":9007199254740993/)
   t.equal((await target.get(configOf('copied'))).body.shared, true)
   t.strictSame(await load(), { code: 0, stdout: '0 added, 0 changed, 0 deleted, 1 unchanged\n', stderr: '' })
   const old = await startNode(t, { clusterVersionMax: 1 })
   matches(t, await commandsOf(t, old)('load', dump), { code: 1, stderr: /all values are written, but .*schema for old set.*\n.*cluster version 2/ })
+})
+
+test('loads older values from a backup, also in parts, and replaces schemas first', async (t) => {
+  const source = await startSchemaNode(t)
+  await addTenants(source, ['large'])
+  for (let at = 0; at < 300; at++) await source.put(`${configOf('large')}/keys/k${at}`, { data: at })
+  await source.put(`${configOf('large')}/keys/old`, { data: 'older than the schema' })
+  for (const pattern of ['old', 'k*']) await source.put(`${configOf('large')}/schemas/${pattern}?force=true`, { schema: integer })
+  const backup = file('large.backup', '')
+  await commandsOf(t, source)('backup', backup)
+  for (const settings of [{}, { bodyBytesMax: 4096 }]) {
+    const target = await startSchemaNode(t, settings)
+    await addTenants(target, ['large'])
+    await setSchema(target, 'large', 'k*', { type: 'string' })
+    matches(t, await commandsOf(t, target)('load', backup), { code: 0, stdout: /^301 added/m, stderr: /large\/config old: / })
+    t.equal((await target.put(`${configOf('large')}/keys/old`, { data: 'text' })).status, 422)
+  }
 })
 
 test('load checks the schemas of its file, also in parts and during an upgrade', async (t) => {

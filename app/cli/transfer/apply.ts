@@ -8,7 +8,7 @@ import { addNodeOptions } from '../options/node-options.ts'
 import { confirm } from '../terminal/confirm.ts'
 import { printSkippedChecks } from '../terminal/print-skipped-checks.ts'
 import {
-  collectChanges, isDenied, NotAtomicError, OldNodeError, SeparateUpdatesError, writeAtomically,
+  collectChanges, isDenied, NotAtomicError, OldNodeError, SeparateUpdatesError, ViolatedSchemaError, writeAtomically,
 } from './atomic-write.ts'
 import type { Change } from '../api/change.ts'
 import { putsOf } from './changes.ts'
@@ -34,6 +34,8 @@ export interface ApplyOptions extends SubmitOptions {
   inParts?: boolean
   /** Refuse values that violate the schemas of the source. Otherwise, these schemas are forced after the values. */
   checksSchemas?: boolean
+  /** The source is the state of a cluster, where a value can be older than its schema. Such a schema is forced. */
+  keepsOlderValues?: boolean
   /** Gets each key that is not in the atomic write, because it is unchanged or written in parts. */
   onKey?: KeyListener
 }
@@ -109,12 +111,18 @@ export async function apply (source: Source, options: ApplyOptions): Promise<Imp
 async function writeTogether (
   changes: Change[], updates: MissingUpdate[], options: ApplyOptions
 ): Promise<{ written: Import | Submitted | null, remaining: MissingUpdate[] }> {
-  try {
-    if (options.checksSchemas === true) {
-      return { written: await writeAtomically(options.url, changes, options, updates), remaining: [] }
+  // A new schema can refuse an older value. The schema that an update replaces can refuse all values.
+  const replacing = updates.filter(({ replacesSchema }) => replacesSchema)
+  const hasFallback = options.keepsOlderValues === true && replacing.length < updates.length
+  const attempts = hasFallback ? [updates, replacing] : [updates]
+  for (const included of options.checksSchemas === true ? attempts : []) {
+    try {
+      const written = await writeAtomically(options.url, changes, options, included)
+      return { written, remaining: included === updates ? [] : updates.filter(({ replacesSchema }) => !replacesSchema) }
+    } catch (error) {
+      if (error instanceof SeparateUpdatesError) break
+      if (!(error instanceof ViolatedSchemaError) || options.keepsOlderValues !== true) throw error
     }
-  } catch (error) {
-    if (!(error instanceof SeparateUpdatesError)) throw error
   }
   return { written: await writeAtomically(options.url, changes, options), remaining: updates }
 }
@@ -131,7 +139,9 @@ async function check (changes: Change[] | null, updates: MissingUpdate[], option
     printSkippedChecks(checked)
     printStaging(checked)
     if (options.checksSchemas === true && remaining.some(({ update }) => 'pattern' in update)) {
-      stderr.write('changewell: the cluster has not checked the values against the schemas of the file\n')
+      stderr.write(options.keepsOlderValues === true
+        ? 'changewell: the schemas of the file are set after the values, even if values violate them\n'
+        : 'changewell: the cluster has not checked the values against the schemas of the file\n')
     }
   } catch (error) {
     // Nodes of earlier releases require the write role.

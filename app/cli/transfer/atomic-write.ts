@@ -27,6 +27,9 @@ export class OldNodeError extends Error {}
 /** Thrown before anything is written, if the cluster cannot take sharing and schemas in this write. */
 export class SeparateUpdatesError extends Error {}
 
+/** Thrown before anything is written, if a write with schemas has a value that violates a schema. */
+export class ViolatedSchemaError extends ExplainedError {}
+
 /** Room for the message and the other fields of the body. */
 const envelopeBytes = 16 * 1024
 
@@ -59,7 +62,8 @@ export async function collectChanges (comparison: Comparison, source: Source, co
 /**
  * Makes all changes or none. Returns null if there are no changes.
  *
- * @throws NotAtomicError, OldNodeError, SeparateUpdatesError; ExplainedError if the node rejects a change
+ * @throws NotAtomicError, OldNodeError, SeparateUpdatesError, ViolatedSchemaError;
+ * ExplainedError if the node rejects a change
  */
 export async function writeAtomically (
   url: string, changes: Change[], options: SubmitOptions & { message?: string | undefined, dryRun?: true | undefined },
@@ -76,7 +80,7 @@ export async function writeAtomically (
     if (!(error instanceof RejectedError)) throw error
     if (updates.length > 0 && needsSeparateUpdates(error)) throw new SeparateUpdatesError()
     if (updates.some(({ update }) => 'pattern' in update) && isSchemaRefusal(error)) {
-      throw new ExplainedError(`nothing was written.\n${reasonOf({ ...error.problem, detail: error.message })}\n${forceHint}`)
+      throw new ViolatedSchemaError(`nothing was written.\n${reasonOf({ ...error.problem, detail: error.message })}\n${forceHint}`)
     }
     throw explain(error, [...changes, ...updates])
   }

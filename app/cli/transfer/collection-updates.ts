@@ -19,6 +19,8 @@ interface UpdateOptions {
   message?: string | undefined
   /** If false, a schema is set even if values violate it. */
   checksSchemas?: boolean
+  /** The values come from a cluster, where they can be older than their schema. */
+  keepsOlderValues?: boolean
 }
 
 export const forceHint = 'Correct the values. To keep values that violate the schemas of the file, add --force.'
@@ -29,13 +31,14 @@ export function isSchemaRefusal ({ code = '' }: RejectedError): boolean {
 
 /** Sets the schemas that the cluster accepts before the values are written. Returns the other updates. */
 export async function writeSchemasEarly (
-  updates: readonly MissingUpdate[], { url, message }: UpdateOptions
+  updates: readonly MissingUpdate[], { url, message, keepsOlderValues }: UpdateOptions
 ): Promise<MissingUpdate[]> {
   const send = await openStreamCall(url)
   const remaining: MissingUpdate[] = []
   for (const missing of updates) {
     try {
-      if ('shared' in missing.update) remaining.push(missing)
+      // An early schema would refuse the older values. A replaced one could refuse all values.
+      if ('shared' in missing.update || (keepsOlderValues === true && !missing.replacesSchema)) remaining.push(missing)
       else await write(send, missing, { url, message, checksSchemas: true })
     } catch (error) {
       if (!(error instanceof RejectedError)) throw error
@@ -65,17 +68,19 @@ export async function writeUpdates (updates: readonly MissingUpdate[], options: 
 }
 
 async function write (
-  send: StreamCall, { update, ...target }: MissingUpdate, { message, checksSchemas }: UpdateOptions
+  send: StreamCall, missing: MissingUpdate, { message, checksSchemas, keepsOlderValues }: UpdateOptions
 ): Promise<void> {
+  const { update, ...target } = missing
   if ('shared' in update) {
     const headers = message === undefined ? {} : { 'changewell-message': Buffer.from(message).toString('latin1') }
     return void (await send('PUT', `${collectionPath(target)}/sharing`, headers)).body.resume()
   }
   const { pattern, schema } = update
   await setSchema(send, target, pattern, schema!, { message }).catch(async (error: unknown) => {
-    if (checksSchemas === true || !(error instanceof RejectedError) || !isSchemaRefusal(error)) throw error
+    const mayForce = checksSchemas !== true || keepsOlderValues === true
+    if (!mayForce || !(error instanceof RejectedError) || !isSchemaRefusal(error)) throw error
     await setSchema(send, target, pattern, schema!, { message, force: true })
-    printWarning(`${describe({ update, ...target })}, but ${reasonOf(error)}`)
+    printWarning(`${describe(missing)}, but ${reasonOf(error)}`)
   })
 }
 

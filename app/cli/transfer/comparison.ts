@@ -23,12 +23,16 @@ interface Collection {
   keys: Map<string, string | number>
   /** The schemas and the sharing that the cluster lacks. */
   updates: CollectionUpdate[]
+  /** The patterns that have a schema in the cluster. */
+  foundPatterns?: string[]
 }
 
 export interface MissingUpdate {
   tenant: string
   collection: string
   update: CollectionUpdate
+  /** The cluster has another schema for the same pattern. */
+  replacesSchema: boolean
 }
 
 /** Gets the revision that a key has in the cluster, or 0 for a deleted key. */
@@ -102,7 +106,8 @@ export class Comparison {
 
   missingUpdates (): MissingUpdate[] {
     return [...this.#tenants].flatMap(([tenant, { collections }]) => [...collections].flatMap(
-      ([collection, { updates }]) => updates.map((update) => ({ tenant, collection, update }))))
+      ([collection, { updates, foundPatterns = [] }]) => updates.map((update) => (
+        { tenant, collection, update, replacesSchema: 'pattern' in update && foundPatterns.includes(update.pattern) }))))
   }
 
   /** Compares an item of the cluster with the wanted data. Returns true if a wanted key has other data. */
@@ -116,6 +121,7 @@ export class Comparison {
     collection.isMissing = false
     for (const found of updates ?? []) {
       collection.updates = collection.updates.filter((update) => !isDeepStrictEqual(update, found))
+      if ('pattern' in found) (collection.foundPatterns ??= []).push(found.pattern)
     }
     if (value === undefined) return false
     const { key, lease, revision = 0 } = value

@@ -31,10 +31,11 @@ export interface SourceOptions {
  * Reads a file in any format that `changewell load` supports, and passes its values to a function.
  *
  * @param name the file, for errors
+ * @param use `isUnedited` is true for a backup, and for a dump with a checksum
  * @throws ExplainedError if the file is unusable; the errors of `use`
  */
 export async function useFileSource (
-  file: FileHandle, name: string, options: SourceOptions, use: (source: Source) => Promise<void>
+  file: FileHandle, name: string, options: SourceOptions, use: (source: Source, isUnedited: boolean) => Promise<void>
 ): Promise<void> {
   const { into } = options
   const { buffer, bytesRead } = await file.read(Buffer.alloc(startBytes), 0, startBytes, 0)
@@ -49,10 +50,11 @@ export async function useFileSource (
     if (into !== undefined) {
       throw new ExplainedError(`--into applies only to data of other systems. ${name} contains the names of its tenants.`, 2)
     }
-    if (isDump) return use(dump)
+    // A dump with a header is readable only if its checksum is right.
+    if (isDump) return use(dump, /^\s*\{\s*"dump"/.test(text))
     // Only a backup needs RocksDB.
     const { useBackup } = await import('./backup-source.ts')
-    return useBackup(file, name, null, use)
+    return useBackup(file, name, null, (source) => use(source, true))
   }
   if (start.subarray(0, gzipMark.length).equals(gzipMark)) {
     throw new ExplainedError(`${name} is compressed, but not a backup. Decompress it first: zcat FILE | changewell load -`)
@@ -64,7 +66,7 @@ export async function useFileSource (
   }
   const pairs = isBbolt(start) ? await openEtcdSnapshot(file, name) : openJson(text, name, chunks, onCut)
   if (into === undefined) throw new ExplainedError(`${name} has no tenants. Choose the tenant for its data with --into.`, 2)
-  return use(() => toItems(options.skipLeased ? withoutTemporary(pairs()) : reportTemporary(pairs()), into))
+  return use(() => toItems(options.skipLeased ? withoutTemporary(pairs()) : reportTemporary(pairs()), into), false)
 }
 
 function openJson (start: string, name: string, chunks: Chunks, onCut: () => void): () => AsyncIterable<Pair> {

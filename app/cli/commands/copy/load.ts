@@ -10,7 +10,7 @@ export default function load (command: Command): void {
     .argument('<file>', 'File, or - for standard input')
     .option('--into <tenant>', 'Tenant for data from etcd or Consul. The first part of a key becomes the collection.')
     .option('--skip-leased', 'Leave out keys with a lease of etcd or a session of Consul. Otherwise, they become permanent.')
-    .option('--force', 'Set the schemas of the file even if values violate them')
+    .option('--force', 'Set the schemas of an edited dump even if values violate them')
     .action(run)
     .addHelpText('after', `
 Examples:
@@ -23,7 +23,7 @@ Examples:
 }
 
 async function run (path: string, options: ApplyOptions & SourceOptions & { force?: true }): Promise<void> {
-  await useInput(path, (file, name) => useFileSource(file, name, options, async (source) => {
-    await apply(source, { ...options, checksSchemas: options.force !== true })
+  await useInput(path, (file, name) => useFileSource(file, name, options, async (source, isUnedited) => {
+    await apply(source, { ...options, checksSchemas: options.force !== true, keepsOlderValues: isUnedited })
   }))
 }
