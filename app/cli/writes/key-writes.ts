@@ -12,7 +12,7 @@ import { printRevision } from '../terminal/print-revision.ts'
 import { timeText } from '../terminal/time.ts'
 import { renderChange, type Change } from '../api/change.ts'
 import { printWarning } from '../terminal/print-warning.ts'
-import type { Target } from '../api/target.ts'
+import { keyWords, type Target } from '../api/target.ts'
 import { findEffective, inheritedFrom, inheriting, type EffectiveValue } from '../api/inheritance.ts'
 import { toJsonText } from '../api/raw-json.ts'
 import { describeReach, readReach, withReach } from '../api/reach.ts'
@@ -81,7 +81,7 @@ async function warnAboutReplacedValue (target: Target, key: string, options: Wri
   if (current === null || inheritedFrom(current) !== undefined) return
   if (hasPermanentValue(current) && !expiry.keepPrevious) {
     printWarning('this replaces a permanent value, which does not return when the key expires. With --for, it would return. ' +
-      'To restore it, run changewell undo with the revision of this write.')
+      `To restore it, run changewell undo with the revision of this write.\nOr run: changewell revert ${keyWords(target, key)} --at ${current.revision}`)
   } else if (!hasPermanentValue(current) && expiry.keepPrevious) {
     printWarning(`the current value does not return, because it ends ${endText(current)}. The key is deleted when the new value ends.`)
   }

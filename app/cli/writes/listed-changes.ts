@@ -10,6 +10,7 @@ import type { PromotionSource } from '../../../model/types.ts'
 import { describeDifference, describeValues } from '../terminal/difference.ts'
 import { inLine } from '../terminal/guard.ts'
 import { printWarning } from '../terminal/print-warning.ts'
+import { shellWord } from '../terminal/shell-word.ts'
 import { nameOf } from '../api/item.ts'
 import type { PlaceName } from '../api/place.ts'
 import { expiryNote, withNote, type Expiry } from '../terminal/expiry.ts'
@@ -79,6 +80,14 @@ export function describePromotion ({ tenant, revision }: PromotionSource): strin
 /** Returns the end of a sentence that reports a write. */
 export function undoHint (revision: number): string {
   return `To undo this, run: changewell undo ${revision}`
+}
+
+/**
+ * Returns a line for programs that search the output for the command that release 0.2.0 printed. It precedes
+ * `undoHint`, because other programs read the last revision, or the text after "run:".
+ */
+export function earlierStateLine (words: string[]): string {
+  return `The earlier state returns with: changewell ${words.map(shellWord).join(' ')}\n`
 }
 
 /** Prints the notes of a revert or an undo as warnings. */

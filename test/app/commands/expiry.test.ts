@@ -35,8 +35,9 @@ test('keys that expire', async (t) => {
   })
 
   await t.test('warns that a permanent value does not return, and keeps the time of an edited key', async (t) => {
-    await node.put(`${keysPath}/size`, { data: 1 })
-    t.match((await changewell('put', 'acme/settings', 'size', '2', '--ttl', '1h')).stderr, 'To restore it, run changewell undo with the revision of this write.\n')
+    const { revision } = (await node.put(`${keysPath}/size`, { data: 1 })).body
+    t.match((await changewell('put', 'acme/settings', 'size', '2', '--ttl', '1h')).stderr,
+      `To restore it, run changewell undo with the revision of this write.\nOr run: changewell revert acme/settings size --at ${revision}\n`)
     const { expiresAt } = await read('size')
     await run(t, ['edit', 'acme/settings', 'size'], { ...settings, VISUAL: 'sed -i s/2/3/' })
     matches(t, await read('size'), { data: 3, expiresAt })

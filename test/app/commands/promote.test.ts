@@ -39,14 +39,14 @@ test('promote', async (t) => {
     matches(t, await promote('--plan', plan, '--delete'), { code: 1, stderr: /other changes than in the preview, so nothing was written/ })
     t.equal(node.app.database.revision, revision)
     t.strictSame(await promote('--plan', plan, '-m', 'Release 42'), {
-      code: 0, stdout: `${preview}Promoted 3 changes to a/production. To undo this, run: changewell undo ${revision + 3}\n`, stderr: '',
+      code: 0, stdout: `${preview}The earlier state returns with: changewell revert a/production --at ${revision}\nPromoted 3 changes to a/production. To undo this, run: changewell undo ${revision + 3}\n`, stderr: '',
     })
     matches(t, await promote('--plan', plan), { code: 0, stdout: /Nothing to do: a\/production already has the own values of a\/staging \(2 keys\)\.\n$/ })
     t.match((await changewell('history', 'a/production', '--limit', '1')).stdout, new RegExp(`  promoted from a/staging at ${revision}  .*\n"Release 42"\n`))
     t.match((await changewell('history', 'a/production/config', 'http')).stdout, `\tRelease 42 (promoted from a/staging at ${revision})\t`)
   })
 
-  t.test('prints a command that undoes the promotion, but no later change elsewhere', async (t) => {
+  t.test('prints two commands that undo the promotion, but no later change elsewhere', async (t) => {
     for (const name of ['staging/config/a', 'staging/config/b', 'staging/new/a', 'staging/canary/a']) await put(`b/${name}`, '2')
     for (const name of ['production/config/a', 'production/canary/a', 'production/canary/config/a']) await put(`b/${name}`, '1')
     for (const args of [
@@ -55,14 +55,16 @@ test('promote', async (t) => {
       ['b/staging/new', 'b/production/new'],
       ['b/staging/canary', 'b/production/canary'],
     ] as const) {
-      await put('b/production/canary/config/a', '5')
-      const before = await state('b')
-      await put('b/production/canary/config/a', '1')
-      const { stdout } = await changewell('promote', ...args, '--yes')
-      await put('b/production/canary/config/a', '5')
-      t.strictNotSame(await state('b'), before)
-      await changewell(.../run: changewell (.*)\n/.exec(stdout)![1]!.split(' '))
-      t.strictSame(await state('b'), before)
+      for (const hint of [/run: changewell (undo .*)\n$/, /changewell (revert .*)\n/]) {
+        await put('b/production/canary/config/a', '5')
+        const before = await state('b')
+        await put('b/production/canary/config/a', '1')
+        const { stdout } = await changewell('promote', ...args, '--yes')
+        await put('b/production/canary/config/a', '5')
+        t.strictNotSame(await state('b'), before)
+        await changewell(...hint.exec(stdout)![1]!.split(' '))
+        t.strictSame(await state('b'), before)
+      }
     }
   })
 

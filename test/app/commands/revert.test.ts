@@ -29,7 +29,7 @@ test('get, ls and diff read an earlier state, and revert returns to it', async (
   matches(t, await changewell('revert', 'acme/settings', 'new', '--at', '7'), { code: 0, stdout: /^\+ acme\/settings\/new: 2\n/ })
   await changewell('collections', 'delete', 'acme/settings', '--yes')
   await node.delete('/tenants/acme/collections/settings?recursive=true')
-  matches(t, await changewell('revert', 'acme/settings', '--at', '10'), { code: 0, stdout: /^\+ acme\/settings\/\n/ })
+  matches(t, await changewell('revert', 'acme/settings', '--at', '10'), { code: 0, stdout: /^\+ acme\/settings\/\n.*changewell collections delete acme\/settings\n.*run: changewell undo \d+\n$/s })
   matches(t, await changewell('revert', 'acme/missing', '--at', '10'), { code: 1, stderr: /at that time, there was no tenant or collection acme\/missing/ })
 })
 

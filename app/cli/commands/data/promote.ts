@@ -16,7 +16,7 @@ import { describeReach, readReach, withReach } from '../../api/reach.ts'
 import { messageOption } from '../../options/arguments.ts'
 import { callOf, openStreamCall, RejectedError, type Call, type StreamCall } from '../../api/call.ts'
 import { addNodeOptions } from '../../options/node-options.ts'
-import { describeChange, parseWithChanges, undoHint } from '../../writes/listed-changes.ts'
+import { describeChange, earlierStateLine, parseWithChanges, undoHint } from '../../writes/listed-changes.ts'
 import { printSkippedChecks } from '../../terminal/print-skipped-checks.ts'
 import { shellWord } from '../../terminal/shell-word.ts'
 import { isSubmission, postWrite, type SubmitOptions } from '../../api/post-write.ts'
@@ -107,7 +107,10 @@ async function run (sourceName: string, targetName: string, keys: string[], opti
   if (json) stdout.write(`${withReach(text, reach)}\n`)
   else if (changes.length === 0) output.write(`Nothing to do: ${target.tenant} already has the ${promotion.excludedCount > 0 || promotion.sealedCount > 0 ? 'other' : 'own'} values of ${sourceName} (${count(unchanged, 'key')}).\n`)
   else if (dryRun) stdout.write(`Nothing was written. To make exactly ${changes.length === 1 ? 'this change' : `these ${total}`}, replace --dry-run with: --plan ${plan}\n`)
-  else stdout.write(`Promoted ${total} to ${target.tenant}. ${undoHint(promotion.revision)}\n`)
+  else {
+    if (!stdout.isTTY) stdout.write(earlierStateLine(await revertCommand(call, target, promotion)))
+    stdout.write(`Promoted ${total} to ${target.tenant}. ${undoHint(promotion.revision)}\n`)
+  }
   const { previous, revision } = promotion
   await waitForConsumers(options, {
     tenant: target.tenant,
@@ -183,4 +186,22 @@ async function describeChildren (call: Call, source: Place, target: Place): Prom
 async function descendantsOf (call: Call, { tenantId }: Place): Promise<{ names: string[], hasMore: boolean }> {
   const { tenants, next } = (await call<TenantPage>('GET', `/tenants?parent=${tenantId}&limit=${namesMax}`)).body
   return { names: tenants.map(({ name }) => name), hasMore: next !== null }
+}
+
+/** Returns the narrowest revert, because a revert also undoes the later changes of its place. */
+async function revertCommand (call: Call, target: Place, { changes, previous }: Result): Promise<string[]> {
+  const { collection, key } = changes[0]!
+  const isInCollection = changes.every((change) => change.collection === collection && change.key !== undefined)
+  const tenant = target.tenant.startsWith('-') ? target.tenantId : target.tenant
+  const at = ['--at', String(previous)]
+  // The promotion is complete, so a failed request must not fail the command.
+  if (!isInCollection) {
+    const hasChildren = await descendantsOf(call, target).then(({ names }) => names.length > 0, () => true)
+    return ['revert', tenant, ...hasChildren ? ['--no-children'] : [], ...at]
+  }
+  const suffix = `/${collection!.replaceAll('/', '%2F')}`
+  // A name refers to a tenant if one exists. After an id, it can refer only to a collection.
+  const isAmbiguous = await findTenant(call, target.tenant + suffix).catch(() => true) !== null
+  const keys = changes.length === 1 && !key!.startsWith('-') ? [key!] : []
+  return ['revert', (isAmbiguous ? target.tenantId : tenant) + suffix, ...keys, ...at]
 }

@@ -18,8 +18,11 @@ import { messageOption } from '../../options/arguments.ts'
 import { callOf, openStreamCall, RejectedError, type Call, type StreamCall } from '../../api/call.ts'
 import { addNodeOptions } from '../../options/node-options.ts'
 import { momentOption } from '../../options/moment.ts'
+import { nameOf } from '../../api/item.ts'
 import { tenantPath } from '../../api/paths.ts'
-import { createsPlace, describeChange, parseWithChanges, printNotes, undoHint } from '../../writes/listed-changes.ts'
+import {
+  createsPlace, describeChange, earlierStateLine, parseWithChanges, printNotes, undoHint,
+} from '../../writes/listed-changes.ts'
 import { isSubmission, postWrite, type SubmitOptions } from '../../api/post-write.ts'
 import { printStaging } from '../../terminal/staging.ts'
 import { addSubmitOptions, outputOf, submitPlan } from '../../writes/submission.ts'
@@ -116,7 +119,12 @@ async function print (
   if (changes.length === 0 && notes.length > 0) output.write(`Nothing was written, but the data may still differ from revision ${from}.\n`)
   else if (changes.length === 0) output.write(`Nothing to do: the data is the same as at revision ${from}.\n`)
   else if (dryRun) stdout.write(`Nothing was written. Without --dry-run, this command makes ${total}.\n`)
-  else stdout.write(`Reverted to revision ${from} with ${total}. ${await hintOf(call, name, key, result)}\n`)
+  else {
+    const command = stdout.isTTY ? null : await otherCommand(call, name, key, result)
+    // Programs can read the revision from the sentence with --at, so a pipe gets this sentence wherever it is true.
+    const hint = stdout.isTTY || command !== null ? undoHint(answer.revision) : `To undo this, run the command with --at ${answer.previous}`
+    stdout.write(`${command === null ? '' : earlierStateLine(command)}Reverted to revision ${from} with ${total}. ${hint}\n`)
+  }
 }
 
 function printChanges (answer: Result['answer'], reach: Reach, options: Options): void {
@@ -173,14 +181,19 @@ async function explainMissing (
   return `the tenant that contained ${name} no longer exists under this name. Revert that tenant first.`
 }
 
-/** Programs can read the revision from the sentence with --at, so a pipe gets this sentence wherever it is true. */
-async function hintOf (call: Call, name: string, key: string | undefined, { place, answer }: Result): Promise<string> {
+/** Returns the command that restores the earlier state, or null if the same command with another `--at` does. */
+async function otherCommand (
+  call: Call, name: string, key: string | undefined, { place, answer }: Result
+): Promise<string[] | null> {
   const first = answer.changes[0]!
   // An id has no depth. A tenant that is created again gets a new id.
-  const isNew = createsPlace(first, place) || (first.type === 'tenant-create' && isDecimal(place.tenant))
-  if (stdout.isTTY || isNew) return undoHint(answer.revision)
+  const isId = first.type === 'tenant-create' && isDecimal(place.tenant)
+  if (isId ? await findRenamed(call, { ...place, tenantId: place.tenant }).catch(() => '') === null : createsPlace(first, place)) {
+    return [first.collection === undefined ? 'tenants' : 'collections', 'delete', nameOf(first.tenant, first.collection?.replaceAll('/', '%2F'))]
+  }
   // At the previous revision, the name can refer to a newer tenant instead of the collection.
-  const isAmbiguous = place.collection !== undefined && key === undefined &&
-    await findTenant(call, name).catch(() => null) !== null
-  return isAmbiguous ? undoHint(answer.revision) : `To undo this, run the command with --at ${answer.previous}`
+  const find = (tenant: string): ReturnType<typeof findTenant> => findTenant(call, tenant).catch(() => null)
+  const isAmbiguous = place.collection !== undefined && key === undefined && await find(name) !== null
+  const parent = isAmbiguous ? await find(place.tenant) : null
+  return parent === null ? null : ['revert', parent.tenantId + name.slice(place.tenant.length), '--at', String(answer.previous)]
 }
