@@ -8,6 +8,11 @@ declare module 'fastify' {
   interface FastifyRequest {
     /** Ends the last turn of the request. Null if it has had none. */
     endTurn: (() => void) | null
+    /**
+     * Ends the turn before a long wait, such as for a hook. The memory of the request then counts until its task ends.
+     * If there is no room for it, the request keeps its turn. Null without a turn.
+     */
+    yieldTurn: ((memoryBytes: number) => void) | null
   }
   interface FastifyContextConfig {
     /** The handler runs in a turn. Set this if its work or its response grows with the stored data. */
@@ -31,6 +36,9 @@ const turns = 8
 export class Responses {
   /** For work that several requests share. One request uses `inTurn`. */
   readonly turns: FairSemaphore
+  /** Limits the writes that are planned again, so that only a few of them compete. Take it before a turn. */
+  readonly retries: FairSemaphore
+  readonly #yielded = new FairLimit(Math.floor(heapBytes() / 16))
   readonly #unread = new FairLimit(Math.max(unreadBytesMin, Math.floor(heapBytes() / 2)))
   /** Several responses can send the same buffer, which then counts once. */
   readonly #sending = new Map<Buffer, { responses: number, release: () => void }>()
@@ -42,7 +50,11 @@ export class Responses {
       waitSeconds: app.config.requestTimeoutSeconds,
       isPaused: (owner) => !this.#unread.hasRoom(owner),
     })
+    this.retries = new FairSemaphore({
+      turns, resource: 'writes that are planned again at a time', waitSeconds: app.config.requestTimeoutSeconds,
+    })
     app.decorateRequest('endTurn', null)
+    app.decorateRequest('yieldTurn', null)
     app.addHook('onRoute', (route) => {
       if (route.config?.takesTurn === true) route.handler = this.#takingTurns(route.handler)
     })
@@ -66,12 +78,31 @@ export class Responses {
    * @throws Problem SHARE_EXCEEDED; BAD_REQUEST if the client has left
    */
   inTurn<Result> (request: FastifyRequest, task: () => Result | PromiseLike<Result>): Promise<Result> {
-    return this.turns.run(request.owner, (endTurn) => {
+    const { owner } = request
+    return this.turns.run(owner, async (endTurn) => {
       if (request.socket.destroyed) throw new Problem('BAD_REQUEST', { reason: 'the client has closed the connection' })
       // A task that returns its reply would otherwise last until the client has read the response.
       request.endTurn = endTurn
-      return task()
+      let yieldedBytes = 0
+      request.yieldTurn = (memoryBytes) => {
+        if (!this.#yielded.hasRoom(owner, memoryBytes)) return
+        yieldedBytes = memoryBytes
+        this.#yielded.add(owner, yieldedBytes)
+        request.yieldTurn = null
+        endTurn()
+      }
+      try {
+        return await task()
+      } finally {
+        request.yieldTurn = null
+        if (yieldedBytes > 0) this.#yielded.remove(owner, yieldedBytes)
+      }
     })
+  }
+
+  /** Like `inTurn`, but continues the turn of a request that has not yielded it. */
+  async resumeTurn<Result> (request: FastifyRequest, task: () => Result | PromiseLike<Result>): Promise<Result> {
+    return await (request.yieldTurn === null ? this.inTurn(request, task) : task())
   }
 
   /** Counts bytes that a client has not read yet. Returns the function that releases them. */

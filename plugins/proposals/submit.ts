@@ -49,10 +49,12 @@ export async function submit (
   const content = await planProposalContent(database, { ...prepared, then })
   const { tenants, scope } = tenantsOf(content)
   assertScope(access, role, scope)
-  await app.tryWrite(request, write)
-  const rollout = planRollout(database, content, stages ?? defaultStagesFor(database, content))
-  if (rollout !== undefined && !needsApproval) await assertNoOtherRollout(database, content, rollout)
   const text = Buffer.from(JSON.stringify(content))
+  await app.tryWrite(request, { ...write, planBytes: text.length + (write.planBytes ?? 0) })
+  const rollout = planRollout(database, content, stages ?? defaultStagesFor(database, content))
+  if (rollout !== undefined && !needsApproval) {
+    await app.responses.resumeTurn(request, () => assertNoOtherRollout(database, content, rollout))
+  }
   if (text.length > proposalLimits.contentBytes) throw contentTooLarge()
   const { message } = then[0]!
   const proposal: NewProposal = {

@@ -18,6 +18,7 @@ import { keyWithIdentity, redactParams } from '../auth/visibility/redaction.ts'
 import { referenceTo } from '../http/references.ts'
 import { partyOf } from '../proposals/step-writes.ts'
 import { DryRunRights } from './dry-run-rights.ts'
+import { memoryOf } from './memory-of.ts'
 import { serverTiming } from './server-timing.ts'
 
 type Branch = OperationPlace['branch']
@@ -47,8 +48,8 @@ export interface WriteRequest {
   expectedCollections?: ExpectedCollection[]
   /** Only for a dry run: the role `read` is enough for operations that the caller may not make. */
   allowsReaders?: boolean
-  /** Only for a dry run: the request holds no turn while it waits for hooks. */
-  yieldsTurn?: boolean
+  /** The size of the plan or the proposal that the request keeps while it waits for hooks. */
+  planBytes?: number
   /** Replaces `write` as the role that the operations need. */
   role?: DataRole
   /** Marks a dry run for a proposal or a rollout in the calls of hooks. */
@@ -199,11 +200,10 @@ async function writes (app: FastifyInstance): Promise<void> {
       isWanted: () => !request.socket.destroyed && performance.now() < deadline,
       reader: isReader ? { owner: request.owner, rights } : undefined,
     })
-    const yieldsTurn = write.yieldsTurn === true && !isReader && app.database.settings.webhooks.length > 0
-    if (yieldsTurn) request.endTurn?.()
+    // A slow hook must not delay reads.
+    if (!isReader && app.database.settings.webhooks.length > 0) request.yieldTurn?.(memoryOf(write))
     if (!isReader) await app.webhooks.dryRun(draft, request.id, write.isProposed === true ? { proposed: true } : {})
-    const execute = (): Promise<Outcome> => app.database.tryWrite(draft)
-    const outcome = await (yieldsTurn ? app.responses.inTurn(request, execute) : execute())
+    const outcome = await app.responses.resumeTurn(request, () => app.database.tryWrite(draft))
     // The quotas are the last check. A reader may not see them, or the usage of an ancestor.
     const isSkipped = !outcome.ok && outcome.code === 'QUOTA_EXCEEDED' && isReader
     if (!outcome.ok && !isSkipped) throw app.rejectionOf(request, write, outcome)

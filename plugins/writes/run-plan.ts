@@ -10,6 +10,7 @@ import type { PlannedOperation } from '../../storage/plan/planned-changes.ts'
 import { checkFault } from '../http/checks.ts'
 import { isSubmission, submit, type Submission, type Submitted } from '../proposals/submit.ts'
 import type { WriteRequest } from './index.ts'
+import { memoryOf } from './memory-of.ts'
 import { retryConflicts } from './retry-conflicts.ts'
 
 type PlanRequest = FastifyRequest & { body: Submission & { plan?: string, message?: string } }
@@ -43,9 +44,6 @@ const conflicts: ProblemCode[] = [
   'TENANT_NOT_EMPTY', 'COLLECTION_NOT_EMPTY', 'TENANT_RENAMED', 'LEASE_NOT_FOUND', 'PLAN_OUTDATED', 'PROPOSAL_CHANGED',
 ]
 
-/** A larger plan keeps its turn while its write waits, because the turns bound the memory of plans. */
-const smallBytesMax = 64 * 1024
-
 /**
  * Plans a write, and submits, tries or makes it. Plans again after a conflict. The route must set `takesTurn`.
  *
@@ -61,7 +59,7 @@ export async function runPlan (
   app.prepareWrite(request, { then: [] })
   let isPlanned = false
 
-  async function attempt (isRetry: boolean): Promise<PlanResult> {
+  async function attempt (): Promise<PlanResult> {
     isPlanned = false
     await app.raft.readBarrier()
     const plan = await readPlan()
@@ -71,19 +69,18 @@ export async function runPlan (
     isPlanned = true
     const fields = { ...plan.subject, previous: revision, revision, plan: id, ...plan.details }
     if (plan.changes.length === 0) return { fields, changes }
-    const write = { ...plan.write, then: operationsOf(request, plan) }
+    const write = { ...plan.write, then: operationsOf(request, plan), planBytes: changes.length }
     if (isSubmission(body)) return { fields, changes, submitted: await submit(app, request, write, body) }
-    // A slow hook must not delay reads. Retries keep their turns, so that only a few of them compete.
-    write.yieldsTurn = changes.length <= smallBytesMax && !isRetry
     if (body.dryRun === true) return { fields: { ...fields, ...await app.tryWrite(request, write) }, changes }
-    if (write.yieldsTurn) request.endTurn?.()
+    // A slow hook must not delay reads.
+    request.yieldTurn?.(memoryOf(write))
     return { fields: { ...fields, ...await writeUnlessLeft(request, reply, write) }, changes }
   }
 
   return await retryConflicts(attemptsMax, ({ code }) => isPlanned && conflicts.includes(code), (isRetry) => {
-    if (!isRetry) return attempt(isRetry)
+    if (!isRetry) return attempt()
     request.endTurn?.()
-    return app.responses.inTurn(request, () => attempt(isRetry))
+    return app.responses.retries.run(request.owner, () => app.responses.inTurn(request, attempt))
   })
 }
 
