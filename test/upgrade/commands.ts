@@ -1,12 +1,18 @@
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Test } from 'tap'
+import { version } from '../../app/version.ts'
+import { supportedClusterVersion } from '../../model/cluster-version.ts'
 import { run, start, type RunningCommand } from '../app/command.ts'
 import { files } from '../auth/files.ts'
 import { program } from '../support/build.ts'
+import { createCollection } from '../support/cluster/clients.ts'
+import { Cluster } from '../support/cluster/cluster.ts'
+import { matches } from '../support/matches.ts'
 import { startNodeProcess } from '../support/node-process.ts'
 import { tempDir } from '../support/temp-dir.ts'
 import { waitFor } from '../support/wait-for.ts'
+import { restartWith, runProgram, waitForVersion } from './steps.ts'
 
 /** A script with the commands of daily work. Arguments contain no spaces. */
 const script = `
@@ -80,9 +86,9 @@ function withoutVaryingParts (output: string): string {
 /**
  * Runs the script with all combinations of the commands and the server of both releases.
  *
- * @param restoreError the error of the old release for a backup of the new server, if it refuses this backup
+ * @param clusterVersionMax set if the old release refuses backups above its cluster version
  */
-export async function compareOutput (t: Test, old: string, restoreError?: string): Promise<void> {
+export async function compareOutput (t: Test, old: string, clusterVersionMax?: number): Promise<void> {
   const [expected, oldCommands, newCommands, allNew] = await Promise.all([
     runScript(t, { commands: old, node: old }),
     runScript(t, { commands: old, node: program() }),
@@ -92,8 +98,10 @@ export async function compareOutput (t: Test, old: string, restoreError?: string
   t.strictSame(expected.flatMap((result) => /^.* → [^0]/.exec(result) ?? []), [
     'get acme/config missing → 1', 'diff acme/config --from 3 → 1',
   ], 'the other commands of the script succeed')
+  const restoreError = `the backup has cluster version ${supportedClusterVersion}, but this release supports only version ${clusterVersionMax}. ` +
+    `Use release ${version} or later.`
   const refusal = `${script.at(-1)} → 1\nchangewell: file.backup: ${restoreError}\n`
-  const withRefusal = restoreError === undefined ? expected : expected.with(script.length - 1, refusal)
+  const withRefusal = clusterVersionMax === undefined ? expected : expected.with(script.length - 1, refusal)
   t.strictSame(oldCommands, withRefusal, 'old commands with the new server')
   t.strictSame(newCommands, expected, 'new commands with the old server')
   t.strictSame(allNew, expected, 'new commands with the new server')
@@ -108,4 +116,21 @@ export async function checkLogin (t: Test, old: string): Promise<void> {
     await start(t, ['login', url, '--user', 'ann:ann'], home, { program: [process.execPath, commands!], cwd: home.XDG_CONFIG_HOME }).ended
     t.match((await run(t, ['whoami'], home)).stdout, /^identity\tann\n/)
   }))
+}
+
+/** Runs the scheduled backups of the manual before and after an upgrade, and restores with the old release. */
+export async function checkWayBack (t: Test, old: string): Promise<void> {
+  const cluster = new Cluster(t, {}, old)
+  const node = await cluster.add()
+  await createCollection(node)
+  const { clusterVersion } = await node.view()
+  const [directory, file] = [tempDir(t), join(tempDir(t), 'file.backup')]
+  const backUp = (commands: string): Promise<unknown> => Promise.all([['--dir', directory], ['--since', file]].map(
+    async (args) => matches(t, await runProgram(t, commands, ['backup', '--url', node.url, ...args]), { code: 0 })))
+  await backUp(old)
+  await restartWith(node, program())
+  await waitForVersion(cluster, supportedClusterVersion)
+  await backUp(program())
+  await Promise.all([join(directory, readdirSync(directory)[0]!), `${file}.version-${clusterVersion}`].map(
+    async (path) => matches(t, await runProgram(t, old, ['restore', path, '--data-dir', tempDir(t)]), { code: 0 }, path)))
 }

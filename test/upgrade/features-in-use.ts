@@ -63,11 +63,11 @@ async function tryProposal (t: Test, node: ClusterNode, token: Credentials): Pro
   await waitFor(async () => (response = await node.call('POST', '/imports', request, token)).status !== 503, 'a response', 120)
   const isNew = clusterVersionSupported !== 2
   // The version can rise during the request.
-  const isUpgraded = clusterVersion === 3 || (isNew && response.status === 202 && await versionOf(node) === 3)
+  const isUpgraded = Number(clusterVersion) >= 3 || (isNew && response.status === 202 && await versionOf(node) >= 3)
   if (isUpgraded) t.equal(response.status, 202)
   else matches(t, response.body, isNew ? { code: 'CLUSTER_VERSION_TOO_LOW', required: 3 } : { field: '/propose' })
 }
 
-async function versionOf (node: ClusterNode): Promise<unknown> {
-  return (await send(node, 'GET', '/cluster')).body.clusterVersion
+async function versionOf (node: ClusterNode): Promise<number> {
+  return Number((await send(node, 'GET', '/cluster')).body.clusterVersion)
 }

@@ -1,7 +1,8 @@
 import type { Test } from 'tap'
 import type { Environment } from '../../app/read-settings.ts'
 import { start, type CommandResult } from '../app/command.ts'
-import type { Cluster, ClusterNode } from '../support/cluster/cluster.ts'
+import { Cluster, type ClusterNode } from '../support/cluster/cluster.ts'
+import { freePort } from '../support/free-port.ts'
 import { project } from '../support/project.ts'
 import { waitFor } from '../support/wait-for.ts'
 
@@ -9,6 +10,17 @@ export function runProgram (
   t: Test, program: string, args: string[], settings: Record<string, string> = {}
 ): Promise<CommandResult> {
   return start(t, args, settings, { program: [process.execPath, program], cwd: project }).ended
+}
+
+/** Starts a cluster whose nodes keep their ports after a restart. */
+export async function startThreeNodes (t: Test, program: string, settings: Environment = {}): Promise<Cluster> {
+  const cluster = new Cluster(t, settings, program)
+  const first = await cluster.add({ CHANGEWELL_PORT: String(await freePort()) })
+  while (cluster.nodes.length < 3) {
+    await cluster.add({ CHANGEWELL_PORT: String(await freePort()), CHANGEWELL_JOIN: first.proxy.address })
+  }
+  await cluster.settled()
+  return cluster
 }
 
 /** Restarts a node with another program, and waits until it is ready. */

@@ -5,11 +5,10 @@ import { entriesOf } from '../../clients/contract/entries.ts'
 import type { Language } from '../../clients/contract/languages.ts'
 import { program } from '../support/build.ts'
 import { Clients, createCollection } from '../support/cluster/clients.ts'
-import { Cluster, type ClusterNode } from '../support/cluster/cluster.ts'
-import { freePort } from '../support/free-port.ts'
+import type { Cluster, ClusterNode } from '../support/cluster/cluster.ts'
 import { tempDir } from '../support/temp-dir.ts'
 import { waitFor } from '../support/wait-for.ts'
-import { compactLog, makeLeader, restartWith, smallLog, waitForLine } from './steps.ts'
+import { compactLog, makeLeader, restartWith, smallLog, startThreeNodes, waitForLine } from './steps.ts'
 
 export interface UpgradeOptions {
   /** The program of the release. */
@@ -43,13 +42,8 @@ export class UpgradingCluster {
   }
 
   static async start (t: Test, { old, libraries, settings }: UpgradeOptions): Promise<UpgradingCluster> {
-    const cluster = new Cluster(t, { ...smallLog, ...settings }, old)
-    const first = await cluster.add({ CHANGEWELL_PORT: String(await freePort()) })
-    while (cluster.nodes.length < 3) {
-      await cluster.add({ CHANGEWELL_PORT: String(await freePort()), CHANGEWELL_JOIN: first.proxy.address })
-    }
-    await cluster.settled()
-    await createCollection(first)
+    const cluster = await startThreeNodes(t, old, { ...smallLog, ...settings })
+    await createCollection(cluster.nodes[0]!)
     const urls = cluster.nodes.map(({ url }) => url)
     const replicas = await Promise.all(libraries.filter(({ missing }) => !missing).map(
       (language) => Adapter.start(t, language).open(t, { urls, tenant: 't', folder: tempDir(t) })))

@@ -1,4 +1,5 @@
 import t from 'tap'
+import { supportedClusterVersion } from '../../model/cluster-version.ts'
 import { version1Build } from '../prepare/releases.ts'
 import { program } from '../support/build.ts'
 import { createCollection } from '../support/cluster/clients.ts'
@@ -25,7 +26,7 @@ t.test('upgrades a cluster node by node, and skips a cluster version', { skip },
   await checkRefused(t, b)
 
   for (const node of [a, c]) await restartWith(node, program())
-  await waitForVersion(cluster, 3)
+  await waitForVersion(cluster, supportedClusterVersion)
   await checkAvailable(t, [c, a, b])
   await upgrading.check('the version rises when the last node has the new release')
   await upgrading.stopAndCheckReplicas()
@@ -43,7 +44,7 @@ t.test('keeps the way back open while CHANGEWELL_CLUSTER_VERSION_MAX is set', { 
   await node.set('k', 'written by the new release')
   const { code, stderr } = await runProgram(t, program(), ['status', '--url', node.url])
   t.equal(code, 0)
-  t.match(stderr, `from cluster version 1 to 3 is not complete.\nNode node-1 (${node.id}) supports only version 1.`)
+  t.match(stderr, `from cluster version 1 to ${supportedClusterVersion} is not complete.\nNode node-1 (${node.id}) supports only version 1.`)
   const refused = await runProgram(t, program(), ['auth', 'enable', '--url', node.url])
   t.match(refused.stderr, /needs cluster version 2/)
   const putWithTime = () => runProgram(t, program(), ['put', 't/c', 'k', '1', '--ttl', '1h', '--url', node.url])
@@ -56,12 +57,13 @@ t.test('keeps the way back open while CHANGEWELL_CLUSTER_VERSION_MAX is set', { 
   t.equal((await node.get('/tenants/t/collections/c/keys/k')).body.data, 'written by the new release')
 
   await restartWith(node, program())
-  await waitForVersion(cluster, 3)
+  await waitForVersion(cluster, supportedClusterVersion)
   await node.kill('SIGKILL')
   node.program = old
   await t.rejects(node.start(), /Run the release that wrote/, 'the old release refuses the data after a crash too')
   await restartWith(node, program())
-  await t.rejects(restartWith(node, program(), { CHANGEWELL_CLUSTER_VERSION_MAX: '1' }), /already 3 and cannot be lowered to 1/)
+  await t.rejects(restartWith(node, program(), { CHANGEWELL_CLUSTER_VERSION_MAX: '1' }),
+    new RegExp(`already ${supportedClusterVersion} and cannot be lowered to 1`))
 })
 
 t.test('prints the same output with the commands and the server of either release', { skip }, (t) => compareOutput(t, old))

@@ -1,5 +1,5 @@
 import t from 'tap'
-import { version } from '../../app/version.ts'
+import { supportedClusterVersion } from '../../model/cluster-version.ts'
 import { version2Build } from '../prepare/releases.ts'
 import { program } from '../support/build.ts'
 import { createCollection } from '../support/cluster/clients.ts'
@@ -9,14 +9,19 @@ import { programIn } from '../support/release.ts'
 import { tempDir } from '../support/temp-dir.ts'
 import { waitFor } from '../support/wait-for.ts'
 import { withFiles } from '../tree/folders.ts'
-import { checkLogin, compareOutput } from './commands.ts'
+import { checkLogin, checkWayBack, compareOutput } from './commands.ts'
+import { checkDelivery } from './delivery.ts'
 import { rollingUpgrade } from './rolling-upgrade.ts'
 import { restartWith, runProgram, waitForVersion } from './steps.ts'
 
 const { folder: release, missing: skip } = version2Build
 const old = programIn(release)
 
-t.test('upgrades a cluster node by node while it serves', { skip }, (t) => rollingUpgrade(t, release))
+t.test('upgrades a cluster node by node while it serves', { skip }, (t) => rollingUpgrade(t, release, { from: 2 }))
+
+t.test('serves the consumers and the --wait of the release', { skip }, (t) => checkDelivery(t, release))
+
+t.test('keeps a scheduled backup that the release can restore', { skip }, (t) => checkWayBack(t, old))
 
 t.test('logs in with a password across the releases', { skip }, (t) => checkLogin(t, old))
 
@@ -28,17 +33,17 @@ t.test('keeps the way back open while CHANGEWELL_CLUSTER_VERSION_MAX is set', { 
   await node.set('k', 'written by the new release')
   const { code, stderr } = await runProgram(t, program(), ['status', '--url', node.url])
   t.equal(code, 0)
-  t.match(stderr, `from cluster version 2 to 3 is not complete.\nNode node-1 (${node.id}) supports only version 2.`)
+  t.match(stderr, `from cluster version 2 to ${supportedClusterVersion} is not complete.\nNode node-1 (${node.id}) supports only version 2.`)
   await node.kill('SIGKILL')
 
   await restartWith(node, old)
   t.equal((await node.get('/tenants/t/collections/c/keys/k')).body.data, 'written by the new release')
 
   await restartWith(node, program())
-  await waitForVersion(cluster, 3)
+  await waitForVersion(cluster, supportedClusterVersion)
   await node.kill('SIGKILL')
   node.program = old
-  await t.rejects(node.start(), /cluster version 3/, 'the old release refuses the data after a crash too')
+  await t.rejects(node.start(), new RegExp(`cluster version ${supportedClusterVersion}`), 'the old release refuses the data after a crash too')
 })
 
 t.test('offers no state inside a write that the old release has trimmed', { skip }, async (t) => {
@@ -63,8 +68,7 @@ t.test('offers no state inside a write that the old release has trimmed', { skip
   }
 })
 
-t.test('prints the same output with the commands and the server of either release', { skip }, (t) => (
-  compareOutput(t, old, `the backup has cluster version 3, but this release supports only version 2. Use release ${version} or later.`)))
+t.test('prints the same output with the commands and the server of either release', { skip }, (t) => compareOutput(t, old, 2))
 
 t.test('applies the values of a folder, but refuses sharing and schemas', { skip }, async (t) => {
   const { url } = await new Cluster(t, {}, old).add()
