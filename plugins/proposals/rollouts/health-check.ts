@@ -61,10 +61,20 @@ type Sample = [time: number, value: string]
 
 /** The response of an instant query: https://prometheus.io/docs/prometheus/latest/querying/api/ */
 interface QueryResponse {
-  data?: { resultType: 'vector', result: Array<{ value: Sample }> } | { resultType: 'scalar', result: Sample }
+  status?: string
+  /** Can be present after an error. A native histogram has no `value`. */
+  data?: { resultType: 'vector', result: Array<{ value?: Sample, histogram?: unknown }> } | { resultType: 'scalar', result: Sample }
+  /** Thanos, Cortex and remote reads report missing data here, in free text. PromQL reports dropped series. */
+  warnings?: string[] | null
+  /** VictoriaMetrics sets it if storage nodes have not responded. */
+  isPartial?: boolean
 }
 
-/** All samples must be 1, as from a comparison with `bool`. An empty result can mean that the metrics are missing. */
+const notInstant = 'the response is not the result of an instant query'
+
+/** Servers without the field `infos` list these hints among the warnings. */
+const hint = /^(PromQL info:|\d+ more info annotations omitted$)/
+
 async function judgeQuery (response: IncomingMessage): Promise<Health> {
   if (response.statusCode !== 200) return unknown(`status ${response.statusCode}`)
   const chunks: Buffer[] = []
@@ -74,21 +84,30 @@ async function judgeQuery (response: IncomingMessage): Promise<Health> {
     if (bytes > responseBytesMax) return unknown('the response is larger than 1 MiB')
     chunks.push(chunk)
   }
-  const values = valuesOf(Buffer.concat(chunks).toString())
-  if (values === null) return unknown('the response is not the result of an instant query')
-  if (values.length === 0) return unknown('the query has no result')
-  if (values.some((value) => value !== '0' && value !== '1')) return unknown('the query returns other values than 0 and 1; use a comparison with bool')
-  return values.includes('0') ? { result: 'failed', reason: 'the query returns 0' } : { result: 'good' }
+  try {
+    return judgeResult(JSON.parse(Buffer.concat(chunks).toString()) as QueryResponse)
+  } catch {
+    return unknown(notInstant)
+  }
 }
 
-function valuesOf (text: string): string[] | null {
-  try {
-    const { data } = JSON.parse(text) as QueryResponse
-    if (data?.resultType === 'scalar') return [data.result[1]]
-    return data?.resultType === 'vector' ? data.result.map(({ value }) => value[1]) : null
-  } catch {
-    return null
-  }
+/**
+ * All samples must be 1, as from a comparison with `bool`. Missing data can cause a 0 or a 1, so neither counts.
+ *
+ * @throws TypeError if the response has another structure
+ */
+function judgeResult ({ status = 'success', data, warnings, isPartial }: QueryResponse): Health {
+  if (status !== 'success') return unknown('the response reports an error')
+  if (isPartial === true) return unknown('the result is partial')
+  if (warnings?.some((text) => !hint.test(text))) return unknown('the result has warnings and can be incomplete; run the query to read them')
+  if (data?.resultType !== 'scalar' && data?.resultType !== 'vector') return unknown(notInstant)
+  const samples = data.resultType === 'scalar' ? [{ value: data.result }] : data.result
+  if (samples.length === 0) return unknown('the query has no result')
+  if (samples.some(({ histogram }) => histogram != null)) return unknown('the query returns a histogram; compare a number, such as its quantile')
+  const values = samples.map(({ value }) => value![1])
+  if (values.includes('NaN')) return unknown('the query returns NaN, for example from 0 / 0')
+  if (values.some((value) => value !== '0' && value !== '1')) return unknown('the query returns other values than 0 and 1; use a comparison with bool')
+  return values.includes('0') ? { result: 'failed', reason: 'the query returns 0' } : { result: 'good' }
 }
 
 function unknown (reason: string): Health {
