@@ -1,7 +1,7 @@
 import { mkdirSync, readFileSync, renameSync, rmSync, statSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import t from 'tap'
-import { containing, matches } from '../support/matches.ts'
+import { matches } from '../support/matches.ts'
 import { waitFor } from '../support/wait-for.ts'
 import { Site } from './setup.ts'
 
@@ -63,16 +63,6 @@ for (const [name, inside] of [['out/folder', 'K'], ['out/a.env', '']] as const) 
     await waitForState(site, 'rejected', '--check failed')
   })
 }
-
-t.test('gives up if its script changes the file', async (t) => {
-  const site = await Site.start(t)
-  const file = join(site.folder, 'a.env')
-  const revision = await site.write({ K: 'one' })
-  const command = site.start(['sync', config, file, '--exec', `echo ran; sed -i s/one/other/ ${file}`])
-  matches(t, await site.settled(revision), { state: 'rejected', rejected: { reason: containing('changes again after each repair') } })
-  t.equal(command.output.stderr.match(/^ran$/gm)!.length, 2)
-  matches(t, await site.settled(await site.write({ K: 'two' })), { state: 'current' })
-})
 
 t.test('gives up against a second sync', async (t) => {
   const site = await Site.start(t)

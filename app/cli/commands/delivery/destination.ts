@@ -12,6 +12,8 @@ export interface Destination {
   read: () => Promise<Files | null>
   /** Returns the full path of a file that differs from the given ones, or null. */
   findDifference: (files: Files) => Promise<string | null>
+  /** Returns the full path of a file. */
+  pathOf: (name: string) => string
   /** Returns the full paths whose metadata, after following links, shows each change to the files. */
   pathsOf: (files: Files) => string[]
   /** Replaces all files in one step. */

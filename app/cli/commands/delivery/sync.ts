@@ -28,6 +28,7 @@ interface Options extends SubscriptionOptions, Scripts {
   nest?: true
   flagd?: true
   text?: boolean
+  repair: boolean
 }
 
 export default function sync (command: Command): void {
@@ -39,6 +40,7 @@ export default function sync (command: Command): void {
     .option('--check <script>', 'Run this shell command on the new files. If it fails, the last good files return.')
     .option('--exec <script>', 'Run this shell command at the start, and after each change of the files that has passed --check')
     .addOption(durationOption('--timeout <duration>', 'Time limit for each script').default(60, '60s'))
+    .option('--no-repair', 'Leave files that were edited or deleted as they are, until the next write')
     .option('--once', 'Write the files once and exit')
     .addOption(new Option('--format <format>', 'Format of the files in a folder').choices(['json', 'yaml']).default('json'))
     .option('--text', 'In a folder, write each string as a text file with the name of its key (default)')

@@ -41,6 +41,10 @@ export class SyncedFile implements Destination {
     return null
   }
 
+  pathOf (): string {
+    return this.#path
+  }
+
   pathsOf (): string[] {
     return [this.#path]
   }

@@ -76,7 +76,7 @@ export class SyncedFolder implements Destination {
     if (version === null) return await unlessAbsent(stat(this.#folder)) === null ? this.#folder : null
     // A file without a link is not visible, such as the swap file of an editor.
     for (const path of await this.#filesIn(version)) {
-      if (!files.has(path) && await this.#isOwn(path)) return this.#at(path)
+      if (!files.has(path) && (await this.#isOwn(path) || await this.#isUnlinked(path))) return this.#at(path)
     }
     for (const folder of foldersOf(files.keys())) {
       found.set(folder, await lstat(this.#at(folder)))
@@ -85,6 +85,10 @@ export class SyncedFolder implements Destination {
     await this.#publish(version)
     this.#former = found.set('.', await stat(this.#folder))
     return null
+  }
+
+  pathOf (name: string): string {
+    return this.#at(name)
   }
 
   pathsOf (files: Files): string[] {
@@ -101,10 +105,13 @@ export class SyncedFolder implements Destination {
     const folders = foldersOf(files.keys())
     for (const folder of folders) await this.#addFolder(version, folder)
     for (const [path, content] of files) await this.#addFile(version, path, content)
+    const orphans = await this.#findOrphans(files)
+    for (const path of orphans) await this.#keepOriginal(version, path)
     await this.#publish(version)
     for (const folder of ['.', ...folders]) await syncDirectory(this.#at(version, folder))
     await symlink(await this.#versionOf(current) ?? await this.#newVersion(), this.#at(previous))
     await this.#switchTo(version)
+    for (const path of orphans) await rm(this.#at(path), { force: true })
   }
 
   async keep (): Promise<void> {
@@ -157,14 +164,29 @@ export class SyncedFolder implements Destination {
     // A folder can disappear with the keys that it has now.
     const isOwnFolder = other?.isDirectory() === true && hidden?.isDirectory() === true
     if (other?.isFile() === true) {
-      await mkdir(dirname(this.#at(version, replaced, path)), { recursive: true, mode: 0o700 })
-      await link(this.#at(path), this.#at(version, replaced, path))
+      await this.#keepOriginal(version, path)
     } else if (other !== null && !isOwnFolder) {
       throw this.#obstacle(path, 'folder')
     }
     const original = [other, hidden, this.#former.get(path)].find((found) => found?.isFile() === true)
     const access = { replaced: original ?? null, mode: this.#newFileMode }
     await writeNewFile(this.#at(version, path), content, access, this.#at(path))
+  }
+
+  /** Returns the files of deleted keys that would not disappear with their links. */
+  async #findOrphans (files: Files): Promise<string[]> {
+    const version = await this.#versionOf(current)
+    const orphans: string[] = []
+    for (const path of version === null ? [] : await this.#filesIn(version)) {
+      if (!files.has(path) && await this.#isUnlinked(path)) orphans.push(path)
+    }
+    return orphans
+  }
+
+  /** Keeps a visible file for `undo`. */
+  async #keepOriginal (version: string, path: string): Promise<void> {
+    await mkdir(dirname(this.#at(version, replaced, path)), { recursive: true, mode: 0o700 })
+    await link(this.#at(path), this.#at(version, replaced, path))
   }
 
   #obstacle (path: string, kind: string): ExplainedError {
@@ -243,6 +265,11 @@ export class SyncedFolder implements Destination {
 
   async #isOwn (path: string): Promise<boolean> {
     return await readlink(this.#at(path)).catch(() => null) === this.#targetOf(path) && await this.#isInside(path)
+  }
+
+  /** Returns true if a regular file has replaced the link, as after `sed -i`. */
+  async #isUnlinked (path: string): Promise<boolean> {
+    return (await unlessAbsent(lstat(this.#at(path))))?.isFile() === true && await this.#isInside(path)
   }
 
   /** Returns true if all parents of a path are real folders. A link could lead out of the folder. */

@@ -6,7 +6,9 @@ import { exitWith, stopSignals } from '../../processes/process-group.ts'
 import { printWarning } from '../../terminal/print-warning.ts'
 import { runScript } from '../../processes/run-script.ts'
 import type { KeyValue } from '../../sealing/opener.ts'
-import { stampOf, type Destination, type Files } from './destination.ts'
+import type { Destination, Files } from './destination.ts'
+import { ExpectedFiles } from './expected-files.ts'
+import { RepairPolicy } from './repair-policy.ts'
 import type { State, Subscription } from './subscription.ts'
 
 export interface Scripts {
@@ -20,6 +22,7 @@ interface Options extends Scripts {
   /** The destination as the user has named it. */
   path: string
   once?: true
+  repair: boolean
   /** True if the files can contain opened values. A script can print them, so reports leave its output out. */
   hidesOutput: boolean
   render: (values: KeyValue[]) => Promise<Files>
@@ -27,21 +30,16 @@ interface Options extends Scripts {
 
 /** Why a state is not in use. */
 interface Failure {
-  /** `changed`: the files have changed during the check. `fight`: they change again after each repair. */
-  step: 'render' | 'write' | 'check' | 'exec' | 'changed' | 'fight'
+  /** `fight`: the files change again after each repair. */
+  step: 'render' | 'write' | 'check' | 'exec' | 'fight'
   reason: string
 }
 
 /** Delays before a failed step is tried again. Only a write of the files repeats the last one without end. */
 const retrySeconds = [1, 2, 4, 8, 16, 32, 64]
 
-/** The files are compared at this interval. Many files get more, so that it takes a hundredth of the time. */
-const inspectMs = 1000
-const inspectMsMax = 30_000
-
-/** This many repairs, each within `fightMs` of the previous one, are a fight with another program. */
-const repairsMax = 10
-const fightMs = 300_000
+/** Without files, there is nothing to compare. */
+const idleMs = 60_000
 
 /** A report has room for this much output of a script. */
 const outputLengthMax = 800
@@ -51,21 +49,20 @@ export class Synchronizer {
   readonly #subscription: Subscription
   readonly #destination: Destination
   readonly #options: Options
-  /** The files that have passed the check last, or that were there at the start. */
-  #good: Files | null = null
-  /** The metadata of the files when they were last equal to `#good`. */
-  #intactStamp: string | null = null
-  #inspectMs = inspectMs
+  readonly #policy = new RepairPolicy()
+  #good: ExpectedFiles | null = null
+  /** True if the scripts have succeeded without changing the files. A change during a repair is then not theirs. */
+  #scriptsKeepFiles = false
   /** Why the files of the newest state are not in place. */
   #refusal: Failure | null = null
   /** Why the program may not use the last good files. */
   #fault: Failure | null = null
-  #repairs = { count: 0, at: 0 }
   /** At the start, the program may have missed the files that are already there. */
   #needsCheck = true
   #needsExec = true
   /** True if the check also fails with the last good files, so that a refused state may be correct. */
   #isCheckBroken = false
+  #hasAccepted = false
   #isInScript = false
   /** The running change of the files. */
   #writing: Promise<unknown> = Promise.resolve()
@@ -83,7 +80,8 @@ export class Synchronizer {
       process.on(signal, () => { if (!this.#isInScript) void this.#stop().then(() => exitWith(signal)) })
     }
     if (this.#options.once) return await this.#runOnce(this.#subscription.read())
-    this.#good = await this.#destination.read().catch(() => null)
+    const found = await this.#destination.read().catch(() => null)
+    if (found !== null) this.#good = new ExpectedFiles(this.#destination, found)
     for (let state = this.#subscription.read(); ; state = await this.#subscription.next()) await this.#maintain(state)
   }
 
@@ -91,7 +89,6 @@ export class Synchronizer {
     await this.#apply(state)
     const failure = this.#refusal ?? this.#fault
     if (failure !== null) this.#subscription.reject(state.revision, failure.reason)
-    else if (await this.#inspect() !== null) printWarning(`${this.#options.path} has changed during --exec`)
     process.exitCode = failure === null ? 0 : 1
   }
 
@@ -99,10 +96,9 @@ export class Synchronizer {
   async #maintain (state: State): Promise<void> {
     const outdated = new AbortController()
     void this.#subscription.changed.then(() => outdated.abort())
-    this.#repairs.count = 0
+    this.#policy.noteWrite()
     await this.#apply(state)
     for (let attempt = 0, reported = '', isFirst = true; ; isFirst = false) {
-      await this.#verify()
       const reason = (this.#refusal ?? this.#fault)?.reason ?? ''
       if (reason === '') this.#subscription.confirm(state.revision)
       else if (reason !== reported) this.#subscription.reject(state.revision, reason)
@@ -135,10 +131,10 @@ export class Synchronizer {
     const deadline = performance.now() + seconds * 1000
     for (;;) {
       const leftMs = Math.max(0, deadline - performance.now())
-      await sleep(Math.min(this.#inspectMs, leftMs), null, { signal }).catch(() => {})
+      await sleep(Math.min(this.#good?.intervalMs ?? idleMs, leftMs), null, { signal }).catch(() => {})
       if (signal.aborted) return 'write'
       const isDifferent = await this.#inspect() !== null
-      if (isDifferent !== this.#isUnrepaired) return 'files'
+      if (this.#options.repair && isDifferent !== this.#isUnrepaired) return 'files'
       if (performance.now() >= deadline) return 'time'
     }
   }
@@ -167,10 +163,12 @@ export class Synchronizer {
 
   async #try (files: Files, revision: number): Promise<Failure | null> {
     try {
+      const isSame = isDeepStrictEqual(files, this.#good?.written)
+      if (isSame && this.#fault === null && await this.#good!.findChange() === null) return null
       const isWritten = await this.#destination.findDifference(files) !== null
       if (isWritten) await this.#change(() => this.#destination.write(files))
       // Another program may have written the same files, without running the scripts.
-      if (isWritten || !isDeepStrictEqual(files, this.#good)) {
+      if (isWritten || !isSame) {
         const failure = await this.#runScript('check')
         if (failure !== null) {
           await this.#change(() => this.#destination.undo())
@@ -180,8 +178,8 @@ export class Synchronizer {
         this.#needsExec = true
       }
       await this.#change(() => this.#destination.keep())
-      this.#good = files
-      this.#intactStamp = null
+      this.#good = new ExpectedFiles(this.#destination, files)
+      this.#scriptsKeepFiles = false
       if (isWritten) stdout.write(`Wrote revision ${revision} to ${this.#options.path}.\n`)
       return null
     } catch (error) {
@@ -189,64 +187,65 @@ export class Synchronizer {
     }
   }
 
-  /** Restores the last good files. They stay after a failed check, because there are no better ones. */
+  /** Restores the last good files, or repeats a script. They stay after a failed check: there are no better ones. */
   async #repair (): Promise<void> {
-    const difference = await this.#inspect()
-    const now = performance.now()
-    if (now - this.#repairs.at > fightMs) this.#repairs.count = 0
-    if (difference !== null && this.#repairs.count >= repairsMax) return this.#giveUp(difference)
+    const good = this.#good!
+    const path = await this.#inspect()
+    const keepsAllWords = path !== null && await good.keepsAllWords()
+    const response = path === null ? 'repair' : this.#policy.respond(performance.now(), keepsAllWords)
+    if (response === 'give up') return this.#giveUp(path!)
+    if (response === 'accept' && this.#fault === null) return await this.#accept(path!)
+    const runsScripts = response !== 'restore' || this.#fault !== null
+    // A script that edits or moves the files needs them as they were written.
+    const needsWrite = path !== null || good.isAltered
     // The program may have loaded the wrong files.
-    if (difference !== null || this.#fault?.step !== 'exec') [this.#needsCheck, this.#needsExec] = [true, true]
-    if (difference !== null) {
-      try {
-        await this.#change(() => this.#destination.write(this.#good!))
-        await this.#change(() => this.#destination.keep())
-      } catch (error) {
-        this.#fault = await this.#failedWrite(error, `cannot repair ${difference}: `)
-        return
-      }
-      this.#repairs = { count: this.#repairs.count + 1, at: now }
-      stderr.write(`changewell: repaired ${difference}, which was edited or deleted\n`)
+    if (runsScripts && (needsWrite || this.#fault?.step !== 'exec')) [this.#needsCheck, this.#needsExec] = [true, true]
+    if (runsScripts) good.reset()
+    try {
+      if (needsWrite) await this.#change(() => this.#destination.write(good.files))
+      if (needsWrite) await this.#change(() => this.#destination.keep())
+    } catch (error) {
+      this.#fault = await this.#failedWrite(error, `cannot repair ${path ?? this.#options.path}: `)
+      return
     }
-    this.#fault = await this.#activate()
+    if (path !== null) {
+      this.#policy.noteRepair(performance.now(), keepsAllWords)
+      stderr.write(`changewell: repaired ${path}, which ${runsScripts ? 'was edited or deleted' : 'changes after each --exec. The scripts do not run again.'}\n`)
+    }
+    if (runsScripts) this.#fault = await this.#activate()
   }
 
-  /** Compares the files after the scripts. A second difference in a row is probably the work of a script. */
-  async #verify (): Promise<void> {
-    const isChanged = async (): Promise<boolean> => (
-      this.#fault?.step === 'changed' || (!this.#isUnrepaired && await this.#inspect() !== null))
-    if (!await isChanged()) return
-    await this.#repair()
-    if (await isChanged()) this.#giveUp(await this.#inspect() ?? this.#options.path)
+  async #accept (path: string): Promise<void> {
+    if (!this.#hasAccepted) printWarning(`a program saves ${path} again after a repair. From now on, sync leaves changes that remove no word.`)
+    this.#hasAccepted = true
+    await this.#good!.accept()
   }
 
   #giveUp (path: string): void {
-    const reason = `${path} changes again after each repair. Stop the script or program that changes it, and restart sync.`
+    const reason = `${path} changes again after each repair. Stop the program that changes it and restart sync, or add --no-repair.`
     this.#fault = { step: 'fight', reason }
   }
 
-  /** Runs the scripts that the last good files still need. */
+  /** Runs the scripts that the last good files still need. The scripts may edit, move or delete the files. */
   async #activate (): Promise<Failure | null> {
-    const checkFailure = this.#needsCheck ? await this.#runScript('check') : null
-    if (checkFailure !== null) return checkFailure
-    this.#needsCheck = false
-    const difference = await this.#inspect()
-    if (difference !== null) return { step: 'changed', reason: `${difference} has changed since it was written` }
-    const failure = this.#needsExec ? await this.#runScript('exec') : null
+    const good = this.#good!
+    const { check, exec } = this.#options
+    if (!this.#needsCheck && !this.#needsExec) return null
+    // The destination notes the access of the files before a script can move them.
+    await good.findChange()
+    let failure = this.#needsCheck ? await this.#runScript('check') : null
+    this.#needsCheck = failure !== null
+    if (failure === null) failure = await this.#runScript('exec')
     this.#needsExec = failure !== null
+    if (failure === null && exec !== undefined) this.#policy.noteExec(performance.now())
+    if ((check ?? exec) !== undefined && !this.#scriptsKeepFiles) await good.accept()
+    this.#scriptsKeepFiles ||= failure === null && !good.isAltered
     return failure
   }
 
-  /** Returns the path of a file that differs from the last good files. Reads them only if their metadata is new. */
+  /** Returns the path of a file that needs a repair. */
   async #inspect (): Promise<string | null> {
-    if (this.#good === null) return null
-    const start = performance.now()
-    const stamp = stampOf(this.#destination.pathsOf(this.#good))
-    this.#inspectMs = Math.min(inspectMsMax, Math.max(inspectMs, (performance.now() - start) * 100))
-    if (stamp !== null && stamp === this.#intactStamp) return null
-    const difference = await this.#destination.findDifference(this.#good).catch(() => this.#options.path)
-    if (difference === null) this.#intactStamp = stamp
-    return difference
+    return this.#options.repair && this.#good !== null ? await this.#good.findChange() : null
   }
 
   async #failedWrite (error: unknown, context: string): Promise<Failure> {
