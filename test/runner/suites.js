@@ -54,7 +54,7 @@ const dependent = {
   'test/app': ['main', 'serve'],
   'test/backup': ['existing-file', 'interruptions'],
   'test/console': ['console'],
-  'test/delivery': ['run-signals', 'sync-files'],
+  'test/delivery': ['run-signals', 'run-wrappers', 'sync-changed-files', 'sync-files'],
   'test/expiry': ['faults'],
   'test/proposals': ['lost-lock'],
   'test/raft': ['cluster-clock'],

@@ -1,13 +1,10 @@
 import type { ChildProcess } from 'node:child_process'
-import { readdirSync, readFileSync } from 'node:fs'
+import { readdirSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { isatty } from 'node:tty'
+import { foregroundOf, type Member } from './foreground.ts'
 import { sendSignal } from './process-group.ts'
-
-interface Member {
-  pid: number
-  parent: number
-}
+import { readProc } from './read-proc.ts'
 
 interface Status extends Member {
   session: number
@@ -47,6 +44,14 @@ export class ProcessTree {
     return this.#main.exitCode === null && this.#main.signalCode === null
   }
 
+  /** Asks the main process to stop. If it is a shell, the command in its foreground gets the signal too. */
+  interrupt (signal: NodeJS.Signals): void {
+    const foreground = foregroundOf(this.#main.pid!, this.#list())
+    for (const pid of [this.#main.pid!, ...foreground]) sendSignal(pid, signal)
+    // Many programs take a second SIGTERM as the order to drop their work.
+    if (signal === 'SIGTERM') for (const pid of foreground) this.#signalled.add(pid)
+  }
+
   /**
    * Ends all processes, with SIGKILL after the grace period. A process gets SIGTERM when its parent has ended, so that
    * the parent can let it finish its work. Another signal reaches all processes at once, as from a terminal.
@@ -55,14 +60,14 @@ export class ProcessTree {
     const deadline = performance.now() + graceMs
     const lastCall = signal === 'SIGTERM' ? deadline - Math.min(lastCallMs, graceMs / 2) : 0
     // Some processes are recognizable only while their parent runs.
-    if (this.#shared !== undefined) this.#list()
-    if (this.isMainRunning && performance.now() < lastCall) this.#signalOnce(this.#main.pid!, signal)
+    const first = this.#list()
+    if (this.isMainRunning && performance.now() < lastCall) this.#signalOnce(this.#main.pid!, signal, first)
     while (this.isMainRunning && performance.now() < lastCall) await sleep(pollMs)
 
     await this.#repeatUntil(deadline, (members) => {
       const pids = new Set(members.map(({ pid }) => pid))
       const due = performance.now() < lastCall ? members.filter(({ parent }) => !pids.has(parent)) : members
-      for (const { pid } of due) this.#signalOnce(pid, signal)
+      for (const { pid } of due) this.#signalOnce(pid, signal, members)
     })
     // Unlike the list, a signal to the group cannot miss a process that is just starting.
     if (this.#shared === undefined) sendSignal(-this.#main.pid!, 'SIGKILL')
@@ -81,9 +86,13 @@ export class ProcessTree {
     }
   }
 
-  #signalOnce (pid: number, signal: NodeJS.Signals): void {
-    if (!this.#signalled.has(pid)) sendSignal(pid, signal)
-    this.#signalled.add(pid)
+  #signalOnce (pid: number, signal: NodeJS.Signals, members: Member[]): void {
+    // The commands that a trap starts later must finish.
+    if (this.#signalled.has(pid)) return
+    for (const each of [pid, ...foregroundOf(pid, members)]) {
+      if (!this.#signalled.has(each)) sendSignal(each, signal)
+      this.#signalled.add(each)
+    }
   }
 
   /** Omits zombies. If this is the first process of a container, they stay forever: Node.js cannot reap orphans. */
@@ -132,14 +141,5 @@ function statusOf (name: string): Status | undefined {
     // The state is that of the first thread.
     isZombie: state === 'Z' && threads <= 1,
     hasTerminal: terminal !== '0',
-  }
-}
-
-/** Returns an empty text if the process has ended, or belongs to another user. */
-function readProc (path: string): string {
-  try {
-    return readFileSync(`/proc/${path}`, 'latin1')
-  } catch {
-    return ''
   }
 }

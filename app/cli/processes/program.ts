@@ -2,6 +2,7 @@ import { spawn, type ChildProcess } from 'node:child_process'
 import { randomUUID } from 'node:crypto'
 import { once } from 'node:events'
 import { ExplainedError } from '../../../lib/explained-error.ts'
+import { inheritedInput } from './foreground.ts'
 import { exitWith, sendSignal, forwardSuspension, startWatchdog } from './process-group.ts'
 import { ProcessTree, terminalSession, type JointSession } from './process-tree.ts'
 
@@ -23,6 +24,8 @@ export const markerVariable = '_CHANGEWELL_RUN'
 
 /** Time for the processes that a program leaves behind. Then they are killed. */
 const leftoverMs = 3000
+
+const interruptions: NodeJS.Signals[] = ['SIGTERM', 'SIGINT', 'SIGQUIT']
 
 /** A running program. None of its processes outlives its main process or this process. */
 export class Program {
@@ -60,7 +63,7 @@ export class Program {
     try {
       // A shell in between could report the id itself, but would drop variables with names such as db.host.
       const env = { ...environment, [markerVariable]: marker }
-      const child = spawn(file!, words, { env, detached: shared === undefined, stdio: 'inherit' })
+      const child = spawn(file!, words, { env, detached: shared === undefined, stdio: [inheritedInput(), 1, 2] })
       if (child.pid === undefined) await once(child, 'spawn')
       watchdog.write(`${child.pid}\n`)
       return new Program(child, shared, () => watchdog.end('\n'))
@@ -82,9 +85,11 @@ export class Program {
     return this.#tree.isMainRunning
   }
 
-  /** Sends a signal to the main process. */
+  /** Sends a signal to the main process. A request to stop also reaches the command that a shell waits for. */
   signal (signal: NodeJS.Signals): void {
-    if (this.isRunning) sendSignal(this.pid, signal)
+    if (!this.isRunning) return
+    if (interruptions.includes(signal)) this.#tree.interrupt(signal)
+    else sendSignal(this.pid, signal)
   }
 
   /** Passes on a signal for the process group of this process. A program in the same group already has it. */

@@ -3,6 +3,7 @@ import { once } from 'node:events'
 import { stderr } from 'node:process'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { backoffMs } from '../../../lib/retry.ts'
+import { openEmptyInput } from './foreground.ts'
 import { exitWith, forwardSuspension, startWatchdog, stopSignals } from './process-group.ts'
 import { ProcessTree } from './process-tree.ts'
 import { startOutputRelay } from './output-relay.ts'
@@ -66,7 +67,7 @@ export async function runScript (script: string, options: ScriptOptions): Promis
   const watchdog = startWatchdog()
   const output = relay?.input ?? 'inherit'
   const child = spawn('/bin/sh', ['-c', input === undefined ? launcher : launcherWithInput, script],
-    { detached: true, stdio: [input === undefined ? 'ignore' : 'pipe', output, output, watchdog] })
+    { detached: true, stdio: [input === undefined ? openEmptyInput() : 'pipe', output, output, watchdog] })
   tree = new ProcessTree(child)
   const endForwarding = forwardSuspension(child.pid!)
   const outputEnded = relay?.closeInput()
