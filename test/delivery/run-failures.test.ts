@@ -1,3 +1,5 @@
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { test } from 'tap'
 import type { RunningCommand } from '../app/command.ts'
 import { matches } from '../support/matches.ts'
@@ -86,6 +88,30 @@ test('does not confirm a change that it only signals', async (t) => {
   matches(t, await site.run(['put', config, 'A', '"2"', '--wait', '2s']), { code: 1 })
   await command.waitForOutput(/HUP/)
   matches(t, await site.settled(await site.write({ A: '1' })), { state: 'current' })
+})
+
+test('confirms a signalled change with --confirm-signal, unless the program fails', async (t) => {
+  const site = await Site.start(t)
+  const words = ['run', config, '--confirm-signal', '--signal', 'HUP']
+  const reloading = ['--', 'sh', '-c', 'trap \'test -e "$HOME/bad" && exit 9; echo HUP\' HUP; echo $A; while :; do sleep 600 & wait; done']
+  const first = await site.write({ A: '1' })
+  const command = site.start([...words, ...reloading])
+  await site.settled(first)
+  for (const A of ['2', '2', '1']) matches(t, await site.settled(await site.write({ A })), { state: 'current' })
+  writeFileSync(join(site.folder, 'bad'), '')
+  const revision = await site.write({ A: 'bad' })
+  matches(t, await command.ended, { code: 9, stdout: '1\nHUP\nHUP\n' })
+  matches(t, await listed(site, 'failed'), [{ revision: revision - 1, rejected: { revision, reason: 'sh failed (exit code 9)' } }])
+  matches(t, await site.run(['run', config, '--confirm-signal', '--', 'true']), { code: 2, stderr: /needs a signal/ })
+})
+
+test('lists a program as failed that dies of the signal of --confirm-signal', async (t) => {
+  const site = await Site.start(t)
+  const first = await site.write({ A: '1' })
+  site.start(['run', config, '--confirm-signal', '--signal', 'HUP', '--', 'sleep', '600'])
+  await site.settled(first)
+  const revision = await site.write({ A: '2' })
+  matches(t, await listed(site, 'failed'), [{ rejected: { revision, reason: 'sleep failed (SIGHUP)' } }])
 })
 
 test('never repeats a job with earlier values', async (t) => {

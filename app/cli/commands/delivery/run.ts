@@ -2,6 +2,7 @@ import { constants } from 'node:os'
 import { basename } from 'node:path'
 import { stderr } from 'node:process'
 import { InvalidArgumentError, Option, type Command } from 'commander'
+import { ExplainedError } from '../../../../lib/explained-error.ts'
 import { environmentWith } from '../../../config.ts'
 import { collectionArgument } from '../../options/arguments.ts'
 import { addNodeOptions } from '../../options/node-options.ts'
@@ -30,8 +31,9 @@ export default function runCommand (command: Command): void {
     .usage('[options] <collection> -- <program> [arguments...]')
     .addArgument(collectionArgument())
     .argument('<program...>', 'The program and its arguments')
-    .addOption(new Option('--signal <name>', 'After a change, send this signal, such as HUP, instead of a restart. The variables stay the same, so the change is not confirmed.')
+    .addOption(new Option('--signal <name>', 'After a change, send this signal, such as HUP, instead of a restart. The variables stay the same, so the change is confirmed only with --confirm-signal.')
       .argParser(parseSignal).conflicts('once'))
+    .option('--confirm-signal', 'Confirm a change if the program still runs --start-time after the signal. For a program that fetches its values itself.')
     .option('--once', 'Ignore later changes')
     .addOption(new Option('--allow <name>', 'Accept a key that could take over the program, such as PATH. Repeat the option for several keys.')
       .argParser((name, names: string[] = []) => [...names, name]))
@@ -57,6 +59,7 @@ function parseSignal (text: string): NodeJS.Signals {
 }
 
 async function run (target: Target, words: string[], options: Options): Promise<void> {
+  if (options.confirmSignal && options.signal === undefined) throw new ExplainedError('--confirm-signal needs a signal. Add --signal HUP, for example.', 2)
   const name = basename(words[0]!).replace(/\p{Cc}/gu, '?').slice(0, 128) || 'run'
   exitLike(await (options.once ? runOnce : supervise)(target, words, { ...options, name: options.name ?? name }))
 }

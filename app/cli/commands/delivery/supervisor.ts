@@ -14,6 +14,8 @@ import type { Opener } from '../../sealing/opener.ts'
 
 export interface SupervisorOptions {
   signal?: NodeJS.Signals
+  /** True if the program fetches its values itself after the signal. */
+  confirmSignal?: true
   allow?: string[]
   opener: Opener
   /** In seconds, like `startTime`. */
@@ -38,13 +40,13 @@ export class Supervisor {
   readonly #words: string[]
   readonly #options: SupervisorOptions
   #program: Program | undefined
-  /** The values of the last attempt to start the program. */
+  /** The values of the last attempt to start or reload the program. */
   #values: Values | undefined
   /** The same variables with opened values. They stay the same if a value is only sealed again. */
   #opened: Variables | undefined
-  /** With `--signal`, the opened variables that the last signal was about. */
+  /** With only `--signal`, the opened variables that the last signal was about. */
   #announced: Variables | undefined
-  /** The signals that this process has sent to the program, except in a restart. */
+  /** The signals that this process has sent to the program, except in a restart or a reload. */
   readonly #sent = new Set<NodeJS.Signals>()
   /** Until this time, as in `performance.now()`, the program is expected to end because of a signal. */
   #stoppingUntil = 0
@@ -131,11 +133,12 @@ export class Supervisor {
 
   /** @throws ExplainedError if the program cannot run with these values */
   async #apply (values: Values, opened: Variables): Promise<void> {
-    const { signal, stopTimeout } = this.#options
+    const { signal, confirmSignal, stopTimeout } = this.#options
     const program = this.#program
     if (program === undefined) return await this.#try(values)
-    if (signal !== undefined) return this.#announce(opened, signal)
+    if (signal !== undefined && !confirmSignal) return this.#announce(opened, signal)
     if (!program.isRunning || this.#isStopping || isDeepStrictEqual(opened, this.#opened)) return
+    if (signal !== undefined) return await this.#reload(values, opened, signal)
 
     stderr.write(`changewell: the values have changed, restarting ${this.#words[0]}\n`)
     const stoppingUntil = this.#stoppingUntil
@@ -148,17 +151,35 @@ export class Supervisor {
 
   #announce (variables: Variables, signal: NodeJS.Signals): void {
     if (isDeepStrictEqual(variables, this.#announced ?? this.#opened)) return
-    stderr.write(`changewell: the values have changed, sending ${signal} to ${this.#words[0]}. Its variables stay the same.\n`)
+    stderr.write(`changewell: the values have changed, sending ${signal} to ${this.#words[0]}. ` +
+      'Its variables stay the same, so the change is not confirmed. If it fetches its values itself, add --confirm-signal.\n')
     this.#announced = variables
     this.#sent.add(signal)
     this.#program!.signal(signal)
   }
 
+  /** From the signal on, a failure counts against the new values. So does a program that dies of the signal. */
+  async #reload (values: Values, opened: Variables, signal: NodeJS.Signals): Promise<void> {
+    stderr.write(`changewell: the values have changed, sending ${signal} to ${this.#words[0]}\n`)
+    await this.#fallback.stopped()
+    this.#values = values
+    this.#opened = opened
+    this.#program!.signal(signal)
+    await this.#survives(this.#program!, values)
+  }
+
+  /** Returns true, and notes the values as good, if the program still runs after the start time. */
+  async #survives (program: Program, values: Values): Promise<boolean> {
+    await Promise.race([program.exited, sleep(this.#options.startTime * 1000)])
+    if (!program.isRunning) return false
+    await this.#fallback.started(values)
+    return true
+  }
+
   /** @throws ExplainedError if the program cannot start, or fails at once and has other values to return to */
   async #try (values: Values): Promise<void> {
     const program = await this.#start(values)
-    await Promise.race([program.exited, sleep(this.#options.startTime * 1000)])
-    if (program.isRunning) return await this.#fallback.started(values)
+    if (await this.#survives(program, values)) return
     const reason = await this.#failureOf(program)
     const { lastGood } = this.#fallback
     const canReturn = lastGood !== undefined && !isDeepStrictEqual(lastGood.variables, values.variables)
