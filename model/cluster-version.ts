@@ -27,6 +27,7 @@ function versionFor (draft: CommandDraft): number {
   if (draft.kind === 'access' || draft.kind === 'tokens-used') return 2
   if (draft.kind === 'expiry' || draft.kind === 'lease-grant' || draft.kind === 'lease-revoke') return 2
   if (draft.kind !== 'write') return 'author' in draft ? 2 : firstClusterVersion
+  if (draft.step !== undefined && 'rollout' in draft.step && draft.step.rollout?.watchSeconds !== undefined) return 4
   if (draft.expectedCollections !== undefined || draft.step !== undefined) return 3
   const { skipsSchemas, then, else: otherwise = [] } = draft
   if (then.some(needsVersion3) || otherwise.some(needsVersion3)) return 3

@@ -46,20 +46,21 @@ export interface ConsumerList {
   consumers: Consumer[]
   /** Nodes of 0.2.0 omit `failed`. */
   counts: Record<ConsumerState, number>
-  /** Names of the nodes that did not respond. Consumers that report to them are missing. */
+  /** Names of the nodes that did not respond, while consumers of theirs have not appeared at another node. */
   unreachable: string[]
   /** Names of the nodes that have just restarted. Nodes of 0.2.0 omit this field and the next two. */
   restarted?: string[]
-  /** Names of the nodes at which replicas wait long for a connection. */
+  /** Only nodes of 0.3.0 list nodes here, at which replicas wait long for a connection. */
   busy?: string[]
   /** Names of the nodes that had no room for a report from these tenants. */
   full?: string[]
-  /** Above 0 if nodes have restarted, or are busy or full: the time until their consumers have reported again. */
+  /** Above 0 if nodes have restarted or are full: the time until their consumers have reported again. */
   incompleteSeconds: number
 }
 
 /** Returns a sentence for each reason why consumers can be missing from a list. */
-export function gapsOf ({ unreachable, restarted, busy = [], full = [], incompleteSeconds }: ConsumerList): string[] {
+export function gapsOf (list: Omit<ConsumerList, 'consumers' | 'counts'>): string[] {
+  const { unreachable, restarted, busy = [], full = [], incompleteSeconds } = list
   const gaps: string[] = []
   if (unreachable.length > 0) gaps.push(`There is no response from ${unreachable.join(', ')}.`)
   if (restarted === undefined && incompleteSeconds > 0) gaps.push('The cluster has just restarted.')
@@ -70,7 +71,7 @@ export function gapsOf ({ unreachable, restarted, busy = [], full = [], incomple
 }
 
 /** Returns the name of a consumer for a message. The text comes from a reader, so escape it. */
-export function consumerName ({ name, instance, tenant }: Consumer): string {
+export function consumerName ({ name, instance, tenant }: Pick<Consumer, 'name' | 'instance' | 'tenant'>): string {
   return `${name}${instance === '' ? '' : ` (${instance})`} in ${tenant}`
 }
 

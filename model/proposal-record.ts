@@ -17,7 +17,7 @@ export type ProposalState = typeof proposalStates[number]
 
 export const proposalEventTypes = [
   'proposed', 'outdated', 'approved', 'rejected', 'withdrawn', 'expired', 'undone',
-  'started', 'stage-started', 'stage-confirmed', 'stage-passed', 'paused', 'resumed', 'aborted', 'finished',
+  'started', 'stage-started', 'stage-confirmed', 'stage-passed', 'paused', 'resumed', 'aborted', 'finished', 'unconfirmed',
 ] as const
 
 /** The person or program that has caused an event. Both fields are absent if the cluster has caused it. */
@@ -152,6 +152,11 @@ export function isActive ({ state }: { state: ProposalState }): boolean {
 /** Returns true if the overrides of a rollout can exist. */
 export function isRolling ({ state }: { state: ProposalState }): boolean {
   return state === 'running' || state === 'paused'
+}
+
+/** Returns true while the cluster can still undo the last write of a rollout. */
+export function isWatched ({ state, rollout }: ProposalRecord): boolean {
+  return state === 'applied' && rollout?.watchSeconds !== undefined && rollout.outcome === undefined
 }
 
 export function approvalOf ({ events }: ProposalRecord): ProposalEvent | undefined {

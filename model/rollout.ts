@@ -1,4 +1,5 @@
 /* A rollout is a proposal with stages. See docs/internals/proposals.md. */
+import type { Habit, Verdict } from './verdict/types.ts'
 
 export interface StageRequest {
   /** The last segment of the name of a ring. */
@@ -17,8 +18,8 @@ export interface Stage extends StageRequest {
   state: typeof stageStates[number]
   /** The time for which a leader has seen the stage healthy, as of the last step. */
   bakedMs: number
-  /** Consumers that fell silent before this time were already silent at the start of the stage. */
-  silentBefore?: number
+  /** From the verdict that confirmed the stage. */
+  habits?: Habit[]
 }
 
 export interface Rollout {
@@ -33,6 +34,12 @@ export interface Rollout {
   clusterId: string
   /** The rollout is paused until a person resumes it. Other pauses end with their cause. */
   isHeld?: true
+  /** The time for which leaders have seen the rollout wait since its last progress, as of the last step. */
+  waitedMs?: number
+  /** Since cluster version 4: the time for which the consumers must run with the last write. */
+  watchSeconds?: number
+  /** The end of that watch. */
+  outcome?: Pick<Verdict, 'result' | 'summary'>
 }
 
 export const pauseCauses = [
@@ -58,7 +65,17 @@ export interface DefaultStages {
   stages: StageRequest[]
 }
 
-export const rolloutLimits = { stages: 10, rings: 100, overrides: 10_000, stageSeconds: 7 * 86_400 }
+export const rolloutLimits = {
+  stages: 10,
+  rings: 100,
+  overrides: 10_000,
+  stageSeconds: 7 * 86_400,
+  /** A rollout that waits for this time is aborted. A longer stage also waits longer. */
+  waitSeconds: 600,
+  /** The same for a pause that only a person can end. */
+  holdSeconds: 7 * 86_400,
+  watchSeconds: 60,
+}
 
 export function hasStarted ({ state }: Stage): boolean {
   return state !== 'pending' && state !== 'skipped'

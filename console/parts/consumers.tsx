@@ -57,7 +57,7 @@ export function Name ({ consumer: { name, instance } }: { consumer: Consumer }) 
 export function Status ({ consumer: { state, rejected, revoked, replaced } }: { consumer: Consumer }) {
   return (
     <span>
-      <span class={`state ${state}`}>{state}</span>
+      <span class={`state ${replaced ? 'late' : state}`}>{replaced ? 'replaced' : state}</span>
       {revoked && <span class='reason'>Its credentials can no longer read the tenant.</span>}
       {replaced && <span class='reason'>A later write has replaced the value.</span>}
       {rejected !== undefined && state !== 'current' && (

@@ -1,11 +1,11 @@
 import type { ComponentChildren } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
-import { gapsOf, type ConsumerList } from '../../model/consumer.ts'
-import { get, url } from '../api/call.ts'
-import { countText, numberText } from '../../lib/amounts.ts'
+import type { ConsumerList } from '../../model/consumer.ts'
+import type { Verdict } from '../../model/verdict/types.ts'
+import { call, get, url } from '../api/call.ts'
 import { useLoaded } from '../api/load.ts'
 import type { Written } from '../api/written.ts'
-import { Gaps, Name, Status, totalOf } from './consumers.tsx'
+import { Gaps, Name, Status } from './consumers.tsx'
 import { Failure } from './notice.tsx'
 import { Undo } from './undo.tsx'
 
@@ -29,7 +29,9 @@ interface DeliveryProps extends Written {
   children?: ComponentChildren
 }
 
-/** Shows which consumers have applied a write. */
+const tones = { good: 'current', bad: 'rejected', unknown: 'late' }
+
+/** Shows the verdict on a write, and its first consumers. */
 export function Delivery ({ text, tenant, previous, revision, emptyText, children }: DeliveryProps) {
   // A consumer can still reject a write that it has applied, so the updates never end. Each one asks all nodes.
   const [seconds, setSeconds] = useState(1)
@@ -37,28 +39,30 @@ export function Delivery ({ text, tenant, previous, revision, emptyText, childre
     const timer = setTimeout(() => setSeconds(15), 120_000)
     return () => clearTimeout(timer)
   }, [])
-  const { value, error } = useLoaded((signal) => (
-    get<ConsumerList>(url`tenants/${tenant}/consumers?descendants=true&since=${previous}&until=${revision}&limit=8`, signal)), [seconds], seconds)
-  const total = value === undefined ? 0 : totalOf(value)
-  const { current = 0, rejected = 0, failed = 0 } = value?.counts ?? {}
-  const isConfirmed = value !== undefined && current === total && gapsOf(value).length === 0
+  const { value, error } = useLoaded(async (signal) => {
+    const body = JSON.stringify({ tenants: [tenant], since: previous, until: revision })
+    const [verdict, list] = await Promise.all([
+      call('verdicts', { method: 'POST', body, signal }).then(async (response) => await response.json() as Verdict),
+      get<ConsumerList>(url`tenants/${tenant}/consumers?descendants=true&since=${previous}&until=${revision}&limit=8`, signal),
+    ])
+    return { verdict, list }
+  }, [seconds], seconds)
+  const { verdict, list } = value ?? {}
+  const total = verdict === undefined ? 0 : verdict.expected + verdict.ended.count + verdict.ignored.count
   return (
-    <div class={`spread ${rejected + failed > 0 ? 'rejected' : isConfirmed ? 'current' : 'late'}`}>
+    <div class={`spread ${tones[error === undefined ? verdict?.result ?? 'unknown' : 'unknown']}`}>
       <p role='status'>
         <b>{text}.</b>{' '}
-        {total > 0 && `${numberText(current)} of ${countText(total, 'consumer')} ${current === 1 ? 'has' : 'have'} applied it. `}
-        {rejected > 0 && `${numberText(rejected)} rejected it. `}
-        {failed > 0 && `${numberText(failed)} failed. `}
-        {value !== undefined && total === 0 && emptyText}
+        {total > 0 ? `${verdict!.summary}. ` : verdict !== undefined && emptyText}
         {children}
       </p>
       <Failure error={error} />
-      {value !== undefined && <Gaps list={value} />}
+      {list !== undefined && <Gaps list={list} />}
       {total > 0 && (
         <>
-          <progress aria-label='Consumers that have applied the write' max={total} value={current} />
+          <progress aria-label='Consumers that have applied the write' max={Math.max(1, verdict!.expected)} value={verdict!.running} />
           <ul aria-label='Consumers of the write'>
-            {value!.consumers.map((consumer, at) => (
+            {list!.consumers.map((consumer, at) => (
               <li key={at}><Name consumer={consumer} /><span class='muted'>{consumer.tenant}</span><Status consumer={consumer} /></li>
             ))}
           </ul>

@@ -4,17 +4,9 @@ import { setImmediate } from 'node:timers/promises'
 /** New connections can delay the start of the next handshake by this time. */
 const delayMsMax = 50
 
-/** A node is busy if a replica waits longer than this. */
-const waitMsMax = 2000
-
-/** A replica that has given up tries again within 30 seconds. */
-const retryMs = 35_000
-
 interface Waiting {
   socket: Socket
   start: () => void
-  /** As in `performance.now()`. */
-  lateAt: number
 }
 
 /**
@@ -28,12 +20,6 @@ export class ReconnectQueue {
   readonly #waiting: Waiting[] = []
   #hasAccepted = false
   #isRunning = false
-  #busyUntil = 0
-
-  /** The time until the replicas that have waited long have had their turn, or 0. */
-  get busyMs (): number {
-    return Math.max(0, this.#busyUntil - performance.now())
-  }
 
   /** Call this method for each new connection of the listener. */
   onAccept (): void {
@@ -42,29 +28,18 @@ export class ReconnectQueue {
 
   /** Calls `start` in a later turn, unless the socket closes before. */
   add (socket: Socket, start: () => void): void {
-    const waiting = { socket, start, lateAt: performance.now() + waitMsMax }
+    const waiting = { socket, start }
     this.#waiting.push(waiting)
     socket.once('close', () => {
       const at = this.#waiting.indexOf(waiting)
-      if (at !== -1) this.#remove(at, 1)
+      if (at !== -1) this.#waiting.splice(at, 1)
     })
     if (!this.#isRunning) void this.#run()
   }
 
   /** Closes the connections that have waited longest. */
   closeOldest (count: number): void {
-    for (const { socket } of this.#remove(0, count)) socket.destroy()
-  }
-
-  #remove (at: number, count: number): Waiting[] {
-    const removed = this.#waiting.splice(at, count)
-    this.#markIfLate(removed[0], retryMs)
-    return removed
-  }
-
-  #markIfLate (waiting: Waiting | undefined, busyMs: number): void {
-    const now = performance.now()
-    if (waiting !== undefined && now > waiting.lateAt) this.#busyUntil = Math.max(this.#busyUntil, now + busyMs)
+    for (const { socket } of this.#waiting.splice(0, count)) socket.destroy()
   }
 
   async #run (): Promise<void> {
@@ -72,7 +47,6 @@ export class ReconnectQueue {
     for (let startedAt = performance.now(); this.#waiting.length > 0;) {
       this.#hasAccepted = false
       await setImmediate()
-      this.#markIfLate(this.#waiting[0], waitMsMax)
       if (this.#hasAccepted && performance.now() - startedAt < delayMsMax) continue
       startedAt = performance.now()
       // In a long rush, the oldest client would give up during its handshake.

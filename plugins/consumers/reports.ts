@@ -7,7 +7,7 @@ export interface Report extends ConsumerReport {
   identity?: string
   /** Absent unless the caller has a token with an id. */
   tokenId?: string
-  /** Identifies the streams of the consumer, on any node. */
+  /** See `processKey`. Absent if the consumer sends no id. */
   streamKey?: string
   /** The consumer has ended. The report stays, because it replaces earlier reports on other nodes. */
   stopped?: true
@@ -53,7 +53,7 @@ const reportsPerSecond = 200
 const intervalSecondsMin = 5
 
 /** A consumer is silent after it has missed this many reports. */
-const missedReportsMax = 3
+export const missedReportsMax = 3
 
 /** A silent consumer is listed for this time. */
 const silentMs = 15 * 60_000
@@ -75,6 +75,10 @@ export function silenceMsOf ({ ageMs, intervalSeconds, lostMs = 0 }: AgedReport)
   return Math.max(lostMs, ageMs - missedReportsMax * intervalSeconds * 1000)
 }
 
+export function placesOf (report: Report): number {
+  return Math.ceil(Buffer.byteLength(JSON.stringify(report)) / placeBytes)
+}
+
 export function isSilent (report: AgedReport): boolean {
   return report.revoked === true || silenceMsOf(report) > 0
 }
@@ -89,10 +93,6 @@ export function keyOf ({ tenants, identity, tokenId, name, instance }: Report): 
  * reports of the largest portion, so no caller can keep another one out.
  */
 export class Reports {
-  /** Called with each new report that has `rejected`. */
-  onRejection: (report: Report) => void = () => {}
-  /** Called with the first report of each running consumer. */
-  onNewConsumer: () => void = () => {}
   readonly #portions = new Map<string | number, Portion>()
   /** By the id of each tenant that lacks a report: its path, and the time until which this matters. */
   readonly #incomplete = new Map<number, { tenants: number[], until: number }>()
@@ -120,7 +120,7 @@ export class Reports {
   add (report: Report, isAuthorized: () => boolean, root = report.identity): void {
     const key = keyOf(report)
     const owner = root ?? report.tenants.at(-1)!
-    const places = Math.ceil(Buffer.byteLength(JSON.stringify(report)) / placeBytes)
+    const places = placesOf(report)
     const growth = (): number => places - (this.#portions.get(owner)?.entries.get(key)?.places ?? 0)
     const isFull = (): boolean => this.#places + growth() > this.#placesMax
     if (isFull() || this.#now() - this.#prunedAt > pruneMs) this.#prune(isFull())
@@ -137,8 +137,6 @@ export class Reports {
     portion.places += places
     this.#places += places
     this.#portions.set(owner, portion)
-    if (previous === undefined && report.stopped !== true) this.onNewConsumer()
-    if (report.rejected !== undefined) this.onRejection(entry.report)
   }
 
   /** @param tenant id of a tenant, which includes its descendants. 0 selects all tenants. */
@@ -223,7 +221,7 @@ function isObsolete ({ report, receivedAt, isAuthorized }: Entry, now: number, n
 }
 
 /** A consumer rejects each state that contains a bad value. Only the first rejection points to the cause. */
-function withFirstRejected (report: Report, previous: Report | undefined): Report {
+export function withFirstRejected (report: Report, previous: Report | undefined): Report {
   if (report.rejected === undefined) return report
   const continues = previous?.revision === report.revision
   return { ...report, firstRejected: (continues ? previous.firstRejected : undefined) ?? report.rejected.revision }

@@ -4,7 +4,8 @@ import type { TenantNode } from '../../storage/rows/catalog.ts'
 import { lagMax } from './backlog.ts'
 import { ReadBudget } from './read-budget.ts'
 import type { ReadingContext } from './reading.ts'
-import { isSilent, keyOf, silenceMsOf, type AgedReport } from './reports.ts'
+import { isSilent, keyOf, silenceMsOf, type AgedReport, type Report } from './reports.ts'
+import { programOf } from './sighting.ts'
 import { TenantSurvey, type Progress, type SurveyRange } from './tenant-survey.ts'
 
 /** Consumers that are further behind have their own budget, so that they cannot use up that of the others. */
@@ -18,14 +19,17 @@ export async function surveyConsumers (
   const slices = new Slices()
   const now = Date.now()
   const consumers: Consumer[] = []
-  for (const group of groupsOf(reports, lastRevision - recentRevisionsMax)) {
+  for (const group of groupsOf(listed(reports, range), (report) => report, lastRevision)) {
     const tenant = database.catalog.tenantById(group[0]!.tenants.at(-1)!)
     if (tenant === null) continue
     const survey = new TenantSurvey({ ...context, budget: new ReadBudget() }, tenant, { ...range, lastRevision })
     for (const report of group) {
       if (slices.isOver) await slices.next()
       const progress = await survey.progressOf(report)
-      if (progress !== null) consumers.push(consumerOf(report, tenant, progress, now))
+      if (progress === null) continue
+      // No write that is made after the failure of a consumer can be late for it.
+      if (hasFailedBefore(report, range.since)) progress.lag = { count: 0, first: undefined }
+      consumers.push(consumerOf(report, tenant, progress, now))
     }
   }
   const counts = { rejected: 0, late: 0, silent: 0, current: 0, failed: 0 }
@@ -33,20 +37,30 @@ export async function surveyConsumers (
   return { consumers: consumers.sort(byStateAndName), counts }
 }
 
-/**
- * Returns the newest report of each listed consumer. A group has either the recent or the other reports of one tenant,
- * and is sorted by revision.
- */
-function groupsOf (reports: AgedReport[], recentSince: number): AgedReport[][] {
-  const newest = new Map(reports.sort((a, b) => b.ageMs - a.ageMs).map((report) => [keyOf(report), report]))
-  const groups = new Map<string, AgedReport[]>()
-  for (const report of [...newest.values()].sort((a, b) => a.revision - b.revision)) {
-    if (hasLeft(report)) continue
-    const key = `${report.tenants.at(-1)} ${report.revision >= recentSince}`
-    if (groups.has(key)) groups.get(key)!.push(report)
-    else groups.set(key, [report])
+/** A group has either the recent or the other reports of one tenant, and is sorted by revision. */
+export function groupsOf<Item> (items: Item[], reportOf: (item: Item) => Report, lastRevision: number): Item[][] {
+  const groups = new Map<string, Item[]>()
+  for (const item of items.sort((a, b) => reportOf(a).revision - reportOf(b).revision)) {
+    const { tenants, revision } = reportOf(item)
+    const key = `${tenants.at(-1)} ${revision >= lastRevision - recentRevisionsMax}`
+    if (groups.has(key)) groups.get(key)!.push(item)
+    else groups.set(key, [item])
   }
   return [...groups.values()]
+}
+
+/** Returns the newest report of each listed consumer. */
+function listed (reports: AgedReport[], { since, until }: SurveyRange): AgedReport[] {
+  const newest = new Map(reports.sort((a, b) => b.ageMs - a.ageMs).map((report) => [keyOf(report), report]))
+  const present = [...newest.values()].filter((report) => !hasLeft(report))
+  if (!present.some((report) => hasFailedBefore(report, since ?? until))) return present
+  // The `--wait` of older releases would wait for an instance that has failed before the write, and has been replaced.
+  const running = new Set(present.filter((report) => !report.stopped && !isSilent(report)).map(programOf))
+  return present.filter((report) => !hasFailedBefore(report, since ?? until) || !running.has(programOf(report)))
+}
+
+function hasFailedBefore ({ failed, rejected }: Report, revision: number | undefined): boolean {
+  return failed === true && revision !== undefined && rejected!.revision <= revision
 }
 
 function hasLeft (report: AgedReport): boolean {

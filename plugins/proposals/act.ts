@@ -91,7 +91,7 @@ function isRepeated (record: ProposalRecord, decision: Decision, identity: strin
 
 function heldOrReleased (app: FastifyInstance, record: ProposalRecord, decision: Decision): Pick<Transition, 'rollout'> {
   if (decision !== 'pause' && decision !== 'resume') return {}
-  const { isHeld, ...rollout } = record.rollout!
+  const { isHeld, waitedMs, ...rollout } = record.rollout!
   if (decision === 'resume') return { rollout: { ...rollout, clusterId: app.database.clusterId! } }
   if (record.events.length < proposalLimits.events) return { rollout: { ...rollout, isHeld: true } }
   throw new Problem('PROPOSAL_LIMIT_REACHED', { limit: `${proposalLimits.events} events in one rollout` })
@@ -113,7 +113,7 @@ async function applyingWrite (
   // The leader may not have noticed this yet.
   if (await findInheritedConflict(database, content) !== null) throw new Problem('PLAN_OUTDATED', { revision: database.revision })
   if (rollout === undefined) return finalWrite(record, content, transition)
-  if (record.state !== 'open') return finalWrite(record, content, { ...transition, rollout: finishedRollout(rollout) })
+  if (record.state !== 'open') return finalWrite(record, content, { ...transition, rollout: finishedRollout(database, rollout) })
   await assertCanStart(app, request, record, content, transition)
   const started = { ...rollout, clusterId: database.clusterId! }
   return conditionalWrite(record, content, { ...transition, state: 'running', rollout: started }, [])

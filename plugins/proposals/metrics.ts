@@ -20,9 +20,12 @@ export function proposalMetrics (registry: Registry, { database, time }: LeaderC
   }
   gauge(registry, 'changewell_rollout_stalled_seconds', 'Longest time for which a rollout has made no progress', () => (
     Math.max(0, ...active().filter(isRolling).map((record) => secondsSince(progressTimeOf(record))))))
-  gauge(registry, 'changewell_rollouts_recently_aborted', 'Rollouts that the cluster has aborted in the last 15 minutes', () => (
-    [...database.proposals.byId.values()].filter(({ state, updatedAt, events }) => (
-      state === 'aborted' && events.at(-1)!.identity === undefined && secondsSince(updatedAt) < 15 * 60)).length))
+  gauge(registry, 'changewell_rollouts_recently_aborted', 'Rollouts that the cluster has aborted, or whose last write was bad, in the last 15 minutes', () => (
+    [...database.proposals.byId.values()].filter((each) => hasFailed(each) && secondsSince(each.updatedAt) < 900).length))
+}
+
+function hasFailed ({ state, events, rollout }: ProposalRecord): boolean {
+  return (state === 'aborted' && events.at(-1)!.identity === undefined) || rollout?.outcome?.result === 'bad'
 }
 
 /** A stage that bakes stores its progress at intervals. */

@@ -121,9 +121,12 @@ export function currentStageOf ({ stages }: Rollout): Stage | undefined {
   return stages.find(({ state }) => state === 'confirming' || state === 'baking')
 }
 
-/** Returns a rollout in which the last write has replaced the stages that have not passed. */
-export function finishedRollout ({ isHeld, ...rollout }: Rollout): Rollout {
-  return { ...rollout, stages: rollout.stages.map((stage) => stage.state === 'passed' ? stage : { ...stage, state: 'skipped' }) }
+/** Returns a rollout in which the last write has replaced the stages that have not passed, and is being watched. */
+export function finishedRollout (database: Database, { isHeld, waitedMs, ...rollout }: Rollout): Rollout {
+  const { clusterVersion, clusterId } = database
+  const stages = rollout.stages.map(({ habits, ...stage }): Stage => stage.state === 'passed' ? stage : { ...stage, state: 'skipped' })
+  const watchSeconds = Math.min(rolloutLimits.watchSeconds, Math.max(...stages.map(({ seconds }) => seconds)))
+  return { ...rollout, stages, ...clusterVersion >= 4 && { watchSeconds, clusterId: clusterId! } }
 }
 
 /** Returns the puts that determine the values after the write, by the name of their tenant. */

@@ -23,7 +23,8 @@ export const conflictCodes: readonly ProblemCode[] = [
  */
 export function stepWrite (record: ProposalRecord, transition: Transition, caller?: Authored): WriteDraft {
   const { author, attribution } = caller ?? authorOf(record)
-  const event = transition.event?.reason === undefined ? {} : { event: withShortReason(transition.event) }
+  const reason = transition.event?.reason
+  const event = reason === undefined ? {} : { event: { ...transition.event!, reason: shortText(reason) } }
   const review = reviewOf(record, transition.event)
   return {
     kind: 'write',
@@ -88,9 +89,9 @@ function reviewOf (record: ProposalRecord, event: NewEvent | undefined): Review 
   }
 }
 
-/** A reason can contain the text of a consumer or a hook. It becomes the message of changes. */
-function withShortReason (event: NewEvent): NewEvent {
-  const characters = [...escapeLine(Buffer.from(event.reason!.slice(0, 4096)).toString())]
+/** A reason can contain the text of a consumer or a hook. */
+export function shortText (reason: string): string {
+  const characters = [...escapeLine(Buffer.from(reason.slice(0, 4096)).toString())]
   const max = proposalLimits.reasonCharacters
-  return { ...event, reason: characters.length <= max ? characters.join('') : `${characters.slice(0, max - 3).join('')}...` }
+  return characters.length <= max ? characters.join('') : `${characters.slice(0, max - 3).join('')}...`
 }

@@ -94,8 +94,9 @@ function executeRolloutWrite (
   }
   const isAbort = step.state === 'aborted'
   const removals = [...overrideDeletions(workspace, rollout!), ...isAbort ? collectionDeletions(workspace, record) : []]
-  // `StoredChange.text` hides the reason from readers, and depends on this wording.
-  const note = isAbort ? `Abort rollout ${id}${step.event?.reason === undefined ? '' : `: ${step.event.reason}`}` : message
+  // Version 3 stores the reason. `StoredChange.text` hides it from readers, and depends on this wording.
+  const reason = workspace.clusterVersion < 4 ? step.event?.reason : undefined
+  const note = isAbort ? `Abort rollout ${id}${reason === undefined ? '' : `: ${reason}`}` : message
   if (note !== undefined) for (const removal of removals) removal.message = note
   // The values of the parent come first, so a ring never shows an old value in between.
   const result = executeWrite(workspace, { ...command, then: [...command.then, ...removals] })

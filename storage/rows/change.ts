@@ -365,8 +365,8 @@ const abortMark = Buffer.from('Abort rollout ')
 const abortMessage = /(,"rollout":(\d+),"message":"Abort rollout \2): (?:[^"\\]|\\.)*/
 
 /**
- * The abort of a rollout stores its reason in the deletions of all rings, but the reason can describe another tenant.
- * All releases of a cluster must store the same rows, so the reason is removed when a row is read.
+ * In cluster version 3, the abort of a rollout stores its reason in the deletions of all rings, but the reason can
+ * describe another tenant. It is removed when a row is read.
  */
 function withoutAbortReason (text: Buffer): Buffer {
   return text.includes(abortMark) ? Buffer.from(text.toString().replace(abortMessage, '$1')) : text

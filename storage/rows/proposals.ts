@@ -1,5 +1,5 @@
 import { writeU64 } from '../../lib/binary.ts'
-import { isActive, type ProposalRecord } from '../../model/proposal-record.ts'
+import { isActive, isWatched, type ProposalRecord } from '../../model/proposal-record.ts'
 import { prefixRange } from './keys.ts'
 import { Tally } from './tally.ts'
 
@@ -38,9 +38,10 @@ export class Proposals {
   readonly activeCount = new Tally()
   readonly activeBytes = new Tally()
   readonly closedBytes = new Tally()
-  /** The order of both maps can differ between nodes. */
+  /** The order of these maps can differ between nodes. */
   readonly #byId = new Map<number, ProposalRecord>()
   readonly #active = new Map<number, ProposalRecord>()
+  readonly #watched = new Map<number, ProposalRecord>()
 
   get byId (): ReadonlyMap<number, ProposalRecord> {
     return this.#byId
@@ -48,6 +49,10 @@ export class Proposals {
 
   get active (): ReadonlyMap<number, ProposalRecord> {
     return this.#active
+  }
+
+  get watched (): ReadonlyMap<number, ProposalRecord> {
+    return this.#watched
   }
 
   /** @param record undefined deletes the record */
@@ -59,6 +64,8 @@ export class Proposals {
     else this.#byId.set(id, record)
     if (record === undefined || !isActive(record)) this.#active.delete(id)
     else this.#active.set(id, record)
+    if (record === undefined || !isWatched(record)) this.#watched.delete(id)
+    else this.#watched.set(id, record)
   }
 
   #count (record: ProposalRecord, sign: 1 | -1): void {

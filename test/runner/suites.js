@@ -75,7 +75,7 @@ const long = {
   'test/auth': ['reloads', 'rights-changes', 'visibility'],
   'test/backup': ['cluster', 'directory', 'format'],
   'test/consul': ['blocking', 'outage'],
-  'test/delivery': ['arrivals', 'confirmation', 'consumers', 'run-failures', 'scripts', 'streams', 'sync-repair'],
+  'test/delivery': ['confirmation', 'consumers', 'run-failures', 'scripts', 'streams', 'sync-repair'],
   'test/discovery': ['broken-provider', 'joining'],
   'test/feeds': ['concurrent', 'copies', 'cut', 'deleted-tenant', 'history', 'many', 'progress', 'shutdown', 'slow'],
   'test/json': ['patch'],

@@ -28,10 +28,11 @@ const requestMs = 10_000
 /** If no node has ever responded within this time, the URL is probably wrong. */
 const firstResponseMs = 15_000
 
-const waitingStates = ['open', 'running', 'paused']
+const waitingStates = ['open', 'running', 'paused', 'applied']
 
 /**
- * Waits until a rollout has ended, and shows its progress on standard error. Retries while no node responds.
+ * Waits until a rollout and the watch of its last write have ended, and shows the progress on standard error. Retries
+ * while no node responds.
  *
  * @returns the applied rollout
  * @throws ExplainedError with one of `rolloutExitCodes`, or with 1 if the node refuses the first request
@@ -53,7 +54,7 @@ export async function waitForRollout ({ url, id, seconds = Infinity }: RolloutWa
     } else {
       hasResponse = true
       progress.show(result)
-      if (result.state === 'applied') return result
+      if (result.state === 'applied' && (!result.isWatched || isLate)) return reportWatch(result)
       if (!waitingStates.includes(result.state)) throw notApplied(result)
       if (isLate) throw unknownResult(id, `it is still ${result.state} after ${durationText(seconds)}.`)
     }
@@ -66,6 +67,19 @@ function isPermanent (error: Error): boolean {
   if (!(error instanceof RejectedError)) return error instanceof SignedOutError
   const status = error.problem.status!
   return status < 500 && status !== 408 && status !== 429
+}
+
+/** @throws ExplainedError if the last write is bad, and the cluster could not undo it */
+function reportWatch (rollout: RolloutDetails): RolloutDetails {
+  const { id, revision, isWatched, verdict } = rollout
+  const summary = escapeLine(verdict?.summary ?? '')
+  if (verdict?.result === 'bad') {
+    throw new ExplainedError(`the last write of rollout ${id} is bad, and remains as revision ${revision}: ${summary}`, rolloutExitCodes.notApplied)
+  }
+  if (isWatched) printWarning('the cluster still watches the last write, and undoes it if it is bad.')
+  if (verdict?.result === 'unknown') printWarning(`the last write is applied, but not confirmed: ${summary}.`)
+  if (verdict?.result === 'good') stderr.write(`${summary}.\n`)
+  return rollout
 }
 
 function notApplied ({ id, state, reason }: RolloutDetails): ExplainedError {
@@ -86,12 +100,13 @@ class Progress {
   #status = ''
   #isFailing = false
 
-  show ({ state, events, stages }: RolloutDetails): void {
+  show ({ state, events, stages, isWatched }: RolloutDetails): void {
     this.#isFailing = false
     for (const event of events.slice(this.#eventCount)) stderr.write(`${eventText(event)}\n`)
     this.#eventCount = events.length
     for (const { ring } of stages.filter((stage) => stage.state === 'skipped')) this.#showSkipped(ring)
     if (state === 'open') return this.#showStatus(state, 'waiting for an approval')
+    if (isWatched) return this.#showStatus(state, 'watching the last write')
     const stage = currentStage(stages)
     if (state !== 'running' || stage === undefined) return
     const status = `${escapeLine(stage.ring)}: ${stage.state}, consumers: ${consumersText(stage)}`

@@ -3,16 +3,19 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { InvalidArgumentError, Option, type Command } from 'commander'
 import { count } from '../../../lib/amounts.ts'
 import type { ChangePage, Tenant } from '../../../presentation/responses.ts'
-import { gapsOf, type ConsumerList } from '../../../model/consumer.ts'
+import { consumerName, consumerProblem, type ConsumerList } from '../../../model/consumer.ts'
+import { returnMsMax, type Verdict } from '../../../model/verdict/types.ts'
+import { escapeLine } from '../../../lib/escape-controls.ts'
 import { ExplainedError } from '../../../lib/explained-error.ts'
 import { callOf, openCall, openStreamCall, RejectedError, type Call, type StreamCall } from '../api/call.ts'
 import { durationOption } from '../options/duration.ts'
 import { tenantPath } from '../api/paths.ts'
-import { Confirmation, describe, listOf } from './confirmation.ts'
+import { VerdictSource } from './ask-verdict.ts'
 import { findReplaced, OtherValues, type KeyRevisions, type ListedPlace, type ListedValue } from './other-values.ts'
 import { readChanges } from './revert-write.ts'
 import { listConsumers } from '../api/consumers.ts'
 import { undoWrite, type Write } from './undo-write.ts'
+import { failureOf, listOf, progressOf, warningsOf } from './verdict-text.ts'
 
 export interface WaitOptions {
   url: string
@@ -21,6 +24,7 @@ export interface WaitOptions {
   minConsumers?: number
   /** Seconds. */
   bake?: number
+  strict?: true
   revertOnFailure?: true
 }
 
@@ -38,26 +42,30 @@ interface Watch {
   call: Call
   /** The name of a tenant can pass to another one during the wait. Null for a tenant that the write has deleted. */
   tenantIds: Map<string, string | null>
-  confirmation: Confirmation
+  source: VerdictSource
+  /** The last one. */
+  verdict: Verdict | null
   others: OtherValues | null
   /** The last line of progress. */
   shown: string | null
   write: Written
-  waitSeconds: number
-  /** As in `performance.now()`. */
+  options: WaitOptions & { wait: number }
+  /** These times are as in `performance.now()`. */
+  startedAt: number
   deadline: number
   /** Null until `--bake` starts. */
-  bakeEnd: number | null
-  /** Consumers that return to a node extend the deadline at most to this time. Null before the first extension. */
-  extensionEnd: number | null
+  bakeStart: number | null
+  /** The time for which the deadline has waited for consumers that reconnect. */
+  excusedMs: number
 }
 
 interface Failure {
   reason: string
-  /** True if another write is the cause, so an undo would not help. */
+  /** True if an undo would not help. */
   keepsWrite?: boolean
-  /** The command keeps waiting until this time, as in `performance.now()`. */
-  waitsUntil?: number
+  note?: string
+  /** True if more time changes nothing. */
+  isFinal?: boolean
 }
 
 /** Shorter than the gap between two reports of a consumer, so that the command sees each of them. */
@@ -67,20 +75,18 @@ const bakePollMs = 1000
 /** After `--bake`, consumers have at least this time for their next report. */
 const lastReportMs = 60_000
 
-/** A node waits at most this long for the consumers of a restart. */
-const extensionMsMax = 600_000
-
 /** Adds `--wait` and its options to a command that writes. */
 export function addWaitOptions (command: Command): Command {
   return command
     .addOption(durationOption('--wait <duration>', 'Wait until all consumers have applied the write, such as 30s. Fails if one is late or rejects it.')
       .conflicts('dryRun'))
     .addOption(new Option('--min-consumers <number>', 'With --wait, fail unless this many consumers have applied the write').argParser(parseCount))
-    .addOption(durationOption('--bake <duration>', 'After --wait, watch the consumers for this time, such as 2m. Fails if one fails, rejects the write or falls silent.'))
+    .addOption(durationOption('--bake <duration>', 'After --wait, watch the consumers for this time, such as 2m. Fails if one rejects the write, or if more than a quarter of a program crash or hang.'))
+    .addOption(new Option('--strict', 'With --wait, fail if any consumer is lost or rejects its values, as before you revoke an old password'))
     .addOption(new Option('--revert-on-failure', 'Undo the write if --wait or --bake fails'))
     .hook('preAction', () => {
-      const { wait, minConsumers, bake, revertOnFailure } = command.opts<WaitOptions>()
-      const dependent = { '--min-consumers': minConsumers, '--bake': bake, '--revert-on-failure': revertOnFailure }
+      const { wait, minConsumers, bake, strict, revertOnFailure } = command.opts<WaitOptions>()
+      const dependent = { '--min-consumers': minConsumers, '--bake': bake, '--strict': strict, '--revert-on-failure': revertOnFailure }
       for (const [flag, value] of Object.entries(dependent)) {
         if (value !== undefined && wait === undefined) command.error(`${flag} needs --wait, such as --wait 30s`)
       }
@@ -116,25 +122,31 @@ export async function waitForConsumers (
   const call = callOf(send)
   const revision = written.revision ?? await newestRevision(call, written.tenant)
   const write = { previous: revision, ...written, revision }
-  const confirmation = new Confirmation({ ...write, consumersMin: options.minConsumers ?? 0 })
   const tenantIds: Watch['tenantIds'] = new Map()
-  const failure = await findFailure({
+  const startedAt = performance.now()
+  const watch: Watch = {
     send,
     call,
     tenantIds,
-    confirmation,
+    source: new VerdictSource(call),
+    verdict: null,
     others: otherValuesOf({ send, write, tenantIds }),
     shown: null,
     write,
-    waitSeconds: options.wait,
-    deadline: performance.now() + options.wait * 1000,
-    bakeEnd: null,
-    extensionEnd: null,
-  }, options.bake)
-  for (const warning of confirmation.warnings) stderr.write(`Warning: ${warning}\n`)
+    options: { ...options, wait: options.wait },
+    startedAt,
+    deadline: startedAt + options.wait * 1000,
+    bakeStart: null,
+    excusedMs: 0,
+  }
+  const failure = await findFailure(watch)
+  const { verdict } = watch
+  for (const warning of verdict === null ? [] : warningsOf(verdict)) stderr.write(`Warning: ${warning}\n`)
+  const isAboutInstances = verdict !== null && verdict.expected + verdict.ended.count > 0 && (failure === null || verdict.result !== 'good')
+  if (isAboutInstances) stderr.write(`${escapeLine(verdict.summary)}.\n`)
   if (failure === null) return
   if (write.revision === write.previous) throw new ExplainedError(failure.reason)
-  if (failure.keepsWrite) throw new ExplainedError(`${failure.reason}\nNothing was undone.`)
+  if (failure.keepsWrite) throw new ExplainedError(`${failure.reason}\nNothing was undone.${failure.note ?? ''}`)
   const outcome = options.revertOnFailure ? await undoWrite(call, write) : `The write remains. To undo it, run: changewell undo ${revision}`
   throw new ExplainedError(`${failure.reason}\n${outcome}`)
 }
@@ -155,20 +167,21 @@ async function newestRevision (call: Call, tenant: string): Promise<number> {
   return (await call<ChangePage>('GET', `/changes?${query}`)).body.lastRevision
 }
 
-/** Returns null if all consumers have applied the write, and still run with it after `--bake`. */
-async function findFailure (watch: Watch, bakeSeconds: number | undefined): Promise<Failure | null> {
-  const failure = await pollUntilConfirmed(watch)
+/** Returns null if the consumers have applied the write, and still run with it after `--bake`. */
+async function findFailure (watch: Watch): Promise<Failure | null> {
+  const { bake, wait } = watch.options
+  const failure = await pollUntilGood(watch)
   if (failure !== null) return failure
-  if (watch.confirmation.progress === null) {
+  if ((watch.verdict?.expected ?? 0) === 0) {
     stderr.write(`${await explainUnconfirmed(watch)}\n`)
     return null
   }
-  if (bakeSeconds === undefined) return null
-  stderr.write(`Watching the consumers for ${bakeSeconds} s.\n`)
-  watch.bakeEnd = performance.now() + bakeSeconds * 1000
-  watch.deadline = watch.bakeEnd + watch.waitSeconds * 1000
-  watch.confirmation.bakeUntil(watch.bakeEnd)
-  const lateFailure = await pollUntilConfirmed({ ...watch, extensionEnd: null })
+  if (bake === undefined) return null
+  stderr.write(`Watching the consumers for ${bake} s.\n`)
+  watch.bakeStart = performance.now()
+  // A process that has replaced another one can need the same time again to prove itself.
+  watch.deadline = watch.bakeStart + 3 * bake * 1000 + wait * 1000
+  const lateFailure = await pollUntilGood(watch)
   if (lateFailure === null) stderr.write(`The consumers still run with revision ${watch.write.revision}.\n`)
   return lateFailure
 }
@@ -182,81 +195,92 @@ async function explainUnconfirmed (watch: Watch): Promise<string> {
   return 'The write changes no value of the live consumers, so nothing has confirmed it. Overrides hide it, or they read other data.'
 }
 
-async function pollUntilConfirmed (watch: Watch): Promise<Failure | null> {
-  for (let pollMs = 25; ; pollMs = Math.min(pollMs * 1.5, watch.bakeEnd === null ? pollMsMax : bakePollMs)) {
+async function pollUntilGood (watch: Watch): Promise<Failure | null> {
+  for (let pollMs = 25; ; pollMs = Math.min(pollMs * 1.5, watch.bakeStart === null ? pollMsMax : bakePollMs)) {
     const askedAt = performance.now()
     const failure = await poll(watch, askedAt).catch((error: unknown): Failure => {
       if (!(error instanceof ExplainedError)) throw error
-      return { reason: `cannot confirm revision ${watch.write.revision}: ${error.message}`, waitsUntil: watch.deadline }
+      return { reason: `cannot confirm revision ${watch.write.revision}: ${error.message}`, keepsWrite: watch.verdict?.keepsWrite === true }
     })
-    if (askedAt >= (failure?.waitsUntil ?? 0)) return failure
+    const { cause, isReturning = false } = watch.verdict ?? {}
+    const isExcused = isReturning && watch.excusedMs < returnMsMax
+    const isOverdue = !isExcused && askedAt >= watch.deadline + (cause === 'baking' ? lastReportMs : 0)
+    if (failure === null || failure.isFinal || isOverdue) return failure
+    if (isExcused && watch.excusedMs === 0) stderr.write('Waiting for the consumers to report again.\n')
     // A long list keeps the node busy, so it gets as much time for other requests.
     await sleep(Math.max(pollMs, performance.now() - askedAt))
+    const excusedMs = isExcused ? performance.now() - askedAt : 0
+    watch.excusedMs += excusedMs
+    watch.deadline += excusedMs
   }
 }
 
-/** Asks for the consumers once. Returns null if they have confirmed the write. */
+/** Asks for the verdict once. Returns null if it is good. */
 async function poll (watch: Watch, askedAt: number): Promise<Failure | null> {
-  const { confirmation, bakeEnd, write: { previous, revision } } = watch
-  const lists = await list(watch, revision > previous ? `&since=${previous}` : '')
-  confirmation.update(lists, askedAt)
-  const { gaps, progress, rejection, replacement } = confirmation
-  const line = gaps.length > 0 ? `The list of consumers is incomplete. ${gaps.join(' ')}` : progress
+  const { source, bakeStart, write: { previous, revision, collection } } = watch
+  const { wait, bake, minConsumers = 0, strict } = watch.options
+  const tenants = await idsOf(watch)
+  // The write has deleted its tenants.
+  if (tenants.length === 0) return null
+  const verdict = await source.ask({
+    tenants,
+    since: previous,
+    until: revision,
+    collection,
+    bakeSeconds: bakeStart === null ? 0 : bake!,
+    watchedSeconds: Math.max(0, askedAt - (bakeStart ?? askedAt)) / 1000,
+    waitedSeconds: (askedAt - watch.startedAt) / 1000,
+    minConsumers,
+    strict: strict === true,
+    habits: watch.verdict?.habits,
+  })
+  watch.verdict = verdict
+  const line = progressOf(verdict, revision)
   if (line !== null && line !== watch.shown) stderr.write(`${line}\n`)
   watch.shown = line
-  if (rejection !== null) return { reason: rejection }
-  if (replacement !== null) return { reason: replacement, keepsWrite: true }
-  if (confirmation.isConfirmed) return await checkOtherValues(watch)
-  extendWhileConsumersReturn(watch, lists)
-  const awaitsLastReports = confirmation.isApplied && bakeEnd !== null
+  if (verdict.result === 'good') return await checkOtherValues(watch)
+  const isReplaced = verdict.cause === 'replaced'
+  const awaited = { revision, waitSeconds: wait, consumersMin: minConsumers, isBaking: bakeStart !== null }
   return {
-    reason: confirmation.describeTimeout(watch.waitSeconds),
-    keepsWrite: confirmation.isBlameless,
-    waitsUntil: Math.max(watch.deadline, awaitsLastReports ? bakeEnd + lastReportMs : 0),
+    reason: failureOf(verdict, awaited),
+    keepsWrite: verdict.keepsWrite,
+    note: isReplaced ? '' : ` The consumers have a problem with other values too. To undo the write anyway, run: changewell undo ${revision}`,
+    isFinal: verdict.result === 'bad' || isReplaced,
   }
 }
 
 async function checkOtherValues (watch: Watch): Promise<Failure | null> {
-  const { send, others, write, tenantIds, deadline } = watch
+  const { send, others, write, tenantIds } = watch
   if (others === null) return null
   const [all] = await list(watch)
   // The write has deleted the tenant.
   if (all === undefined) return null
-  if (gapsOf(all).length > 0) throw new ExplainedError(gapsOf(all).join(' '))
   const lacking = await others.findLacking(all.consumers)
   if (lacking.length > 0) {
-    const reason = `${count(lacking.length, 'consumer')} did not apply the unchanged keys:${listOf(lacking.map(describe))}`
-    const isRejected = lacking.some(({ state }) => state === 'rejected')
-    return { reason, keepsWrite: true, waitsUntil: isRejected ? 0 : deadline }
+    const lines = lacking.map((consumer) => `${consumerName(consumer)}: ${consumerProblem(consumer)}`)
+    const reason = `${count(lacking.length, 'consumer')} did not apply the unchanged keys:${listOf(lines)}`
+    return { reason, keepsWrite: true, isFinal: lacking.some(({ state }) => state === 'rejected') }
   }
   if (write.otherValues === undefined) return null
   const place = { tenant: tenantIds.get(write.tenant)!, collection: write.collection }
   const key = await findReplaced(send, place, write.otherValues)
   if (key === undefined) return null
-  return { reason: `a later write or an expiry has replaced the imported key ${JSON.stringify(key)} before the end of the wait.`, keepsWrite: true }
-}
-
-/** Otherwise, a restart of a node or proxy would undo a good write. */
-function extendWhileConsumersReturn (watch: Watch, lists: ConsumerList[]): void {
-  const returning = lists.filter(({ restarted, busy = [] }) => restarted?.length !== 0 || busy.length > 0)
-  const seconds = Math.max(0, ...returning.map(({ incompleteSeconds }) => incompleteSeconds))
-  if (seconds === 0) return
-  if (watch.extensionEnd === null) stderr.write(`Waiting ${seconds} s for the consumers to report again.\n`)
-  watch.extensionEnd ??= performance.now() + extensionMsMax
-  watch.deadline = Math.max(watch.deadline, Math.min(watch.extensionEnd, performance.now() + (seconds + 1) * 1000))
+  return { reason: `a later write or an expiry has replaced the imported key ${JSON.stringify(key)} before the end of the wait.`, keepsWrite: true, isFinal: true }
 }
 
 /** Lists the consumers of the tenants of the write, with their progress up to the write. */
-async function list ({ call, write, tenantIds }: Watch, filter = ''): Promise<ConsumerList[]> {
-  const { revision, tenant, tenants = [tenant] } = write
-  const topmost = tenants.filter((name) => !tenants.some((other) => name.startsWith(`${other}/`)))
+async function list (watch: Watch): Promise<ConsumerList[]> {
   const lists: ConsumerList[] = []
-  for (const name of new Set(topmost)) {
-    if (!tenantIds.has(name)) tenantIds.set(name, await idOf(call, name, write))
-    const id = tenantIds.get(name)!
-    if (id !== null) lists.push(await listConsumers(call, id, `limit=100000&until=${revision}${filter}`))
-  }
+  for (const id of await idsOf(watch)) lists.push(await listConsumers(watch.call, id, `limit=100000&until=${watch.write.revision}`))
   return lists
+}
+
+/** Returns the ids of the topmost tenants of the write that still exist. */
+async function idsOf ({ call, write, tenantIds }: Watch): Promise<string[]> {
+  const { tenant, tenants = [tenant] } = write
+  const topmost = [...new Set(tenants)].filter((name) => !tenants.some((other) => name.startsWith(`${other}/`)))
+  for (const name of topmost) if (!tenantIds.has(name)) tenantIds.set(name, await idOf(call, name, write))
+  return topmost.flatMap((name) => tenantIds.get(name) ?? [])
 }
 
 async function idOf (call: Call, tenant: string, { previous, revision }: Write): Promise<string | null> {

@@ -4,7 +4,14 @@ import { link } from '../../parts/route.ts'
 import { timeText } from '../../parts/text/format.ts'
 
 const tones: Record<string, string> = {
-  approved: 'good', 'stage-passed': 'good', finished: 'good', outdated: 'warning', paused: 'warning', rejected: 'bad', aborted: 'bad',
+  approved: 'good',
+  'stage-passed': 'good',
+  finished: 'good',
+  outdated: 'warning',
+  paused: 'warning',
+  unconfirmed: 'warning',
+  rejected: 'bad',
+  aborted: 'bad',
 }
 
 /** The events of a proposal, oldest first. */

@@ -1,5 +1,5 @@
 import type { FastifyRequest } from 'fastify'
-import { streamKey } from '../../consumers/streams.ts'
+import { processKey } from '../../consumers/sighting.ts'
 import type { EndReason } from '../../feed/stream.ts'
 
 /** Records that a consumer opens a stream, and returns the function for its end. Ignores other readers. */
@@ -11,8 +11,8 @@ export function trackConsumer (request: FastifyRequest, isFinite: boolean): ((re
   if (typeof consumerId !== 'string' || reference === undefined) return undefined
   const tenant = database.catalog.tenant(reference)
   if (tenant === null) return undefined
-  const key = streamKey(tenant.id, access.of(request).identity, consumerId)
-  const end = consumers.streams.add(key, tenant.path, request.owner)
+  const key = processKey(tenant.id, access.of(request).identity, consumerId)
+  const end = consumers.recorder.openStream(key, tenant.path, request.owner)
   // A replica closes the feed of its tenant when its copy is complete, and may then validate the copy for long.
   const buildsCopy = isFinite || params.tenant !== undefined
   return (reason) => end(reason === 'client' && !buildsCopy)

@@ -4,7 +4,7 @@ import { Problem } from '../../../model/problem.ts'
 import type { TenantNode } from '../../../storage/rows/catalog.ts'
 import { anonymous, type Principal } from '../../auth/credentials/principal.ts'
 import type { Report } from '../../consumers/reports.ts'
-import { streamKey } from '../../consumers/streams.ts'
+import { processKey } from '../../consumers/sighting.ts'
 import { ownerOf } from '../../fairness/owner.ts'
 
 export interface ReportBody extends Partial<ConsumerReport> {
@@ -35,7 +35,7 @@ export function newestRevisionIn ({ revision, rejected }: ReportBody): number {
 export function acceptReport (app: FastifyInstance, request: ReportRequest, tenant: TenantNode): number {
   const { name, instance = '', revision, collections, inherit = false, rejected, stopped, failed } = request.body
   if (failed === true && rejected === undefined) throw new Problem('INVALID_FIELD', { field: '/rejected', reason: 'is required with `failed`' })
-  const { reports } = app.consumers
+  const { reports, recorder } = app.consumers
   const { identity, authored } = app.access.of(request)
   const tokenId = authored.attribution?.tokenId
   const consumerId = request.headers['changewell-consumer']
@@ -45,11 +45,14 @@ export function acceptReport (app: FastifyInstance, request: ReportRequest, tena
   if (rejected !== undefined) report.rejected = rejected
   if (identity !== null) report.identity = identity
   if (tokenId) report.tokenId = tokenId
-  if (consumerId !== undefined) report.streamKey = streamKey(tenant.id, identity, consumerId)
+  if (consumerId !== undefined) report.streamKey = processKey(tenant.id, identity, consumerId)
   if (stopped === true || failed === true) report.stopped = true
   if (failed === true) report.failed = true
   const isAuthorized = readCheck(app, request.caller?.principal ?? anonymous, tenant.id)
-  reports.add(report, isAuthorized, identity === null ? undefined : ownerOf(app.database, identity))
+  const root = identity === null ? undefined : ownerOf(app.database, identity)
+  reports.add(report, isAuthorized, root)
+  recorder.report(report, root ?? `#${tenant.id}`, isAuthorized)
+  if (rejected !== undefined) app.consumers.onRejection(report)
   return intervalSeconds
 }
 

@@ -1,14 +1,15 @@
-import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
+import type { FastifyInstance, FastifyRequest } from 'fastify'
 import fp from 'fastify-plugin'
 import type { TypeBoxTypeProvider } from '@fastify/type-provider-typebox'
 import { consumerStates, type ConsumerList } from '../../../model/consumer.ts'
 import { collectionBytesMax } from '../../../model/names.ts'
-import { Problem } from '../../../model/problem.ts'
 import { Type } from '../../../lib/schema-type.ts'
 import { lagMax } from '../../consumers/backlog.ts'
 import { consumerHeader, problems, tenantParams } from '../../http/route-schemas.ts'
 import { acceptReport, newestRevisionIn } from './accept-report.ts'
 import { fastReports } from './fast-reports.ts'
+import { reachRevision } from './reach-revision.ts'
+import { verdictRoute } from './verdict.ts'
 
 const revision = (description: string) => Type.Integer({
   minimum: 0, maximum: Number.MAX_SAFE_INTEGER, description, examples: [3],
@@ -79,11 +80,11 @@ export const list = Type.Object({
   }, {
     description: 'Number of consumers in each state, including those beyond `limit`.',
   }),
-  unreachable: Type.Array(Type.String(), { description: 'Nodes that did not respond. Consumers that report to them are missing.' }),
-  restarted: Type.Optional(Type.Array(Type.String(), { description: 'Nodes that have just restarted, and do not know all their consumers yet.' })),
-  busy: Type.Optional(Type.Array(Type.String(), { description: 'Nodes at which replicas wait long for a connection. These replicas can be missing or appear silent.' })),
+  unreachable: Type.Array(Type.String(), { description: 'Nodes that did not respond, while consumers of theirs have not appeared at another node.' }),
+  restarted: Type.Optional(Type.Array(Type.String(), { description: 'Nodes that have just restarted, while consumers of theirs have not returned.' })),
+  busy: Type.Optional(Type.Array(Type.String(), { description: 'Always empty since release 0.4.0.' })),
   full: Type.Optional(Type.Array(Type.String(), { description: 'Nodes that had no room for a report.' })),
-  incompleteSeconds: Type.Integer({ description: 'Above 0 if nodes have restarted, or are busy or full: the time until their consumers have reported again.' }),
+  incompleteSeconds: Type.Integer({ description: 'Above 0 if nodes have restarted or are full: the time until their consumers have reported again.' }),
 }, {
   examples: [{
     consumers: [{ tenant: 'acme', ...example, inherit: false, state: 'current', lag: 0, lagSeconds: 0, reportedAt: '2026-11-23T21:45:10.057Z' }],
@@ -101,7 +102,8 @@ const catchUpSeconds = 1
 
 async function consumerRoutes (instance: FastifyInstance): Promise<void> {
   const app = instance.withTypeProvider<TypeBoxTypeProvider>()
-  const { config, consumers, database, feed } = app
+  const { config, consumers, database } = app
+  verdictRoute(app)
 
   app.post('/tenants/:tenant/consumers', {
     config: { role: 'read', tenant: 'path' },
@@ -118,7 +120,7 @@ async function consumerRoutes (instance: FastifyInstance): Promise<void> {
     },
   }, async (request, reply) => {
     // The report would confirm or reject writes in advance.
-    await reach(newestRevisionIn(request.body), catchUpSeconds, reply)
+    await reachRevision(reply, newestRevisionIn(request.body), catchUpSeconds)
     const reportSeconds = acceptReport(app, request, database.catalog.existingTenant(request.params.tenant))
     app.allowFastPath(request, fastReports, { headers: ['changewell-consumer'] })
     return { reportSeconds }
@@ -138,7 +140,7 @@ async function consumerRoutes (instance: FastifyInstance): Promise<void> {
   }, async (request, reply) => {
     const { descendants = false, since, until, limit = 1000 } = request.query
     // A node that lacks the write would find no consumer that it concerns.
-    await reach(until ?? since ?? 0, config.leaderWaitSeconds, reply)
+    await reachRevision(reply, until ?? since ?? 0, config.leaderWaitSeconds)
     const { id } = database.catalog.existingTenant(request.params.tenant)
     const includes = (tenant: number): boolean => descendants || tenant === id
     return visiblePart(request, await consumers.list(request.owner, { tenant: id, includes, since, until }), limit)
@@ -168,15 +170,8 @@ async function consumerRoutes (instance: FastifyInstance): Promise<void> {
     const access = app.access.of(request)
     return { ...found, consumers: found.consumers.slice(0, limit).filter(({ tenant }) => access.can('read', tenant)) }
   }
-
-  /** @throws Problem REVISION_AHEAD */
-  async function reach (wanted: number, seconds: number, reply: FastifyReply): Promise<void> {
-    if (wanted <= feed.tail.lastRevision) return
-    if (!await feed.reach(wanted, seconds, reply)) throw new Problem('REVISION_AHEAD', { since: wanted, revision: database.revision })
-    app.access.recheck(reply.request)
-  }
 }
 
 export default fp(consumerRoutes, {
-  name: 'api/consumers', fastify: '5.x', encapsulate: true, dependencies: ['storage', 'feed', 'auth', 'consumers', 'fairness', 'fast-path', 'tls', 'metrics'],
+  name: 'api/consumers', fastify: '5.x', encapsulate: true, dependencies: ['storage', 'raft', 'feed', 'auth', 'consumers', 'fairness', 'fast-path', 'tls', 'metrics'],
 })

@@ -13,7 +13,7 @@ import { sendJson } from '../../http/send-json.ts'
 import { decide, findProposal, type Decision } from '../../proposals/act.ts'
 import { authorRefusal } from '../../proposals/author.ts'
 import { renew } from '../../proposals/renew.ts'
-import { consumersOfRings } from '../../proposals/rollouts/verdict.ts'
+import { scopeOf } from '../../consumers/inquiries.ts'
 import { jsonBytesWith } from '../../../model/json/raw-json.ts'
 import { effectsRoute } from './effects.ts'
 import { listRoutes } from './lists.ts'
@@ -91,7 +91,7 @@ async function proposalRoutes (instance: FastifyInstance): Promise<void> {
     const record = await findRollout(request, request.params.id)
     const shown = renderProposal(request, record)
     const rings = record.rollout!.stages.flatMap((stage) => stage.rings)
-    const list = await app.consumers.list(request.owner, consumersOfRings(database.catalog, rings))
+    const list = await app.consumers.list(request.owner, scopeOf(database.catalog, rings.map(({ id }) => id)))
     const stages = shown.stages!.map((stage) => {
       const consumers = { current: 0, late: 0, rejected: 0, failed: 0, silent: 0 }
       // The names exclude a ring that has got a hidden name since.

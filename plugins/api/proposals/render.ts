@@ -2,7 +2,7 @@ import type { FastifyReply, FastifyRequest } from 'fastify'
 import type { Static } from 'typebox'
 import { jsonWith } from '../../../model/json/raw-json.ts'
 import {
-  approvalOf, writeOf, type NewProposal, type ProposalContent, type ProposalEvent, type ProposalRecord,
+  approvalOf, isWatched, writeOf, type NewProposal, type ProposalContent, type ProposalEvent, type ProposalRecord,
 } from '../../../model/proposal-record.ts'
 import type { Stage } from '../../../model/rollout.ts'
 import { Slices } from '../../../lib/pacing/slices.ts'
@@ -45,6 +45,8 @@ export function renderProposal (request: FastifyRequest, record: ProposalRecord)
     previous: write?.previous,
     revision: write?.revision,
     replacedBy,
+    isWatched: isWatched(record) || undefined,
+    verdict: record.rollout?.outcome,
     ...renderStaging(record, unstoredMs),
     actions: permitted.actions,
   })

@@ -1,5 +1,6 @@
 import { proposalEventTypes, proposalLimits, proposalStates } from '../../../model/proposal-record.ts'
 import { pauseCauses, rolloutLimits, stageStates } from '../../../model/rollout.ts'
+import { verdictResults } from '../../../model/verdict/types.ts'
 import { Type } from '../../../lib/schema-type.ts'
 import { messageLimits, type Limits } from '../../http/limits.ts'
 import { attribution, changeType, data } from '../../http/route-schemas.ts'
@@ -101,6 +102,11 @@ export const proposal = Type.Object({
   previous: Type.Optional(integer('Once applied: the revision before the write.')),
   revision: Type.Optional(integer('Once applied: the last revision of the write. Pass it to the undo.')),
   replacedBy: Type.Optional(integer('Id of the proposal that has replaced this one.')),
+  isWatched: Type.Optional(Type.Boolean({ description: 'True while the cluster watches the last write of a rollout, and can still undo it.' })),
+  verdict: Type.Optional(Type.Object({
+    result: Type.Enum([...verdictResults]),
+    summary: Type.String({ description: 'The known facts about the consumers, in one sentence.' }),
+  }, { description: 'The result of that watch.' })),
   actions: Type.Array(Type.Enum([...proposalActions]), { description: 'The actions that the caller may take now.' }),
 }, { examples: [example] })
 

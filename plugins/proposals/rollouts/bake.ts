@@ -1,7 +1,7 @@
-import type { Consumer } from '../../../model/consumer.ts'
 import type { HealthCheck, Stage } from '../../../model/rollout.ts'
 import type { LeaderContext } from '../keeper.ts'
 import type { Health } from './health-check.ts'
+import { seenMsMax } from './patience.ts'
 
 export interface BakeContext extends Pick<LeaderContext, 'database' | 'now'> {
   /** @param ring the full name of a ring */
@@ -17,6 +17,9 @@ const lastLookMs = 500
 /** The shortest interval between two calls of a health check. */
 const healthMs = 1000
 
+/** One failure can come from a proxy in front of the monitoring. */
+const failuresMax = 2
+
 /** The leader stores the time of a stage at this interval. A new leader repeats the rest. */
 export const progressStoreMs = 30_000
 
@@ -26,8 +29,10 @@ export const progressStoreMs = 30_000
  */
 export class Bake {
   readonly ring: string
-  /** The last result of the health check. A failure is final. */
+  /** The last result of the health check. */
   health: Health | null = null
+  /** The failures of the check since its last good result. */
+  #failures = 0
   readonly #context: BakeContext
   readonly #stage: Stage
   readonly #onNews: () => void
@@ -52,9 +57,24 @@ export class Bake {
     return Math.floor(this.#bakedMs)
   }
 
-  /** True until the health check has its first result. */
+  /** True until the health check has its first result, and while a failure waits for the second call. */
   get awaitsHealth (): boolean {
-    return this.#stage.check !== undefined && this.health === null
+    return this.#stage.check !== undefined && (this.health === null || this.health.result === 'failed')
+  }
+
+  /** Describes the failure of the health check, once it is final. */
+  get failure (): string | null {
+    return this.#failures >= failuresMax && this.health?.result === 'failed' ? this.health.reason : null
+  }
+
+  /** The baked time, and the time since its end. */
+  watchedMs (now: number): number {
+    return this.#bakedMs + now - (this.#endedAt ?? now)
+  }
+
+  /** True if the time has ended, and the health check was good once more after that. */
+  get isOver (): boolean {
+    return this.#endedAt !== null && (this.#stage.check === undefined || this.#goodAt >= this.#endedAt)
   }
 
   get nextLookMs (): number {
@@ -71,8 +91,7 @@ export class Bake {
    * @param lookedAt the start of the look. The record and the reports can have changed since.
    */
   countHealthyTime (lookedAt: number): void {
-    // A leader that has stalled has seen nothing in the meantime.
-    const seenMs = Math.min(lookedAt - (this.#healthyAt ?? lookedAt), 2 * lookMs)
+    const seenMs = Math.min(lookedAt - (this.#healthyAt ?? lookedAt), seenMsMax)
     this.#bakedMs += Math.min(seenMs, this.#leftMs)
     this.#healthyAt = lookedAt
     if (this.#leftMs <= 0) this.#endedAt ??= lookedAt
@@ -84,21 +103,11 @@ export class Bake {
     this.#endedAt = null
   }
 
-  /** A killed consumer stays current until it has missed several reports, so each one must report after the end. */
-  hasPassed (running: Consumer[]): boolean {
-    if (this.#endedAt === null) return false
-    const sinceEndMs = this.#healthyAt! - this.#endedAt
-    const isChecked = this.#stage.check === undefined || this.#goodAt >= this.#endedAt
-    const hasReports = this.#stage.seconds === 0 || running.every(({ ageSeconds = Infinity }) => (
-      ageSeconds * 1000 <= sinceEndMs))
-    return isChecked && hasReports
-  }
-
   /** Starts a call of the health check in the background, so that a slow one delays no other rollout. */
   checkHealth (): void {
     const now = this.#context.now()
-    const isDue = this.#stage.check !== undefined && !this.#isChecking && now >= this.#checkedAt + healthMs
-    if (!isDue || this.health?.result === 'failed') return
+    const dueAt = this.#checkedAt + (this.health?.result === 'failed' ? lookMs : healthMs)
+    if (this.#stage.check === undefined || this.#isChecking || now < dueAt || this.failure !== null) return
     this.#isChecking = true
     this.#checkedAt = now
     void this.#callCheck().then((health) => {
@@ -106,7 +115,8 @@ export class Bake {
       this.#isChecking = false
       this.health = health
       if (health.result === 'good') this.#goodAt = now
-      if (isNews) this.#onNews()
+      if (health.result !== 'unknown') this.#failures = health.result === 'good' ? 0 : this.#failures + 1
+      if (isNews || this.failure !== null) this.#onNews()
     })
   }
 

@@ -2,7 +2,6 @@
 import { count } from '../../../lib/amounts.ts'
 import type { Consumer } from '../../../model/consumer.ts'
 import type { Overrides } from '../stages.ts'
-import { isRunning } from './verdict.ts'
 
 export interface Coverage {
   hasReader: boolean
@@ -12,7 +11,7 @@ export interface Coverage {
 
 export function coverageOf (consumers: Consumer[], { compare: written, pinned }: Overrides): Coverage {
   // A consumer without a list of collections reads the whole tenant.
-  const read = new Set(consumers.filter((consumer) => consumer.inherit && isRunning(consumer))
+  const read = new Set(consumers.filter(({ inherit, state }) => inherit && state !== 'silent' && state !== 'failed')
     .flatMap(({ tenant, collections }) => collections?.map((name) => placeOf(tenant, name)) ?? placeOf(tenant)))
   const unread = written.filter(({ tenant, collection }) => (
     !read.has(placeOf(tenant)) && !read.has(placeOf(tenant, collection))))

@@ -1,5 +1,6 @@
-import { isRolling, type ProposalRecord } from '../../../model/proposal-record.ts'
+import { isRolling, isWatched, type ProposalRecord } from '../../../model/proposal-record.ts'
 import { Rounds } from '../rounds.ts'
+import { LastWriteWatch } from './last-write.ts'
 import { RolloutRun, type RolloutContext } from './run.ts'
 import { currentStageOf } from '../stages.ts'
 
@@ -13,11 +14,12 @@ interface Term {
   busy: Set<number>
   /** By the id of the rollout. */
   runs: Map<number, RolloutRun>
+  watches: Map<number, LastWriteWatch>
 }
 
 /**
- * On the leader, takes each rollout through its stages. Each step is conditional on the record, so a new leader
- * continues. Has no clock, timer or network of its own, so the simulator can run it.
+ * On the leader, takes each rollout through its stages, and watches its last write. Each step is conditional on the
+ * record, so a new leader continues. Has no clock, timer or network of its own, so the simulator can run it.
  */
 export class RolloutDriver {
   readonly #context: RolloutContext
@@ -35,25 +37,29 @@ export class RolloutDriver {
   async tick (): Promise<void> {
     const { database, leaderTerm } = this.#context
     const term = leaderTerm()
-    const { active } = database.proposals
-    if (term === null || active.size === 0) {
+    const { active, watched } = database.proposals
+    if (term === null || active.size + watched.size === 0) {
       this.#term = null
       return
     }
     if (this.#term?.term !== term) {
       const [rounds, retries] = [new Rounds(this.#context), new Rounds(this.#context)]
-      this.#term = { term, rounds, retries, busy: new Set(), runs: new Map() }
+      this.#term = { term, rounds, retries, busy: new Set(), runs: new Map(), watches: new Map() }
     }
-    const { rounds, retries, busy, runs } = this.#term
+    const { rounds, retries, busy, runs, watches } = this.#term
+    for (const id of watches.keys()) if (!watched.has(id)) watches.delete(id)
     for (const id of runs.keys()) if (!active.has(id)) runs.delete(id)
     const due = [...active.values()].filter((record) => (
       isRolling(record) && runs.get(record.id)?.isDue(record) !== false))
+    due.push(...[...watched.values()].filter(({ id }) => watches.get(id)?.isDue() !== false))
     const look = async ({ id }: ProposalRecord): Promise<void> => {
-      const record = await database.betweenBatches(() => database.proposals.active.get(id))
-      if (record === undefined || !isRolling(record) || leaderTerm() !== term || busy.has(id)) return
-      if (!runs.has(id)) runs.set(id, new RolloutRun(this.#context, term, record))
+      const record = await database.betweenBatches(() => database.proposals.byId.get(id))
+      if (record === undefined || !(isRolling(record) || isWatched(record))) return
+      if (leaderTerm() !== term || busy.has(id)) return
+      if (isRolling(record) && !runs.has(id)) runs.set(id, new RolloutRun(this.#context, term, record))
+      if (isWatched(record) && !watches.has(id)) watches.set(id, new LastWriteWatch(this.#context, term))
       busy.add(id)
-      await runs.get(id)!.look(record).finally(() => busy.delete(id))
+      await (isRolling(record) ? runs : watches).get(id)!.look(record).finally(() => busy.delete(id))
     }
     await Promise.all([
       rounds.run(due.filter((record) => !isBlocked(record)), look), retries.run(due.filter(isBlocked), look),

@@ -18,6 +18,7 @@ async function rollouts (app: FastifyInstance): Promise<void> {
   runInBackground(app, new RolloutDriver({
     ...context,
     listConsumers: consumers.list,
+    judge: consumers.judge,
     checkHealth: (check, ring) => callHealthCheck(check, ring, closing.signal),
     authorRefusal: (record) => authorRefusal(app.access, record),
     describe ({ code, params }, { tenants }) {
@@ -26,8 +27,8 @@ async function rollouts (app: FastifyInstance): Promise<void> {
       return detailOf(app, new Problem(code, redactParams(caller, code, params)))
     },
   }))
-  const alarms = new RolloutAlarms({ ...context, survey: consumers.survey })
-  consumers.reports.onRejection = (report) => alarms.add(report)
+  const alarms = new RolloutAlarms({ ...context, judge: consumers.judge })
+  consumers.onRejection = ({ tenants }) => alarms.add(tenants)
   runInBackground(app, alarms)
 }
 

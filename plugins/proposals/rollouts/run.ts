@@ -1,12 +1,13 @@
-import { gapsOf, type Consumer, type ConsumerList } from '../../../model/consumer.ts'
+import { gapsOf, type ConsumerList } from '../../../model/consumer.ts'
 import { Problem, type ProblemCode } from '../../../model/problem.ts'
 import { proposalLimits, type NewEvent, type ProposalContent, type ProposalRecord } from '../../../model/proposal-record.ts'
-import { hasStarted, type PauseCause, type Rollout, type Stage } from '../../../model/rollout.ts'
+import { hasStarted, rolloutLimits, type PauseCause, type Rollout, type Stage } from '../../../model/rollout.ts'
 import type { WriteDraft } from '../../../model/types.ts'
+import type { Verdict } from '../../../model/verdict/types.ts'
 import { findProposalConflict } from '../../../storage/plan/proposal-conflict.ts'
 import { readProposalContent } from '../../../storage/read/proposals.ts'
 import { ownerOfProposal } from '../../../storage/rows/proposals.ts'
-import type { ConsumerQuery } from '../../consumers/index.ts'
+import { scopeOf, type ConsumerQuery } from '../../consumers/inquiries.ts'
 import { errorCodeOf, pauseCauseOf } from '../causes.ts'
 import type { LeaderContext } from '../keeper.ts'
 import {
@@ -15,10 +16,12 @@ import {
 import { Bake, progressStoreMs, type BakeContext } from './bake.ts'
 import { coverageOf } from './coverage.ts'
 import { currentStageOf, finishedRollout, planOverrides, type Overrides } from '../stages.ts'
-import { consumersOfRings, judge, silentBeforeOf, stageWriteOf, type Verdict } from './verdict.ts'
+import { Patience } from './patience.ts'
+import { endsStage, reasonOf, stageQuery, type Judge } from './queries.ts'
 
 export interface RolloutContext extends LeaderContext, BakeContext {
   listConsumers: (owner: string, query: ConsumerQuery) => Promise<ConsumerList>
+  judge: Judge
   authorRefusal: (record: ProposalRecord) => string | null
   /** Returns the text of a problem for the record of a rollout. */
   describe: (problem: Problem, record: ProposalRecord) => string
@@ -27,7 +30,7 @@ export interface RolloutContext extends LeaderContext, BakeContext {
 /** The interval between two looks at a paused rollout. */
 const pausedLookMs = 2000
 
-/** A rollout pauses if a consumer lacks the values for this long. */
+/** A rollout pauses if it has waited this long for its consumers. */
 const delayMsMax = 60_000
 
 /** A write of the rollout that has one of these errors will never succeed. */
@@ -36,9 +39,9 @@ const finalCodes: readonly ProblemCode[] = [
 ]
 
 /** After these errors, the next look shows what has happened. */
-const uncertainCodes: readonly ProblemCode[] = ['PROPOSAL_CHANGED', 'NO_LEADER', 'DRAINING', 'WRITE_EXPIRED', 'OUTCOME_UNKNOWN']
+export const uncertainCodes: readonly ProblemCode[] = ['PROPOSAL_CHANGED', 'NO_LEADER', 'DRAINING', 'WRITE_EXPIRED', 'OUTCOME_UNKNOWN']
 
-type Judged = Verdict & { stage: Stage, gaps: string[] }
+type Judged = Verdict & { stage: Stage }
 
 type Pause = NewEvent & { type: 'paused', pauseCause: PauseCause }
 
@@ -49,6 +52,8 @@ export class RolloutRun {
   #record: ProposalRecord
   #bake: Bake | null = null
   #lookAt = 0
+  /** The time since the last progress. */
+  #patience: Patience
   /** Since when the rollout waits for reports. */
   #waitsSince: number | null = null
 
@@ -56,6 +61,7 @@ export class RolloutRun {
     this.#context = context
     this.#term = term
     this.#record = record
+    this.#patience = new Patience(record.rollout!.waitedMs)
   }
 
   isDue (record: ProposalRecord): boolean {
@@ -66,29 +72,37 @@ export class RolloutRun {
   async look (record: ProposalRecord): Promise<void> {
     const lookedAt = this.#context.now()
     // A person may have paused and resumed the rollout since the last look.
-    if (record.version !== this.#record.version) this.#bake?.interrupt()
+    if (record.version !== this.#record.version) {
+      this.#bake?.interrupt()
+      this.#patience = new Patience(record.rollout!.waitedMs)
+    }
     this.#record = record
     this.#lookAgainIn(pausedLookMs)
     const stage = currentStageOf(this.#rollout)
     const bake = stage?.state === 'baking' ? this.#bakeOf(stage) : null
     bake?.checkHealth()
-    const verdicts = await this.#judgeStages()
+    const verdicts = await this.#judgeStages(bake, lookedAt)
     const failure = this.#failureOf(verdicts, bake)
     if (failure !== null) return await this.#send(abortWrite(record, failure))
     const current = verdicts.find((verdict) => verdict.stage === stage)
-    const obstacle = this.#obstacleOf(verdicts, current, bake)
-    const isConfirmed = verdicts.every(({ delay }) => delay === null)
-    const isHealthy = obstacle === null && isConfirmed && this.#rollout.isHeld !== true
-    if (!isHealthy) bake?.interrupt()
-    if (this.#rollout.isHeld === true) return await this.#storeProgress(bake, 0)
+    const delay = verdicts.find(({ cause }) => cause !== undefined && cause !== 'baking')
+    const obstacle = this.#obstacleOf(delay, bake)
+    const isHealthy = obstacle === null && delay === undefined && bake?.awaitsHealth !== true
+    if (!isHealthy || this.#rollout.isHeld === true) bake?.interrupt()
+    if (this.#rollout.isHeld === true) return await this.#hold(bake)
     if (this.#rollout.clusterId !== this.#context.database.clusterId) return await this.#holdAfterRestore()
+    const isBaking = isHealthy && bake !== null && bake.bakedMs < stage!.seconds * 1000
+    if (isBaking) this.#patience = new Patience()
+    else this.#patience.count(lookedAt, verdicts.some(({ isReturning }) => isReturning))
+    if (this.#patience.waitedMs > this.#deadlineMs(stage)) return await this.#giveUp(obstacle, current)
     if (obstacle !== null) return await this.#pause(obstacle)
-    if (!isHealthy) return this.#awaitReports()
-    if (bake?.awaitsHealth === true) return
+    if (delay !== undefined) return this.#awaitReports()
+    if (!isHealthy) return
     if (current === undefined) return await this.#advance()
     if (record.state === 'paused') return await this.#step({ type: 'resumed' })
-    if (bake !== null) return await this.#continueBaking(bake, current.running, lookedAt)
-    await this.#step({ type: 'stage-confirmed', ring: stage!.ring }, this.#withStage(stage!, { state: 'baking' }))
+    if (bake !== null) return await this.#continueBaking(bake, current, lookedAt)
+    const confirmed = this.#withStage(stage!, { state: 'baking', ...current.habits.length > 0 && { habits: current.habits } })
+    await this.#step({ type: 'stage-confirmed', ring: stage!.ring }, confirmed)
   }
 
   get #rollout (): Rollout {
@@ -101,46 +115,64 @@ export class RolloutRun {
   }
 
   /** The earlier rings still have the values, so their consumers still count. */
-  async #judgeStages (): Promise<Judged[]> {
+  async #judgeStages (bake: Bake | null, lookedAt: number): Promise<Judged[]> {
+    const { database, judge } = this.#context
     const verdicts: Judged[] = []
     for (const stage of this.#rollout.stages.filter(hasStarted)) {
-      const write = stageWriteOf(this.#record, stage)
-      const list = await this.#list(stage, write)
-      verdicts.push({ ...judge(list.consumers, stage, write, this.#context.time()), stage, gaps: gapsOf(list) })
+      const time = bake?.ring === stage.ring && { bakeMs: stage.seconds * 1000, watchedMs: bake.watchedMs(lookedAt) }
+      const query = { ...stageQuery(database.catalog, this.#record, stage), ...time }
+      const verdict = await judge(ownerOfProposal(this.#record), query)
+      // The consumers of a ring may leave after its stage.
+      const isEmptied = ['ended', 'too-few', 'vanished'].includes(verdict.cause ?? '')
+      if (stage.state !== 'passed' || !isEmptied) verdicts.push({ ...verdict, stage })
     }
     return verdicts
   }
 
-  #list ({ rings }: Stage, range = {}): Promise<ConsumerList> {
-    const { database, listConsumers } = this.#context
-    return listConsumers(ownerOfProposal(this.#record), { ...consumersOfRings(database.catalog, rings), ...range })
-  }
-
   #failureOf (verdicts: Judged[], bake: Bake | null): string | null {
-    for (const { rejection, silence, gaps } of verdicts) {
-      if (rejection !== null) return rejection
-      // An incomplete list can show an old report of a consumer that has moved to the missing node.
-      if (silence !== null && gaps.length === 0) return silence
-    }
-    if (bake?.health?.result === 'failed') return bake.health.reason
+    const bad = verdicts.find(endsStage)
+    if (bad !== undefined) return reasonOf(bad, this.#record)
     if (this.#record.events.length > proposalLimits.events) return 'the rollout has paused too often'
-    return this.#context.authorRefusal(this.#record)
+    return bake?.failure ?? this.#context.authorRefusal(this.#record)
   }
 
-  /** Returns a pause that ends with its cause, or null. */
-  #obstacleOf (verdicts: Judged[], current: Judged | undefined, bake: Bake | null): Pause | null {
-    const gaps = verdicts.find((verdict) => verdict.gaps.length > 0)?.gaps
-    if (gaps !== undefined) return incomplete(gaps)
-    if (current?.running.length === 0) return pauseFor('empty-ring', `the ring ${current.stage.ring} no longer has a consumer`)
+  /**
+   * Returns a pause that ends with its cause, or null.
+   *
+   * @param delay the first stage whose consumers do not run with the values
+   */
+  #obstacleOf (delay: Judged | undefined, bake: Bake | null): Pause | null {
+    if (delay?.cause === 'incomplete') return incomplete(delay.gaps.length > 0 ? delay.gaps : [reasonOf(delay, this.#record)])
+    if (delay?.expected === 0 && delay.ignored.count === 0) return pauseFor('empty-ring', `the ring ${delay.stage.ring} no longer has a consumer`)
     if (bake?.health?.result === 'unknown') return pauseFor('health-unknown', bake.health.reason)
-    const delay = verdicts.find((verdict) => verdict.delay !== null)?.delay
     if (delay === undefined) {
       this.#waitsSince = null
       return null
     }
     this.#waitsSince ??= this.#context.now()
     const isOverdue = this.#context.now() - this.#waitsSince >= delayMsMax
-    return isOverdue ? pauseFor('no-confirmation', `no confirmation from ${delay}`) : null
+    return isOverdue ? pauseFor('no-confirmation', `no confirmation from ${reasonOf(delay, this.#record)}`) : null
+  }
+
+  /** A process that has replaced another one can need the time of the stage to prove itself. */
+  #deadlineMs (stage: Stage | undefined): number {
+    return 1000 * Math.max(rolloutLimits.waitSeconds, 2 * (stage?.seconds ?? 0))
+  }
+
+  async #giveUp (obstacle: Pause | null, current: Judged | undefined): Promise<void> {
+    const last = this.#record.events.at(-1)!
+    const minutes = Math.round(this.#patience.waitedMs / 60_000)
+    const { reason, errorCode } = obstacle ?? (last.type === 'paused' ? last : { reason: current && reasonOf(current, this.#record) })
+    const event: NewEvent = { type: 'aborted', reason: `no progress for ${minutes} minutes: ${reason ?? 'no result'}`, ...errorCode && { errorCode } }
+    await this.#send(stepWrite(this.#record, { state: 'aborted', event }))
+  }
+
+  async #hold (bake: Bake | null): Promise<void> {
+    const { holdSeconds } = rolloutLimits
+    this.#patience.interrupt()
+    const heldMs = this.#context.time() - this.#record.events.at(-1)!.timestamp
+    if (heldMs < holdSeconds * 1000) return await this.#storeProgress(bake, 0)
+    await this.#send(abortWrite(this.#record, `the rollout was not resumed within ${holdSeconds / 86_400} days`))
   }
 
   /** Most consumers confirm at once, so the first intervals are short. */
@@ -148,20 +180,20 @@ export class RolloutRun {
     this.#lookAgainIn(Math.min(pausedLookMs, 100 + (this.#context.now() - this.#waitsSince!) / 4))
   }
 
-  async #continueBaking (bake: Bake, running: Consumer[], lookedAt: number): Promise<void> {
+  async #continueBaking (bake: Bake, verdict: Judged, lookedAt: number): Promise<void> {
     bake.countHealthyTime(lookedAt)
     this.#lookAgainIn(bake.nextLookMs)
-    if (!bake.hasPassed(running)) return await this.#storeProgress(bake, progressStoreMs)
+    if (!bake.isOver || verdict.result !== 'good') return await this.#storeProgress(bake, progressStoreMs)
     await this.#step({ type: 'stage-passed', ring: bake.ring }, this.#withStage(bake, { state: 'passed' }))
   }
 
-  /** A new leader continues with the stored time. */
+  /** A new leader continues with the stored times. */
   async #storeProgress (bake: Bake | null, unstoredMsMax: number): Promise<void> {
-    const stored = this.#rollout.stages.find(({ ring }) => ring === bake?.ring)
-    if (bake === null || bake.bakedMs - stored!.bakedMs <= unstoredMsMax) return
-    await this.#send(stepWrite(this.#record, {
-      state: this.#record.state, rollout: this.#withStage(bake), term: this.#term,
-    }))
+    const { stages, waitedMs = 0, isHeld } = this.#rollout
+    const bakedMs = bake === null ? 0 : bake.bakedMs - stages.find(({ ring }) => ring === bake.ring)!.bakedMs
+    if (bakedMs <= unstoredMsMax && (isHeld || this.#patience.waitedMs - waitedMs <= progressStoreMs)) return
+    const rollout = this.#withWait(bake === null ? this.#rollout : this.#withStage(bake))
+    await this.#send(stepWrite(this.#record, { state: this.#record.state, rollout, term: this.#term }))
   }
 
   /** Starts the next stage that has a consumer, or makes the last write. */
@@ -194,16 +226,17 @@ export class RolloutRun {
   }
 
   async #nextWrite (content: ProposalContent): Promise<WriteDraft | Pause> {
-    const { database, time } = this.#context
+    const { database, listConsumers } = this.#context
     const { stages, lease } = this.#rollout
     for (const [at, stage] of stages.entries()) {
       if (stage.state !== 'pending') continue
       const overrides = await planOverrides(database, content, stage, lease)
-      const list = await this.#list(stage)
-      if (gapsOf(list).length > 0) return incomplete(gapsOf(list))
+      const scope = scopeOf(database.catalog, stage.rings.map(({ id }) => id))
+      const list = await listConsumers(ownerOfProposal(this.#record), scope)
       const { hasReader, gap } = coverageOf(list.consumers, overrides)
+      if (!hasReader && gapsOf(list).length > 0) return incomplete(gapsOf(list))
       if (!hasReader) continue
-      const started: Stage = { ...stage, state: 'confirming', silentBefore: silentBeforeOf(list.consumers, time()) }
+      const started: Stage = { ...stage, state: 'confirming' }
       const earlier = stages.slice(0, at).map((each): Stage => each.state === 'pending' ? { ...each, state: 'skipped' } : each)
       const event: NewEvent = { type: 'stage-started', ring: stage.ring, ...gap !== undefined && { reason: gap } }
       return this.#stageWrite(content, overrides, event, [...earlier, started, ...stages.slice(at + 1)])
@@ -211,7 +244,7 @@ export class RolloutRun {
     if (!stages.some(hasStarted)) {
       return pauseFor('no-consumers', 'no ring has a consumer that would get the values, so nothing can be tested')
     }
-    const rollout = finishedRollout(this.#rollout)
+    const rollout = finishedRollout(database, this.#rollout)
     return finalWrite(this.#record, content, { state: 'applied', event: { type: 'finished' }, rollout, term: this.#term })
   }
 
@@ -230,7 +263,7 @@ export class RolloutRun {
   async #pause (pause: Pause): Promise<void> {
     const hasSameError = errorCodeOf(this.#record.events.at(-1)!) === pause.errorCode
     // An event for each new detail would fill the record.
-    if (pauseCauseOf(this.#record) === pause.pauseCause && hasSameError) return
+    if (pauseCauseOf(this.#record) === pause.pauseCause && hasSameError) return await this.#storeProgress(null, 0)
     await this.#step(pause, this.#bake === null ? this.#rollout : this.#withStage(this.#bake))
   }
 
@@ -246,7 +279,12 @@ export class RolloutRun {
   }
 
   #transition (event: NewEvent, rollout: Rollout): Transition {
-    return { state: event.type === 'paused' ? 'paused' : 'running', event, rollout, term: this.#term }
+    const next = this.#withWait(rollout, isProgress(event) ? 0 : this.#patience.waitedMs)
+    return { state: event.type === 'paused' ? 'paused' : 'running', event, rollout: next, term: this.#term }
+  }
+
+  #withWait ({ waitedMs: stored, ...rollout }: Rollout, waitedMs = this.#patience.waitedMs): Rollout {
+    return waitedMs === 0 ? rollout : { ...rollout, waitedMs }
   }
 
   async #step (event: NewEvent, rollout = this.#rollout): Promise<void> {
@@ -259,12 +297,17 @@ export class RolloutRun {
     const record = database.proposals.byId.get(this.#record.id)
     if (record?.version === this.#record.version + 1) this.#record = record
     const { event } = write.step as Transition
+    if (event !== undefined && isProgress(event)) this.#patience = new Patience()
     if (event !== undefined && event.type !== 'paused') this.#lookAgainIn(0)
   }
 
   #lookAgainIn (ms: number): void {
     this.#lookAt = this.#context.now() + ms
   }
+}
+
+function isProgress ({ type }: NewEvent): boolean {
+  return type !== 'paused' && type !== 'resumed'
 }
 
 function pauseFor (pauseCause: PauseCause, reason: string): Pause {

@@ -15,6 +15,7 @@ const rolloutVerbs: Record<string, string> = {
   resumed: 'was resumed',
   aborted: 'was aborted',
   finished: 'was finished',
+  unconfirmed: 'is applied, but not confirmed',
 }
 
 const verbs: Record<string, string> = { ...rolloutVerbs, outdated: 'is outdated', expired: 'has expired' }

@@ -1,0 +1,118 @@
+import { examine, type Program, type Standing, type State } from './program.ts'
+import { findingsOf, summaryOf } from './texts.ts'
+import { badCauses, habitsMax, type Facts, type Process, type Rules, type Verdict, type VerdictCause } from './types.ts'
+
+const uncounted: State[] = ['left', 'unwell', 'gone']
+
+interface Objection {
+  cause: VerdictCause
+  suspects: Standing[]
+}
+
+/**
+ * Decides whether the consumers of a write run well with its values. `--wait`, rollouts and the console show this
+ * result. docs/operating/delivery.md has the rules.
+ */
+export function judge (facts: Facts, rules: Rules): Verdict {
+  const programs = byProgram(facts.processes).map((processes) => examine(processes, facts, rules))
+  const all = programs.flatMap(({ standings }) => standings)
+  const objection = findHarm(programs, facts, rules) ?? findDoubt(programs, facts, rules)
+  const { cause, suspects = [] } = objection ?? {}
+  const isBad = badCauses.some((each) => each === cause)
+  const ended = inState(all, 'left', 'awaited', 'absent', 'lost', 'missing', 'loops')
+  const isReturning = ({ process: { end } }: Standing): boolean => end!.how === 'missing' || end!.quietSince > end!.at
+  return {
+    result: cause === undefined ? 'good' : isBad ? 'bad' : 'unknown',
+    ...cause !== undefined && { cause },
+    summary: summaryOf(all),
+    running: inState(all, 'runs').length,
+    expected: counted(all).length,
+    suspects: findingsOf(suspects),
+    ended: findingsOf(ended),
+    ignored: findingsOf(inState(all, 'unwell', 'gone')),
+    gaps: facts.gaps,
+    isReturning: facts.isReturning === true || inState(all, 'awaited').some(isReturning),
+    keepsWrite: objection !== null && keepsWrite(programs, objection),
+    habits: programs.flatMap(({ habit }) => habit ?? []).slice(0, habitsMax),
+  }
+}
+
+function findHarm (programs: Program[], { now, gaps }: Facts, rules: Rules): Objection | null {
+  const rejecting = inState(programs.flatMap(({ standings }) => standings), 'rejects')
+  if (rejecting.length > 0) {
+    return { cause: rejecting.every(({ process }) => process.end?.how === 'failed') ? 'failed' : 'rejected', suspects: rejecting }
+  }
+  // A process that seems lost may have moved to a node about which nothing is known.
+  const harmful: State[] = gaps.length > 0 ? ['loops'] : ['loops', 'lost']
+  const harmed = beyondTolerance(programs, rules, ({ state }) => harmful.includes(state))
+  if (harmed.some(({ state }) => state === 'loops')) return { cause: 'restarts', suspects: harmed }
+  if (harmed.length > 0) return { cause: harmed.every(({ process }) => process.end!.how === 'left') ? 'vanished' : 'lost', suspects: harmed }
+  if (rules.isStrict !== true || gaps.length > 0) return null
+  const lost = programs.flatMap((program) => program.lost).filter(({ end }) => end!.awaitedUntil <= now)
+  const suspects = lost.map((process): Standing => ({ state: 'lost', process, wasUnwell: false, isProven: false }))
+  return suspects.length > 0 ? { cause: 'lost', suspects } : null
+}
+
+function findDoubt (programs: Program[], { gaps }: Facts, rules: Rules): Objection | null {
+  const all = programs.flatMap(({ standings }) => standings)
+  const replaced = inState(all, 'replaced')
+  if (replaced.length > 0) return { cause: 'replaced', suspects: replaced }
+  const inDoubt = counted(all).filter(({ process, wasUnwell }) => process.values === 'doubt' && !wasUnwell)
+  if (inDoubt.length > 0) return { cause: 'doubt', suspects: inDoubt }
+
+  const tried = programs.filter(({ isTried }) => isTried)
+  const short = beyondTolerance(tried, rules, ({ state }) => state !== 'runs')
+  const unconfirmed = all.filter(({ state, process }) => state === 'late' || (state === 'awaited' && process.values !== 'applied'))
+  const suspects = [...new Set([...unconfirmed, ...short])]
+  const isMissing = ({ process }: Standing): boolean => process.end?.how === 'missing'
+  if (gaps.length > 0 || suspects.some(isMissing)) return { cause: 'incomplete', suspects }
+  if (suspects.length > 0) return { cause: suspects.some(({ process }) => process.end === undefined) ? 'late' : 'absent', suspects }
+
+  const running = inState(all, 'runs')
+  const { consumersMin = 0, bakeMs, watchedMs } = rules
+  // If there was a program, its absence is no success.
+  const others = inState(all, 'left', 'unwell', 'starting')
+  if (running.length === 0 && others.length > 0) return { cause: 'ended', suspects: others }
+  if (running.length < consumersMin) return { cause: 'too-few', suspects: [] }
+
+  const unproven = beyondTolerance(tried, rules, ({ isProven }) => !isProven)
+  const proven = running.filter(({ isProven }) => isProven)
+  const hasProof = proven.length >= Math.max(consumersMin, Math.min(1, running.length))
+  if (watchedMs >= bakeMs && unproven.length === 0 && hasProof) return null
+  return { cause: 'baking', suspects: watchedMs < bakeMs ? [] : running.filter(({ isProven }) => !isProven) }
+}
+
+/** Returns the places with a fault in each program that has it in more than a quarter, or in two of three. */
+function beyondTolerance (programs: Program[], { isStrict }: Rules, hasFault: (each: Standing) => boolean): Standing[] {
+  return programs.flatMap(({ standings }) => {
+    const places = counted(standings)
+    const faulty = places.filter(hasFault)
+    const tolerated = isStrict === true ? 0 : Math.floor(places.length === 3 ? 1 : places.length / 4)
+    return faulty.length > tolerated ? faulty : []
+  })
+}
+
+function keepsWrite (programs: Program[], { cause, suspects }: Objection): boolean {
+  if (cause === 'replaced' || programs.some(({ wasDown, hasRecovered }) => wasDown && hasRecovered)) return true
+  if (suspects.length > 0) return suspects.every(({ state, wasUnwell }) => wasUnwell || state === 'unwell')
+  // The programs were down before the write, and have not returned yet.
+  const all = programs.flatMap(({ standings }) => standings)
+  return all.length > 0 && all.every(({ state, wasUnwell }) => wasUnwell || state === 'gone')
+}
+
+function counted (standings: Standing[]): Standing[] {
+  return standings.filter(({ state }) => !uncounted.includes(state))
+}
+
+function inState (standings: Standing[], ...states: State[]): Standing[] {
+  return standings.filter(({ state }) => states.includes(state))
+}
+
+function byProgram (processes: Process[]): Process[][] {
+  const groups = new Map<string, Process[]>()
+  for (const process of processes) {
+    if (groups.has(process.program)) groups.get(process.program)!.push(process)
+    else groups.set(process.program, [process])
+  }
+  return [...groups.values()]
+}

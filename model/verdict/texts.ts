@@ -1,0 +1,63 @@
+/* The words of a verdict. They contain names that readers have chosen. */
+import { count } from '../../lib/amounts.ts'
+import type { Standing, State } from './program.ts'
+import type { Findings } from './types.ts'
+
+const findingsMax = 20
+const namesMax = 3
+
+/** The states of a clause, and its verb for one instance and for several. */
+const clauses: Array<[State[], string, string]> = [
+  [['rejects'], 'rejects it', 'reject it'],
+  [['loops'], 'keeps restarting', 'keep restarting'],
+  [['replaced'], 'has a later value', 'have a later value'],
+  [['late', 'starting'], 'does not have it yet', 'do not have it yet'],
+  [['missing'], 'cannot be reached', 'cannot be reached'],
+  [['left', 'awaited', 'absent', 'lost'], 'has left', 'have left'],
+  [['unwell'], 'has another problem', 'have another problem'],
+]
+
+/** Returns a sentence such as "38 of 40 instances run with it; web-3 and web-9 have left". */
+export function summaryOf (standings: Standing[]): string {
+  const present = standings.filter(({ state }) => state !== 'gone')
+  if (present.length === 0) return 'No running instance reads it'
+  const running = present.filter(({ state }) => state === 'runs').length
+  const rest = clauses.flatMap(([states, one, several]) => {
+    const names = present.filter((each) => states.includes(shownState(each)))
+      .map(({ process }) => process.instance || process.name).sort()
+    return names.length === 0 ? [] : `${listOf(names)} ${names.length === 1 ? one : several}`
+  })
+  return [`${running} of ${count(present.length, 'instance')} ${running === 1 ? 'runs' : 'run'} with it`, ...rest].join('; ')
+}
+
+function shownState ({ state, process }: Standing): State {
+  return state === 'awaited' && process.end!.how === 'missing' ? 'missing' : state
+}
+
+function listOf (names: string[]): string {
+  const shown = names.length > namesMax ? [...names.slice(0, namesMax - 1), `${names.length - namesMax + 1} others`] : names
+  return shown.length === 1 ? shown[0]! : `${shown.slice(0, -1).join(', ')} and ${shown.at(-1)}`
+}
+
+/** Running instances come first. */
+export function findingsOf (standings: Standing[]): Findings {
+  const orderOf = ({ process }: Standing): string => `${Number(process.end !== undefined)} ${process.tenant} ${process.name} ${process.instance}`
+  const sorted = standings.map((each) => ({ each, order: orderOf(each) })).sort((a, b) => a.order < b.order ? -1 : 1)
+  const instances = sorted.slice(0, findingsMax).map(({ each }) => {
+    const { tenant, name, instance } = each.process
+    return { tenant, name, instance, problem: problemOf(each) }
+  })
+  return { count: standings.length, instances }
+}
+
+function problemOf ({ state, process: { end, rejected, revision, revoked, values } }: Standing): string {
+  if (state === 'loops') return 'ends again after each restart'
+  if (state === 'runs') return 'has not reported since the end of the time, or has just restarted'
+  if (state === 'replaced') return `has gone on to revision ${revision}`
+  const isRejecting = rejected !== undefined && (end === undefined || end.how === 'failed' || state === 'rejects')
+  if (isRejecting) return `${end?.how === 'failed' ? 'failed with' : 'rejects'} revision ${rejected.revision}: ${rejected.reason}`
+  if (end === undefined) return values === 'applied' ? 'was already restarting before the write' : `still at revision ${revision}`
+  if (end.how === 'missing') return 'was connected to a node that is down or has restarted'
+  if (end.how === 'left') return `ended at revision ${revision}`
+  return `${revoked ? 'lost its access' : 'stopped reporting'} at revision ${revision}`
+}

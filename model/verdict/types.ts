@@ -1,0 +1,121 @@
+/* The input and the result of `judge`. Times are in milliseconds, on any one clock. */
+
+export interface Instance {
+  /** The name of the tenant. */
+  tenant: string
+  name: string
+  instance: string
+}
+
+export interface End {
+  /** `left` has said goodbye, and `failed` has reported an error. `missing` was on a node that is down or restarts. */
+  how: 'left' | 'failed' | 'lost' | 'missing'
+  at: number
+  /** Later than `at` while processes return that lost their connection at the same time. */
+  quietSince: number
+  /** Until this time, the process is probably reconnecting. */
+  awaitedUntil: number
+}
+
+/** One run of a consumer. */
+export interface Process extends Instance {
+  /** Equal for all processes with one tenant and name. */
+  program: string
+  startedAt: number
+  reportedAt: number
+  end?: End | undefined
+  /**
+   * `doubt`: it rejects a state that has this write and another new one. `superseded`: it had the values, until a later
+   * write replaced one. `skipped`: it has gone on to that write without them.
+   */
+  values: 'applied' | 'late' | 'rejected' | 'doubt' | 'superseded' | 'skipped'
+  /** It rejected the values before the write, or lacked them for long. */
+  wasUnwell: boolean
+  /** It has failed with a later write. */
+  failedLater?: boolean
+  /** The last revision that it has applied. */
+  revision: number
+  rejected?: { revision: number, reason: string } | undefined
+  revoked?: true | undefined
+}
+
+/** How the processes of a program ended before the write. */
+export interface Habit {
+  program: string
+  /** Absent if most of them kept running. */
+  lifeMs?: number
+  saysGoodbye?: boolean
+  /** The number of places that were unwell. */
+  unwell: number
+}
+
+export interface Rules {
+  /** The time for which the processes must run with the values. */
+  bakeMs: number
+  /** The time for which they have, since the first good verdict without `bakeMs`. */
+  watchedMs: number
+  /** No process may be lost or unwell. */
+  isStrict?: boolean | undefined
+  consumersMin?: number | undefined
+  /** From an earlier verdict on the same write. The roster forgets old processes. */
+  habits?: Habit[] | undefined
+}
+
+export interface Facts {
+  now: number
+  writtenAt: number
+  /** The command has changed nothing, so the values are those that the processes had before. */
+  isRepeat: boolean
+  /** Those that the write concerns, including the ones that have ended. */
+  processes: Process[]
+  /** Sentences that say why processes can be absent from this list. */
+  gaps: string[]
+  /** The gaps will close without help. */
+  isReturning?: boolean
+}
+
+export const verdictResults = ['good', 'bad', 'unknown'] as const
+
+export const badCauses = ['rejected', 'failed', 'restarts', 'lost', 'vanished'] as const
+export const verdictCauses = [
+  ...badCauses, 'replaced', 'doubt', 'late', 'incomplete', 'absent', 'ended', 'too-few', 'baking',
+] as const
+
+export type VerdictCause = typeof verdictCauses[number]
+
+export interface Finding extends Instance {
+  problem: string
+}
+
+/** The first instances of a group, and their total number. */
+export interface Findings {
+  count: number
+  instances: Finding[]
+}
+
+export interface Verdict {
+  result: typeof verdictResults[number]
+  /** Absent if the result is good. */
+  cause?: VerdictCause
+  /** One sentence without a full stop. It has names that readers have chosen, so escape it. */
+  summary: string
+  /** The number of instances that run with the values, and of those that should. */
+  running: number
+  expected: number
+  /** The instances behind `cause`. */
+  suspects: Findings
+  /** The instances that have ended since the write, and those that do not count because of an earlier problem. */
+  ended: Findings
+  ignored: Findings
+  gaps: string[]
+  /** Processes are reconnecting after the loss of a node or proxy, so a deadline should wait. */
+  isReturning: boolean
+  /** An undo would restore values that are known to be bad, or would not help. */
+  keepsWrite: boolean
+  habits: Habit[]
+}
+
+/** The time for which returning processes can delay a deadline. */
+export const returnMsMax = 600_000
+
+export const habitsMax = 100

@@ -1,0 +1,156 @@
+import type { End } from '../../model/verdict/types.ts'
+import type { Progress } from './recorder.ts'
+import { missedReportsMax, type Report } from './reports.ts'
+import type { Rosters, Sightings } from './rosters.ts'
+import { isReporting, type Roster, type Sighting } from './sighting.ts'
+
+/** One process, from the sightings of all nodes. */
+export interface Presence extends Pick<Sighting, 'key' | 'startedAt' | 'reportedAt' | 'revoked' | 'recovery' | 'trail'> {
+  report: Report
+  end: End | undefined
+  /** The run of a node with which the process is missing. */
+  missingWith?: Roster
+}
+
+/** The time for a process to open another stream. */
+export const graceMs = 8000
+
+/** The time for a process to find another node, or its restarted one. The libraries pause for up to 30 seconds. */
+export const returnMs = 35_000
+
+/** A process is expected for this time while its node does not respond. It may still run with the old values. */
+const missingMs = 15 * 60_000
+
+/** A report that a process has sent just before its end can arrive this much later. */
+const lastReportMs = 2000
+
+/** Combines the rosters with the answers of the nodes that have just responded. */
+export class Attendance {
+  readonly #rosters: Rosters
+  readonly #now: number
+  readonly #responding: ReadonlySet<Roster>
+  /** For each roster that has not responded, the time since which its processes cannot be connected to it. */
+  readonly #closedAt = new Map<Roster, number | undefined>()
+  /** The newest report of each process. */
+  readonly #progress = new Map<string, Progress>()
+
+  constructor (rosters: Rosters, responding: ReadonlySet<Roster>, isMember: (node: string) => boolean, now: number) {
+    this.#rosters = rosters
+    this.#responding = responding
+    this.#now = now
+    for (const roster of rosters.all.filter((each) => !responding.has(each))) {
+      this.#closedAt.set(roster, rosters.closedAt(roster) ?? (isMember(roster.node) ? undefined : roster.heardAt))
+    }
+  }
+
+  /** @param offsetMs converts the times of the sender to those of this node */
+  addProgress (list: Progress[], offsetMs: number): void {
+    for (const [key, time, revision, trail] of list) {
+      const at = time + offsetMs
+      if (at >= (this.#progress.get(key)?.[1] ?? 0)) this.#progress.set(key, [key, at, revision, trail])
+    }
+  }
+
+  /** Returns true if the node of a roster has restarted or was removed. */
+  isClosed (roster: Roster): boolean {
+    return this.#closedAt.get(roster) !== undefined
+  }
+
+  /** Returns the processes that have ever reported for the selected tenants. */
+  list (includes: (tenants: number[]) => boolean): Presence[] {
+    const found: Presence[] = []
+    for (const [key, sightings] of this.#rosters.processes) {
+      if (!includes(sightings.values().next().value!.tenants)) continue
+      const presence = this.#presenceOf(key, sightings)
+      if (presence !== null) found.push(presence)
+    }
+    return withoutEarlierTokens(found)
+  }
+
+  /** Returns the processes that are missing with a node. */
+  missing (includes: (tenants: number[]) => boolean): Presence[] {
+    if (this.#closedAt.size === 0) return []
+    return this.list(includes).filter(({ end }) => end?.how === 'missing')
+  }
+
+  /** Returns the end of a process whose last stream was cut, unless it has reported since. */
+  cutOf (key: string, reportedAt: number): End | undefined {
+    let last: Sighting | undefined
+    for (const [roster, each] of this.#rosters.processes.get(key) ?? []) {
+      if (each.stream === 'open' && this.#responding.has(roster)) return undefined
+      if (each.stream !== undefined && each.streamAt >= (last?.streamAt ?? 0)) last = each
+    }
+    if (last?.stream !== 'cut' || reportedAt > last.streamAt + lastReportMs) return undefined
+    const quietSince = this.#rosters.quietSince(last.streamAt)
+    return { how: 'lost', at: last.streamAt, quietSince, awaitedUntil: quietSince + graceMs }
+  }
+
+  #presenceOf (key: string, sightings: Sightings): Presence | null {
+    let newest: Sighting | undefined
+    let startedAt = Infinity
+    let isRunning = false
+    let orphaned: Roster | undefined
+    for (const [roster, each] of sightings) {
+      startedAt = Math.min(startedAt, each.startedAt)
+      if (each.report === undefined) continue
+      if (each.reportedAt >= (newest?.reportedAt ?? -Infinity)) newest = each
+      if (!isReporting(each)) continue
+      if (this.#responding.has(roster)) isRunning = true
+      else if (roster.heardAt > (orphaned?.heardAt ?? -Infinity)) orphaned = roster
+    }
+    if (newest === undefined) return null
+    const { revoked, recovery } = newest
+    const progress = this.#progress.get(key)
+    const isFresh = progress !== undefined && (isReporting(newest) || progress[1] > newest.reportedAt)
+    const stored: Progress = [key, newest.reportedAt, newest.report!.revision, newest.trail ?? []]
+    const [, reportedAt, revision, trail] = isFresh ? progress : stored
+    const report = Object.assign({}, newest.report!, { revision }, firstRejectionOf(sightings, revision))
+    const presence: Presence = { key, startedAt, reportedAt, report, trail, recovery, end: undefined }
+    if (report.stopped && !isFresh) presence.end = endAt(report.failed ? 'failed' : 'left', newest.endedAt!)
+    else if (revoked && !isFresh) Object.assign(presence, { revoked, end: endAt('lost', newest.endedAt!) })
+    else presence.end = this.cutOf(key, reportedAt)
+    if (presence.end !== undefined || isRunning) return presence
+    // A node that has seen the process later than the missing one knows better.
+    if (orphaned !== undefined && (isReporting(newest) || orphaned.heardAt > newest.reportedAt)) {
+      return Object.assign(presence, { end: this.#absenceWith(orphaned), missingWith: orphaned })
+    }
+    const awaitedUntil = newest.endedAt! + (missedReportsMax - 1) * report.intervalSeconds * 1000
+    return Object.assign(presence, { end: { ...endAt('lost', newest.endedAt!), awaitedUntil } })
+  }
+
+  #absenceWith (roster: Roster): End {
+    const closedAt = this.#closedAt.get(roster)
+    const quietSince = this.#rosters.quietSince(Math.max(closedAt ?? 0, roster.heardAt), roster)
+    const awaitedUntil = quietSince + returnMs
+    const isMissing = this.#now < (closedAt === undefined ? quietSince + missingMs : awaitedUntil)
+    return { how: isMissing ? 'missing' : 'lost', at: roster.heardAt, quietSince, awaitedUntil }
+  }
+}
+
+function endAt (how: End['how'], at: number): End {
+  return { how, at, quietSince: at, awaitedUntil: at }
+}
+
+/** A process that moves to another node keeps the start of its rejection. */
+function firstRejectionOf (sightings: Sightings, revision: number): Pick<Report, 'firstRejected'> | null {
+  if (sightings.size === 1) return null
+  const firsts = [...sightings.values()]
+    .flatMap(({ report }) => report?.revision === revision ? report.firstRejected ?? [] : [])
+  return firsts.length === 0 ? null : { firstRejected: Math.min(...firsts) }
+}
+
+/** A new identity does not make a new process. */
+function withoutEarlierTokens (all: Presence[]): Presence[] {
+  if (!all.some(({ end }) => end?.how === 'lost')) return all
+  const runOf = ({ report: { streamKey, tenants, name, instance } }: Presence): string => (
+    JSON.stringify([streamKey?.split(' ', 2)[1], tenants.at(-1), name, instance]))
+  const newest = new Map<string, Presence>()
+  return all.sort((a, b) => b.reportedAt - a.reportedAt).filter((presence) => {
+    const run = runOf(presence)
+    const later = newest.get(run)
+    if (later === undefined) newest.set(run, presence)
+    if (later === undefined || presence.end?.how !== 'lost') return true
+    later.startedAt = Math.min(later.startedAt, presence.startedAt)
+    return false
+  })
+}

@@ -1,0 +1,89 @@
+/* Relates the processes in the rosters to one write, as the input of the verdict. */
+import { Slices } from '../../lib/pacing/slices.ts'
+import type { Process } from '../../model/verdict/types.ts'
+import type { Presence } from './attendance.ts'
+import { ReadBudget } from './read-budget.ts'
+import type { ReadingContext } from './reading.ts'
+import { programOf } from './sighting.ts'
+import { groupsOf } from './survey.ts'
+import { TenantSurvey } from './tenant-survey.ts'
+
+/** The changes after `since`, up to `until`. If both are equal, the consumers must have all changes so far. */
+export interface JudgedWrite {
+  since: number
+  until: number
+  /** The timestamp of the write. */
+  writtenAt: number
+  /** Selects the consumers that read this collection. */
+  collection?: string | undefined
+  /** A lease shows that the values are intact, so a later revision confirms them even if the history is trimmed. */
+  isLeased?: boolean
+}
+
+/** A process that has lacked an earlier write for this time was already unwell. */
+const stuckMs = 60_000
+
+/** @param writtenAt the time of the write on the clock of the rosters */
+export async function processesOf (
+  presences: Presence[], context: Omit<ReadingContext, 'budget'>, write: JudgedWrite, writtenAt: number
+): Promise<Process[]> {
+  const { database, tail: { lastRevision } } = context
+  const { since, until, collection } = write
+  const readers = presences.filter(({ report: { collections } }) => (
+    collection === undefined || collections?.includes(collection) !== false))
+  const slices = new Slices()
+  const processes: Process[] = []
+  for (const group of groupsOf(readers, ({ report }) => report, lastRevision)) {
+    const tenant = database.catalog.tenantById(group[0]!.report.tenants.at(-1)!)
+    if (tenant === null) continue
+    const range = { since: since < until ? since : undefined, until, lastRevision }
+    const survey = new TenantSurvey({ ...context, budget: new ReadBudget() }, tenant, range)
+    for (const presence of group) {
+      if (slices.isOver) await slices.next()
+      const { report, startedAt, reportedAt, end, revoked } = presence
+      const { name, instance, revision } = report
+      const rejected = revoked ? undefined : report.rejected
+      const values = await valuesOf(presence, survey, write)
+      if (values === null) continue
+      const canBeStuck = values === 'late' && end === undefined && startedAt < writtenAt - stuckMs
+      const isStuck = canBeStuck && await survey.lacksChangeBefore(report, write.writtenAt - stuckMs)
+      processes.push({
+        tenant: tenant.name,
+        name,
+        instance,
+        program: programOf(report),
+        startedAt,
+        reportedAt,
+        end,
+        values,
+        wasUnwell: isStuck || (!revoked && wasRejecting(presence, since)),
+        failedLater: end?.how === 'failed' && revision >= until,
+        revision,
+        rejected,
+        revoked,
+      })
+    }
+  }
+  return processes
+}
+
+/** Returns null if the write does not concern the process. */
+async function valuesOf (
+  { report, end, trail = [], revoked }: Presence, survey: TenantSurvey, { since, until, isLeased }: JudgedWrite
+): Promise<Process['values'] | null> {
+  if (end !== undefined && (report.rejected === undefined || revoked)) {
+    return await survey.concerns(report) ? report.revision >= until ? 'applied' : 'late' : null
+  }
+  const progress = await survey.progressOf(report)
+  if (progress === null) return null
+  if (progress.rejects) return 'rejected'
+  if (isLeased === true && report.revision >= until) return 'applied'
+  if (progress.marks?.replaced) return await survey.hadValues(report, trail) ? 'superseded' : 'skipped'
+  if (progress.lag.count === 0) return 'applied'
+  return report.revision < until && (report.rejected?.revision ?? 0) > since ? 'doubt' : 'late'
+}
+
+function wasRejecting ({ report: { rejected, firstRejected = Infinity }, recovery }: Presence, since: number): boolean {
+  if (rejected !== undefined && firstRejected <= since) return true
+  return recovery !== undefined && recovery[0] <= since && since < recovery[1]
+}

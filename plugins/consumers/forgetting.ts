@@ -1,0 +1,76 @@
+/* Selects the processes that the rosters no longer keep. */
+import { isReporting, programOf, type Roster, type Sighting } from './sighting.ts'
+
+/** A crash loop shows after three ends in a place, and the fourth one shows what was usual before. */
+const endsPerProcess = 4
+const endsMin = 200
+
+interface Entry {
+  key: string
+  owner: string
+  program: string
+  places: number
+  /** Infinity while it runs. */
+  endedAt: number
+}
+
+/**
+ * Each program keeps its newest ends. In a full table, the owner with the most places loses its oldest processes.
+ *
+ * @returns also the size of the remaining processes
+ */
+export function findForgettable (
+  processes: ReadonlyMap<string, ReadonlyMap<Roster, Sighting>>, oldest: number, placesMax: number
+): { keys: string[], places: number } {
+  const keys: string[] = []
+  const kept: Entry[] = []
+  const ended: Entry[] = []
+  const rooms = new Map<string, number>()
+  for (const [key, sightings] of processes) {
+    const entry = entryOf(key, [...sightings.values()])
+    if (entry.endedAt < Infinity) ended.push(entry)
+    else {
+      kept.push(entry)
+      rooms.set(entry.program, (rooms.get(entry.program) ?? endsMin) + endsPerProcess)
+    }
+  }
+  for (const entry of ended.sort((a, b) => b.endedAt - a.endedAt)) {
+    const room = rooms.get(entry.program) ?? endsMin
+    rooms.set(entry.program, room - 1)
+    if (room > 0 && entry.endedAt >= oldest) kept.push(entry)
+    else keys.push(entry.key)
+  }
+  const share = shareOf(kept, placesMax)
+  const used = new Map<string, number>()
+  let total = 0
+  for (const { key, owner, places } of kept) {
+    used.set(owner, (used.get(owner) ?? 0) + places)
+    if (used.get(owner)! > share) keys.push(key)
+    else total += places
+  }
+  return { keys, places: total }
+}
+
+function entryOf (key: string, sightings: Sighting[]): Entry {
+  const { owner, report } = sightings.find((each) => each.report !== undefined) ?? sightings[0]!
+  const entry = { key, owner, program: `${report && programOf(report)} ${owner}`, places: 0, endedAt: 0 }
+  for (const each of sightings) {
+    const isPresent = isReporting(each) || each.stream === 'open'
+    entry.places += each.places
+    entry.endedAt = Math.max(entry.endedAt, isPresent ? Infinity : Math.max(each.endedAt ?? 0, each.streamAt))
+  }
+  return entry
+}
+
+/** Returns the largest size for each owner with which all fit. */
+function shareOf (entries: Entry[], placesMax: number): number {
+  const sizes = new Map<string, number>()
+  for (const { owner, places } of entries) sizes.set(owner, (sizes.get(owner) ?? 0) + places)
+  let [room, owners] = [placesMax, sizes.size]
+  for (const size of [...sizes.values()].sort((a, b) => a - b)) {
+    if (size > room / owners) return room / owners
+    room -= size
+    owners--
+  }
+  return Infinity
+}

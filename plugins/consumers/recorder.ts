@@ -1,0 +1,133 @@
+import { missedReportsMax, placesOf, withFirstRejected, type Report } from './reports.ts'
+import type { Rosters } from './rosters.ts'
+import { isReporting, processKeyOf, type Roster, type Sighting } from './sighting.ts'
+
+/** The key of a running process, the time of its last report, its revision, and some revisions before it. */
+export type Progress = [key: string, reportedAt: number, revision: number, trail: number[]]
+
+const trailMax = 4
+
+/** A longer time between two sweeps shows that the node stood still, so that no report could arrive. */
+const stallMs = 5000
+
+/** Writes the roster of one run of a node. */
+export class Recorder {
+  readonly roster: Roster
+  readonly #rosters: Rosters
+  readonly #now: () => number
+  /** For each process that reports, a function that returns true while its credentials can read the tenant. */
+  readonly #reporting = new Map<Sighting, () => boolean>()
+  /** The number of open streams of each process. The limit for streams bounds this map. */
+  readonly #streams = new Map<string, number>()
+  #awakeSince = 0
+
+  constructor (rosters: Rosters, roster: Pick<Roster, 'id' | 'node' | 'bornAt' | 'lacksPast'>, now: () => number) {
+    this.#rosters = rosters
+    this.#now = now
+    rosters.onForget.push((sighting) => this.#reporting.delete(sighting))
+    this.roster = rosters.add({ ...roster, heardAt: now(), version: 0, beat: 0 })
+  }
+
+  /** @param isAuthorized returns true while the credentials of the report can read the tenant */
+  report (report: Report, owner: string, isAuthorized: () => boolean, at = this.#now()): void {
+    const sighting = this.#sightingOf(processKeyOf(report), report.tenants, owner, at)
+    const { report: previous, trail = [] } = sighting
+    if (previous !== undefined && at < sighting.reportedAt) return
+    const isNews = !isReporting(sighting) || report.stopped === true || !isSameApartFromRevision(report, previous!) ||
+      (sighting.stream === 'cut' && sighting.reportedAt <= sighting.streamAt)
+    if (previous?.firstRejected !== undefined && report.rejected === undefined) {
+      sighting.recovery = [previous.firstRejected, report.revision]
+    }
+    if (previous !== undefined && previous.revision !== report.revision) {
+      sighting.trail = [...trail.slice(1 - trailMax), previous.revision]
+    }
+    sighting.report = withFirstRejected(report, previous)
+    sighting.reportedAt = at
+    sighting.endedAt = report.stopped ? at : undefined
+    sighting.revoked = undefined
+    if (report.stopped) this.#reporting.delete(sighting)
+    else this.#reporting.set(sighting, isAuthorized)
+    if (!isNews) return
+    sighting.places = placesOf(report)
+    this.#publish(sighting)
+  }
+
+  /** @returns the function to call at the end. `isCut` is false if a healthy consumer can need long to return. */
+  openStream (key: string, tenants: number[], owner: string): (isCut: boolean) => void {
+    const count = (change: number, isCut = false): void => {
+      const open = (this.#streams.get(key) ?? 0) + change
+      if (open === 0) this.#streams.delete(key)
+      else this.#streams.set(key, open)
+      this.setStream(key, tenants, owner, open > 0 ? 'open' : isCut ? 'cut' : 'closed', this.#now())
+    }
+    count(1)
+    return (isCut) => count(-1, isCut)
+  }
+
+  setStream (key: string, tenants: number[], owner: string, stream: NonNullable<Sighting['stream']>, at: number): void {
+    const sighting = this.#sightingOf(key, tenants, owner, at)
+    if (sighting.stream === stream) return
+    if (stream === 'open') this.#rosters.noteReturn(key, at)
+    sighting.stream = stream
+    sighting.streamAt = at
+    this.#publish(sighting)
+  }
+
+  /**
+   * Ends the processes that have missed too many reports. Call this about once a second.
+   *
+   * @param tenant id of the tenant whose reports are up to date, with its descendants. 0 selects all tenants.
+   */
+  sweep (tenant = 0): void {
+    const now = this.#now()
+    if (now - this.roster.heardAt > stallMs) this.#awakeSince = now
+    this.roster.heardAt = now
+    this.roster.beat++
+    for (const sighting of this.#reporting.keys()) {
+      if (tenant !== 0 && !sighting.tenants.includes(tenant)) continue
+      const intervalMs = sighting.report!.intervalSeconds * 1000
+      const heardAt = Math.max(sighting.reportedAt, this.#awakeSince)
+      if (now > heardAt + missedReportsMax * intervalMs) this.#end(sighting, heardAt + intervalMs)
+    }
+  }
+
+  /**
+   * Lists the processes that report, and ends those that have lost their access.
+   *
+   * @param tenant id of a tenant, which includes its descendants. 0 selects all tenants.
+   */
+  progress (tenant: number): Progress[] {
+    const found: Progress[] = []
+    for (const [sighting, isAuthorized] of this.#reporting) {
+      const { key, tenants, reportedAt, report, trail } = sighting
+      if (tenant !== 0 && !tenants.includes(tenant)) continue
+      if (isAuthorized()) found.push([key, Math.round(reportedAt), report!.revision, trail ?? []])
+      else this.#end(Object.assign(sighting, { revoked: true }), reportedAt)
+    }
+    return found
+  }
+
+  #end (sighting: Sighting, at: number): void {
+    sighting.endedAt = at
+    this.#reporting.delete(sighting)
+    this.#publish(sighting)
+  }
+
+  #sightingOf (key: string, tenants: number[], owner: string, at: number): Sighting {
+    return this.#rosters.sighting(this.roster, key) ??
+      { key, owner, tenants, version: 0, places: 1, startedAt: at, reportedAt: 0, streamAt: 0, endedAt: undefined }
+  }
+
+  #publish (sighting: Sighting): void {
+    sighting.version = ++this.roster.version
+    this.#rosters.put(this.roster, sighting)
+  }
+}
+
+function isSameApartFromRevision (a: Report, b: Report): boolean {
+  if (a.rejected !== undefined || b.rejected !== undefined) {
+    if (a.revision !== b.revision || a.rejected?.revision !== b.rejected?.revision) return false
+  }
+  return a.name === b.name && a.instance === b.instance && a.inherit === b.inherit &&
+    a.collections?.join('/') === b.collections?.join('/')
+}

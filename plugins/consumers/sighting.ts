@@ -1,0 +1,72 @@
+import type { Report } from './reports.ts'
+
+/** One process, as one node sees it. Streams and reports of a process can go to different nodes. */
+export interface Sighting {
+  /** See `processKey`. */
+  key: string
+  /** The caller for whose share the sighting counts. */
+  owner: string
+  /** Tenant ids from the top level down to the tenant of the process. */
+  tenants: number[]
+  /** The version of the roster at the last change that other nodes must learn. A new revision is no such change. */
+  version: number
+  /** The size, in the unit of `CHANGEWELL_CONSUMERS_MAX`. */
+  places: number
+  startedAt: number
+  report?: Report
+  reportedAt: number
+  /** The time of the goodbye, or of the first of the reports that it has missed. */
+  endedAt?: number | undefined
+  revoked?: true | undefined
+  /** The first revision of the last rejection that has ended, and the revision that ended it. */
+  recovery?: [number, number] | undefined
+  /** The revisions of the last reports before the newest one. */
+  trail?: number[]
+  /** Only `cut` shows that the process may have died: the client has closed its last stream. */
+  stream?: 'open' | 'closed' | 'cut'
+  streamAt: number
+}
+
+/** The processes that one run of one node has seen. Only that run changes it. */
+export interface Roster {
+  id: string
+  node: string
+  /** The start of the run. 0 for the roster that another node keeps for a node of an older release. */
+  bornAt: number
+  /** The last time at which the roster was known to be up to date. */
+  heardAt: number
+  /** The node has started with data, but without the rosters of its earlier runs. */
+  lacksPast: boolean
+  version: number
+  /** Counts the signs of life of its author. */
+  beat: number
+}
+
+/** The id is never listed, and counts only for one identity. So a caller cannot speak for another one's consumer. */
+export function processKey (tenant: number, identity: string | null, consumerId: string): string {
+  return `${tenant} ${consumerId} ${identity ?? ''}`
+}
+
+/** Without an id, all runs of an instance are one process. */
+export function processKeyOf ({ streamKey, tenants, identity, name, instance }: Report): string {
+  return streamKey ?? JSON.stringify([tenants.at(-1), identity, name, instance])
+}
+
+export function programOf ({ tenants, name }: Report): string {
+  return `${tenants.at(-1)} ${name}`
+}
+
+export function isReporting ({ report, endedAt }: Sighting): boolean {
+  return report !== undefined && endedAt === undefined
+}
+
+/** Converts the times of a sighting to another clock. */
+export function shifted (sighting: Sighting, offsetMs: number): Sighting {
+  const { startedAt, reportedAt, streamAt, endedAt } = sighting
+  return Object.assign({}, sighting, {
+    startedAt: startedAt + offsetMs,
+    reportedAt: reportedAt + offsetMs,
+    streamAt: streamAt + offsetMs,
+    endedAt: endedAt === undefined ? undefined : endedAt + offsetMs,
+  })
+}
