@@ -1,5 +1,6 @@
 // Connects the contract suite to this client: see clients/contract/README.md.
 import dns from 'node:dns'
+import { EventEmitter, once } from 'node:events'
 import { readFileSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
 import { createInterface } from 'node:readline'
@@ -31,7 +32,7 @@ interface Call extends LeaseCall {
   timeoutMs?: number
   member: string
   value: unknown
-  fault: 'throw' | 'block' | 'slow'
+  fault: 'throw' | 'block' | 'slow' | 'throwOnBad' | 'hangOnBad'
   revision: number
   reason: string
   text: string
@@ -65,6 +66,8 @@ if (settings.hosts !== undefined) {
 const opened = new Map<string, Opened>()
 /** Ends `open` when the harness closes a replica that is not open yet. */
 const opening = new Map<string, AbortController>()
+/** Emits the name of a replica whose listener can continue. */
+const resumed = new EventEmitter()
 
 function find (name: string): Opened {
   const found = opened.get(name)
@@ -190,6 +193,14 @@ const calls: Record<string, (call: Call) => unknown> = {
     if (fault === 'throw') replica.on('change', () => { throw new Error('This listener always fails') })
     if (fault === 'block') replica.once('change', () => { Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 5000) })
     if (fault === 'slow') replica.on('change', () => sleep(5000, undefined, { ref: false }))
+    const isBad = ({ changes }: Step): boolean => changes.some(({ text }) => text === '"bad"')
+    if (fault === 'throwOnBad') replica.on('change', (step) => { if (isBad(step)) throw new Error('cannot apply bad') })
+    if (fault === 'hangOnBad') replica.on('change', async (step) => { if (isBad(step)) await once(resumed, name) })
+    return null
+  },
+
+  resume ({ replica }) {
+    resumed.emit(replica)
     return null
   },
 
@@ -244,6 +255,11 @@ const calls: Record<string, (call: Call) => unknown> = {
   /** The process must then end by itself, although its replicas are open. */
   exit () {
     process.stdin.destroy()
+    return null
+  },
+
+  crash () {
+    setImmediate(() => { throw new Error('The adapter crashes') })
     return null
   },
 }

@@ -1,8 +1,8 @@
 export interface PauseOptions {
   /** Upper limit of the random part of the delay. */
   randomMsMax?: number
-  /** Shortens the random part to this time. Such a pause does not raise the limit of the next one. */
-  cutMs?: number
+  /** Replaces the limit that doubles with each failure. */
+  limitMs?: number
   /** Ends the pause when it aborts. */
   signal?: AbortSignal | undefined
 }
@@ -35,15 +35,13 @@ export class Backoff {
    * of a node.
    *
    * @param retryAfterMs the delay that the node has requested
-   * @returns true if `cutMs` has ended the pause
    */
-  async pause (retryAfterMs: number, options: PauseOptions = {}): Promise<boolean> {
-    const { randomMsMax = 2000, cutMs = Infinity, signal } = options
-    if (signal?.aborted === true) return false
+  async pause (retryAfterMs: number, options: PauseOptions = {}): Promise<void> {
+    const { randomMsMax = 2000, limitMs = this.#firstMsMax * 2 ** this.#failures, signal } = options
+    if (signal?.aborted === true) return
+    this.#failures++
     const random = Math.random()
-    const randomMs = random * Math.min(randomMsMax, this.#firstMsMax * 2 ** this.#failures)
-    if (randomMs < cutMs) this.#failures++
-    const delayMs = retryAfterMs + Math.min(randomMs, cutMs)
+    const delayMs = retryAfterMs + random * Math.min(randomMsMax, limitMs)
     // If this request always fails while others succeed, it must not be repeated after each of their successes.
     const shortDelayMs = Math.min(delayMs, random * 1000 * 2 ** this.#shortPauses)
     const startedAt = performance.now()
@@ -66,6 +64,13 @@ export class Backoff {
       signal?.addEventListener('abort', end)
     })
     this.#shortPauses = isShort ? this.#shortPauses + 1 : 0
-    return randomMs >= cutMs && !(isShort && shortDelayMs < delayMs)
   }
+}
+
+/**
+ * Returns the longest pause of a replica: a quarter of the outage so far, and at least a second. A replica then returns
+ * soon after a short outage, and rarely connects during a long one.
+ */
+export function pauseLimitMs (outageMs: number): number {
+  return Math.max(1000, outageMs / 4)
 }

@@ -2,6 +2,7 @@ import { randomInt, randomUUID } from 'node:crypto'
 import { hostname } from 'node:os'
 import { parse } from 'node:path'
 import { assertName } from './checks.ts'
+import { Listeners, type Call } from './listeners.ts'
 import type { Step } from './step.ts'
 import type { Rejection } from './validation.ts'
 
@@ -16,7 +17,7 @@ export interface ConsumerOptions {
   instance?: string | undefined
   /** Up to 32 collections that the program uses. Writers to other collections do not wait for it. Default: all. */
   collections?: readonly string[] | undefined
-  /** If true, a step counts as applied only after `replica.confirm`. Default: as soon as it is in the copy. */
+  /** If true, a step counts as applied only after `replica.confirm`. Default: when all listeners have finished it. */
   manual?: boolean | undefined
 }
 
@@ -43,6 +44,8 @@ export function newInstance (): string {
 export class Consumer {
   /** Links the streams to the reports, so that nodes notice when the process ends. */
   readonly headers = { 'changewell-consumer': randomUUID() }
+  /** Stays empty for a manual consumer. */
+  readonly listeners = new Listeners()
   readonly #identity: Omit<Report, 'revision' | 'rejected'>
   readonly #isManual: boolean
   /** Revision of the last step that concerns the program. */
@@ -75,20 +78,37 @@ export class Consumer {
   /** Call this method for the first copy, which the program must apply like a step. */
   start (revision: number): void {
     // After a restore, earlier revisions belong to another history.
-    if (revision < this.#step) this.#confirmed = 0
+    if (revision < this.#step) {
+      this.#confirmed = 0
+      this.listeners.failure = null
+    }
     if (revision < this.#step || !this.#isManual) this.#rejected = undefined
     this.#step = revision
   }
 
-  /** Call this method before the program sees the step. */
-  add ({ revision, changes }: Step): void {
+  /**
+   * Call this method before the program sees the step.
+   *
+   * @param before the revision of the copy before the step
+   * @returns null unless the confirmation depends on the listeners
+   */
+  add (step: Step, before: number): Call | null {
+    const { revision } = step
     const { collections } = this.#identity
-    if (changes.some(({ collection }) => collections?.includes(collection) ?? true)) this.start(revision)
+    const changes = step.changes.filter(({ collection }) => collections?.includes(collection) ?? true)
+    if (changes.length === 0) return null
+    const applied = Math.max(0, Math.min(before < revision ? before : 0, (this.#rejected?.revision ?? Infinity) - 1))
+    this.start(revision)
+    if (this.#isManual) return null
+    const call = { revision, applied, changes }
+    this.listeners.begin(call)
+    return call
   }
 
   confirm (revision: number): void {
     this.#confirmed = Math.max(this.#confirmed, revision)
     if (this.#rejected !== undefined && revision >= this.#rejected.revision) this.#rejected = undefined
+    if (revision >= (this.listeners.failure?.revision ?? Infinity)) this.listeners.failure = null
   }
 
   reject (revision: number, reason: string): void {
@@ -98,9 +118,11 @@ export class Consumer {
 
   /** @param copyRevision the revision of the copy, which also advances without a step */
   report (copyRevision: number): Report {
-    const rejected = this.#rejected
+    const { failure, applied } = this.listeners
+    const rejected = this.#rejected ??
+      (failure === null ? undefined : { revision: failure.revision, reason: shorten(failure.reason, reasonLengthMax) })
     const isUnconfirmed = this.#isManual && this.#confirmed < this.#step
-    const received = isUnconfirmed ? Math.min(this.#confirmed, copyRevision) : copyRevision
+    const received = Math.min(copyRevision, isUnconfirmed ? this.#confirmed : Math.max(this.#confirmed, applied))
     const revision = rejected === undefined ? received : Math.max(0, Math.min(received, rejected.revision - 1))
     return { ...this.#identity, revision, rejected }
   }

@@ -1,6 +1,6 @@
 import type { IncomingMessage } from 'node:http'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { Backoff } from './backoff.ts'
+import { Backoff, pauseLimitMs } from './backoff.ts'
 import type { Copy } from './copy.ts'
 import { ChangewellError, closedConnection, isRejection } from './error.ts'
 import { readFeed } from './feed.ts'
@@ -27,6 +27,8 @@ export interface FollowerOptions {
   /** Called when a node has confirmed the revision. The update contains all changes since the last call. */
   onProgress: (revision: number, update: Update) => Promise<void>
   onProblem: (problem: ChangewellError) => void
+  /** Called before each pause. Before the first one, each configured URL has failed. */
+  onPause: () => void
   /** Called when the tenant of the copy no longer exists. */
   onGone: () => void
 }
@@ -43,12 +45,8 @@ const reloadCodes = ['HISTORY_GONE', 'REVISION_LOST', 'RIGHTS_CHANGED', 'INHERIT
 /** A rejection usually remains until an administrator acts. */
 const deniedRetryMsMax = 300_000
 const retryMsMax = 30_000
-const firstRetryMsMax = 1000
-
-/** A replica tries a configured URL this long after it has lost its stream. After 8 seconds, it is silent. */
-const lastChanceMs = 6000
-/** Maximum random delay of that attempt. A running attempt at a learnt address can add the same time. */
-const slackMs = 500
+/** A firewall can drop all packets to a learnt address, so it gets only the limit of a pause, or this time. */
+const learntConnectMsMin = 2000
 
 /**
  * The stream waits this long for the connection that reads the addresses of the members. If a node is busy, another
@@ -66,20 +64,20 @@ export class Follower {
   #startFailures = 0
   /** True if a node has confirmed the copy since the last error. */
   #isConfirmed = false
-  /** As in `performance.now()`. Infinity before the first outage, and after the last chance. */
-  #lastChanceAt = Infinity
+  /** The time of the first error since then, as in `performance.now()`. */
+  #failedAt: number | null = null
 
   constructor (options: FollowerOptions) {
     this.#options = options
-    this.#backoff = new Backoff(options.http.pauses, firstRetryMsMax)
+    this.#backoff = new Backoff(options.http.pauses)
   }
 
   async run (): Promise<void> {
     const { http, signal, onConnect, onProblem } = this.#options
     while (!signal.aborted) {
-      // A firewall can drop all packets to a learnt address.
       const { current } = http.nodes
-      const node = current.clusterId === null ? current : { ...current, connectMsMax: this.#msToLastChance() + slackMs }
+      const connectMsMax = Math.max(learntConnectMsMin, this.#pauseLimitMs())
+      const node = current.clusterId === null ? current : { ...current, connectMsMax }
       const token = await http.token().catch(() => undefined)
       try {
         onConnect()
@@ -90,7 +88,7 @@ export class Follower {
         if (reloadCodes.includes(problem.code)) this.#reloadCode = problem.code
         const wasConfirmed = this.#isConfirmed
         this.#isConfirmed = false
-        if (wasConfirmed) this.#lastChanceAt = performance.now() + lastChanceMs + Math.random() * slackMs
+        this.#failedAt ??= performance.now()
         // A stream ends when its token expires. With a renewed token, this is no failure.
         if (wasConfirmed && problem.status === 401 && await http.token().catch(() => token) !== token) continue
         if (signal.aborted) return
@@ -202,6 +200,7 @@ export class Follower {
     this.#backoff.succeeded()
     this.#startFailures = Infinity
     this.#isConfirmed = true
+    this.#failedAt = null
   }
 
   async #learnNodes (node: Node): Promise<void> {
@@ -215,22 +214,20 @@ export class Follower {
 
   /** Waits before the next attempt. The pause is shorter if another request succeeds, or if the token has changed. */
   async #pause (problem: ChangewellError, token: string | undefined): Promise<void> {
-    const { http, copy, signal } = this.#options
+    const { http, copy, signal, onPause } = this.#options
+    onPause()
     const isDenied = isRejection(problem)
     http.isReconnecting = copy.tenant !== null
     const timer = setInterval(async () => {
       if (isDenied && await http.token().catch(() => token) !== token) for (const shorten of http.pauses) shorten()
     }, http.tokenCheckMs).unref()
     const randomMsMax = isDenied ? deniedRetryMsMax : retryMsMax
-    if (await this.#backoff.pause(problem.retryAfterMs, { randomMsMax, cutMs: this.#msToLastChance(), signal })) {
-      this.#lastChanceAt = Infinity
-      http.nodes.useConfigured()
-    }
+    await this.#backoff.pause(problem.retryAfterMs, { randomMsMax, limitMs: this.#pauseLimitMs(), signal })
     clearInterval(timer)
   }
 
-  #msToLastChance (): number {
-    return Math.max(0, this.#lastChanceAt - performance.now())
+  #pauseLimitMs (): number {
+    return pauseLimitMs(this.#failedAt === null ? 0 : performance.now() - this.#failedAt)
   }
 }
 

@@ -36,11 +36,6 @@ export class Nodes {
     if (isSame(failed, this.current)) this.#position = (this.#position + 1) % this.#order.length
   }
 
-  /** Returns from a learnt address to the configured URL before it. */
-  useConfigured (): void {
-    if (this.current.clusterId !== null) this.#position--
-  }
-
   /** Sets the cluster of the copy, and forgets the addresses that another cluster has reported. */
   setCluster (clusterId: string): void {
     if (clusterId !== this.#clusterId) this.#setLearnt([])

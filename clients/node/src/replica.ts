@@ -1,4 +1,4 @@
-import { EventEmitter } from 'node:events'
+import { EventEmitter, once } from 'node:events'
 import { hostname } from 'node:os'
 import { assertDelay, assertInteger, assertName } from './checks.ts'
 import { TenantRequests } from './client.ts'
@@ -7,10 +7,11 @@ import { Consumer, type ConsumerOptions, type Report } from './consumer.ts'
 import { Copy } from './copy.ts'
 import { CopyFile } from './disk/copy-file.ts'
 import type { Election } from './election.ts'
-import { ChangewellError, isRejection } from './error.ts'
+import { ChangewellError, isRejection, messageOf } from './error.ts'
 import { Follower } from './follower.ts'
 import { Http, type ConnectionOptions } from './http.ts'
 import type { Lease, LeaseInfo, LeaseOptions } from './lease.ts'
+import type { Call } from './listeners.ts'
 import type { Lock, LockOptions } from './lock.ts'
 import { Reporter } from './reporter.ts'
 import { RingChoice } from './rings.ts'
@@ -49,7 +50,8 @@ export interface ReplicaOptions extends ConnectionOptions {
   folder?: string | undefined
   /**
    * If there is a copy on disk, waits up to this many milliseconds until the copy is `current`. After this time, or if
-   * a node rejects the request, the replica opens as `stale`. Default: 0, so the first reads return the stored data.
+   * a node rejects the request, the replica opens as `stale`. With 0, the first reads return the stored data.
+   * Default: 2 seconds, or until each URL has failed once.
    */
   waitForCurrentMs?: number | undefined
   /** Decrypts sealed values for `Replica.unseal`, for example with the package `jose`. */
@@ -68,12 +70,14 @@ export interface ReplicaOptions extends ConnectionOptions {
 interface Events {
   /** The state or a problem has changed. */
   status: [Status]
-  /** The copy has changed. */
+  /** The copy has changed. The replica confirms the step after all listeners, and rejects it if one fails. */
   change: [Step]
 }
 
 /** If the first copy takes longer, the replica prints the reason. */
 const openWarningMs = 5000
+/** Without this wait, a bad value on disk could end each start of a program before the undo arrives. */
+const waitForCurrentMsDefault = 2000
 
 /**
  * A local copy of a tenant that follows all changes. Reading needs no network. Open it with `openReplica`.
@@ -95,10 +99,14 @@ export class Replica extends EventEmitter<Events> {
   readonly #collections = new Map<string, Collection>()
   /** Open change streams. */
   readonly #buffers = new Set<StepBuffer<unknown>>()
+  /** The change streams that a `for await` loop reads. */
+  readonly #loops = new WeakSet<StepBuffer<unknown>>()
   /** Functions that check whether a promise can settle. */
   readonly #waiters = new Set<() => void>()
   #state: State = 'starting'
   #problem: ChangewellError | null = null
+  #isNewConnection = false
+  #haveAllUrlsFailed = false
 
   private constructor (options: ReplicaOptions, picked: RingChoice | undefined) {
     super()
@@ -134,8 +142,19 @@ export class Replica extends EventEmitter<Events> {
       copyName,
       inherit,
       signal: this.#closing.signal,
-      onConnect: () => this.#validation?.forget(),
-      onProgress: (revision, update) => this.#receive(revision, update),
+      onConnect: () => {
+        this.#isNewConnection = true
+        this.#validation?.forget()
+      },
+      onPause: () => {
+        this.#haveAllUrlsFailed = true
+        for (const check of this.#waiters) check()
+      },
+      onProgress: async (revision, update) => {
+        await this.#receive(revision, update)
+        if (this.#isNewConnection) this.#reporter.restart()
+        this.#isNewConnection = false
+      },
       onProblem: (problem) => this.#handleProblem(problem),
       onGone: () => this.#publish('gone', this.#problem, this.#clear()),
     })
@@ -168,15 +187,18 @@ export class Replica extends EventEmitter<Events> {
   }
 
   async #waitForCurrent (): Promise<void> {
-    const { waitForCurrentMs = 0, signal } = this.#options
+    const { waitForCurrentMs, signal } = this.#options
     if (waitForCurrentMs === 0 || signal?.aborted === true) return
-    const isSettled = (): boolean => this.#state !== 'stale' || isLasting(this.#problem)
+    const isSettled = (): boolean => this.#state !== 'stale' || isLasting(this.#problem) ||
+      (waitForCurrentMs === undefined && this.#haveAllUrlsFailed)
     const limit = new AbortController()
     const stop = (): void => limit.abort()
-    const timer = setTimeout(stop, waitForCurrentMs)
+    const timer = setTimeout(stop, waitForCurrentMs ?? waitForCurrentMsDefault)
     signal?.addEventListener('abort', stop)
     // The end of the time is no error, because the copy from the disk is usable.
     await this.#until(isSettled, limit.signal).catch(() => {})
+    // A program that crashes right after the open must not find the old values again.
+    if (!limit.signal.aborted) await Promise.race([this.#file?.flush(), once(limit.signal, 'abort')])
     signal?.removeEventListener('abort', stop)
     clearTimeout(timer)
   }
@@ -249,7 +271,8 @@ export class Replica extends EventEmitter<Events> {
 
   /**
    * Returns all steps from now on. If several steps arrive while you process one, you get them as one step. The
-   * iteration ends when the signal aborts or the replica closes.
+   * iteration ends when the signal aborts or the replica closes. The replica confirms a step when the body of a
+   * `for await` loop has finished it. An iterator cannot see an error of that body, so catch it and call `reject`.
    *
    * @param options.collection returns only the changes of this collection
    */
@@ -258,17 +281,37 @@ export class Replica extends EventEmitter<Events> {
   ): AsyncIterableIterator<Step<Value>, undefined> {
     const buffer = new StepBuffer<Value>(collection)
     this.#buffers.add(buffer)
+    let taken = 0
+    const finishStep = (): void => {
+      const listeners = this.#consumer?.listeners
+      if (listeners?.release(buffer) !== true) return
+      if (this.#buffers.has(buffer) && !buffer.isEmpty) listeners.hold(buffer, taken)
+      this.#reporter.request()
+    }
     const end = async (): Promise<IteratorReturnResult<undefined>> => {
       this.#buffers.delete(buffer)
+      finishStep()
       return { done: true, value: undefined }
     }
-    return {
-      next: () => this.#buffers.has(buffer)
-        ? keepAlive(this.#until(() => !buffer.isEmpty, signal)).then(() => ({ value: buffer.take() }), end)
-        : end(),
-      return: end,
-      [Symbol.asyncIterator] () { return this },
+    const take = (): IteratorYieldResult<Step<Value>> => {
+      const value = buffer.take()
+      taken = value.revision
+      return { value }
     }
+    const iterator: AsyncIterableIterator<Step<Value>, undefined> = {
+      next: () => {
+        if (!this.#buffers.has(buffer)) return end()
+        finishStep()
+        return keepAlive(this.#until(() => !buffer.isEmpty, signal)).then(take, end)
+      },
+      return: end,
+      [Symbol.asyncIterator]: () => {
+        // A program that calls `next` itself may never call it again.
+        this.#loops.add(buffer)
+        return iterator
+      },
+    }
+    return iterator
   }
 
   /**
@@ -399,17 +442,21 @@ export class Replica extends EventEmitter<Events> {
     // The last data of a connection can arrive after the replica was closed.
     if (this.#state === 'closed') return
     const { isEmpty } = update
+    const before = this.#copy.revision
+    const wasCurrent = this.#state === 'current'
     let changes: Change[] = []
     // While the replica opens, there are no listeners and no collections that refer to tables.
     if (this.#state === 'starting') {
       this.#copy.load(update, revision)
       this.#consumer?.start(revision)
     } else changes = this.#copy.apply(update, revision)
-    if (update.hasWrite || this.#state !== 'current') this.#reporter.request()
+    const { hasWrite } = update
     this.#copy.confirmedAt = Date.now()
     // The first update is not needed, because the file starts with the complete copy.
     if (!isEmpty) this.#file?.save(this.#state === 'starting' ? new Update() : update)
-    this.#publish('current', null, changes)
+    this.#publish('current', null, changes, before)
+    // A report before the listeners have finished would only delay the confirmation.
+    if (!wasCurrent || (hasWrite && this.#consumer?.listeners.isBusy !== true)) this.#reporter.request()
   }
 
   #handleProblem (problem: ChangewellError): void {
@@ -426,29 +473,48 @@ export class Replica extends EventEmitter<Events> {
     return changes
   }
 
-  /** Changes the status, and reports everything that is new. */
-  #publish (state: State, problem: ChangewellError | null, changes: readonly Change[] = []): void {
+  /**
+   * Changes the status, and reports everything that is new.
+   *
+   * @param before the revision of the copy before the changes
+   */
+  #publish (state: State, problem: ChangewellError | null, changes: readonly Change[] = [], before = 0): void {
     const isSameProblem = problem?.code === 'REJECTED' ? this.#problem === problem : this.#problem?.code === problem?.code
     const isSameStatus = this.#state === state && isSameProblem
     this.#state = state
     this.#problem = problem
     if (changes.length > 0) {
       const step: Step = { revision: this.#copy.revision, changes }
-      this.#consumer?.add(step)
-      for (const buffer of this.#buffers) buffer.add(step)
-      this.#notify('change', step)
+      const call = this.#consumer?.add(step, before) ?? null
+      for (const buffer of this.#buffers) {
+        buffer.add(step)
+        if (call === null || !this.#loops.has(buffer) || !buffer.accepts(call)) continue
+        this.#consumer!.listeners.hold(buffer, call.applied)
+      }
+      const results = this.#notify('change', step)
+      if (call !== null) void this.#awaitListeners(call, results)
     }
     if (!isSameStatus) this.#notify('status', this.status)
     for (const check of this.#waiters) check()
   }
 
   /** Calls all listeners. A listener that fails must not stop the other listeners or the replica. */
-  #notify<Name extends keyof Events> (name: Name, ...args: Events[Name]): void {
-    for (const listener of this.rawListeners(name) as Array<(...args: Events[Name]) => unknown>) {
-      void (async () => listener.apply(this, args))().catch((error) => {
-        warnOnce(listener, `A listener for "${name}" failed`, error)
-      })
-    }
+  #notify<Name extends keyof Events> (name: Name, ...args: Events[Name]): Array<Promise<unknown>> {
+    return (this.rawListeners(name) as Array<(...args: Events[Name]) => unknown>).map((listener) => {
+      const result = (async () => listener.apply(this, args))()
+      result.catch((error) => warnOnce(listener, `A listener for "${name}" failed`, error))
+      return result
+    })
+  }
+
+  async #awaitListeners (call: Call, results: Array<Promise<unknown>>): Promise<void> {
+    const { listeners } = this.#consumer!
+    await Promise.allSettled(results.map((result) => result.catch((error) => {
+      listeners.fail(call, `A listener failed: ${reasonOf(error)}`)
+      this.#reporter.request()
+    })))
+    listeners.end(call)
+    this.#reporter.request()
   }
 
   /** Waits until the condition is true. Rejects when the signal aborts, the replica closes, or the condition throws. */
@@ -478,6 +544,15 @@ function isLasting (problem: ChangewellError | null): boolean {
   return problem !== null && (isRejection(problem) || problem.code === 'REJECTED')
 }
 
+/** A program can throw any value, even one that cannot be converted to a text. */
+function reasonOf (error: unknown): string {
+  try {
+    return messageOf(error) || String(error)
+  } catch {
+    return 'unknown error'
+  }
+}
+
 /** Picks a ring, and prints the choice. */
 function ringChoiceOf ({ tenant, rings, consumer }: ReplicaOptions): RingChoice | null {
   if (rings === undefined) return null
@@ -489,8 +564,8 @@ function ringChoiceOf ({ tenant, rings, consumer }: ReplicaOptions): RingChoice 
 }
 
 /**
- * Opens a replica of a tenant. If the folder contains a copy, the replica opens even if no node responds: at once, or
- * after at most `waitForCurrentMs`. Otherwise, it waits for the first copy.
+ * Opens a replica of a tenant. If the folder contains a copy, the replica opens even if no node responds, after at most
+ * `waitForCurrentMs`. Otherwise, it waits for the first copy.
  *
  * @throws ChangewellError if there is no copy, and the server rejects the request (for example with
  *   `TENANT_NOT_FOUND`), `validate` rejects the data (`REJECTED`), or the signal aborts

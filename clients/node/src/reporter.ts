@@ -1,6 +1,7 @@
 import type { Report } from './consumer.ts'
 import { ChangewellError } from './error.ts'
 import { bodyOf, type Http } from './http.ts'
+import { onNaturalEnd } from './natural-end.ts'
 
 const gapMs = 250
 const intervalMsDefault = 30_000
@@ -10,6 +11,8 @@ const retryMsMax = 30_000
 /** A node without the route may be upgraded later. */
 const unsupportedMs = 600_000
 const closeMsMax = 500
+/** A process that still runs this long after its goodbye has found new work, and reports again. */
+const afterGoodbyeMs = 1000
 /** A writer may be waiting for the report of a failure. */
 const failMsMax = 3000
 
@@ -18,11 +21,16 @@ export class Reporter {
   readonly #http: Http
   readonly #headers: Record<string, string>
   readonly #next: () => { tenantId: string, report: Report } | null
-  readonly #closed = new AbortController()
+  /** Ends the current request. */
+  #abort = new AbortController()
   #timer: NodeJS.Timeout | undefined
   #request: Promise<void> | null = null
   #isDue = false
-  #isClosing = false
+  #closed: Promise<void> | null = null
+  /** The goodbye at the natural end of the process. Null again after the next report. */
+  #goodbye: Promise<void> | null = null
+  #isLeaving = false
+  #removeHook: (() => void) | undefined
   #isSupported = true
   #failures = 0
   #intervalMs = intervalMsDefault
@@ -43,31 +51,59 @@ export class Reporter {
     if (this.#request === null) this.#schedule()
   }
 
+  /** Reports at once on a new connection. The delays and the open request belong to the earlier one. */
+  restart (): void {
+    if (this.#closed !== null || this.#isLeaving) return
+    this.#abort.abort()
+    this.#failures = 0
+    this.#notBefore = 0
+    this.#isDue = false
+    this.request()
+  }
+
   /** Reports that the consumer has stopped. Gives up if the node is slow. */
-  async close ({ failed }: { failed?: true } = {}): Promise<void> {
-    if (this.#isClosing) return
-    this.#isClosing = true
+  close ({ failed }: { failed?: true } = {}): Promise<void> {
+    this.#removeHook?.()
+    this.#closed ??= this.#sendLast(failed)
+    return this.#closed
+  }
+
+  /** The replica stays open, because another listener for `beforeExit` can continue the program. */
+  #leave (): void {
+    if (this.#goodbye !== null) return
+    this.#isLeaving = true
+    this.#goodbye = this.#sendLast().then(() => {
+      this.#isLeaving = false
+      this.#notBefore = performance.now() + afterGoodbyeMs
+      this.#schedule()
+    })
+  }
+
+  async #sendLast (failed?: true): Promise<void> {
     clearTimeout(this.#timer)
     const last = this.#next()
+    const limit = new AbortController()
+    let timer: NodeJS.Timeout | undefined
     await new Promise<void>((resolve) => {
-      this.#timer = setTimeout(resolve, failed ? failMsMax : closeMsMax)
+      timer = setTimeout(resolve, failed ? failMsMax : closeMsMax)
       // An earlier report that arrives later would revive the consumer.
-      void Promise.resolve(this.#request).then(async () => {
+      void Promise.all([this.#request, this.#goodbye]).then(async () => {
         if (last !== null && this.#isSupported) {
           const report = { ...last.report, stopped: true } as const
           // A node of 0.2.0 refuses the field `failed`. It lists the consumer as rejecting instead.
-          const isSent = failed === true && await this.#send(last.tenantId, { ...report, failed })
-          if (!isSent) await this.#send(last.tenantId, report)
+          const isSent = failed === true && await this.#send(last.tenantId, { ...report, failed }, limit.signal)
+          if (!isSent) await this.#send(last.tenantId, report, limit.signal)
         }
         resolve()
       })
     })
-    clearTimeout(this.#timer)
-    this.#closed.abort()
+    clearTimeout(timer)
+    limit.abort()
+    this.#abort.abort()
   }
 
   #schedule (): void {
-    if (this.#isClosing) return
+    if (this.#closed !== null || this.#isLeaving) return
     clearTimeout(this.#timer)
     // Reports that arrive together, at a full second, cost a node less.
     const periodicMs = this.#intervalMs - Date.now() % 1000
@@ -80,17 +116,22 @@ export class Reporter {
     const next = this.#next()
     if (next === null) return
     this.#notBefore = performance.now() + gapMs
-    this.#request = this.#send(next.tenantId, next.report).then(() => {
+    this.#goodbye = null
+    this.#removeHook ??= onNaturalEnd(() => this.#leave())
+    this.#abort = new AbortController()
+    this.#request = this.#send(next.tenantId, next.report, this.#abort.signal).then(() => {
       this.#request = null
       this.#schedule()
     })
   }
 
   /** Returns true if the node has accepted the report. */
-  async #send (tenantId: string, report: Report & { stopped?: true, failed?: true }): Promise<boolean> {
+  async #send (
+    tenantId: string, report: Report & { stopped?: true, failed?: true }, signal: AbortSignal
+  ): Promise<boolean> {
     try {
       const response = await this.#http.send(this.#http.nodes.current, `/tenants/${tenantId}/consumers`, {
-        method: 'POST', headers: this.#headers, body: JSON.stringify(report), signal: this.#closed.signal, isForCopy: true,
+        method: 'POST', headers: this.#headers, body: JSON.stringify(report), signal, isForCopy: true,
       })
       const { reportSeconds } = JSON.parse(await bodyOf(response))
       if (reportSeconds > 0) this.#intervalMs = Math.min(intervalMsMax, reportSeconds * 1000)
@@ -98,6 +139,7 @@ export class Reporter {
       this.#failures = 0
       return true
     } catch (error) {
+      if (signal.aborted) return false
       const { code, status, retryAfterMs } = ChangewellError.from(error)
       this.#isSupported = code !== 'ROUTE_NOT_FOUND' && status !== 405
       const backoffMs = Math.min(this.#intervalMs, retryMsMax, firstRetryMs * 2 ** this.#failures++)

@@ -16,6 +16,11 @@ export class StepBuffer<Value> {
     return this.#isEmpty
   }
 
+  /** Returns true if the buffer keeps one of the changes. */
+  accepts ({ changes }: Pick<Step, 'changes'>): boolean {
+    return this.#collection === undefined || changes.some(({ collection }) => collection === this.#collection)
+  }
+
   add ({ revision, changes }: Step): void {
     for (const change of changes as ReadonlyArray<Change<Value>>) {
       if (this.#collection !== undefined && change.collection !== this.#collection) continue

@@ -85,6 +85,11 @@ export class CopyFile {
     if (this.problem === null) this.#start()
   }
 
+  /** Resolves when the current writes have ended. */
+  async flush (): Promise<void> {
+    await this.#work
+  }
+
   /** Finishes all writes. */
   async close (): Promise<void> {
     clearInterval(this.#timer)
