@@ -11,29 +11,39 @@ final class Changes implements Flow.Subscription {
     private final LiveCopy live;
     private final Mailbox<Step> mailbox;
     private volatile IllegalArgumentException invalidRequest;
+    private volatile boolean hasEnded;
 
     private Changes(LiveCopy live, Flow.Subscriber<? super Step> subscriber) {
         Objects.requireNonNull(subscriber);
         this.live = live;
-        mailbox = new Mailbox<>(WAITING_MAX, Step::merge, step -> {
-            try {
-                subscriber.onNext(step);
-            } catch (Throwable error) {
-                cancel();
-                throw error;
-            }
-        }, () -> {
+        mailbox = new Mailbox<>(WAITING_MAX, Step::merge, step -> deliver(subscriber, step), () -> {
             if (invalidRequest == null) subscriber.onComplete();
             else subscriber.onError(invalidRequest);
         });
+    }
+
+    private void deliver(Flow.Subscriber<? super Step> subscriber, Step step) {
+        try {
+            live.deliver(mailbox, step, subscriber::onNext);
+        } catch (Throwable error) {
+            unsubscribe(true);
+            mailbox.cancel();
+            throw error;
+        }
+    }
+
+    private void unsubscribe(boolean hasFailed) {
+        hasEnded = true;
+        live.unsubscribeFromSteps(mailbox, hasFailed);
     }
 
     static Flow.Publisher<Step> of(LiveCopy live) {
         return subscriber -> {
             Changes changes = new Changes(live, subscriber);
             subscriber.onSubscribe(changes);
-            // A subscription that was cancelled in `onSubscribe` ignores all steps.
-            live.subscribe(live.stepReceivers, changes.mailbox);
+            live.subscribeToSteps(changes.mailbox);
+            // A subscription can end in `onSubscribe`, and must not delay confirmations.
+            if (changes.hasEnded) changes.unsubscribe(false);
         };
     }
 
@@ -44,13 +54,13 @@ final class Changes implements Flow.Subscription {
             return;
         }
         invalidRequest = new IllegalArgumentException("The number of requested items must be positive (rule 3.9).");
-        live.stepReceivers.remove(mailbox);
+        unsubscribe(false);
         mailbox.end();
     }
 
     @Override
     public void cancel() {
-        live.stepReceivers.remove(mailbox);
+        unsubscribe(false);
         mailbox.cancel();
     }
 }

@@ -3,7 +3,9 @@ package io.changewell.client;
 import java.net.InetAddress;
 import java.net.UnknownHostException;
 import java.security.SecureRandom;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.UUID;
 import java.util.stream.Collectors;
 
@@ -57,6 +59,8 @@ final class ConsumerState {
     private long rejected;
     /** Null if there is no rejection. */
     private String reason;
+    /** The listeners by their mailboxes. Stays empty for a manual consumer. */
+    private final Map<Object, Listener> listeners = new LinkedHashMap<>();
 
     ConsumerState(ReplicaBuilder options) {
         name = options.consumerName != null ? options.consumerName : programName();
@@ -88,21 +92,89 @@ final class ConsumerState {
     /** Must be called for the first copy, which the program must apply like a step. */
     synchronized void start(long revision) {
         // After a restore, earlier revisions belong to another history.
-        if (revision < step) confirmed = 0;
+        if (revision < step) {
+            confirmed = 0;
+            withdrawFailures(Long.MAX_VALUE);
+        }
         if (revision < step || !isManual) reason = null;
         step = revision;
     }
 
-    /** Must be called before the program sees the step. */
-    void add(Step next) {
-        if (collections == null || next.changes().stream().anyMatch(each -> collections.contains(each.collection()))) {
-            start(next.revision());
+    /**
+     * Must be called before the program sees the step.
+     *
+     * @param before the revision of the copy before the step
+     */
+    synchronized void add(Step next, long before) {
+        if (next.changes().stream().noneMatch(this::uses)) return;
+        long applied = before < next.revision() ? before : 0;
+        if (reason != null) applied = Math.max(0, Math.min(applied, rejected - 1));
+        for (Listener listener : listeners.values()) {
+            if (listener.hasEnded) continue;
+            listener.busyAfter = Math.min(listener.busyAfter, applied);
+            listener.newestStep = next.revision();
         }
+        start(next.revision());
+    }
+
+    private boolean uses(Change change) {
+        return collections == null || collections.contains(change.collection());
+    }
+
+    /** The new listener replaces one that an exception has ended, and can repair its failure. */
+    synchronized void addListener(Object mailbox) {
+        if (isManual) return;
+        Listener listener = new Listener();
+        for (Listener other : listeners.values()) {
+            if (!other.hasEnded) continue;
+            listener.failure = other.failure;
+            listeners.values().remove(other);
+            break;
+        }
+        listeners.put(mailbox, listener);
+    }
+
+    /** @param keepsFailure true if the program has not asked for the end of the listener */
+    synchronized void removeListener(Object mailbox, boolean keepsFailure) {
+        Listener listener = listeners.get(mailbox);
+        if (listener == null || listener.hasEnded) return;
+        listener.hasEnded = true;
+        listener.busyAfter = Listener.IDLE;
+        if (!keepsFailure || listener.failure == null) listeners.remove(mailbox);
+    }
+
+    /**
+     * Records the end of a call, and returns true if the report may have changed.
+     *
+     * @param error null after a success
+     */
+    synchronized boolean finish(Object mailbox, Step done, Throwable error) {
+        Listener listener = listeners.get(mailbox);
+        if (listener == null) return false;
+        List<Change> changes = done.changes().stream().filter(this::uses).toList();
+        if (error == null) listener.succeed(changes);
+        else if (!changes.isEmpty()) listener.fail(done.revision(), changes, error);
+        if (listener.busyAfter == Listener.IDLE) return !changes.isEmpty();
+        listener.busyAfter = done.revision() >= listener.newestStep ? Listener.IDLE : done.revision();
+        return true;
+    }
+
+    /** Returns true while a listener has not finished a step. */
+    synchronized boolean isBusy() {
+        return listeners.values().stream().anyMatch(listener -> listener.busyAfter != Listener.IDLE);
     }
 
     synchronized void confirm(long revision) {
         confirmed = Math.max(confirmed, revision);
         if (revision >= rejected) reason = null;
+        withdrawFailures(revision);
+    }
+
+    private void withdrawFailures(long revisionMax) {
+        for (Listener listener : listeners.values()) {
+            if (listener.failure != null && listener.failure.revision() <= revisionMax) listener.failure = null;
+        }
+        listeners.values().removeIf(listener -> listener.hasEnded && listener.failure == null);
     }
 
     synchronized void reject(long revision, String why) {
@@ -131,9 +203,17 @@ final class ConsumerState {
         long applied = rejection == null ? copyRevision : rejection.acceptedRevision();
         if (isManual && confirmed < step) applied = Math.min(applied, confirmed);
         if (reason != null) applied = Math.max(0, Math.min(applied, rejected - 1));
+        Listener.Failure failure = null;
+        for (Listener listener : listeners.values()) {
+            applied = Math.min(applied, Math.max(listener.busyAfter, confirmed));
+            if (listener.failure == null) continue;
+            applied = Math.min(applied, listener.failure.applied());
+            if (failure == null || listener.failure.revision() > failure.revision()) failure = listener.failure;
+        }
         String members = ",\"revision\":" + applied;
         if (rejection != null) return members + rejectedMember(rejection.copy().revision, rejection.reason());
-        return reason == null ? members : members + rejectedMember(rejected, reason);
+        if (reason != null) return members + rejectedMember(rejected, reason);
+        return failure == null ? members : members + rejectedMember(failure.revision(), failure.reason());
     }
 
     private static String rejectedMember(long revision, String why) {

@@ -47,7 +47,7 @@ final class Follower implements Runnable {
         copyName = options.copyName(rings);
         inherit = options.inherit;
         clearIfForbidden = options.clearIfForbidden;
-        backoff = new Backoff(http, max -> ThreadLocalRandom.current().nextLong(max));
+        backoff = new Backoff(http, max -> ThreadLocalRandom.current().nextLong(max), System::nanoTime);
     }
 
     @Override
@@ -64,7 +64,6 @@ final class Follower implements Runnable {
                     ChangewellException problem = ChangewellException.of(error);
                     boolean wasConfirmed = isConfirmed;
                     isConfirmed = false;
-                    if (wasConfirmed) backoff.startOutage();
                     // A stream ends when its token expires. With a renewed token, this is no failure.
                     if (wasConfirmed && problem.status() == 401 && !Objects.equals(token, http.tokenOrNull())) continue;
                     http.nodes.skip(node);
@@ -73,6 +72,7 @@ final class Follower implements Runnable {
                     int quickAttempts = http.nodes.configured + (reloadCode == null ? 0 : 1);
                     if (!hasConnected && attempts < quickAttempts) continue;
                     http.isReconnecting = live.view().copy.identity != null;
+                    live.allUrlsFailed.complete(null);
                     backoff.pause(problem);
                 }
             }
@@ -129,7 +129,7 @@ final class Follower implements Runnable {
         http.nodes.setCluster(copy.identity.clusterId());
         if (isReload || copy.collections != old.collections) offer(copy);
         else live.publish(copy, false);
-        reporter.request();
+        reporter.restart();
         reloadCode = null;
         hasConnected = true;
         isConfirmed = true;
@@ -195,10 +195,13 @@ final class Follower implements Runnable {
                 if (!line.atEnd && !(line.isProgress && edits.isEmpty())) continue;
                 copy = copy.apply(edits, line.revision);
                 backoff.reset();
+                boolean wasRejected = live.rejection != null;
                 if (!edits.isEmpty()) offer(copy);
                 else if (live.rejection == null) live.publish(copy, false);
                 edits.clear();
-                if (hasWrite) reporter.request();
+                // A report before the listeners have finished would only delay the confirmation.
+                boolean isEarly = live.consumer != null && live.consumer.isBusy() && live.rejection == null;
+                if (hasWrite && (wasRejected || !isEarly)) reporter.request();
                 hasWrite = false;
             }
         }

@@ -8,6 +8,7 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArraySet;
+import java.util.function.Consumer;
 
 /** The newest copy, its status, and everyone who waits for changes. Reading takes no lock. */
 final class LiveCopy {
@@ -17,6 +18,10 @@ final class LiveCopy {
     final CompletableFuture<Void> firstCopy = new CompletableFuture<>();
     /** Completes when a node has confirmed the copy or rejected the request, or when the replica is closed. */
     final CompletableFuture<Void> settled = new CompletableFuture<>();
+    /** Completes when each configured URL has failed once. */
+    final CompletableFuture<Void> allUrlsFailed = new CompletableFuture<>();
+    /** Called when the progress of a listener changes the report. */
+    volatile Runnable onListenerProgress = () -> {};
     /** The revisions that someone waits for. */
     private final SortedMap<Long, CompletableFuture<Void>> awaited = new TreeMap<>();
     final NewestView newest = new NewestView();
@@ -141,7 +146,7 @@ final class LiveCopy {
         List<Change> changes = needsStep ? view().copy.changesTo(copy, isReload) : List.of();
         Step step = changes.isEmpty() ? null : new Step(copy.revision, changes);
         if (consumer != null && isFirst) consumer.start(copy.revision);
-        else if (consumer != null && step != null) consumer.add(step);
+        else if (consumer != null && step != null) consumer.add(step, view().revision());
         newest.set(view().advance(copy));
         if (step != null) for (Mailbox<Step> receiver : stepReceivers) receiver.add(step);
     }
@@ -166,6 +171,33 @@ final class LiveCopy {
     synchronized <T> void subscribe(Set<Mailbox<T>> receivers, Mailbox<T> mailbox) {
         if (isClosed()) mailbox.end();
         else receivers.add(mailbox);
+    }
+
+    /** Like {@link #subscribe}, and delays confirmations until the mailbox has delivered their steps. */
+    synchronized void subscribeToSteps(Mailbox<Step> mailbox) {
+        if (consumer != null) consumer.addListener(mailbox);
+        subscribe(stepReceivers, mailbox);
+    }
+
+    /** @param keepsFailure true if an exception has ended the listener */
+    void unsubscribeFromSteps(Mailbox<Step> mailbox, boolean keepsFailure) {
+        stepReceivers.remove(mailbox);
+        if (consumer == null) return;
+        consumer.removeListener(mailbox, keepsFailure);
+        onListenerProgress.run();
+    }
+
+    /** Calls a listener, and records the result for the reports. */
+    void deliver(Mailbox<Step> mailbox, Step step, Consumer<Step> listener) {
+        Throwable failure = null;
+        try {
+            listener.accept(step);
+        } catch (Throwable error) {
+            failure = error;
+            throw error;
+        } finally {
+            if (consumer != null && consumer.finish(mailbox, step, failure)) onListenerProgress.run();
+        }
     }
 
     synchronized CompletableFuture<Void> reached(long revision) {

@@ -46,11 +46,6 @@ final class Nodes {
         if (failed.equals(current())) position = (position + 1) % all.size();
     }
 
-    /** Returns from a learnt address to the configured URL before it. */
-    synchronized void useConfigured() {
-        if (current().clusterId() != null) position--;
-    }
-
     /** Sets the cluster of the copy, and forgets the addresses that another cluster has reported. */
     synchronized void setCluster(String id) {
         if (id.equals(clusterId)) return;
@@ -75,7 +70,7 @@ final class Nodes {
         for (String address : shuffled) {
             Node node = member.member(address, id);
             if (node == null || own.stream().anyMatch(each -> each.toString().equals(node.toString()))) continue;
-            // A client outside of a private network cannot reach this address, and an attempt takes ten seconds. It
+            // A client outside of a private network cannot reach this address, and an attempt takes seconds. It
             // therefore tries the configured URLs again first.
             next.addAll(own);
             next.add(node);

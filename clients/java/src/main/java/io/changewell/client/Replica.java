@@ -4,11 +4,9 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Objects;
 import java.util.Optional;
-import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Flow;
 import java.util.concurrent.TimeUnit;
-import java.util.function.BinaryOperator;
 import java.util.function.Consumer;
 import java.util.function.Function;
 
@@ -25,9 +23,13 @@ import java.util.function.Function;
  * }</pre>
  *
  * <p>All methods can be called by several threads at the same time. A replica uses daemon threads, so a program can end
- * without {@link #close()}.
+ * without {@link #close()}. A shutdown hook then removes it from the list of consumers, unless
+ * the main thread has failed.
  */
 public final class Replica implements AutoCloseable {
+    /** Without this wait, a bad value on disk could end each start of a program before the undo arrives. */
+    private static final long WAIT_FOR_CURRENT_MS = 2000;
+
     private final Client client;
     private final String tenant;
     /** Null if the replica reads no ring. */
@@ -52,12 +54,14 @@ public final class Replica implements AutoCloseable {
         live = new LiveCopy(options.reports ? new ConsumerState(options) : null, options.validator, options.decrypter);
         Http http = client.http.forReplica();
         reporter = new Reporter(http, live);
+        live.onListenerProgress = reporter::request;
         follower = new Follower(http, options, rings, live, reporter);
     }
 
     /** Completes when data can be read. Closes the replica if the future fails or is cancelled. */
     CompletableFuture<Replica> start(Path folder, Duration waitForCurrent, Duration timeout) {
-        long waitMs = waitForCurrent.toMillis();
+        long waitMs = waitForCurrent == null ? WAIT_FOR_CURRENT_MS : waitForCurrent.toMillis();
+        if (waitForCurrent == null) live.allUrlsFailed.thenRun(() -> live.settled.complete(null));
         thread = Mailbox.daemon(() -> {
             if (folder != null) live.open(new Disk(folder, copyName, live::setStorageProblem));
             follower.run();
@@ -192,8 +196,7 @@ public final class Replica implements AutoCloseable {
 
     /**
      * Reports that the program cannot use the data of a revision. The copy does not change. The rejection lasts until
-     * the next step, or with {@link ReplicaBuilder#confirmManually()} until {@link #confirm(long)}. Without that
-     * option, the replica may report the revision as applied before a listener can reject it.
+     * the next step, or with {@link ReplicaBuilder#confirmManually()} until {@link #confirm(long)}.
      *
      * @param revision the revision of a view or step
      * @param reason everyone who can read the tenant sees its first 1,000 characters
@@ -224,13 +227,40 @@ public final class Replica implements AutoCloseable {
     /**
      * Adds a listener for changes. The listener runs on its own thread, one call at a time. The maps already contain
      * the changes of the step. A slow listener delays only itself: if 100 steps wait for it, the newest ones are
-     * merged. Exceptions of the listener are logged.
+     * merged.
+     *
+     * <p>The replica confirms a step when all listeners have returned. After an exception, it reports a rejection with
+     * the message, until the listener succeeds with a step that changes one of the same keys. With
+     * {@link ReplicaBuilder#confirmManually()}, it only logs the exception.
      *
      * @param listener receives the steps that follow
      * @return removes the listener when it is closed
      */
     public Registration onChange(Consumer<Step> listener) {
-        return listen(live.stepReceivers, Changes.WAITING_MAX, Step::merge, listener);
+        return new StepListener(live, listener);
+    }
+
+    private static final class StepListener implements Registration {
+        private final LiveCopy live;
+        private final Consumer<Step> listener;
+        private final Mailbox<Step> mailbox = new Mailbox<>(Changes.WAITING_MAX, Step::merge, this::deliver, null);
+
+        StepListener(LiveCopy live, Consumer<Step> listener) {
+            this.live = live;
+            this.listener = listener;
+            mailbox.request(Long.MAX_VALUE);
+            live.subscribeToSteps(mailbox);
+        }
+
+        private void deliver(Step step) {
+            live.deliver(mailbox, step, listener);
+        }
+
+        @Override
+        public void close() {
+            live.unsubscribeFromSteps(mailbox, false);
+            mailbox.cancel();
+        }
     }
 
     /**
@@ -241,23 +271,19 @@ public final class Replica implements AutoCloseable {
      * @return removes the listener when it is closed
      */
     public Registration onStatus(Consumer<Status> listener) {
-        return listen(live.statusReceivers, 1, (older, newer) -> newer, listener);
-    }
-
-    private <T> Registration listen(
-            Set<Mailbox<T>> receivers, int capacity, BinaryOperator<T> merge, Consumer<T> listener) {
-        Mailbox<T> mailbox = new Mailbox<>(capacity, merge, listener, null);
+        Mailbox<Status> mailbox = new Mailbox<>(1, (older, newer) -> newer, listener, null);
         mailbox.request(Long.MAX_VALUE);
-        live.subscribe(receivers, mailbox);
+        live.subscribe(live.statusReceivers, mailbox);
         return () -> {
-            receivers.remove(mailbox);
+            live.statusReceivers.remove(mailbox);
             mailbox.cancel();
         };
     }
 
     /**
      * Returns the changes as a reactive stream. A subscriber gets the steps after its subscription. If 100 steps wait
-     * for a slow subscriber, the newest ones are merged. The stream completes when the replica is closed.
+     * for a slow subscriber, the newest ones are merged. The stream completes when the replica is closed. As for
+     * {@link #onChange(Consumer)}, the replica confirms a step when {@code onNext} has returned.
      *
      * @return a publisher for any number of subscribers
      */

@@ -22,7 +22,8 @@ public final class ReplicaBuilder {
     String consumerInstance;
     List<String> consumerCollections;
     boolean confirmsManually;
-    private Duration waitForCurrent = Duration.ZERO;
+    /** Null for the default. */
+    private Duration waitForCurrent;
 
     ReplicaBuilder(Client.Builder client) {
         this.client = client;
@@ -92,7 +93,8 @@ public final class ReplicaBuilder {
 
     /**
      * Waits until a copy from the disk is {@code CURRENT} before the replica opens. After this time, or if a node
-     * rejects the request, the replica opens as {@code STALE}. By default, the first reads return the stored data.
+     * rejects the request, the replica opens as {@code STALE}. With zero, the first reads return the stored data.
+     * The default is 2 seconds, or until each URL has failed once.
      *
      * @param time the maximum time to wait; the timeout of {@link #open(Duration)} also ends the wait
      * @return this builder
@@ -199,7 +201,7 @@ public final class ReplicaBuilder {
     }
 
     /**
-     * Reports a step as applied only after {@link Replica#confirm(long)}, instead of as soon as it is in the copy.
+     * Reports a step as applied only after {@link Replica#confirm(long)}, instead of when all listeners have finished.
      *
      * @return this builder
      */

@@ -38,6 +38,15 @@ final class Reporter {
     private boolean isSending;
     private boolean isDue;
     private boolean isClosing;
+    /** True after the goodbye of the shutdown hook. The program can still report a failure. */
+    private boolean hasLeft;
+    /** The last report, or null. */
+    private CompletableFuture<Void> last;
+    /** True if the open request belongs to an earlier connection. */
+    private boolean isOutdated;
+    /** The thread of the open request, or null. */
+    private Thread sender;
+    private boolean hasExitHook;
     private volatile boolean isSupported = true;
     private int failures;
     private long intervalMs = 30_000;
@@ -56,23 +65,48 @@ final class Reporter {
         if (!isSending) schedule();
     }
 
+    /** Reports at once on a new connection. The delays and the open request belong to the earlier one. */
+    synchronized void restart() {
+        if (live.consumer == null || isClosing) return;
+        failures = 0;
+        notBeforeMs = nowMs();
+        isDue = true;
+        isOutdated = isSending;
+        if (sender != null) sender.interrupt();
+        if (!isSending) schedule();
+    }
+
+    /** Says goodbye while the JVM ends. */
+    synchronized CompletableFuture<Void> leave() {
+        boolean wasClosing = isClosing;
+        CompletableFuture<Void> reported = close(Ending.STOPPED);
+        hasLeft = !wasClosing;
+        return reported;
+    }
+
     /**
      * Reports that the consumer has stopped. Must be called before the copy is closed.
      *
      * @return a future that completes after the report, or soon if the node is slow
      */
     synchronized CompletableFuture<Void> close(Ending ending) {
-        Subject subject = isClosing ? null : subject();
-        isClosing = true;
-        timer.cancel(false);
-        if (subject == null) return CompletableFuture.completedFuture(null);
         boolean hasFailed = ending == Ending.FAILED;
+        if (isClosing && !(hasLeft && hasFailed)) return last;
+        // After a crash, nodes must see a lost process, also if a shutdown hook of the program closes the replica.
+        Subject subject = !hasFailed && ExitHook.hasCrashed() ? null : subject();
+        isClosing = true;
+        hasLeft = false;
+        timer.cancel(false);
+        ExitHook.remove(this);
+        last = CompletableFuture.completedFuture(null);
+        if (subject == null) return last;
         // An earlier report that arrives later would revive the consumer.
-        return request.thenRunAsync(() -> {
+        request = request.thenRunAsync(() -> {
             // A node of 0.2.0 refuses the member "failed". It lists the consumer as rejecting instead.
             if (isSupported && !send(subject, ending) && hasFailed) send(subject, Ending.STOPPED);
-        }, Mailbox.THREADS).completeOnTimeout(null, hasFailed ? FAIL_MS_MAX : CLOSE_MS_MAX, TimeUnit.MILLISECONDS)
-            .exceptionally(error -> null);
+        }, Mailbox.THREADS).exceptionally(error -> null);
+        last = request.copy().completeOnTimeout(null, hasFailed ? FAIL_MS_MAX : CLOSE_MS_MAX, TimeUnit.MILLISECONDS);
+        return last;
     }
 
     /** Returns null if there is nothing to report. */
@@ -102,7 +136,14 @@ final class Reporter {
         if (subject == null) return;
         isSending = true;
         notBeforeMs = nowMs() + GAP_MS;
-        request = CompletableFuture.runAsync(() -> send(subject, Ending.NONE), Mailbox.THREADS);
+        if (!hasExitHook) ExitHook.add(this);
+        hasExitHook = true;
+        request = CompletableFuture.runAsync(() -> {
+            synchronized (this) {
+                sender = Thread.currentThread();
+            }
+            send(subject, Ending.NONE);
+        }, Mailbox.THREADS);
     }
 
     /** Returns true if the node has accepted the report. */
@@ -127,8 +168,7 @@ final class Reporter {
         if (reportSeconds > 0) intervalMs = (long) Math.min(INTERVAL_MS_MAX, reportSeconds * 1000);
         isSupported = true;
         failures = 0;
-        isSending = false;
-        schedule();
+        endRequest();
     }
 
     private synchronized void failed(ChangewellException problem) {
@@ -136,7 +176,14 @@ final class Reporter {
         long retryMs = Math.min(Math.min(intervalMs, RETRY_MS_MAX), FIRST_RETRY_MS << Math.min(failures++, 20));
         notBeforeMs = nowMs() + (isSupported ? Math.max(problem.retryAfterMs(), retryMs) : UNSUPPORTED_MS);
         isDue = true;
+        endRequest();
+    }
+
+    private void endRequest() {
+        if (isOutdated) notBeforeMs = nowMs();
+        isOutdated = false;
         isSending = false;
+        sender = null;
         schedule();
     }
 

@@ -19,10 +19,11 @@ class BackoffTest {
     /** The next random numbers. Without an element, the next one is 0. */
     private final Queue<Long> random = new ArrayDeque<>();
     private final List<Long> limits = new ArrayList<>();
+    private long nowSeconds;
     private final Backoff backoff = new Backoff(new Http(nodes, () -> null, null), limit -> {
         limits.add(limit);
         return random.isEmpty() ? 0 : random.remove();
-    });
+    }, () -> nowSeconds * 1_000_000_000);
 
     private void succeed() throws InterruptedException {
         Retries.run(nodes, () -> false, node -> {});
@@ -48,15 +49,14 @@ class BackoffTest {
     }
 
     @Test
-    void aConfiguredUrlIsTriedBeforeTheConsumerIsSilent() throws InterruptedException {
-        Node configured = nodes.current();
-        nodes.setCluster("c");
-        nodes.learn(configured, "c", List.of("b:9000"));
-        while (nodes.current().equals(configured)) nodes.skip(configured);
-        backoff.startOutage();
-        random.add(HOUR_MS);
+    void pausesGrowWithTheOutage() throws InterruptedException {
+        for (long seconds : List.of(0L, 10L, 60L, 3600L)) {
+            nowSeconds = seconds;
+            backoff.pause(PROBLEM);
+        }
+        backoff.reset();
         backoff.pause(PROBLEM);
-        assertEquals(configured, nodes.current());
+        assertEquals(List.of(1000L, 2500L, 15_000L, 30_000L, 1000L), limits);
     }
 
     @Test
@@ -68,6 +68,6 @@ class BackoffTest {
             backoff.pause(PROBLEM);
         }
         // The first pause, and then the limits of each pause before and after the success.
-        assertEquals(List.of(1000L, 2000L, 1000L, 4000L, 2000L, 8000L, 4000L), limits);
+        assertEquals(List.of(1000L, 1000L, 1000L, 1000L, 2000L, 1000L, 4000L), limits);
     }
 }

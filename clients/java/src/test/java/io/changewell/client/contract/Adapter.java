@@ -48,6 +48,7 @@ public final class Adapter {
         final Map<String, ReplicaMap<Object>> maps = new ConcurrentHashMap<>();
         final Map<String, Index<String, Object>> indexes = new ConcurrentHashMap<>();
         final List<Long> validated;
+        final CompletableFuture<Void> resumed = new CompletableFuture<>();
 
         Session(CompletableFuture<Replica> opened, List<Long> validated) {
             this.validated = validated;
@@ -97,6 +98,7 @@ public final class Adapter {
         for (String line; (line = in.readLine()) != null;) {
             Call call = new Call((Map<?, ?>) Json.read(line));
             if (call.text("call").equals("exit")) return;
+            if (call.text("call").equals("crash")) throw new IllegalStateException("The adapter crashes.");
             // Sessions must exist when the next call arrives.
             CompletableFuture<?> result = call.text("call").equals("open") ? tryOpen(call)
                 : CompletableFuture.supplyAsync(() -> {
@@ -236,6 +238,10 @@ public final class Adapter {
             case "index" -> index(call);
             case "steps" -> steps(call.session());
             case "listen" -> listen(call);
+            case "resume" -> {
+                call.session().resumed.complete(null);
+                yield null;
+            }
             case "mutate" -> mutate(call.session().map(call.text("collection")), call.text("key"));
             case "interrupt" -> interrupt(call.session());
             case "reached" -> {
@@ -348,6 +354,10 @@ public final class Adapter {
         String fault = call.text("fault");
         call.replica().onChange(step -> {
             if (fault.equals("throw")) throw new IllegalStateException("This listener always fails.");
+            boolean isBad = step.changes().stream().anyMatch(change -> "\"bad\"".equals(change.text()));
+            if (isBad && fault.equals("throwOnBad")) throw new IllegalStateException("cannot apply bad");
+            if (isBad && fault.equals("hangOnBad")) call.session().resumed.join();
+            if (fault.endsWith("OnBad")) return;
             try {
                 Thread.sleep(fault.equals("block") ? 5000 : 100);
             } catch (InterruptedException error) {
