@@ -40,6 +40,8 @@ type consumerState struct {
 	step      int64 // the revision of the last snapshot that concerns the program
 	confirmed int64
 	rejected  *rejection
+	loops     map[*loop]struct{} // empty with Manual
+	failure   *failure
 }
 
 func newConsumerState(c Consumer, host string) (*consumerState, error) {
@@ -54,17 +56,25 @@ func newConsumerState(c Consumer, host string) (*consumerState, error) {
 	if len(c.Collections) > 32 || slices.Contains(c.Collections, "") {
 		return nil, errorf("INVALID_OPTION", "Consumer.Collections must list at most 32 names. Omit it for all collections.")
 	}
-	return &consumerState{Consumer: c}, nil
+	return &consumerState{Consumer: c, loops: map[*loop]struct{}{}}, nil
 }
 
 func (c *consumerState) uses(change Change) bool {
 	return len(c.Collections) == 0 || slices.Contains(c.Collections, change.Collection)
 }
 
-func (c *consumerState) startStep(revision int64) {
+// startStep takes the revisions of the copy before and after the step.
+func (c *consumerState) startStep(before, revision int64) {
+	if before >= revision {
+		before = 0
+	}
+	if c.rejected != nil {
+		before = max(0, min(before, c.rejected.Revision-1))
+	}
+	c.holdLoops(before)
 	// After a restore, earlier revisions belong to another history.
 	if revision < c.step {
-		c.confirmed = 0
+		c.confirmed, c.failure = 0, nil
 	}
 	if revision < c.step || !c.Manual {
 		c.rejected = nil
@@ -76,6 +86,9 @@ func (c *consumerState) confirm(revision int64) {
 	c.confirmed = max(c.confirmed, revision)
 	if c.rejected != nil && revision >= c.rejected.Revision {
 		c.rejected = nil
+	}
+	if c.failure != nil && revision >= c.failure.rejection.Revision {
+		c.failure = nil
 	}
 }
 
@@ -89,10 +102,19 @@ func (c *consumerState) report(revision int64) *report {
 	if c.Manual && c.confirmed < c.step {
 		revision = c.confirmed
 	}
-	if c.rejected != nil {
-		revision = max(0, min(revision, c.rejected.Revision-1))
+	for l := range c.loops {
+		if l.isBusy {
+			revision = min(revision, max(l.applied, c.confirmed))
+		}
+	}
+	rejected := c.rejected
+	if c.failure != nil {
+		revision, rejected = min(revision, c.failure.applied), cmp.Or(rejected, c.failure.rejection)
+	}
+	if rejected != nil {
+		revision = max(0, min(revision, rejected.Revision-1))
 	}
 	return &report{
-		Name: c.Name, Instance: c.Instance, Collections: c.Collections, Revision: revision, Rejected: c.rejected,
+		Name: c.Name, Instance: c.Instance, Collections: c.Collections, Revision: revision, Rejected: rejected,
 	}
 }

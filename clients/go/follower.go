@@ -13,7 +13,6 @@ import (
 const (
 	retryMax       = 30 * time.Second
 	deniedRetryMax = 5 * time.Minute // a denial usually remains until an administrator acts
-	lastChance     = 6 * time.Second // a consumer without a stream is silent after eight seconds
 )
 
 // follower reads the feed of a tenant, and reconnects after all errors.
@@ -22,9 +21,8 @@ type follower struct {
 	client         *client
 	options        *Options
 	uncheckedRings []string
-	reloadCode     string        // the code of the error after which the copy must be replaced
-	pauses         int           // since the last progress
-	outage         time.Duration // the sum of these pauses and of the failed attempts
+	reloadCode     string    // the code of the error after which the copy must be replaced
+	failedAt       time.Time // the first error since the last working connection
 	hasConnected   bool
 }
 
@@ -32,7 +30,7 @@ func (f *follower) run(ctx context.Context) {
 	isRenewal := false
 	for attempts := 1; ; attempts++ {
 		token, _ := f.client.token.read()
-		before, start := f.replica.Snapshot(), time.Now()
+		before := f.replica.Snapshot()
 		problem := problemOf(f.connect(ctx))
 		if ctx.Err() != nil {
 			return
@@ -46,8 +44,8 @@ func (f *follower) run(ctx context.Context) {
 		if hasCode(problem, "HISTORY_GONE", "REVISION_LOST", "RIGHTS_CHANGED", "INHERITANCE_CHANGED") {
 			f.reloadCode = problem.Code
 		}
-		if f.pauses > 0 {
-			f.outage += time.Since(start)
+		if f.failedAt.IsZero() {
+			f.failedAt = time.Now()
 		}
 		f.replica.disconnect(problem)
 		f.client.useNextNode()
@@ -58,6 +56,7 @@ func (f *follower) run(ctx context.Context) {
 		}
 		if f.hasConnected || attempts >= quickAttempts {
 			f.client.isReconnecting.Store(f.replica.Snapshot().hasCopy())
+			f.replica.update(func() { f.replica.haveAllURLsFailed = true })
 			f.pause(ctx, problem, token)
 		}
 	}
@@ -65,22 +64,22 @@ func (f *follower) run(ctx context.Context) {
 
 // pause waits for a random time, so that replicas do not reconnect together.
 func (f *follower) pause(ctx context.Context, problem *Error, token string) {
-	limit := retryMax
-	if problem.isDenial() {
-		limit = deniedRetryMax
-	}
-	delay := rand.N(backoff(f.pauses, limit))
-	if f.outage < lastChance {
-		delay = min(delay, lastChance-f.outage+rand.N(time.Second))
-	}
-	delay += problem.retryAfter
-	f.pauses++
-	f.outage += delay
+	delay := rand.N(pauseLimit(time.Since(f.failedAt), problem)) + problem.retryAfter
 	for ; delay > 0 && sleep(ctx, min(delay, time.Second)); delay -= time.Second {
 		if problem.isDenial() && f.client.token.differsFrom(token) {
 			return
 		}
 	}
+}
+
+// pauseLimit returns a quarter of the outage so far, and at least a second. A replica then returns soon
+// after a short outage, and rarely connects during a long one.
+func pauseLimit(outage time.Duration, problem *Error) time.Duration {
+	limit := retryMax
+	if problem.isDenial() {
+		limit = deniedRetryMax
+	}
+	return min(max(time.Second, outage/4), limit)
 }
 
 // connect follows the tenant on the current node until an error occurs.
@@ -168,7 +167,7 @@ func (f *follower) catchUp(ctx context.Context, base Snapshot) (*Snapshot, error
 		const format = "The node is at revision %d, but the copy is at revision %d"
 		return nil, errorf("REVISION_AHEAD", format, end.snapshot.revision, known.revision)
 	}
-	f.reloadCode, f.pauses, f.outage, f.hasConnected = "", 0, 0, true
+	f.reloadCode, f.failedAt, f.hasConnected = "", time.Time{}, true
 	end.isFirst, end.isReload = true, base.revision == 0
 	f.replica.advance(end)
 	return end.snapshot, nil

@@ -1,22 +1,16 @@
 package changewell
 
 import (
-	"context"
 	"testing"
 	"time"
 )
 
-func TestOneAttemptComesJustBeforeTheConsumerIsSilent(t *testing.T) {
-	// With this context, a pause takes no time.
-	ctx, cancel := context.WithCancel(context.Background())
-	cancel()
-	for range 100 {
-		var f follower
-		for f.outage < 6*time.Second {
-			f.pause(ctx, &Error{}, "")
-		}
-		if f.outage > 7*time.Second {
-			t.Fatalf("the attempt comes after %v", f.outage)
+func TestPausesGrowWithTheOutage(t *testing.T) {
+	for outage, want := range map[time.Duration]time.Duration{
+		0: time.Second, 10 * time.Second: 2500 * time.Millisecond, time.Minute: 15 * time.Second, time.Hour: retryMax,
+	} {
+		if got := pauseLimit(outage, &Error{}); got != want {
+			t.Errorf("after %v: got %v, want %v", outage, got, want)
 		}
 	}
 }

@@ -6,6 +6,12 @@ import (
 	"time"
 )
 
+// NoWait is the value of Options.WaitForCurrent with which [Open] returns the copy on disk at once.
+const NoWait time.Duration = -1
+
+// Without this wait, a bad value on disk could end each start of a program before the undo arrives.
+const waitForCurrentDefault = 2 * time.Second
+
 // Options configures a [Replica]. URLs and Tenant are required.
 type Options struct {
 	// URLs lists nodes of one cluster. The replica uses a random one until it fails.
@@ -22,6 +28,7 @@ type Options struct {
 	// Several processes and tenants can share it. If empty, the copy is only in memory.
 	Folder string
 	// WaitForCurrent is the time that [Open] waits for a node if there is a copy on disk.
+	// Zero selects the default: 2 seconds, or until each URL has failed once. See also [NoWait].
 	WaitForCurrent time.Duration
 	// ClearOnForbidden deletes the copy when a node denies access with status 403.
 	ClearOnForbidden bool
@@ -64,6 +71,7 @@ type Consumer struct {
 	// collections do not wait for it. The default is all collections.
 	Collections []string
 	// Manual makes a snapshot count as applied only after [Replica.Confirm].
+	// By default, it counts when all loops over [Replica.Watch] have finished it.
 	Manual bool
 	// Disabled turns the reports off.
 	Disabled bool

@@ -60,6 +60,8 @@ type Replica struct {
 	steps          int // counts the snapshots with new data
 	held           *heldState
 	consumer       *consumerState
+
+	haveAllURLsFailed bool
 }
 
 // Open returns a replica that has data. With a copy on disk, it returns after at most
@@ -129,7 +131,7 @@ func (r *Replica) load() error {
 func (r *Replica) waitForData(ctx context.Context, loadErr error) *Error {
 	if r.hasStoredCopy {
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, r.options.WaitForCurrent)
+		ctx, cancel = context.WithTimeout(ctx, cmp.Or(r.options.WaitForCurrent, waitForCurrentDefault))
 		defer cancel()
 	}
 	var state State
@@ -137,7 +139,8 @@ func (r *Replica) waitForData(ctx context.Context, loadErr error) *Error {
 	err := r.waitUntil(ctx, func() bool {
 		state, problem = r.state, r.problem
 		hasFirstCopy := !r.hasStoredCopy && state != starting
-		return hasFirstCopy || state == Current || r.held != nil || problem.isDenial()
+		isOutage := r.hasStoredCopy && r.options.WaitForCurrent == 0 && r.haveAllURLsFailed
+		return hasFirstCopy || isOutage || state == Current || r.held != nil || problem.isDenial()
 	})
 	if state != starting {
 		return nil
@@ -175,6 +178,9 @@ func (r *Replica) Status() Status {
 
 // Watch yields the current snapshot, and then the newest one whenever a value has changed.
 // A slow loop skips snapshots, and delays nothing else. The loop ends with ctx or the replica.
+//
+// The replica confirms a snapshot when the body of the loop has finished it. After a panic in the
+// body, it reports a rejection until the body of a new loop succeeds.
 func (r *Replica) Watch(ctx context.Context) iter.Seq[*Snapshot] {
 	return func(yield func(*Snapshot) bool) {
 		var newest *Snapshot
@@ -184,11 +190,39 @@ func (r *Replica) Watch(ctx context.Context) iter.Seq[*Snapshot] {
 			seen, newest = r.steps, r.Snapshot()
 			return isNew
 		}
+		var l *loop
+		r.updateLoop(func() bool {
+			l = r.consumer.startLoop()
+			return false
+		})
+		defer func() {
+			cause := recover()
+			r.updateLoop(func() bool {
+				if cause != nil {
+					r.consumer.failLoop(l, newest.revision, cause)
+				}
+				delete(r.consumer.loops, l)
+				return l.isBusy || cause != nil
+			})
+			if cause != nil {
+				panic(cause)
+			}
+		}()
 		for ctx.Err() == nil && r.waitUntil(ctx, takeNewest) == nil {
 			if !yield(newest) {
 				return
 			}
+			r.updateLoop(func() bool { return r.consumer.finishBody(l, newest.revision) })
 		}
+	}
+}
+
+// updateLoop runs change with mu, and reports if it returns true.
+func (r *Replica) updateLoop(change func() bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if change() {
+		r.reporter.due.raise()
 	}
 }
 
@@ -220,12 +254,16 @@ func (r *Replica) Fail(revision int64, reason string) error {
 }
 
 // Close stops following changes, and leaves the list of consumers. Snapshots remain usable.
-// It returns an error if the copy on disk is out of date.
+// It returns an error if the copy on disk is out of date. During a panic, it sends no goodbye,
+// so a deferred call does not make a crash look like a normal end.
 func (r *Replica) Close() error { return r.close(false) }
 
 func (r *Replica) close(hasFailed bool) error {
 	r.closing.Do(func() {
 		last := r.nextReport()
+		if !hasFailed && isPanicking() {
+			last = nil
+		}
 		r.update(func() { r.state = Closed })
 		r.stop()
 		r.reporter.finish(last, hasFailed)

@@ -3,6 +3,7 @@ package changewell
 import (
 	"context"
 	"encoding/json"
+	"sync/atomic"
 	"time"
 )
 
@@ -37,6 +38,8 @@ func (s signal) wait(ctx context.Context, timeout time.Duration) bool {
 type reporter struct {
 	client        *client
 	due           signal
+	restarted     signal // ends the pause after a report
+	cancelReport  atomic.Pointer[context.CancelFunc]
 	done          chan struct{}
 	requests      context.Context // outlasts the replica, for the last report
 	abort         context.CancelFunc
@@ -46,8 +49,18 @@ type reporter struct {
 
 func newReporter(client *client) *reporter {
 	r := &reporter{client: client, due: make(signal, 1), done: make(chan struct{}), interval: 30 * time.Second}
+	r.restarted = make(signal, 1)
 	r.requests, r.abort = context.WithCancel(context.Background())
 	return r
+}
+
+// restart reports at once on a new connection. The pause and the open request belong to the earlier one.
+func (r *reporter) restart() {
+	if cancel := r.cancelReport.Load(); cancel != nil {
+		(*cancel)()
+	}
+	r.restarted.raise()
+	r.due.raise()
 }
 
 // run calls next for each report. Its result is nil while no node is connected.
@@ -55,12 +68,21 @@ func (r *reporter) run(ctx context.Context, next func() *report) {
 	defer close(r.done)
 	defer r.client.reports.close()
 	for failures := 0; r.due.wait(ctx, r.untilPeriodic()); {
+		select {
+		case <-r.restarted:
+			failures = 0
+		default:
+		}
 		current := next()
 		if current == nil {
 			continue
 		}
 		pause := reportGap
-		if err := r.send(current); err == nil {
+		request, cancel := context.WithCancel(r.requests)
+		r.cancelReport.Store(&cancel)
+		err := r.send(request, current)
+		cancel()
+		if err == nil {
 			failures = 0
 		} else {
 			pause = max(problemOf(err).retryAfter, backoff(failures, min(r.interval, retryMax)))
@@ -70,7 +92,12 @@ func (r *reporter) run(ctx context.Context, next func() *report) {
 		if r.isUnsupported {
 			pause = unsupportedPause
 		}
-		sleep(ctx, pause)
+		select {
+		case <-r.restarted:
+			failures = 0
+		case <-ctx.Done():
+		case <-time.After(pause):
+		}
 	}
 }
 
@@ -89,20 +116,20 @@ func (r *reporter) finish(last *report, hasFailed bool) {
 	<-r.done
 	defer r.client.reports.close()
 	last.Stopped, last.Failed = true, hasFailed
-	if !r.isUnsupported && r.send(last) != nil && hasFailed {
+	if !r.isUnsupported && r.send(r.requests, last) != nil && hasFailed {
 		// A node of 0.2.0 refuses this field. It lists the consumer as rejecting instead.
 		last.Failed = false
-		_ = r.send(last)
+		_ = r.send(r.requests, last)
 	}
 }
 
-func (r *reporter) send(current *report) error {
+func (r *reporter) send(ctx context.Context, current *report) error {
 	body, err := json.Marshal(current)
 	if err != nil {
 		return err
 	}
 	var answer struct{ ReportSeconds float64 }
-	err = r.client.call(r.requests, "/tenants/"+current.tenantID+"/consumers", body, &answer)
+	err = r.client.call(ctx, "/tenants/"+current.tenantID+"/consumers", body, &answer)
 	if err != nil {
 		r.client.reports.close()
 	}

@@ -21,19 +21,25 @@ func (r *Replica) advance(next progress) {
 	if !isNew && !next.isFirst && r.held != nil {
 		return
 	}
-	if next.hasWrite || next.isFirst {
-		defer r.reporter.due.raise()
+	if next.isFirst {
+		defer r.reporter.restart()
 	}
 	if isNew {
 		if err := r.validate(next.snapshot); err != nil {
 			r.hold(next, err)
+			r.reporter.due.raise()
 			return
 		}
 		defer r.saveDue.raise()
 	}
 	r.update(func() {
+		wasHeld := r.held != nil
 		r.publish(next.snapshot)
 		r.state, r.problem, r.held = Current, nil, nil
+		// A report before the loops have finished would only delay the confirmation.
+		if next.hasWrite && !next.isFirst && (wasHeld || !r.consumer.isBusy()) {
+			r.reporter.due.raise()
+		}
 	})
 }
 
@@ -94,7 +100,7 @@ func (r *Replica) clear() {
 func (r *Replica) publish(next *Snapshot) {
 	previous := r.snapshot.Swap(next)
 	if r.state == starting {
-		r.consumer.startStep(next.revision)
+		r.consumer.startStep(0, next.revision)
 		return
 	}
 	changes := next.Changes(previous)
@@ -102,7 +108,7 @@ func (r *Replica) publish(next *Snapshot) {
 		r.steps++
 	}
 	if slices.ContainsFunc(changes, r.consumer.uses) {
-		r.consumer.startStep(next.revision)
+		r.consumer.startStep(previous.revision, next.revision)
 	}
 }
 

@@ -2,6 +2,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -30,7 +31,8 @@ type call struct {
 	URLs                                         []string
 	Inherit                                      bool
 	Consumer                                     json.RawMessage
-	WaitForCurrentMs, TimeoutMs                  int64
+	WaitForCurrentMs                             *int64
+	TimeoutMs                                    int64
 	Value                                        any
 }
 
@@ -39,6 +41,7 @@ type handle struct {
 	ctx     context.Context
 	cancel  context.CancelFunc
 	opened  chan struct{}
+	resumed chan struct{}
 	replica *changewell.Replica
 
 	mu        sync.Mutex
@@ -57,11 +60,23 @@ func main() {
 		if input.Decode(&c) != nil || c.Call == "exit" {
 			return
 		}
+		if c.Call == "crash" {
+			panic("the adapter crashes")
+		}
 		if c.Call == "open" {
 			ctx, cancel := context.WithCancel(context.Background())
 			handles[c.Replica] = &handle{ctx: ctx, cancel: cancel, opened: make(chan struct{}), steps: []object{}}
+			handles[c.Replica].resumed = make(chan struct{})
+			defer handles[c.Replica].close()
 		}
 		go answer(handles[c.Replica], c)
+	}
+}
+
+func (h *handle) close() {
+	h.cancel()
+	if <-h.opened; h.replica != nil {
+		_ = h.replica.Close()
 	}
 }
 
@@ -123,7 +138,11 @@ func (h *handle) run(c call) (any, error) {
 		defer h.mu.Unlock()
 		return h.validated, nil
 	case "listen":
-		go h.listen(c.Fault)
+		started := make(chan struct{})
+		go h.listen(c.Fault, sync.OnceFunc(func() { close(started) }))
+		<-started
+	case "resume":
+		close(h.resumed)
 	case "confirm":
 		h.replica.Confirm(c.Revision)
 	case "reject":
@@ -144,7 +163,10 @@ func (h *handle) open(ctx context.Context, c call) (result any, err error) {
 	options := changewell.Options{
 		URLs: c.URLs, Tenant: c.Tenant, Folder: c.Folder, Inherit: c.Inherit, Rings: c.Rings,
 		TokenFile: c.TokenFile, CAFile: c.CA, CertFile: c.Cert, KeyFile: c.Key,
-		ClearOnForbidden: c.OnForbidden == "clear", WaitForCurrent: time.Duration(c.WaitForCurrentMs) * time.Millisecond,
+		ClearOnForbidden: c.OnForbidden == "clear",
+	}
+	if c.WaitForCurrentMs != nil {
+		options.WaitForCurrent = cmp.Or(time.Duration(*c.WaitForCurrentMs)*time.Millisecond, changewell.NoWait)
 	}
 	_ = json.Unmarshal(c.Consumer, &options.Consumer) // The parameter can be missing or false.
 	options.Consumer.Disabled = string(c.Consumer) == "false"
@@ -218,13 +240,31 @@ func (h *handle) waitForRecorder() {
 	}
 }
 
-func (h *handle) listen(fault string) {
-	defer func() { _ = recover() }()
-	for range h.replica.Watch(h.ctx) {
-		if fault == "throw" {
-			panic("this listener always fails")
+func (h *handle) listen(fault string, onStart func()) {
+	var last *changewell.Snapshot
+	defer func() {
+		if recover() == nil || fault != "throwOnBad" {
+			return
 		}
-		time.Sleep(5 * time.Second)
+		// A panic ends the loop, so the program starts a new one after the next change.
+		for h.ctx.Err() == nil && len(h.replica.Snapshot().Changes(last)) == 0 {
+			time.Sleep(10 * time.Millisecond)
+		}
+		go h.listen(fault, onStart)
+	}()
+	for last = range h.replica.Watch(h.ctx) {
+		onStart()
+		isBad := slices.ContainsFunc(last.Changes(nil), func(c changewell.Change) bool { return c.Value.Text == `"bad"` })
+		switch {
+		case fault == "throw":
+			panic("this listener always fails")
+		case fault == "throwOnBad" && isBad:
+			panic("cannot apply bad")
+		case fault == "hangOnBad" && isBad:
+			<-h.resumed
+		case fault == "block" || fault == "slow":
+			time.Sleep(5 * time.Second)
+		}
 	}
 }
 
