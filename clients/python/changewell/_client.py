@@ -38,6 +38,7 @@ class Client:
         self.is_reconnecting = False  # True after a pause of the follower, if the replica has a copy.
         self._certificates = certificates
         self._sockets: set[socket.socket] = set()
+        self._reporting: set[socket.socket] = set()  # Has the connection of an open report.
         self._is_closed = False
         # Links the streams to the reports, so that nodes notice when the process ends.
         self._consumer_id = secrets.token_hex(16)
@@ -66,6 +67,9 @@ class Client:
                 channel = connection.sock
                 closing.callback(connection.close)
                 closing.callback(self._sockets.discard, channel)
+                if body is not None:
+                    self._reporting.add(channel)
+                    stack.callback(self._reporting.discard, channel)
                 if self._is_closed:
                     raise ConnectionAbortedError("the replica was closed")
                 channel.settimeout(_HEADERS_SECONDS)
@@ -121,19 +125,28 @@ class Client:
     def close(self) -> None:
         """End the requests of all threads."""
         self._is_closed = True
-        for channel in self._sockets.copy():
-            with suppress(OSError):
-                # The method of SSLSocket would remove the TLS state, which another thread is using.
-                socket.socket.shutdown(channel, socket.SHUT_RDWR)
+        _shut_down(self._sockets)
+
+    def abort_report(self) -> None:
+        """End an open report, which may be waiting for a node that is frozen."""
+        _shut_down(self._reporting)
 
     def reset_after_fork(self) -> None:
         """Drop the inherited connections. A shutdown would also end them for the parent."""
         self.connecting = threading.Lock()
         self._consumer_id = secrets.token_hex(16)
         self._kept = {}
+        self._reporting = set()
         while self._sockets:
             with suppress(OSError):
                 os.close(self._sockets.pop().detach())
+
+
+def _shut_down(channels: set[socket.socket]) -> None:
+    for channel in channels.copy():
+        with suppress(OSError):
+            # The method of SSLSocket would remove the TLS state, which another thread is using.
+            socket.socket.shutdown(channel, socket.SHUT_RDWR)
 
 
 def from_document(document: Any) -> ChangewellError:

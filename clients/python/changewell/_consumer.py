@@ -8,6 +8,8 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, TypedDict
 
+from ._loops import Loops
+
 _LABEL = re.compile(r"[^\x00-\x1f\x7f-\x9f]{1,128}")
 
 
@@ -22,7 +24,7 @@ class Consumer:
     collections: Sequence[str] | None = None
     """Up to 32 collections that the program uses. Writers to others do not wait for it. Default: all."""
     manual: bool = False
-    """If true, a snapshot counts as applied only after `Replica.confirm`."""
+    """If true, a snapshot counts as applied only after `Replica.confirm`, and not after `watch`."""
 
     def __post_init__(self) -> None:
         if any(text is not None and not _LABEL.fullmatch(text) for text in (self.name, self.instance)):
@@ -53,9 +55,11 @@ class ConsumerState:
         self._step = 0  # The revision of the last snapshot that concerns the program.
         self._confirmed = 0
         self._rejected: Rejection | None = None
+        self.loops = Loops()
 
     def reset_after_fork(self) -> None:
         self._instance = self._new_instance()
+        self.loops.reset_after_fork()
 
     def _new_instance(self) -> str:
         # Two containers can have the same host name and the same process id.
@@ -65,10 +69,20 @@ class ConsumerState:
     def uses(self, collection: str) -> bool:
         return not self._options.collections or collection in self._options.collections
 
-    def start_step(self, revision: int) -> None:
+    def has_step_after(self, revision: int) -> bool:
+        return self._step > revision
+
+    def start_step(self, before: int, revision: int) -> None:
+        """Take the revisions of the copy before and after the step."""
+        applied = before if before < revision else 0
+        if self._rejected is not None:
+            applied = max(0, min(applied, self._rejected["revision"] - 1))
+        if not self._options.manual:
+            self.loops.hold(applied)
         # After a restore, earlier revisions belong to another history.
         if revision < self._step:
             self._confirmed = 0
+            self.loops.failure = None
         if revision < self._step or not self._options.manual:
             self._rejected = None
         self._step = revision
@@ -77,6 +91,8 @@ class ConsumerState:
         self._confirmed = max(self._confirmed, revision)
         if self._rejected is not None and revision >= self._rejected["revision"]:
             self._rejected = None
+        if self.loops.failure is not None and revision >= self.loops.failure.revision:
+            self.loops.failure = None
 
     def reject(self, revision: int, reason: str) -> None:
         self._confirmed = max(0, min(self._confirmed, revision - 1))
@@ -86,10 +102,16 @@ class ConsumerState:
         """Return a report for the revision of the copy, which also advances without a step."""
         if self._options.manual and self._confirmed < self._step:
             revision = self._confirmed
+        if (applied := self.loops.applied()) is not None:
+            revision = min(revision, max(applied, self._confirmed))
+        rejected, failure = self._rejected, self.loops.failure
+        if failure is not None and not self._options.manual:
+            revision = min(revision, failure.applied)
+            rejected = rejected or rejection_of(failure.revision, failure.reason)
         report: dict[str, Any] = {"name": self._name, "instance": self._instance, "revision": revision}
         if self._options.collections:
             report["collections"] = list(self._options.collections)
-        if self._rejected is not None:
-            report["revision"] = max(0, min(revision, self._rejected["revision"] - 1))
-            report["rejected"] = self._rejected
+        if rejected is not None:
+            report["revision"] = max(0, min(revision, rejected["revision"] - 1))
+            report["rejected"] = rejected
         return report

@@ -16,7 +16,6 @@ from ._target import Target
 _RELOAD_CODES = ("HISTORY_GONE", "REVISION_LOST", "RIGHTS_CHANGED", "INHERITANCE_CHANGED")
 _RETRY_SECONDS_MAX = 30
 _DENIED_RETRY_SECONDS_MAX = 300  # A denial usually remains until an administrator acts.
-_LAST_CHANCE_SECONDS = 6  # A consumer without a stream is silent after eight seconds.
 
 
 class Follower:
@@ -27,8 +26,7 @@ class Follower:
         self._target = target
         self._state = state
         self._reload_code: str | None = None  # The error after which the copy must be replaced.
-        self._pause_seconds_max = 1
-        self._outage_seconds = 0.0
+        self._failed_at: float | None = None  # The first error since the last working connection.
         self._has_connected = False
 
     def run(self) -> None:
@@ -37,7 +35,6 @@ class Follower:
             if self._state.closed.is_set():
                 return
             token, confirmed_at = self._client.token.peek(), self._state.snapshot.confirmed_at
-            start = time.monotonic()
             try:
                 self._connect()
             except Exception as error:
@@ -52,25 +49,20 @@ class Follower:
                 continue
             if problem.code in _RELOAD_CODES:
                 self._reload_code = problem.code
-            if self._outage_seconds > 0:
-                self._outage_seconds += time.monotonic() - start
+            if self._failed_at is None:
+                self._failed_at = time.monotonic()
             self._state.disconnect(problem)
             self._client.use_next_node()
             # The program may wait for the first connection, so the other URLs and a reload follow at once.
             if self._has_connected or attempts >= len(self._client.nodes) + bool(self._reload_code):
                 self._client.is_reconnecting = has_copy(self._state.snapshot)
-                self._pause(problem, token)
+                self._state.note_outage()
+                self._pause(problem, token, time.monotonic() - self._failed_at)
 
-    def _pause(self, problem: ChangewellError, token: str) -> None:
+    def _pause(self, problem: ChangewellError, token: str, outage_seconds: float) -> None:
         """Wait for a random time, so that replicas do not reconnect together."""
-        limit = _DENIED_RETRY_SECONDS_MAX if is_denial(problem) else _RETRY_SECONDS_MAX
-        limit = min(limit, self._pause_seconds_max)
-        self._pause_seconds_max = 2 * limit
-        seconds = random.SystemRandom().uniform(0, limit)
-        if self._outage_seconds < _LAST_CHANCE_SECONDS:
-            seconds = min(seconds, _LAST_CHANCE_SECONDS - self._outage_seconds + seconds % 1)
+        seconds = random.SystemRandom().uniform(0, pause_limit(outage_seconds, problem))
         seconds += problem.retry_after_seconds
-        self._outage_seconds += seconds
         while seconds > 0 and not self._state.closed.wait(min(seconds, 1)):
             if is_denial(problem) and self._client.token.peek() != token:
                 return
@@ -129,8 +121,9 @@ class Follower:
             message = f"The node is at revision {revision}, but the copy is at revision {known.revision}"
             raise ChangewellError("REVISION_AHEAD", message)
         self._reload_code = None
-        self._pause_seconds_max = 1
-        self._outage_seconds = 0
+        self._failed_at = None
+        if self._has_connected:
+            self._client.abort_report()
         self._has_connected = True
         self._state.advance(end._replace(is_first=True, is_reload=base.revision == 0))
         return end.snapshot
@@ -149,6 +142,15 @@ class Follower:
         except ChangewellError as problem:
             _check_cluster(problem.cluster_id, base)
             raise
+
+
+def pause_limit(outage_seconds: float, problem: ChangewellError) -> float:
+    """Return a quarter of the outage so far, and at least a second.
+
+    A replica then returns soon after a short outage, and rarely connects during a long one.
+    """
+    limit = _DENIED_RETRY_SECONDS_MAX if is_denial(problem) else _RETRY_SECONDS_MAX
+    return min(max(1, outage_seconds / 4), limit)
 
 
 def _same_cluster(cluster_id: str, snapshot: Snapshot) -> bool:

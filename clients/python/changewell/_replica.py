@@ -8,20 +8,25 @@ from collections.abc import AsyncIterator, Callable, Iterator, Sequence
 from contextlib import ExitStack
 from functools import partial
 from pathlib import Path
+from typing import Any
 from weakref import WeakSet
 
+from . import _hooks
 from ._client import Client
 from ._consumer import Consumer, ConsumerState
 from ._credentials import Certificates, StrPath, Token
-from ._error import ChangewellError, is_denial
+from ._error import ChangewellError, is_denial, log
 from ._file import CopyFile
 from ._follower import Follower
+from ._loops import Loop
 from ._reporter import Reporter
 from ._snapshot import Snapshot
 from ._state import State, Status
 from ._target import Target
 
 _DEFAULT_CONSUMER = Consumer()
+# Without this wait, a bad value on disk could end each start of a program before the undo arrives.
+_WAIT_FOR_CURRENT_SECONDS = 2
 _STOP_REPORT_SECONDS = 0.5
 _FAIL_REPORT_SECONDS = 3  # A writer may be waiting for this report.
 
@@ -39,6 +44,7 @@ class Replica:
             consumer, or else the host name, picks a ring or the tenant. Implies `inherit`.
         folder: Holds the copy on disk. Several processes and tenants can share it.
         wait_for_current: The time that `open` waits for a node if there is a copy on disk.
+            Default: 2 seconds, or until each URL has failed once.
         timeout: The time that `open` waits for the first copy.
         clear_on_forbidden: Deletes the copy when a node denies access with status 403.
         validate: Checks each new state before the program or the disk sees it. If it raises an
@@ -65,7 +71,7 @@ class Replica:
         inherit: bool = False,
         rings: str | None = None,
         folder: StrPath | None = None,
-        wait_for_current: float = 0,
+        wait_for_current: float | None = None,
         timeout: float = 30,
         clear_on_forbidden: bool = False,
         validate: Callable[[Snapshot], object] | None = None,
@@ -90,11 +96,12 @@ class Replica:
             consumer=ConsumerState(identity),
         )
         self._file = CopyFile(Path(folder).absolute(), self.ring or tenant, self._state) if folder else None
-        self._wait_for_current = min(wait_for_current, timeout)
+        self._wait_for_current = wait_for_current
         self._timeout = timeout
         self._is_consumer = bool(consumer)
         self._reporter: threading.Thread | None = None
         self._is_started = self._has_opened = False
+        self._hooks = _hooks.Hooks(self._end_with_process, self._state.fail_loops)
         self._pid = os.getpid()
         _replicas.add(self)
 
@@ -114,6 +121,9 @@ class Replica:
             self._close(has_failed=self._state.held is not None)
             raise
         self._has_opened = True
+        with self._state.lock:
+            if self._is_consumer and not self._state.left.is_set():
+                _hooks.add(self._hooks)
         if self._file is not None:
             # A short program can end before a thread has written the file.
             self._file.save()
@@ -137,9 +147,14 @@ class Replica:
         def is_refused() -> bool:
             return state.problem is not None and (state.held is not None or is_denial(state.problem))
 
+        def is_settled() -> bool:
+            is_outage = first_name != "starting" and seconds is None and state.have_all_urls_failed
+            return state.name != first_name or is_refused() or is_outage
+
+        seconds = self._wait_for_current
+        limit = min(self._timeout, _WAIT_FOR_CURRENT_SECONDS if seconds is None else seconds)
         with state.lock:
-            timeout = self._timeout if first_name == "starting" else self._wait_for_current
-            state.wait(lambda: state.name != first_name or is_refused(), timeout)
+            state.wait(is_settled, self._timeout if first_name == "starting" else limit)
             self._check_not_closed()
             if state.name != "starting":
                 return
@@ -182,26 +197,47 @@ class Replica:
         """Yield the current snapshot, and then the newest one whenever a value has changed.
 
         A slow loop skips snapshots, and delays nothing else. The loop ends when the replica closes.
+
+        The replica confirms a snapshot when the body of the loop has finished it. If an exception of the
+        body ends the thread, the replica reports a rejection until the body of a new loop succeeds.
         """
         seen = -1
-        while self._has_step_after(seen):
-            seen, snapshot = self._newest_step()
-            yield snapshot
-            self._state.wait(partial(self._has_step_after, seen))
+        with self._state.loop(threading.current_thread()) as loop:
+            while self._has_step_after(seen):
+                seen, snapshot = self._newest_step(loop)
+                yield snapshot
+                self._state.finish_body(loop)
+                self._state.wait(partial(self._has_step_after, seen))
 
     async def awatch(self) -> AsyncIterator[Snapshot]:
-        """Like `watch`, for asyncio."""
+        """Like `watch`, for asyncio. An exception that ends the task causes the rejection."""
         seen = -1
-        while self._has_step_after(seen):
-            seen, snapshot = self._newest_step()
-            yield snapshot
-            await self._state.wait_async(partial(self._has_step_after, seen))
+        task = asyncio.current_task()
+        if task is not None:
+            task.remove_done_callback(self._check_task)
+            task.add_done_callback(self._check_task)
+        with self._state.loop(task or threading.current_thread()) as loop:
+            while self._has_step_after(seen):
+                seen, snapshot = self._newest_step(loop)
+                yield snapshot
+                self._state.finish_body(loop)
+                await self._state.wait_async(partial(self._has_step_after, seen))
+
+    def _check_task(self, task: asyncio.Task[Any]) -> None:
+        with self._state.lock:
+            is_in_body = self._state.consumer.loops.is_in_body(task)
+        error = task.exception() if is_in_body and not task.cancelled() else None
+        if error is not None:
+            # After the call of `exception`, asyncio no longer logs an error that nothing awaits.
+            log.warning("a task that watches %s has failed", self._state.tenant, exc_info=error)
+            self._state.fail_loops(task, error)
 
     def _has_step_after(self, seen: int) -> bool:
         return self._state.steps > seen
 
-    def _newest_step(self) -> tuple[int, Snapshot]:
+    def _newest_step(self, loop: Loop) -> tuple[int, Snapshot]:
         with self._state.lock:
+            loop.revision = self.snapshot.revision
             return self._state.steps, self.snapshot
 
     def reached(self, revision: int, timeout: float | None = None) -> Snapshot:
@@ -254,12 +290,24 @@ class Replica:
         await asyncio.to_thread(self.close)
 
     def _close(self, *, has_failed: bool) -> None:
-        self._state.close(has_failed=has_failed)
+        if self._pid != os.getpid():
+            return  # After a fork without handlers, the connections belong to the parent.
+        # Programs register `close` with atexit, which also runs after a crash.
+        self._state.close(has_failed=has_failed, is_crash=not has_failed and _hooks.has_crashed())
+        _hooks.remove(self._hooks)
         if self._reporter is not None:
             self._reporter.join(_FAIL_REPORT_SECONDS if has_failed else _STOP_REPORT_SECONDS)
         self._client.close()
         if self._file is not None and self._has_opened:
             self._file.save()
+
+    def _end_with_process(self, is_crash: bool) -> None:
+        """Say goodbye. The replica stays open, because other threads and exit handlers can still use it."""
+        if self._pid != os.getpid():
+            return
+        self._state.leave(is_crash=is_crash)
+        if self._reporter is not None and not is_crash:
+            self._reporter.join(_STOP_REPORT_SECONDS)
 
     def _check_not_closed(self) -> None:
         if self._state.name == "closed":
@@ -269,7 +317,7 @@ class Replica:
         return self if self._has_opened else self.open()
 
     def __exit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
-        if isinstance(error, Exception) or (isinstance(error, SystemExit) and error.code):
+        if _hooks.is_failure(error):
             # The message of an unexpected error could contain a secret.
             self.fail(self.snapshot.revision, f"the program has ended with {type(error).__name__}")
         else:
@@ -321,6 +369,7 @@ def _before_fork() -> None:
 
 
 def _after_fork_in_child() -> None:
+    _hooks.reset_after_fork()
     for replica in list(_replicas):
         replica._restart_after_fork()
 

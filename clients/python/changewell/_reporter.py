@@ -21,16 +21,20 @@ class Reporter:
 
     def run(self) -> None:
         state = self._state
-        while not state.closed.is_set():
+        while not state.left.is_set():
             # Reports that arrive together, at a full second, cost a node less.
             state.report_due.wait(self._interval_seconds - time.time() % 1)
             state.report_due.clear()
+            if state.report_now.is_set():
+                state.report_now.clear()
+                self._pause_seconds = _GAP_SECONDS
+            is_temporary = state.has_leaving_loop()
             report = state.report()
-            if report is None or state.closed.is_set():
+            if report is None or state.left.is_set():
                 continue
-            if not self._send(report):
+            if not self._send(report) or is_temporary:
                 state.report_due.set()
-            state.closed.wait(self._pause_seconds if self._is_supported else _UNSUPPORTED_SECONDS)
+            state.report_now.wait(self._pause_seconds if self._is_supported else _UNSUPPORTED_SECONDS)
         if state.last_report is not None and self._is_supported:
             self._send_last(state.last_report)
         self._client.close_kept("POST")

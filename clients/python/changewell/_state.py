@@ -9,6 +9,7 @@ from typing import Any, Literal, NamedTuple
 from ._consumer import ConsumerState, Rejection, rejection_of
 from ._error import ChangewellError, is_denial, log
 from ._feed import Progress
+from ._loops import Loop, Owner
 from ._sealed import Decrypt
 from ._snapshot import Snapshot
 
@@ -59,12 +60,15 @@ class State:
         self.problem: ChangewellError | None = None
         self.held: Held | None = None
         self.last_report: Report | None = None
+        self.have_all_urls_failed = False
         self._create_locks()
 
     def _create_locks(self) -> None:
         self.lock = threading.Condition()
         self.closed = threading.Event()
+        self.left = threading.Event()  # The reporter sends `last_report` and ends.
         self.report_due = threading.Event()
+        self.report_now = threading.Event()  # Ends the pause after a report.
         self.save_due = threading.Event()
         self._tasks: dict[asyncio.Event, asyncio.AbstractEventLoop] = {}
 
@@ -72,7 +76,7 @@ class State:
         """Replace the locks, which threads of the parent may hold."""
         self._create_locks()
         self.consumer.reset_after_fork()
-        self.held = None
+        self.held = self.last_report = None
         if self.name == "current":
             self.name = "stale"
 
@@ -89,6 +93,7 @@ class State:
         is_new = progress.is_edited or progress.is_reload
         if self.held is not None and not is_new and not progress.is_first:
             return
+        was_held = self.held is not None
         reason = self._reason_against(progress.snapshot) if is_new else None
         if reason is None:
             self._publish(progress.snapshot, "current", None)
@@ -96,8 +101,44 @@ class State:
             self._hold(progress, reason)
         if is_new:
             self.save_due.set()
-        if progress.has_write or progress.is_first:
+        with self.lock:
+            # A report before the loops have finished would only delay the confirmation.
+            is_early = self.consumer.loops.applied() is not None and reason is None and not was_held
+        if progress.is_first:
+            self.report_now.set()
+        if progress.is_first or (progress.has_write and not is_early):
             self.report_due.set()
+
+    def note_outage(self) -> None:
+        with self._update():
+            self.have_all_urls_failed = True
+
+    @contextmanager
+    def loop(self, owner: Owner) -> Iterator[Loop]:
+        with self.lock:
+            loop = self.consumer.loops.start(owner)
+        try:
+            yield loop
+        finally:
+            with self.lock:
+                self.consumer.loops.leave(loop)
+                if loop.applied is not None:
+                    self.report_due.set()
+
+    def finish_body(self, loop: Loop) -> None:
+        with self.lock:
+            has_next_step = self.consumer.has_step_after(loop.revision or 0)
+            if self.consumer.loops.finish_body(loop, has_next_step=has_next_step):
+                self.report_due.set()
+
+    def fail_loops(self, owner: Owner | None, error: BaseException) -> None:
+        with self.lock:
+            if self.consumer.loops.fail(owner, error) is not None:
+                self.report_due.set()
+
+    def has_leaving_loop(self) -> bool:
+        with self.lock:
+            return self.consumer.loops.is_leaving()
 
     def disconnect(self, problem: ChangewellError, *, is_gone: bool = False) -> None:
         """Forget a rejected state, because the next connection starts from the accepted one."""
@@ -107,15 +148,22 @@ class State:
         if must_clear:
             self.save_due.set()
 
-    def close(self, *, has_failed: bool) -> None:
-        with self._update():
-            if self.name == "closed":
+    def leave(self, *, has_failed: bool = False, is_crash: bool = False) -> None:
+        """End the reports. A crash sends no goodbye, so that nodes see a lost process."""
+        with self.lock:
+            if self.left.is_set():
                 return
-            self.last_report = self.report()
+            self.last_report = None if is_crash else self.report()
             if self.last_report is not None and has_failed:
                 self.last_report.body["failed"] = True
+            for event in (self.left, self.report_due, self.report_now):
+                event.set()
+
+    def close(self, *, has_failed: bool, is_crash: bool = False) -> None:
+        with self._update():
+            self.leave(has_failed=has_failed, is_crash=is_crash)
             self.name = "closed"
-        for event in (self.closed, self.report_due, self.save_due):
+        for event in (self.closed, self.save_due):
             event.set()
 
     def report(self) -> Report | None:
@@ -177,7 +225,7 @@ class State:
             if self.name == "closed":
                 return
             if is_first or any(map(self.consumer.uses, changed)):
-                self.consumer.start_step(snapshot.revision)
+                self.consumer.start_step(self.snapshot.revision, snapshot.revision)
             self.snapshot, self.name, self.problem, self.held = snapshot, name, problem, held
             if changed:
                 self.steps += 1

@@ -24,13 +24,14 @@ class Handle:
         self._reject_text = call.get("rejectText")
         self._validated: list[int] = []
         self._steps: list[object] = []
+        self._resumed = threading.Event()
         self._replica = Replica(
             call["urls"],
             call["tenant"],
             inherit=call.get("inherit", False),
             rings=call.get("rings"),
             folder=call.get("folder"),
-            wait_for_current=call.get("waitForCurrentMs", 0) / 1000,
+            wait_for_current=call["waitForCurrentMs"] / 1000 if "waitForCurrentMs" in call else None,
             timeout=call["timeoutMs"] / 1000,
             clear_on_forbidden=call.get("onForbidden") == "clear",
             validate=self._validate if self._reject_text else None,
@@ -103,13 +104,33 @@ class Handle:
         return [self._steps.pop(0) for _ in range(len(self._steps))]
 
     def listen(self, call: Call) -> None:
+        fault, started = call["fault"], threading.Event()
+
         def run() -> None:
-            for _ in self._replica.watch():
-                if call["fault"] == "throw":
+            for snapshot in self._replica.watch():
+                started.set()
+                is_bad = any(each and each.text == '"bad"' for _, _, each in snapshot.changes(Snapshot()))
+                if fault == "throw":
                     raise RuntimeError("This listener always fails")
-                time.sleep(5)
+                if fault == "throwOnBad" and is_bad:
+                    threading.Thread(target=run_after, args=(snapshot,), daemon=True).start()
+                    raise RuntimeError("cannot apply bad")
+                if fault == "hangOnBad" and is_bad:
+                    self._resumed.wait()
+                if fault in ("block", "slow"):
+                    time.sleep(5)
+
+        def run_after(failed: Snapshot) -> None:
+            """An exception ends the loop, so the program starts a new one after the next change."""
+            while not self._replica.snapshot.changes(failed):
+                time.sleep(0.01)
+            run()
 
         threading.Thread(target=run, daemon=True).start()
+        started.wait()
+
+    def resume(self, call: Call) -> None:
+        self._resumed.set()
 
     def mutate(self, call: Call) -> object:
         before = json.dumps(self.get(call))
@@ -192,6 +213,9 @@ def main() -> None:
     for call in map(json.loads, sys.stdin.buffer):
         if call["call"] == "exit":
             break
+        if call["call"] == "crash":
+            output.acquire()
+            raise RuntimeError("The adapter crashes")
         handle = handles.setdefault(call["replica"], Handle())
         threading.Thread(target=answer, args=(handle, call, output), daemon=True).start()
     # Python aborts if a thread is writing to standard output at the exit.

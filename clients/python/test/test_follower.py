@@ -1,15 +1,10 @@
 import unittest
-from unittest.mock import Mock
 
 from changewell import ChangewellError
-from changewell._follower import Follower
+from changewell._follower import pause_limit
 
 
 class PauseTest(unittest.TestCase):
-    def test_makes_one_attempt_just_before_the_consumer_is_silent(self) -> None:
-        for _ in range(100):
-            waits: list[float] = []
-            follower = Follower(Mock(), Mock(), Mock(closed=Mock(wait=waits.append)))
-            while sum(waits) < 6:
-                follower._pause(ChangewellError("UNREACHABLE", ""), "")
-            self.assertLessEqual(sum(waits), 7)
+    def test_pauses_grow_with_the_outage(self) -> None:
+        limits = [pause_limit(seconds, ChangewellError("UNREACHABLE", "")) for seconds in (0, 10, 60, 3600)]
+        self.assertEqual(limits, [1, 2.5, 15, 30])

@@ -4,9 +4,12 @@ import asyncio
 import json
 import os
 import socket
+import subprocess
 import sys
 import threading
+import time
 import unittest
+from collections.abc import Callable
 from typing import Any
 from urllib.request import Request, urlopen
 
@@ -29,7 +32,38 @@ def put(key: str, data: object) -> int:
     return int(call("PUT", f"/collections/settings/keys/{key}", {"data": data})["revision"])
 
 
+def consumers(name: str) -> list[Any]:
+    return [each for each in call("GET", "/consumers")["consumers"] if each["name"] == name]
+
+
+def wait_for(condition: Callable[[], object]) -> None:
+    deadline = time.monotonic() + 60
+    while not condition():
+        if time.monotonic() > deadline:
+            raise TimeoutError("The condition is still false.")
+        time.sleep(0.02)
+
+
 class AsyncioTest(unittest.IsolatedAsyncioTestCase):
+    async def test_rejects_a_snapshot_whose_exception_ends_the_task(self) -> None:
+        started = asyncio.Event()
+
+        async def follow() -> None:
+            async for snapshot in replica.awatch():
+                started.set()
+                if snapshot.get("settings", "task") == "bad":
+                    raise ValueError("cannot apply")
+
+        async with Replica(URL, "acme", consumer=Consumer("task")) as replica:
+            with self.assertLogs("changewell"):
+                task = asyncio.create_task(follow())
+                await started.wait()
+                revision = await asyncio.to_thread(put, "task", "bad")
+                await asyncio.wait([task])
+            await asyncio.to_thread(wait_for, lambda: any("rejected" in each for each in consumers("task")))
+        reason = "A listener failed: ValueError: cannot apply"
+        self.assertEqual(consumers("task")[0]["rejected"], {"revision": revision, "reason": reason})
+
     async def test_wakes_many_tasks_and_ends_them_at_close(self) -> None:
         async def last_value() -> object:
             return [snapshot.get("settings", "n") async for snapshot in replica.awatch()][-1]
@@ -72,6 +106,50 @@ class ReplicaTest(unittest.TestCase):
             put("n", "after")
             self.assertEqual(os.waitpid(pid, 0)[1], 0)
             replica.reached(put("n", "last"), 60)
+
+    def test_confirms_a_snapshot_after_a_break(self) -> None:
+        with Replica(URL, "acme", consumer=Consumer("break")) as replica:
+            revision = 0
+            for _ in replica.watch():
+                if revision > 0:
+                    break
+                revision = put("break", 1)
+            wait_for(lambda: any(each["revision"] >= revision for each in consumers("break")))
+
+    def test_close_restores_the_hook_for_threads(self) -> None:
+        earlier = threading.excepthook
+        with Replica(URL, "acme"), Replica(URL, "acme"):
+            self.assertIsNot(threading.excepthook, earlier)
+        self.assertIs(threading.excepthook, earlier)
+
+    def test_a_child_says_goodbye_only_for_itself(self) -> None:
+        starts = {
+            "fork": "(pid := os.fork()) or sys.exit(work()); os.waitpid(pid, 0)",
+            "multiprocessing": "(child := context.Process(target=work)).start(); child.join()",
+            "lost": "(child := context.Process(target=lambda: work() or 1 / 0)).start(); child.join()",
+        }
+        for name, start in starts.items():
+            program = f"""
+import multiprocessing, os, sys
+from changewell import Consumer, Replica
+context = multiprocessing.get_context("fork")
+replica = Replica({URL!r}, "acme", consumer=Consumer({name!r}, "parent")).open()
+def work(): os.read(0, 1)
+{start}
+print(flush=True)
+os.read(0, 1)
+"""
+            pipe = subprocess.PIPE
+            with subprocess.Popen([sys.executable, "-c", program], stdin=pipe, stdout=pipe) as parent:
+                assert parent.stdin is not None and parent.stdout is not None
+                wait_for(lambda: len(consumers(name)) == 2)  # noqa: B023
+                os.write(parent.stdin.fileno(), b".")
+                parent.stdout.readline()
+                # Later versions handle the exception before they run the finalizers.
+                lost = int(name == "lost" and sys.version_info < (3, 12, 4))
+                wait_for(lambda: len(consumers(name)) == 1 + lost)  # noqa: B023
+                self.assertIn("parent", [each["instance"] for each in consumers(name)])
+            wait_for(lambda: len(consumers(name)) == lost)  # noqa: B023
 
     def test_close_ends_all_threads(self) -> None:
         with Replica(URL, "acme") as replica:
