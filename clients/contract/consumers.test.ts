@@ -1,15 +1,15 @@
 import type { Socket } from 'node:net'
 import { hostname } from 'node:os'
 import { json } from 'node:stream/consumers'
-import type { Test } from 'tap'
 import type { Consumer } from '../../model/consumer.ts'
 import { matches } from '../../test/support/matches.ts'
 import { tempDir } from '../../test/support/temp-dir.ts'
 import { waitFor } from '../../test/support/wait-for.ts'
 import { Adapter } from './adapter.ts'
 import { startSharedNode, testClients } from './case.ts'
-import { FaultProxy, hangUp, problem, respond, silence, type Fault } from './fault-proxy.ts'
+import { FaultProxy, hangUp, problem, respond, silence } from './fault-proxy.ts'
 import { relay } from './relay.ts'
+import { collectReports, interceptReports } from './reports.ts'
 import { Tenant } from './tenant.ts'
 
 const node = await startSharedNode()
@@ -26,24 +26,6 @@ async function reported (tenant: Tenant, condition: (consumer: Consumer) => bool
     return consumers.length === 1 && condition(consumers[0]!)
   }, String(condition))
   return consumers[0]!
-}
-
-/** Opens a proxy that handles reports itself. */
-async function interceptReports (t: Test, fault: Fault): Promise<FaultProxy> {
-  const proxy = await FaultProxy.open(t, node.url)
-  proxy.seesReports = true
-  proxy.fault = (exchange) => exchange.request.url!.endsWith('/consumers') ? fault(exchange) : proxy.forward(exchange)
-  return proxy
-}
-
-/** Opens a proxy that collects reports, and asks for the next one after the given time. */
-async function collectReports (t: Test, reportSeconds: number): Promise<{ proxy: FaultProxy, reports: any[] }> {
-  const reports: unknown[] = []
-  const proxy = await interceptReports(t, async (exchange) => {
-    reports.push(await json(exchange.request))
-    respond(200, JSON.stringify({ reportSeconds }))(exchange)
-  })
-  return { proxy, reports }
 }
 
 testClients('is listed as a consumer by default, until it closes', async (t, adapter) => {
@@ -64,7 +46,7 @@ testClients('is listed as a consumer by default, until it closes', async (t, ada
 testClients('falls silent when it is killed, but not when a proxy cuts its stream', async (t, adapter, language) => {
   const tenant = await Tenant.create(node)
   // With this interval, only the streams can show the difference.
-  const proxy = await interceptReports(t, async (exchange) => {
+  const proxy = await interceptReports(t, node.url, async (exchange) => {
     const { url, headers } = exchange.request
     const report = { ...await json(exchange.request) as object, intervalSeconds: 3600 }
     const { text } = await node.post(url!, report, { 'changewell-consumer': String(headers['changewell-consumer']) })
@@ -112,7 +94,7 @@ testClients('opens no third connection to a slow node', async (t, adapter) => {
 testClients('keeps a connection for its reports, and replaces it when it closes', async (t, adapter) => {
   const tenant = await Tenant.create(node)
   const sockets: Socket[] = []
-  const proxy = await interceptReports(t, async (exchange) => {
+  const proxy = await interceptReports(t, node.url, async (exchange) => {
     const { socket } = exchange.request
     await json(exchange.request)
     respond(200, '{"reportSeconds":1}')(exchange)
@@ -126,7 +108,7 @@ testClients('keeps a connection for its reports, and replaces it when it closes'
 
 testClients('reports after each write and each reconnection, but combines frequent writes', async (t, adapter) => {
   const tenant = await Tenant.create(node)
-  const { proxy, reports } = await collectReports(t, 3600)
+  const { proxy, reports } = await collectReports(t, node.url, 3600)
   const consumer = { name: 'checkout', instance: 'web "1"', collections: ['settings'] }
   const startedAt = performance.now()
   const replica = await adapter.open(t, { urls: [proxy.url], tenant: tenant.name, inherit: true, consumer })
@@ -147,7 +129,7 @@ testClients('reports after each write and each reconnection, but combines freque
 
 testClients('repeats its report in the interval that the node requests', async (t, adapter) => {
   const tenant = await Tenant.create(node)
-  const { proxy, reports } = await collectReports(t, 1)
+  const { proxy, reports } = await collectReports(t, node.url, 1)
   await adapter.open(t, { urls: [proxy.url], tenant: tenant.name })
   await t.resolves(waitFor(() => reports.length >= 3, 'three reports'))
 })
@@ -179,7 +161,7 @@ testClients('stays listed as failed after it has closed', async (t, adapter) => 
 testClients('reports a failure as a rejection to a node that does not know failures', async (t, adapter) => {
   const tenant = await Tenant.create(node)
   const accepted: any[] = []
-  const proxy = await interceptReports(t, async (exchange) => {
+  const proxy = await interceptReports(t, node.url, async (exchange) => {
     const report: any = await json(exchange.request)
     if ('failed' in report) return problem(400, 'INVALID_FIELD', node.app.database.clusterId!)(exchange)
     accepted.push(report)
@@ -233,7 +215,7 @@ testClients('is not disturbed by failed reports, and repeats them', async (t, ad
   const faults = [hangUp, respond(200, '<html>'), problem(403, 'FORBIDDEN', node.app.database.clusterId!)]
   await Promise.all(faults.map(async (fault) => {
     let reports = 0
-    const proxy = await interceptReports(t, (exchange) => {
+    const proxy = await interceptReports(t, node.url, (exchange) => {
       reports++
       fault(exchange)
     })
@@ -248,7 +230,7 @@ testClients('closes and exits while a node does not answer a report', async (t, 
   const tenant = await Tenant.create(node)
   const adapter = Adapter.start(t, language)
   let reports = 0
-  const proxy = await interceptReports(t, (exchange) => {
+  const proxy = await interceptReports(t, node.url, (exchange) => {
     reports++
     silence(exchange)
   })
@@ -260,3 +242,41 @@ testClients('closes and exits while a node does not answer a report', async (t, 
   await adapter.ended
   t.strictSame([adapter.process.exitCode, reports], [0, 2], 'the client has not waited for the timeout of a request')
 })
+
+for (const [name, fault] of Object.entries({ fails: respond(503, '', { 'retry-after': '300' }), hangs: silence })) {
+  testClients(`reports at once after a reconnection, although its last report ${name}`, async (t, adapter) => {
+    const tenant = await Tenant.create(node)
+    const sockets: Socket[] = []
+    const proxy = await interceptReports(t, node.url, (exchange) => {
+      sockets.push(exchange.request.socket)
+      fault(exchange)
+    })
+    const { fault: intercept } = proxy
+    let stream: Socket | undefined
+    proxy.fault = (exchange) => {
+      if (exchange.request.url!.startsWith('/changes?')) stream = exchange.request.socket
+      intercept!(exchange)
+    }
+    const replica = await adapter.open(t, { urls: [proxy.url], tenant: tenant.name })
+    await waitFor(() => sockets.length > 0 && stream !== undefined, 'a report and a stream')
+    // Before the response has started, a client would only repeat the request.
+    await replica.reached(await tenant.put('key', 1))
+    stream!.destroy()
+    // A report times out after 20 seconds.
+    await t.resolves(waitFor(() => sockets.length > 1, 'the next report', 18))
+  })
+}
+
+for (const [ending, stopped] of [['exit', true], ['crash', undefined]] as const) {
+  testClients(`says goodbye without close() only at a normal end: ${ending}`, async (t, _adapter, language) => {
+    const tenant = await Tenant.create(node)
+    const adapter = Adapter.start(t, language)
+    const { proxy, reports } = await collectReports(t, node.url)
+    await adapter.open(t, { urls: [proxy.url], tenant: tenant.name })
+    await waitFor(() => reports.length > 0, 'a report')
+    void adapter.call(ending).catch(() => {})
+    await adapter.ended
+    t.equal(adapter.process.exitCode === 0, ending === 'exit')
+    t.strictSame([reports.at(-1).stopped, reports.at(-1).failed], [stopped, undefined])
+  })
+}

@@ -1,6 +1,6 @@
 import type { Test } from 'tap'
 import { tempDir } from '../../test/support/temp-dir.ts'
-import type { Adapter } from './adapter.ts'
+import { Adapter } from './adapter.ts'
 import { startSharedNode, testClients } from './case.ts'
 import { FaultProxy, hangUp, problem, respond, silence } from './fault-proxy.ts'
 import type { OpenOptions } from './replica.ts'
@@ -31,6 +31,36 @@ async function open (t: Test, adapter: Adapter, options: OpenOptions): Promise<[
 testClients('opens with the new data if it waits for `current`', async (t, adapter) => {
   const { options } = await outdatedCopy(t, adapter)
   t.strictSame(await open(t, adapter, options), ['current', 2])
+})
+
+testClients('waits for `current` by default, but not with the time 0', async (t, adapter) => {
+  const { proxy, options: { waitForCurrentMs, ...options } } = await outdatedCopy(t, adapter)
+  proxy.fault = (exchange) => { setTimeout(() => proxy.forward(exchange), 100) }
+  t.strictSame(await open(t, adapter, options), ['current', 2])
+  proxy.fault = silence
+  t.strictSame(await open(t, adapter, { ...options, waitForCurrentMs: 0 }), ['stale', 2])
+  t.strictSame(await open(t, adapter, options), ['stale', 2], 'the default wait ends')
+})
+
+testClients('ends the default wait when each URL has failed', async (t, adapter) => {
+  const { proxy, options: { waitForCurrentMs, ...options } } = await outdatedCopy(t, adapter)
+  // A longer wait would see the second attempt, which follows within a second.
+  const replica = adapter.replica(t)
+  proxy.fault = (exchange) => {
+    proxy.fault = (next) => { setTimeout(() => proxy.forward(next), 500) }
+    respond(503)(exchange)
+  }
+  t.equal((await replica.open(options)).state, 'stale')
+})
+
+testClients('keeps the new data if the program crashes right after the open', async (t, adapter, language) => {
+  const { proxy, options } = await outdatedCopy(t, adapter)
+  const doomed = Adapter.start(t, language)
+  await doomed.open(t, options)
+  void doomed.call('crash').catch(() => {})
+  await doomed.ended
+  proxy.fault = hangUp
+  t.strictSame(await open(t, adapter, { ...options, waitForCurrentMs: 0 }), ['stale', 2])
 })
 
 testClients('reaches the only working URL while it waits for `current`', async (t, adapter) => {

@@ -1,0 +1,26 @@
+import { text } from 'node:stream/consumers'
+import type { Test } from 'tap'
+import { FaultProxy, respond, type Fault } from './fault-proxy.ts'
+
+/** Opens a proxy that handles reports itself. */
+export async function interceptReports (t: Test, url: string, fault: Fault): Promise<FaultProxy> {
+  const proxy = await FaultProxy.open(t, url)
+  proxy.seesReports = true
+  proxy.fault = (exchange) => exchange.request.url!.endsWith('/consumers') ? fault(exchange) : proxy.forward(exchange)
+  return proxy
+}
+
+/** Opens a proxy that collects reports, and asks for the next one after the given time. */
+export async function collectReports (
+  t: Test, url: string, reportSeconds = 3600
+): Promise<{ proxy: FaultProxy, reports: any[] }> {
+  const reports: unknown[] = []
+  const proxy = await interceptReports(t, url, async (exchange) => {
+    // A client can abort its report.
+    const body = await text(exchange.request).catch(() => null)
+    if (body === null) return
+    reports.push(JSON.parse(body))
+    respond(200, JSON.stringify({ reportSeconds }))(exchange)
+  })
+  return { proxy, reports }
+}
