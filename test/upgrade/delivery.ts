@@ -25,7 +25,6 @@ class OldDelivery {
   readonly #old: string
   readonly #folder: string
   readonly #libraries: Language[]
-  #service!: RunningCommand
 
   private constructor (t: Test, cluster: Cluster, release: string) {
     this.#t = t
@@ -65,14 +64,16 @@ class OldDelivery {
   }
 
   async waitAfterCrash (t: Test): Promise<void> {
-    process.kill(Number(/(\d+)\n$/.exec(this.#service.output.stdout)![1]), 'SIGKILL')
-    await this.#service.ended
-    await this.#startService()
+    // After a restart, `run` would answer a crash with the previous values. A new instance has none, and exits.
+    const crashing = await this.#startService()
+    process.kill(Number(/pid=(\d+)/.exec(await crashing.waitForOutput(/pid=\d+\n/))![1]), 'SIGKILL')
+    await waitFor(() => crashing.child.exitCode !== null || crashing.child.signalCode !== null, 'run to exit', 120)
+    const replacement = await this.#startService()
     const { code, stderr } = await this.#put('WORKERS', 8)
     t.strictSame([code, await this.#valueOf('WORKERS'), this.#synced().WORKERS], [0, 8, 8], 'the write stays', { stderr })
-    const count = this.#libraries.length + 2
+    const count = this.#libraries.length + 3
     t.match(stderr, `${count} of ${count} consumers have applied`)
-    await this.#service.waitForOutput(/WORKERS=8 /)
+    await waitFor(() => replacement.output.stdout.includes('WORKERS=8 '), 'the new value in the service')
   }
 
   async undoRejectedWrite (t: Test): Promise<void> {
@@ -107,11 +108,12 @@ class OldDelivery {
     await this.#waitForConsumers('t', this.#libraries.length + 2)
   }
 
-  async #startService (): Promise<void> {
+  async #startService (): Promise<RunningCommand> {
     const known = (await this.#consumersOf('t')).map(({ instance }) => instance)
-    this.#service = this.#run(['run', 't/c', '--name', 'web', '--no-cache', '--', 'sh', '-c', service])
+    const command = this.#run(['run', 't/c', '--name', 'web', '--no-cache', '--', 'sh', '-c', service])
     await waitFor(async () => (await this.#consumersOf('t')).some((consumer) => (
       consumer.name === 'web' && consumer.state === 'current' && !known.includes(consumer.instance))), 'the service', 120)
+    return command
   }
 
   #startSync (collection: string, file: string): void {
