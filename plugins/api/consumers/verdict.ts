@@ -119,7 +119,7 @@ export function verdictRoute (instance: FastifyInstance): void {
     })
     // A tenant may have been renamed during the wait for the other nodes.
     app.access.recheck(request)
-    assertReadable()
+    if (!assertReadable().every(scope.includes)) app.access.of(request).assert('read', undefined)
     return found
   })
 }
