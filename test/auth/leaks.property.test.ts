@@ -116,6 +116,7 @@ class Run {
     }
     // A report shows its words to all readers of the tenant, so they must not be secrets.
     if (route.operation.operationId === 'reportConsumer') values.name = user
+    if (route.path === '/verdicts') Object.assign(values, await this.#judgedWrite(values))
     const request = randomRequest(this.#random, route, values)
     const known = decodeURIComponent(JSON.stringify(request)) + (this.#receipts.get(user)?.text ?? '')
     const allowed = [this.#knowledge.secretsOf(users[user]), new Set(secretsIn(known))]
@@ -166,6 +167,19 @@ class Run {
     await this.#remember(body.id)
     if (path.endsWith('/resume')) await post('admin', `/rollouts/${body.id}/pause`, {})
     return body.id
+  }
+
+  /** Returns the fields of a verdict. Consumers in the tenant and in another one reject the write, so it names them. */
+  async #judgedWrite ({ tenant }: Values): Promise<Values> {
+    const random = this.#random
+    const { changes, tenants } = this.#knowledge
+    const other = random.pick([...tenants.values()])?.name ?? 'a'
+    for (const reference of [String(tenant), other]) {
+      const body = { name: 'web', inherit: true, revision: 0, rejected: { revision: changes.length, reason: 'Why not' } }
+      await this.#send('admin', { method: 'POST', url: `/tenants/${encodeURIComponent(reference)}/consumers`, body })
+    }
+    const references = random.chance(0.8) ? [tenant] : [tenant, other]
+    return { tenants: references.map(String), since: random.pick([0, changes.length]), until: changes.length, habits: undefined }
   }
 
   async #remember (id: number): Promise<void> {

@@ -129,6 +129,12 @@ const table: Record<string, Case[]> = {
   'GET /consumers': [{ allowed: readsSomething }],
   'GET /tenants/:tenant/consumers': [{ allowed: readsAcme, url: `${acme}/consumers` }],
   'POST /tenants/:tenant/consumers': [{ allowed: readsAcme, url: `${acme}/consumers`, body: { name: 'web', revision: 1 } }],
+  'POST /verdicts': [
+    { allowed: readsAcme, body: { tenants: ['acme'], since: 3, until: 4 } },
+    { allowed: readsAcme, body: { tenants: ['1', 'acme/nothing'], since: 3, until: 4 } },
+    { allowed: ['all'], body: { tenants: ['acme', 'initech'], since: 3, until: 4 } },
+    { allowed: ['all'], body: { tenants: ['9'], since: 3, until: 4 } },
+  ],
   'GET /tenants/:tenant/collections': [{ allowed: readsAcme, url: `${acme}/collections` }],
   'POST /tenants/:tenant/collections': [{ allowed: writesAcme, url: `${acme}/collections`, body: { name: 'settings' } }],
   'GET /tenants/:tenant/collections/:collection': [{ allowed: readsAcme, url: settings }],

@@ -89,6 +89,7 @@ export const greedyCases: Record<string, GreedyCase> = {
   'POST /tenants/:tenant/consumers': each((at) => ({ path: `${tenant}/consumers`, body: { name: `c${at}`, revision: 4, collections: [`c${at}`] } })),
   'GET /tenants/:tenant/consumers': get(`${tenant}/consumers?since=4`),
   'GET /consumers': get('/consumers'),
+  'POST /verdicts': send('/verdicts', { tenants: Array(10_000).fill('greedy'), since: 4, until: 7 }),
   'POST /leases': send('/leases', { ttlSeconds: 3600 }, 201),
   'GET /leases': get('/leases'),
   'GET /leases/:id': get('/leases/0123456789abcdef', 404),

@@ -14,6 +14,7 @@ import { InverseIndex } from '../../storage/rows/inverse-index.ts'
 import { bearer, files } from '../auth/files.ts'
 import { pass, startHook } from '../webhooks/hook.ts'
 import { stallDisk } from '../support/disks/stalled-disk.ts'
+import { matches } from '../support/matches.ts'
 import { keysPath, startNode, startNodeWithCollection, type ApiResponse, type TestNode } from '../support/node.ts'
 import { pretendHeap } from '../support/pretend-heap.ts'
 import { MemoryStore } from '../support/store/memory-store.ts'
@@ -130,6 +131,26 @@ test('reads the history once for all consumers of a tenant, and confirms nothing
   for (let at = 0; at < 100; at++) await write(1000)
   await report('recent', await node.revision() - 2000)
   t.strictSame((await states()).filter((state) => !state.endsWith(' late')), ['recent current'])
+  const until = await node.revision()
+  const verdictOn = async (collection: string) => (await node.post('/verdicts', { tenants: ['acme'], since: until, until, collection })).body
+  matches(t, await verdictOn('old0'), { result: 'unknown', cause: 'late', running: 0, expected: 1 })
+  matches(t, await verdictOn('recent'), { result: 'good', running: 1 })
+})
+
+test('limits the size of a verdict and of its request', async (t) => {
+  const node = await startNodeWithCollection(t)
+  const { revision: until } = (await node.put(`${keysPath}/k`, { data: 1 })).body
+  const since = until - 1
+  for (let at = 0; at < 100; at++) {
+    await node.post('/tenants/acme/consumers', { name: `web${at}`, revision: since, rejected: { revision: until, reason: 'no' } })
+  }
+  const judge = (fields: object) => node.post('/verdicts', { tenants: ['acme'], since, until, ...fields })
+  const { summary, suspects } = (await judge({ tenants: Array(10_000).fill('acme') })).body
+  t.equal(summary, '0 of 100 instances run with it; web0, web1 and 98 others reject it')
+  t.strictSame([suspects.count, suspects.instances.length], [100, 20])
+  for (const fields of [{ tenants: Array(10_001).fill('acme') }, { habits: Array(101).fill({ program: 'web', unwell: 0 }) }]) {
+    t.equal((await judge(fields)).status, 400, Object.keys(fields)[0])
+  }
 })
 
 test('gives one caller all uncommitted bytes, and another caller the reserve', async (t) => {
