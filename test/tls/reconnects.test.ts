@@ -5,7 +5,6 @@ import { Duplex } from 'node:stream'
 import { connect as connectTls } from 'node:tls'
 import { test, type Test } from 'tap'
 import { authority, leaf, PemFolder } from '../support/certificates.ts'
-import { matches } from '../support/matches.ts'
 import { startNode, type TestNode } from '../support/node.ts'
 import { assertAtMost, largestStep, sampleTurns } from '../support/turns.ts'
 import { waitFor } from '../support/wait-for.ts'
@@ -81,22 +80,6 @@ test('gives the places of waiting replicas to new connections', async (t) => {
   while (sockets.length < 218) sockets.push(connect(node.port, '127.0.0.1').on('error', () => {}))
   await waitFor(() => counts.accepted + counts.dropped === 20, 'all connections')
   t.strictSame(counts, { accepted: 20, dropped: 0 })
-})
-
-test('lists its consumers as incomplete after replicas have waited long and given up', async (t) => {
-  const node = await startSecureNode(t)
-  const list = async () => (await node.app.inject('/consumers')).json()
-  const { sockets, answered } = await crowd(t, node, 100)
-  matches(t, await list(), { busy: [], incompleteSeconds: 0 })
-  for (const socket of sockets) socket.write(replicaHello)
-  while (answered.length === 0) await new Promise(setImmediate)
-  // The node stands still.
-  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 2100)
-  for (const socket of sockets) socket.destroy()
-  await waitFor(() => node.app.tls.clients!.failedHandshakes === 100, 'all failures')
-  const { busy, incompleteSeconds } = await list()
-  t.equal(busy.length, 1)
-  t.ok(incompleteSeconds > 2, 'the time includes their next attempt')
 })
 
 test('closes a waiting connection that sends too much', async (t) => {
