@@ -26,16 +26,22 @@ class OldDelivery {
   readonly #folder: string
   readonly #libraries: Language[]
 
-  private constructor (t: Test, cluster: Cluster, release: string) {
+  private constructor (t: Test, cluster: Cluster, old: string, libraries: Language[]) {
     this.#t = t
     this.#cluster = cluster
-    this.#old = programIn(release)
+    this.#old = old
     this.#folder = tempDir(t)
-    this.#libraries = clientsIn(release, tempDir(t)).filter(({ missing }) => !missing)
+    this.#libraries = libraries
   }
 
   static async start (t: Test, release: string): Promise<OldDelivery> {
-    const delivery = new OldDelivery(t, await startThreeNodes(t, programIn(release)), release)
+    // The compilers block this process, which also runs the proxies between the nodes.
+    const libraries = clientsIn(release, tempDir(t)).filter(({ missing }) => !missing).map((language) => {
+      const command = language.command({})
+      return { ...language, command: () => command }
+    })
+    const old = programIn(release)
+    const delivery = new OldDelivery(t, await startThreeNodes(t, old), old, libraries)
     await delivery.#startConsumers()
     return delivery
   }
