@@ -17,6 +17,7 @@ const suites: Record<string, () => Promise<(options: SuiteOptions) => Promise<vo
   'fan-out': async () => (await import('./suites/fan-out.ts')).fanOut,
   readers: async () => (await import('./suites/readers.ts')).readers,
   consumers: async () => (await import('./suites/consumers.ts')).consumers,
+  verdict: async () => (await import('./suites/verdict.ts')).verdict,
   rush: async () => (await import('./suites/rush.ts')).rush,
   rollouts: async () => (await import('./suites/rollouts.ts')).rollouts,
   environments: async () => (await import('./suites/environments.ts')).environments,

@@ -133,13 +133,15 @@ class Examination {
 
   #stateOf (place: Place): State | null {
     const last = place.at(-1)!
-    const earlyEnds = this.#earlyEndsOf(place).length
-    if (earlyEnds >= loopEnds && !this.#isSettled(place, Infinity)) return 'loops'
+    const earlyEnds = this.#earlyEndsOf(place)
+    if (earlyEnds.length >= loopEnds && !this.#isSettled(place, Infinity)) return 'loops'
     if (last.end === undefined) return this.#stateOfRunning(last)
     if (last.failedLater === true) return 'unwell'
     if (!this.#wasInTouch(last)) return last.end.how === 'left' ? null : 'gone'
     if (!this.#isTried) return last.values === 'doubt' ? 'late' : null
-    if (last.end.how !== 'left' || earlyEnds > 1) return this.#absenceOf(last)
+    // Two short lives are a crash loop whose supervisor pauses.
+    const shortLives = earlyEnds.filter((process) => this.#timeWithValues(process) < shortLifeMs)
+    if (last.end.how !== 'left' || shortLives.length > 1) return this.#absenceOf(last)
     // A supervisor may be about to restart a program that has said goodbye in its handler for fatal errors.
     return this.#facts.now - last.end.at < Math.min(absentMs, this.#rules.bakeMs) ? 'absent' : 'left'
   }
@@ -162,16 +164,18 @@ class Examination {
 
   #absenceOf (process: Process): State {
     const { now } = this.#facts
-    const { how, quietSince, awaitedUntil } = process.end!
+    const { how, at, quietSince, awaitedUntil } = process.end!
     if (now < awaitedUntil) return 'awaited'
     if (how === 'missing') return 'missing'
     if (now - quietSince < absentMs) return 'absent'
-    return this.#hasEndedBefore(process) ? 'gone' : 'lost'
+    // A process that lost its connection together with others may have lived until after the write.
+    return this.#hasEndedBefore(process) && quietSince === at ? 'gone' : 'lost'
   }
 
-  /** All processes have said goodbye, and they were no jobs. */
+  /** All processes have said goodbye, and they were no jobs that have used the values. */
   #hasVanished (standings: Standing[]): boolean {
     if (standings.some(({ state }) => state !== 'left' && state !== 'gone')) return false
+    if (standings.some(({ state, process }) => state === 'left' && process.values !== 'applied')) return true
     const wasRefilled = (place: Place): boolean => place.some((process, at) => (
       at + 1 < place.length && this.#hasEndedBefore(process) && !this.#isFollowedByPause(process, place[at + 1])))
     return this.#processes.some((process) => this.#lifeOf(process) > jobMsMax) || this.#places.some(wasRefilled)
@@ -196,9 +200,9 @@ class Examination {
     const last = place.at(-1)!
     if (last.end !== undefined || this.#stateOfRunning(last) !== 'runs') return false
     const { writtenAt } = this.#facts
-    const timeWithValues = ({ startedAt, end }: Process): number => end!.at - Math.max(startedAt, writtenAt)
     const crashed = this.#wasUnwell(place) && place.at(-2)?.end!.how === 'lost' ? [this.#lifeOf(place.at(-2)!)] : []
-    const longestMs = Math.max(0, ...crashed, ...this.#earlyEndsOf(place).slice(-loopEnds).map(timeWithValues))
+    const early = this.#earlyEndsOf(place).slice(-loopEnds).map((process) => this.#timeWithValues(process))
+    const longestMs = Math.max(0, ...crashed, ...early)
     return Math.max(0, last.reportedAt - Math.max(last.startedAt, writtenAt)) >= Math.min(enoughMs, 2 * longestMs)
   }
 
@@ -247,6 +251,10 @@ class Examination {
   /** Returns false if it was known at the time of the write that the process had ended. */
   #wasInTouch (process: Process): boolean {
     return !this.#hasEndedBefore(process) || process.end!.awaitedUntil > this.#facts.writtenAt
+  }
+
+  #timeWithValues ({ startedAt, end }: Process): number {
+    return end!.at - Math.max(startedAt, this.#facts.writtenAt)
   }
 
   #lifeOf ({ startedAt, end }: Process): number {

@@ -22,12 +22,14 @@ export function summaryOf (standings: Standing[]): string {
   const present = standings.filter(({ state }) => state !== 'gone')
   if (present.length === 0) return 'No running instance reads it'
   const running = present.filter(({ state }) => state === 'runs').length
+  const isOneProgram = present.every(({ process }) => process.name === present[0]!.process.name)
+  const nameOf = ({ process: { name, instance } }: Standing): string => (
+    instance === '' ? name : isOneProgram || instance.includes(name) ? instance : `${name} (${instance})`)
   const rest = clauses.flatMap(([states, one, several]) => {
-    const names = present.filter((each) => states.includes(shownState(each)))
-      .map(({ process }) => process.instance || process.name).sort()
+    const names = present.filter((each) => states.includes(shownState(each))).map(nameOf).sort()
     return names.length === 0 ? [] : `${listOf(names)} ${names.length === 1 ? one : several}`
   })
-  return [`${running} of ${count(present.length, 'instance')} ${running === 1 ? 'runs' : 'run'} with it`, ...rest].join('; ')
+  return [`${running} of ${count(present.length, 'instance')} ${running === 1 || present.length === 1 ? 'runs' : 'run'} with it`, ...rest].join('; ')
 }
 
 function shownState ({ state, process }: Standing): State {
@@ -39,9 +41,10 @@ function listOf (names: string[]): string {
   return shown.length === 1 ? shown[0]! : `${shown.slice(0, -1).join(', ')} and ${shown.at(-1)}`
 }
 
-/** Running instances come first. */
+/** Instances with a reason come first, and then those that run. */
 export function findingsOf (standings: Standing[]): Findings {
-  const orderOf = ({ process }: Standing): string => `${Number(process.end !== undefined)} ${process.tenant} ${process.name} ${process.instance}`
+  const orderOf = ({ process: { rejected, end, tenant, name, instance } }: Standing): string => (
+    `${Number(rejected === undefined)}${Number(end !== undefined)} ${tenant} ${name} ${instance}`)
   const sorted = standings.map((each) => ({ each, order: orderOf(each) })).sort((a, b) => a.order < b.order ? -1 : 1)
   const instances = sorted.slice(0, findingsMax).map(({ each }) => {
     const { tenant, name, instance } = each.process

@@ -76,11 +76,12 @@ export class Attendance {
   /** Returns the end of a process whose last stream was cut, unless it has reported since. */
   cutOf (key: string, reportedAt: number): End | undefined {
     let last: Sighting | undefined
+    let openAt = 0
     for (const [roster, each] of this.#rosters.processes.get(key) ?? []) {
-      if (each.stream === 'open' && this.#responding.has(roster)) return undefined
-      if (each.stream !== undefined && each.streamAt >= (last?.streamAt ?? 0)) last = each
+      if (each.stream === 'open') openAt = Math.max(openAt, this.#responding.has(roster) ? Infinity : roster.heardAt)
+      else if (each.stream !== undefined && each.streamAt >= (last?.streamAt ?? 0)) last = each
     }
-    if (last?.stream !== 'cut' || reportedAt > last.streamAt + lastReportMs) return undefined
+    if (last?.stream !== 'cut' || openAt > last.streamAt || reportedAt > last.streamAt + lastReportMs) return undefined
     const quietSince = this.#rosters.quietSince(last.streamAt)
     return { how: 'lost', at: last.streamAt, quietSince, awaitedUntil: quietSince + graceMs }
   }

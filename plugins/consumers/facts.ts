@@ -57,7 +57,7 @@ export async function processesOf (
         end,
         values,
         wasUnwell: isStuck || (!revoked && wasRejecting(presence, since)),
-        failedLater: end?.how === 'failed' && revision >= until,
+        failedLater: end?.how === 'failed' && revision >= until && write.isLeased !== true,
         revision,
         rejected,
         revoked,
@@ -77,7 +77,8 @@ async function valuesOf (
   const progress = await survey.progressOf(report)
   if (progress === null) return null
   if (progress.rejects) return 'rejected'
-  if (isLeased === true && report.revision >= until) return 'applied'
+  // The later write may be bad only together with the staged values.
+  if (isLeased === true && report.revision >= until) return report.rejected === undefined ? 'applied' : 'late'
   if (progress.marks?.replaced) return await survey.hadValues(report, trail) ? 'superseded' : 'skipped'
   if (progress.lag.count === 0) return 'applied'
   return report.revision < until && (report.rejected?.revision ?? 0) > since ? 'doubt' : 'late'

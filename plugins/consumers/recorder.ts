@@ -31,8 +31,9 @@ export class Recorder {
   /** @param isAuthorized returns true while the credentials of the report can read the tenant */
   report (report: Report, owner: string, isAuthorized: () => boolean, at = this.#now()): void {
     const sighting = this.#sightingOf(processKeyOf(report), report.tenants, owner, at)
+    if (at < sighting.reportedAt) return
+    if (sighting.report?.stopped && !report.stopped && report.streamKey === undefined) this.#startNextRun(sighting, at)
     const { report: previous, trail = [] } = sighting
-    if (previous !== undefined && at < sighting.reportedAt) return
     const isNews = !isReporting(sighting) || report.stopped === true || !isSameApartFromRevision(report, previous!) ||
       (sighting.stream === 'cut' && sighting.reportedAt <= sighting.streamAt)
     if (previous?.firstRejected !== undefined && report.rejected === undefined) {
@@ -105,6 +106,12 @@ export class Recorder {
       else this.#end(Object.assign(sighting, { revoked: true }), reportedAt)
     }
     return found
+  }
+
+  /** A consumer without an id has returned after its goodbye. The earlier run gets a key of its own. */
+  #startNextRun (sighting: Sighting, at: number): void {
+    this.#publish({ ...sighting, key: `${sighting.key} ${this.roster.id} ${sighting.version}` })
+    Object.assign(sighting, { startedAt: at, report: undefined, recovery: undefined, trail: [] })
   }
 
   #end (sighting: Sighting, at: number): void {

@@ -47,7 +47,7 @@ export function processKey (tenant: number, identity: string | null, consumerId:
   return `${tenant} ${consumerId} ${identity ?? ''}`
 }
 
-/** Without an id, all runs of an instance are one process. */
+/** Without an id, a process is known by its names. */
 export function processKeyOf ({ streamKey, tenants, identity, name, instance }: Report): string {
   return streamKey ?? JSON.stringify([tenants.at(-1), identity, name, instance])
 }

@@ -21,7 +21,8 @@ export function proposalMetrics (registry: Registry, { database, time }: LeaderC
   gauge(registry, 'changewell_rollout_stalled_seconds', 'Longest time for which a rollout has made no progress', () => (
     Math.max(0, ...active().filter(isRolling).map((record) => secondsSince(progressTimeOf(record))))))
   gauge(registry, 'changewell_rollouts_recently_aborted', 'Rollouts that the cluster has aborted, or whose last write was bad, in the last 15 minutes', () => (
-    [...database.proposals.byId.values()].filter((each) => hasFailed(each) && secondsSince(each.updatedAt) < 900).length))
+    [...database.proposals.byId.values()].filter((record) => (
+      hasFailed(record) && secondsSince(record.updatedAt) < 15 * 60)).length))
 }
 
 function hasFailed ({ state, events, rollout }: ProposalRecord): boolean {

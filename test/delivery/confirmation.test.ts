@@ -114,14 +114,19 @@ test('keeps watching for the time of --bake', async (t) => {
   })
 
   // The consumer is still listed as current when the time ends.
-  const killed = await bake('2s')
+  const killed = await bake('2s', '--strict')
   await report(site, 'web', killed.revision, { intervalSeconds: 1 })
   matches(t, await killed.ended, { code: 1, stderr: containing(`1 consumer fell silent after revision ${killed.revision}`) })
 
   const innocent = await bake('1s', '--wait', '8s', '--revert-on-failure')
   const later = await site.write({ b: 'crash' })
   await report(site, 'web', innocent.revision, { failed: true, rejected: { revision: later, reason: 'exit code 1' } })
-  matches(t, await innocent.ended, { code: 1, stderr: containing(`failed with revision ${later}: exit code 1\nNothing was undone.`) })
+  matches(t, await innocent.ended, {
+    code: 1,
+    stderr: containing(`failed with revision ${later}: exit code 1
+changewell: no consumer runs with revision ${innocent.revision}, because they have failed or ended.
+Nothing was undone.`)
+  })
 
   const replaced = await bake('1h')
   await report(site, 'web', await site.write({ a: 'other' }))

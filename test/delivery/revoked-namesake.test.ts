@@ -1,6 +1,6 @@
 import { test } from 'tap'
-import { Confirmation } from '../../app/cli/writes/confirmation.ts'
 import { secure } from '../auth/secured.ts'
+import { matches } from '../support/matches.ts'
 import { keysPath } from '../support/node.ts'
 
 test('waits for a late consumer whose revoked namesake is still listed', async (t) => {
@@ -17,10 +17,8 @@ test('waits for a late consumer whose revoked namesake is still listed', async (
   const revision = await node.revision()
   const list = (await node.get('/tenants/acme/consumers', admin)).body
   t.strictSame(list.consumers.map(({ state }: { state: string }) => state), ['late', 'silent'])
-  const confirmation = new Confirmation({ previous, revision, consumersMin: 0 })
-  confirmation.update([list], performance.now())
-  t.equal(confirmation.progress, `0 of 1 consumer have applied revision ${revision}.`)
+  const verdict = async () => (await node.post('/verdicts', { tenants: ['acme'], since: previous, until: revision }, admin)).body
+  matches(t, await verdict(), { result: 'unknown', running: 0, expected: 1 })
   await node.post('/tenants/acme/consumers', { name: 'other', revision }, admin)
-  confirmation.update([(await node.get('/tenants/acme/consumers', admin)).body], performance.now())
-  t.equal(confirmation.isConfirmed, false)
+  matches(t, await verdict(), { result: 'unknown', running: 1, expected: 2 })
 })

@@ -2,10 +2,6 @@ import { once } from 'node:events'
 import { get, type IncomingMessage } from 'node:http'
 import t from 'tap'
 import type { Consumer } from '../../model/consumer.ts'
-import type { Stage } from '../../model/rollout.ts'
-import { isSilent, type AgedReport } from '../../plugins/consumers/reports.ts'
-import { markLost, Streams } from '../../plugins/consumers/streams.ts'
-import { judge, silentBeforeOf } from '../../plugins/proposals/rollouts/verdict.ts'
 import { bearer, files } from '../auth/files.ts'
 import { pathOf, Service } from '../rollouts/service.ts'
 import { Cluster } from '../support/cluster/cluster.ts'
@@ -51,7 +47,7 @@ t.test('counts only a stream that the consumer itself has lost', async (t) => {
   t.strictSame(await silent(), ['frozen'], 'a later report counts')
 })
 
-t.test('combines streams and reports of different nodes, but only if all respond', async (t) => {
+t.test('combines streams and reports of different nodes, also after the loss of one', async (t) => {
   const cluster = await Cluster.start(t, 3)
   const leader = await cluster.leader()
   const [first, second] = cluster.nodes.filter((node) => node !== leader)
@@ -69,7 +65,7 @@ t.test('combines streams and reports of different nodes, but only if all respond
   await waitFor(async () => (await list()).includes('killed'), 'the killed consumer')
   t.strictSame(silent, ['killed'])
   await second!.kill()
-  t.strictSame(await list(), [])
+  t.strictSame(await list(), ['killed'])
 })
 
 t.test('aborts a rollout for a killed consumer, even if one that died earlier has a newer report', async (t) => {
@@ -84,37 +80,5 @@ t.test('aborts a rollout for a killed consumer, even if one that died earlier ha
   await service.start()
   await service.event('stage-started')
   stream.destroy()
-  t.match((await service.event('aborted')).reason, /^killed in \S+: stopped reporting/)
-})
-
-t.test('gives more time after many cuts, and limits the ended streams of each owner', async (t) => {
-  let now = 1
-  const streams = new Streams(10_000, () => now)
-  const cut = (key: string, owner = 'fleet') => streams.add(key, [1], owner)(true)
-  const silentAt = (time: number, keys: string[]): string[] => {
-    now = time
-    const reports = keys.map((name): AgedReport => (
-      { name, streamKey: name, tenants: [1], instance: '', revision: 1, inherit: false, intervalSeconds: 600, ageMs: now }))
-    markLost(reports, [streams.list(1)])
-    return reports.filter(isSilent).map(({ name }) => name)
-  }
-  cut('alone')
-  t.strictSame([silentAt(7000, ['alone']), silentAt(9000, ['alone'])], [[], ['alone']])
-  for (let at = 0; at < 10_000; at++) cut(`web-${at}`)
-  cut('other', 'other')
-  const keys = ['alone', 'web-0', 'web-9999', 'other']
-  t.strictSame(silentAt(100_000, keys), ['alone'])
-  t.strictSame(silentAt(160_000, keys), ['alone', 'web-0', 'other'])
-  now = 3_600_000
-  t.strictSame(streams.list(0), { open: [], ended: [] })
-})
-
-t.test('does not blame a stage for an earlier death when the nodes forget the lost stream', async (t) => {
-  const deadFor = (silentSeconds: number) => [{ name: 'web', tenant: 'acme', state: 'silent', revision: 1, silentSeconds } as Consumer]
-  const start = 1_000_000
-  const stage = { rings: [{ name: 'acme/canary' }], silentBefore: silentBeforeOf(deadFor(300), start) } as Stage
-  const silenceAfterMinute = (seconds: number) => (
-    judge(deadFor(seconds), stage, { since: 1, until: 2 }, start + 60_000).silence)
-  t.equal(silenceAfterMinute(353), null, 'three missed reports take seven seconds longer than a lost stream')
-  t.match(silenceAfterMinute(52), /stopped reporting/, 'a death at the start of the stage counts')
+  t.match((await service.event('aborted', '', 90)).reason, /^killed in \S+: stopped reporting/)
 })

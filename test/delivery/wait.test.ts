@@ -1,6 +1,6 @@
-import { writeFileSync } from 'node:fs'
+import { readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { test } from 'tap'
+import { test, type Test } from 'tap'
 import { files, tokenOf } from '../auth/files.ts'
 import { containing, matches } from '../support/matches.ts'
 import { tempDir } from '../support/temp-dir.ts'
@@ -39,7 +39,8 @@ test('each command that writes waits until the consumers have applied its write'
     await report(site, 'web', await site.node.revision())
     const { ended, revision } = await startWaiting(site, args)
     await report(site, 'web', revision)
-    const stderr = `0 of 1 consumer have applied revision ${revision}.\n1 of 1 consumer has applied revision ${revision}.\n`
+    const stderr = `0 of 1 consumer have applied revision ${revision}.\n1 of 1 consumer has applied revision ${revision}.\n` +
+      '1 of 1 instance runs with it.\n'
     matches(t, await ended, { code: 0, stderr }, args[0])
   }
   const shadowed = await site.run(['put', 'acme/config', 'k', '1', '--wait', '60s', '--json'])
@@ -95,29 +96,42 @@ test('undoes a rejected write, but no write of another client', async (t) => {
   t.equal((await site.node.get(`${production}/collections/new`)).status, 404)
 })
 
-test('waits for consumers that a restarted node does not know yet', async (t) => {
+/** Restarts a node that has had the consumer `web`. */
+async function restarted (t: Test, change: (dataDir: string) => void = () => {}): Promise<Site> {
   const dataDir = tempDir(t)
-  await (await Site.start(t, { dataDir })).node.app.close()
-  const site = await Site.start(t, { dataDir })
-  const { ended, output, revision } = await startWaiting(site, ['put', config, 'k', '1'])
-  t.match(output.stderr, /^The list of consumers is incomplete. The node .* has just restarted/)
-  await report(site, 'web', revision - 1, { rejected: { revision, reason: 'no' } })
-  matches(t, await ended, { code: 1, stderr: containing('1 consumer rejected') })
+  const earlier = await Site.start(t, { dataDir })
+  await report(earlier, 'web', await earlier.node.revision())
+  await earlier.node.app.close()
+  change(dataDir)
+  return await Site.start(t, { dataDir })
+}
+
+test('waits beyond its time for the consumers of a restarted node, and only until they return', async (t) => {
+  const site = await restarted(t)
+  const { ended, output } = site.start(['put', config, 'k', '1', '--wait', '1s', '--revert-on-failure'])
+  await waitFor(() => output.stderr.includes('Waiting for the consumers to report again'), 'the extension')
+  const listed = async () => (await site.node.get(`${production}/consumers`)).body
+  const { incompleteSeconds } = await listed()
+  await waitFor(async () => (await listed()).incompleteSeconds <= incompleteSeconds - 3, 'the end of --wait')
+  await report(site, 'web', await site.node.revision())
+  matches(t, await ended, { code: 0, stderr: containing('1 of 1 instance runs with it.') })
+  matches(t, await listed(), { restarted: [], incompleteSeconds: 0 })
 })
 
-test('keeps waiting while replicas return for longer than the node has announced', async (t) => {
-  const site = await Site.start(t)
-  await report(site, 'web', 0)
-  // The command would first give up after two seconds.
-  let busyUntil = Infinity
-  Object.defineProperty(site.node.app.tls.reconnects, 'busyMs', { get: () => performance.now() < busyUntil ? 1000 : 0 })
-  const { ended, output } = site.start(['put', config, 'k', '1', '--wait', '1s', '--revert-on-failure'])
-  await waitFor(() => output.stderr.includes('Waiting 1 s for the consumers'), 'the extension')
-  await report(site, 'web', await site.node.revision())
-  busyUntil = performance.now() + 4000
-  const stderr = /incomplete\. Many replicas are reconnecting to the node .*1 of 1 consumer has applied/s
-  matches(t, await ended, { code: 0, stderr })
-})
+for (const [fault, change] of Object.entries({
+  missing: (path: string) => rmSync(path),
+  empty: (path: string) => writeFileSync(path, ''),
+  'cut off': (path: string) => writeFileSync(path, readFileSync(path).subarray(0, 200)),
+  'from another cluster': (path: string) => writeFileSync(path, readFileSync(path, 'utf8').replace('"clusterId":"', '$&0')),
+})) {
+  test(`waits for unknown consumers after a restart if the roster is ${fault}`, async (t) => {
+    const site = await restarted(t, (dataDir) => change(join(dataDir, 'roster.jsonl')))
+    const { ended, output, revision } = await startWaiting(site, ['put', config, 'k', '1'])
+    t.match(output.stderr, /^The list of consumers is incomplete. The node .* has just restarted/)
+    await report(site, 'web', revision - 1, { rejected: { revision, reason: 'no' } })
+    matches(t, await ended, { code: 1, stderr: containing('1 consumer rejected') })
+  })
+}
 
 test('writes nothing if it cannot wait', async (t) => {
   const policy = { anonymous: { write: ['*'] }, identities: { writer: {} } }
@@ -127,6 +141,7 @@ test('writes nothing if it cannot wait', async (t) => {
   matches(t, await put('--wait', '5'), { code: 2, stderr: containing('with its unit') })
   matches(t, await put('--revert-on-failure'), { code: 2, stderr: containing('needs --wait') })
   matches(t, await put('--bake', '2m'), { code: 2, stderr: containing('--bake needs --wait') })
+  matches(t, await put('--strict'), { code: 2, stderr: containing('--strict needs --wait') })
   matches(t, await put('--wait', '5s', '--min-consumers', 'all'), { code: 2, stderr: containing('Write a whole number') })
   t.equal(site.node.app.database.revision, 5)
 })

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import type { Test } from 'tap'
+import type { Config } from '../../app/config.ts'
 import { secure, type Credentials, type SecuredNode } from '../auth/secured.ts'
 import { waitFor } from '../support/wait-for.ts'
 
@@ -24,8 +25,8 @@ export function put (key: string, data: unknown, tenant = production): object {
 }
 
 /** Starts a node with `acme/staging` and `acme/production`, which both have the collection `env`. */
-export async function startTeam (t: Test): Promise<Team> {
-  const secured = await secure(t)
+export async function startTeam (t: Test, config: Partial<Config> = {}): Promise<Team> {
+  const secured = await secure(t, config)
   const { node, admin, create } = secured
   const rights = { read: ['acme'], write: ['acme/staging'], propose: ['acme'], approve: ['acme'] }
   const [ann, bob] = [await create('ann', rights), await create('bob', rights)]

@@ -16,10 +16,10 @@ const url = await startEndpoint(t, (request, response) => {
 const healthChecks = [{ name: 'errors', url: `${url}/{tenant}`, timeoutMs: 60_000 }]
 await waitFor(async () => (await node.put('/cluster/settings', { healthChecks })).status === 200, 'the settings')
 
-t.test('aborts if a consumer falls silent', async (t) => {
+t.test('aborts if half of the consumers stay silent', async (t) => {
   const service = await Service.baking(node)
   await service.report(service.canary, { instance: 'killed', intervalSeconds: 1 })
-  t.match((await service.event('aborted')).reason, /^web \(killed\) .*: stopped reporting/)
+  t.match((await service.event('aborted', '', 90)).reason, /^web \(killed\) .*: stopped reporting/)
   t.strictSame(await service.values(), { parent: 'old' })
 
   await service.start({ seconds: 0 })
@@ -110,6 +110,8 @@ t.test('aborts if the health check fails', async (t) => {
   await service.confirm('canary')
   t.equal((await service.event('aborted')).reason, `the health check errors failed for ${service.canary}: status 503`)
   t.strictSame(await service.values(), { parent: 'old' })
+  const { revision } = await service.event('aborted')
+  t.equal((await node.get(`/changes/${revision}`)).body.message, `Abort rollout ${service.id}`)
 })
 
 t.test('accepts only a clear result from a health check', async (t) => {

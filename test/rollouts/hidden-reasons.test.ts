@@ -8,7 +8,8 @@ import { containing, matches } from '../support/matches.ts'
 import { refuse, startHook } from '../webhooks/hook.ts'
 import { pathOf } from './service.ts'
 
-const { node, admin, create, write, until } = await startTeam(t)
+// Only this version stores the reason of an abort in its changes.
+const { node, admin, create, write, until } = await startTeam(t, { clusterVersionMax: 3 })
 const readsAll = await create('reads-all', { read: ['*'] })
 const general = /^the next write did not pass a check/
 

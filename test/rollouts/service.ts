@@ -25,7 +25,7 @@ export class Service {
 
   /** The key had the value `older`, and now has the value `old`. */
   static async create (node: TestNode): Promise<Service> {
-    await waitFor(() => node.app.database.clusterVersion >= 3, 'cluster version 3')
+    await waitFor(() => node.app.database.clusterVersion >= 4, 'cluster version 4')
     const service = new Service(node)
     const { tenant, canary, early } = service
     const rings = [canary, early].map((ring) => ({ type: 'tenant-create', tenant: ring, ring: true }))
@@ -79,10 +79,10 @@ export class Service {
   }
 
   /** Waits for an event of the rollout whose ring or reason contains a text. */
-  async event (type: string, text = '') {
+  async event (type: string, text = '', seconds?: number) {
     const find = () => this.node.app.database.betweenBatches(() => (
       this.record.events.find((event) => event.type === type && (event.ring ?? event.reason ?? '').includes(text))))
-    await waitFor(async () => await find() !== undefined, `${type} ${text}`).catch((error) => {
+    await waitFor(async () => await find() !== undefined, `${type} ${text}`, seconds).catch((error) => {
       assert.fail(`${error.message}: ${JSON.stringify(this.record.events)}`)
     })
     return (await find())!

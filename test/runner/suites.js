@@ -8,7 +8,8 @@ export const suites = ['quick', 'slow', 'ecosystem']
 
 const folders = {
   slow: [
-    'clients/contract', 'clients/go', 'clients/python', 'test/cluster', 'test/crash', 'test/delivery/model', 'test/formats',
+    'clients/contract', 'clients/go', 'clients/python', 'test/cluster', 'test/crash', 'test/delivery/model', 'test/delivery/weather',
+    'test/formats',
     'test/fuzz', 'test/raft/conformance', 'test/runner', 'test/simulation', 'test/stalled-clients',
   ],
   ecosystem: [
@@ -75,7 +76,7 @@ const long = {
   'test/auth': ['reloads', 'rights-changes', 'visibility'],
   'test/backup': ['cluster', 'directory', 'format'],
   'test/consul': ['blocking', 'outage'],
-  'test/delivery': ['confirmation', 'consumers', 'run-failures', 'scripts', 'streams', 'sync-repair'],
+  'test/delivery': ['churn', 'confirmation', 'consumers', 'run-failures', 'scripts', 'streams', 'sync-repair'],
   'test/discovery': ['broken-provider', 'joining'],
   'test/feeds': ['concurrent', 'copies', 'cut', 'deleted-tenant', 'history', 'many', 'progress', 'shutdown', 'slow'],
   'test/json': ['patch'],

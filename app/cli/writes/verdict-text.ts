@@ -14,8 +14,9 @@ export interface Awaited {
 const listedMax = 20
 
 /** Returns null if no consumer is known. */
-export function progressOf ({ running, expected, gaps }: Verdict, revision: number): string | null {
+export function progressOf ({ cause, running, expected, gaps }: Verdict, revision: number): string | null {
   if (gaps.length > 0) return `The list of consumers is incomplete. ${gaps.join(' ')}`
+  if (cause === 'incomplete') return 'The list of consumers is incomplete. Some were connected to a node that is down or has restarted.'
   if (expected === 0) return null
   return `${running} of ${count(expected, 'consumer')} ${running === 1 ? 'has' : 'have'} applied revision ${revision}.`
 }
@@ -31,7 +32,9 @@ export function warningsOf ({ result, ended, ignored }: Verdict): string[] {
 export function failureOf (verdict: Verdict, { revision, waitSeconds, consumersMin, isBaking }: Awaited): string {
   const { cause, suspects, gaps, running } = verdict
   const consumers = count(suspects.count, 'consumer')
-  const list = findingsText(suspects)
+  const list = listOf(suspects.instances.map(({ problem, ...instance }) => (
+    `${consumerName(instance)}${problem.startsWith('rejects') ? ', possibly because of another write' : ''}: ${problem}`)), suspects.count)
+  const ended = `no consumer runs with revision ${revision}, because they have failed or ended.`
   const incomplete = `list of consumers is incomplete. ${gaps.join(' ')}`
   switch (cause) {
     case 'rejected':
@@ -47,13 +50,13 @@ export function failureOf (verdict: Verdict, { revision, waitSeconds, consumersM
       return `a later write or an expiry has replaced a value of revision ${revision} ${moment}:` +
         listOf(suspects.instances.map(consumerName), suspects.count)
     }
-    case 'ended': return `no consumer runs with revision ${revision}, because they have failed or ended.${list}`
+    case 'ended': return ended
     case 'too-few': return `--min-consumers requires ${count(consumersMin, 'consumer')}, but the number with revision ${revision} is ${running}.`
   }
+  if (cause === 'absent' && running === 0) return `${ended}${list}`
   if (suspects.count === 0) return `cannot confirm revision ${revision}, because the ${gaps.length > 0 ? incomplete : 'time has ended.'}`
   const verb = isBaking ? `did not stay current after revision ${revision}` : `did not apply revision ${revision} within ${waitSeconds} s`
-  const doubt = cause === 'doubt' ? ', possibly because of another write' : ''
-  return `${consumers} ${verb}${doubt}:${list}${gaps.length > 0 ? `\nThe ${incomplete}` : ''}`
+  return `${consumers} ${verb}:${list}${gaps.length > 0 ? `\nThe ${incomplete}` : ''}`
 }
 
 function findingsText ({ count, instances }: Findings, shorten = (problem: string): string => problem): string {

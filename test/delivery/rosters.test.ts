@@ -1,0 +1,100 @@
+import { test } from 'tap'
+import { Attendance } from '../../plugins/consumers/attendance.ts'
+import { Recorder } from '../../plugins/consumers/recorder.ts'
+import { RevisionTimes } from '../../plugins/consumers/revision-times.ts'
+import { Rosters } from '../../plugins/consumers/rosters.ts'
+
+function setUp (placesMax = 100_000) {
+  const clock = { now: 1_000_000 }
+  const now = () => clock.now
+  const rosters = new Rosters(() => placesMax, now)
+  const recorder = new Recorder(rosters, { id: 'first', node: 'a', bornAt: now(), lacksPast: false }, now)
+  const report = (streamKey: string, fields: object = {}, owner = 'fleet') => recorder.report({
+    name: 'web', instance: streamKey, streamKey, tenants: [1], revision: 1, inherit: false, intervalSeconds: 5, ...fields,
+  }, owner, () => true)
+  const attendance = () => new Attendance(rosters, new Set([recorder.roster]), () => true, now())
+  return { clock, now, rosters, recorder, report, attendance }
+}
+
+test('keeps the processes of small owners beside one that invents many', async (t) => {
+  const { rosters, recorder, report } = setUp(1000)
+  report('small', {}, 'small')
+  for (let at = 0; at < 20_000; at++) report(`invented-${at}`, { name: `p${at}`, intervalSeconds: 86_400 })
+  for (let at = 0; at < 20_000; at++) recorder.openStream(`stream-${at}`, [1], 'streams')(true)
+  t.ok(rosters.processes.size <= 1250)
+  t.ok(recorder.progress(0).length <= 1250)
+  t.ok(rosters.processes.has('small'))
+})
+
+test('keeps the newest ends of each program for an hour', async (t) => {
+  const { clock, rosters, report } = setUp()
+  report('other', { name: 'other', stopped: true })
+  for (let at = 0; at < 1000; at++, clock.now++) report(`run-${at}`, { stopped: true })
+  rosters.prune()
+  t.strictSame([rosters.processes.size, rosters.processes.has('other'), rosters.processes.has('run-999')], [201, true, true])
+  clock.now += 3_601_000
+  rosters.prune()
+  t.equal(rosters.processes.size, 0)
+})
+
+test('passes a roster on in pages, and converts its times', async (t) => {
+  const { clock, rosters, report } = setUp()
+  for (let at = 0; at < 4500; at++) report(`web-${at}`)
+  const copy = new Rosters(() => 100_000, () => clock.now + 500)
+  const pages = []
+  for (let hasMore = true; hasMore;) {
+    const page = JSON.parse(JSON.stringify(rosters.deltas(copy.versions)))
+    copy.merge(page.deltas, 500)
+    pages.push(page.deltas[0].sightings.length)
+    hasMore = page.hasMore
+  }
+  t.strictSame(pages, [2000, 2000, 500])
+  t.equal(copy.sighting(copy.get('first')!, 'web-4499')!.startedAt, clock.now + 500)
+  report('web-0', { revision: 2 })
+  t.strictSame(rosters.deltas(copy.versions).deltas[0]!.sightings, [], 'a new revision is no news')
+})
+
+test('waits for a process while those return that were cut with it', async (t) => {
+  const { clock, recorder, attendance } = setUp()
+  const cutAt = clock.now
+  const open = (key: string) => recorder.openStream(key, [1], 'fleet')
+  const awaitedMs = (key: string) => attendance().cutOf(key, 0)!.awaitedUntil - cutAt
+  for (let at = 0; at < 1000; at++) open(`web-${at}`)(true)
+  t.equal(awaitedMs('web-999'), 8000)
+  clock.now += 60_000
+  open('web-0')
+  t.equal(awaitedMs('web-999'), 8100, 'one return is no rush')
+  for (let at = 1; at < 900; at++) open(`web-${at}`)
+  t.equal(awaitedMs('web-999'), 68_000)
+})
+
+test('does not count the time in which the node has stood still', async (t) => {
+  const { clock, recorder, report, attendance } = setUp()
+  const endAfter = (...steps: number[]) => {
+    for (const ms of steps) {
+      clock.now += ms
+      recorder.sweep()
+    }
+    return attendance().list(() => true)[0]!.end?.how
+  }
+  report('web')
+  t.equal(endAfter(60_000, 4000, 4000, 4000), undefined)
+  t.equal(endAfter(4000), 'lost')
+})
+
+test('takes a process with a new identity for the same process', async (t) => {
+  const { clock, recorder, report, attendance } = setUp()
+  report('1 id old', { instance: 'web-1' })
+  for (let step = 0; step < 5; step++) {
+    clock.now += 4000
+    report('1 id new', { instance: 'web-1' })
+    recorder.sweep()
+  }
+  t.strictSame(attendance().list(() => true).map(({ key, startedAt }) => [key, startedAt]), [['1 id new', 1_000_000]])
+})
+
+test('knows by when the node had a revision', async (t) => {
+  const times = new RevisionTimes()
+  for (const [revision, at] of [[5, 1000], [6, 1050], [9, 3000]] as const) times.add(revision, at)
+  t.strictSame([4, 5, 8, 9].map((revision) => times.latestTimeOf(revision)), [Infinity, 1100, 1100, 3100])
+})

@@ -1,0 +1,133 @@
+import { test } from 'tap'
+import { judge } from '../../model/verdict/judge.ts'
+import type { End, Process, Rules } from '../../model/verdict/types.ts'
+import { matches } from '../support/matches.ts'
+
+/* The write is at time 0, and times are in seconds. */
+
+type Fields = Partial<Process>
+
+const day = 86_400
+let count = 0
+
+function running (from = -day, fields: Fields = {}): Process {
+  const names = { tenant: 'acme', name: 'web', instance: `web-${++count}`, program: 'web' }
+  return { ...names, startedAt: 1000 * from, reportedAt: Infinity, values: 'applied', wasUnwell: false, revision: 2, ...fields }
+}
+
+function ended (how: End['how'], from: number, to: number, fields: Fields = {}): Process {
+  const at = 1000 * to
+  const end = { how, at, quietSince: at, awaitedUntil: at + { lost: 8000, missing: 35_000, left: 0, failed: 0 }[how] }
+  return running(from, { end, reportedAt: at, values: to > 0 ? 'applied' : 'late', ...fields })
+}
+
+const many = (number: number, make: () => Process | Process[] = running): Process[] => (
+  Array.from({ length: number }, () => make()).flat())
+
+/** Returns the processes of one place that end at these times. The last one runs. */
+function chain (how: End['how'], ends: number[], fields: Fields = {}, first = -day): Process[] {
+  const starts = [first, ...ends.map((at) => at + 0.5)]
+  return starts.map((from, at) => at < ends.length ? ended(how, from, ends[at]!, fields) : running(from, fields))
+}
+
+function verdictAt (seconds: number, processes: Process[], rules: Partial<Rules> = {}, isRepeat = false) {
+  const now = 1000 * seconds
+  const reported = processes.map((each) => ({ ...each, reportedAt: Math.min(each.reportedAt, now) }))
+  return judge({ now, writtenAt: 0, isRepeat, processes: reported, gaps: [] }, { bakeMs: 0, watchedMs: now, ...rules })
+}
+
+const bake = { bakeMs: 60_000 }
+const rejected = { values: 'rejected', rejected: { revision: 2, reason: 'no' } } as const
+const rejectedBefore = { values: 'doubt', wasUnwell: true, rejected: { revision: 2, reason: 'old' } } as const
+
+test('names the instances that have left, and tolerates none if strict', async (t) => {
+  const lost = ['web-3', 'web-9'].map((instance) => ended('lost', -day, 1, { instance, values: 'late' }))
+  const processes = [...many(38), ...lost]
+  matches(t, verdictAt(5, processes), { result: 'unknown', cause: 'absent' }, 'they may be reconnecting')
+  matches(t, verdictAt(10, processes), { result: 'good', summary: '38 of 40 instances run with it; web-3 and web-9 have left' })
+  matches(t, verdictAt(10, processes, { isStrict: true }), { result: 'bad', cause: 'lost' })
+})
+
+test('tolerates the loss of a quarter of a program, or of one of three', async (t) => {
+  for (const [total, tolerated] of [[1, 0], [2, 0], [3, 1], [4, 1], [7, 1], [8, 2], [40, 10]] as const) {
+    const losing = (lost: number) => [...many(total - lost), ...many(lost, () => ended('lost', -day, 1)), running(-day, { program: 'other' })]
+    t.equal(verdictAt(70, losing(tolerated), bake).result, 'good', `${tolerated} of ${total}`)
+    t.equal(verdictAt(30, losing(tolerated + 1), bake).result, 'unknown')
+    matches(t, verdictAt(31, losing(tolerated + 1), bake), { result: 'bad', cause: 'lost', keepsWrite: false })
+  }
+})
+
+test('waits for each process that is in touch, and for reports after the time', async (t) => {
+  matches(t, verdictAt(100, [...many(39), running(-day, { values: 'late' })]), { result: 'unknown', cause: 'late' })
+  t.equal(verdictAt(100, [...many(39), running(99, { values: 'late' })], bake).result, 'good', 'unless it is starting')
+  t.equal(verdictAt(59, many(2), bake).cause, 'baking')
+  t.equal(verdictAt(65, many(2, () => running(-day, { reportedAt: 59_000 })), bake).cause, 'baking')
+})
+
+for (const how of ['lost', 'left'] as const) {
+  test(`finds a crash loop whose processes have ${how === 'left' ? 'said' : 'not said'} goodbye`, async (t) => {
+    for (const fields of [{}, { instance: 'same' }]) {
+      matches(t, verdictAt(17, chain(how, [5, 10.5, 16], fields), bake), { result: 'bad', cause: 'restarts' })
+    }
+    t.equal(verdictAt(60, chain(how, [45]), bake).cause, 'baking', 'a late crash needs a successor that lives longer')
+    t.equal(verdictAt(106, chain(how, [45]), bake).result, 'good')
+    t.equal(verdictAt(60, chain(how, [5, 11]), bake).result, 'good', 'a deployment and its rollback')
+    t.equal(verdictAt(60, [ended(how, -day, 58), running(55)], bake).result, 'good', 'the successor has started first')
+    const paused = [ended(how, -day, 5), ended(how, 6, 11), running(-day, { program: 'other' })]
+    t.equal(verdictAt(60, paused, bake).result, 'bad', 'the supervisor pauses')
+  })
+}
+
+test('compares recycled workers with their life before the write', async (t) => {
+  const recycled = (...ends: number[]) => chain('left', [-35, -15, ...ends], {}, -55)
+  const good = verdictAt(66, recycled(5, 25, 45, 65), bake)
+  t.equal(good.result, 'good')
+  t.equal(verdictAt(16, recycled(5, 8, 11, 14), bake).cause, 'restarts')
+  const forgotten = chain('left', [25, 45, 65], {}, 5.5)
+  matches(t, verdictAt(66, forgotten, { ...bake, habits: good.habits }), { result: 'good', running: 1 })
+  const crashing = chain('lost', [25, 45, 65], {}, 5.5)
+  t.equal(verdictAt(66, crashing, { ...bake, habits: good.habits }).cause, 'restarts', 'the goodbye is missing')
+  const gone = [...recycled(5).slice(0, -1), running(-day, { program: 'other' })]
+  t.equal(verdictAt(66, gone, bake).cause, 'vanished', 'the successors crash before their first report')
+})
+
+test('passes a scale-down and the end of a job, but no service that vanishes', async (t) => {
+  const other = running(-day, { program: 'other' })
+  t.equal(verdictAt(60, [running(), ...many(9, () => ended('left', -day, 5))], bake).result, 'good')
+  t.equal(verdictAt(60, [other, ended('left', -10, 5)], bake).result, 'good')
+  t.equal(verdictAt(60, [other, ...[10, 20, 30, 40].map((at) => ended('left', at, at + 1))], bake).result, 'good')
+  t.equal(verdictAt(60, [other, ended('left', -day, 5)], bake).cause, 'vanished')
+  t.equal(verdictAt(60, [other, ended('left', -10, 5, { values: 'late' })], bake).cause, 'vanished')
+  t.equal(verdictAt(60, [ended('left', -10, 5)], bake).cause, 'ended', 'no other program has confirmed it')
+})
+
+test('does not count processes that were unwell before the write', async (t) => {
+  const crashing = chain('lost', [-7, -4, -1, 2, 5, 8, 11, 57], {}, -10)
+  matches(t, verdictAt(60, [running(), ...crashing], bake), { result: 'good', ignored: { count: 1 } })
+  matches(t, verdictAt(1, [running(), running(-day, rejectedBefore)]), { result: 'good', ignored: { count: 1 } })
+  t.equal(verdictAt(1, [running(), running(-day, rejectedBefore)], { isStrict: true }).result, 'unknown')
+  matches(t, verdictAt(1, [running(), running(-day, rejected)]), { result: 'bad', cause: 'rejected', keepsWrite: false })
+})
+
+test('keeps the write if the earlier values are known to be bad', async (t) => {
+  matches(t, verdictAt(20, [running(-day, rejectedBefore)]), { result: 'unknown', keepsWrite: true })
+  matches(t, verdictAt(1, [running(-day, { ...rejected, wasUnwell: true })]), { result: 'bad', keepsWrite: true })
+  const repaired = many(3, () => running(-day, { wasUnwell: true }))
+  matches(t, verdictAt(1, [...repaired, running(-day, { ...rejected, program: 'other' })]), { result: 'bad', keepsWrite: true })
+  matches(t, verdictAt(1, [running(-day, rejectedBefore), running(-day, { ...rejected, program: 'other' })]), { keepsWrite: false })
+  matches(t, verdictAt(30, [ended('lost', -day, -60)], { consumersMin: 1 }), { cause: 'too-few', keepsWrite: true })
+})
+
+test('fails a repeated command while a process rejects, but not for one that was replaced', async (t) => {
+  const before = { ...rejected, wasUnwell: true }
+  t.equal(verdictAt(0, [running(), running(-day, before)], {}, true).result, 'bad')
+  t.equal(verdictAt(0, [ended('failed', -day, -20, before)], {}, true).result, 'bad')
+  t.equal(verdictAt(0, [ended('failed', -day, -20, before), running(-10)], {}, true).result, 'good')
+})
+
+test('neither passes nor blames a write while processes are missing with a node', async (t) => {
+  const missing = () => ended('missing', -day, -1)
+  matches(t, verdictAt(10, [...many(39), missing()]), { cause: 'incomplete', isReturning: true })
+  t.equal(verdictAt(40, [...many(39), missing()]).result, 'good')
+  matches(t, verdictAt(300, [running(-day, { program: 'other' }), missing()]), { result: 'unknown', cause: 'incomplete', isReturning: false })
+})

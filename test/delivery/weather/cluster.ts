@@ -1,0 +1,134 @@
+import { judge } from '../../../model/verdict/judge.ts'
+import type { Process, Rules, Verdict } from '../../../model/verdict/types.ts'
+import { Exchange, type Query } from '../../../plugins/consumers/exchange.ts'
+import { Reports } from '../../../plugins/consumers/reports.ts'
+import { Rosters, type Delta } from '../../../plugins/consumers/rosters.ts'
+import { programOf } from '../../../plugins/consumers/sighting.ts'
+import { Events, type Action } from '../../simulation/environment/events.ts'
+
+const consumersMax = 20_000
+
+/** The revision of the write. All earlier reports have the one before it. */
+export const written = 2
+
+export class Clock {
+  readonly #events = new Events()
+
+  readonly now = (): number => 1e12 + this.#events.now / 1000
+
+  after (ms: number, action: Action): void {
+    this.#events.after(1000 * ms, action)
+  }
+
+  async pass (ms: number): Promise<void> {
+    const state = { isOver: false }
+    this.after(ms, () => { state.isOver = true })
+    while (!state.isOver) {
+      const running = this.#events.next().action()
+      if (running !== undefined) await running
+    }
+  }
+}
+
+/** The real rosters of one node. `stored` stands for its file. */
+export class Node {
+  readonly id: string
+  exchange: Exchange | null = null
+  /** Called when the node stops. */
+  readonly connections = new Set<() => void>()
+  readonly #cluster: Cluster
+  #rosters!: Rosters
+  #stored: Delta[][] = []
+
+  constructor (cluster: Cluster, id: string) {
+    this.id = id
+    this.#cluster = cluster
+  }
+
+  start (): void {
+    const { clock: { now }, nodes } = this.#cluster
+    const rosters = this.#rosters = new Rosters(() => 6 * consumersMax, now)
+    for (const page of this.#stored) rosters.merge(page, 0)
+    this.exchange = new Exchange({
+      nodeId: this.id,
+      reports: new Reports(0, now),
+      rosters,
+      members: () => new Map(nodes.map(({ id }) => [id, id])),
+      ask: async (id, query) => nodes.find((node) => node.id === id)!.exchange!.answer(query as Query),
+      now,
+    }, false)
+  }
+
+  stop (): void {
+    if (this.exchange === null) return
+    const versions: Record<string, number> = {}
+    this.#stored = []
+    for (let hasMore = true; hasMore;) {
+      const page = structuredClone(this.#rosters.deltas(versions))
+      for (const { id, version } of page.deltas) versions[id] = version
+      this.#stored.push(page.deltas)
+      hasMore = page.hasMore
+    }
+    this.exchange = null
+    for (const lose of [...this.connections]) lose()
+  }
+
+  prune (): void {
+    this.#rosters.prune()
+  }
+}
+
+/** Three nodes behind a balancer. */
+export class Cluster {
+  readonly clock = new Clock()
+  readonly nodes = ['a', 'b', 'c'].map((id) => new Node(this, id))
+  isBalancerUp = true
+  /** The time of the write, once it is made. */
+  writtenAt = Infinity
+  #leader = this.nodes[0]!
+  #electedAt = 0
+  #ticks = 0
+
+  constructor () {
+    for (const node of this.nodes) node.start()
+    this.clock.after(1000, () => this.#tick())
+  }
+
+  get up (): Node[] {
+    return this.nodes.filter(({ exchange }) => exchange !== null)
+  }
+
+  /** Null during an election. */
+  get leader (): Node | null {
+    if (this.#leader.exchange === null) this.elect()
+    return this.clock.now() < this.#electedAt ? null : this.#leader
+  }
+
+  elect (): void {
+    this.#leader = this.up.find((node) => node !== this.#leader)!
+    this.#electedAt = this.clock.now() + 2000
+  }
+
+  async judge (node: Node, rules: Rules): Promise<Verdict> {
+    const { attendance } = await node.exchange!.census(0, 'progress')
+    const processes = attendance.list(() => true).map(({ report, startedAt, reportedAt, end }): Process => {
+      const { name, instance, revision, rejected } = report
+      const values = rejected === undefined ? revision < written ? 'late' : 'applied' : 'rejected'
+      const program = programOf(report)
+      return { tenant: 'acme', name, instance, program, startedAt, reportedAt, end, values, revision, wasUnwell: false }
+    })
+    return judge({ now: this.clock.now(), writtenAt: this.writtenAt, isRepeat: false, processes, gaps: [] }, rules)
+  }
+
+  async #tick (): Promise<void> {
+    const { leader, up } = this
+    this.clock.after(1000, () => this.#tick())
+    this.#ticks++
+    for (const node of up) {
+      node.exchange!.recorder.sweep()
+      if (this.#ticks % 30 === 0) node.prune()
+      const asked = leader === node || leader === null ? up : [leader]
+      await node.exchange!.census(0, 'rosters', asked.filter((each) => each !== node).map(({ id }) => id))
+    }
+  }
+}

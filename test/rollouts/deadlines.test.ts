@@ -1,0 +1,91 @@
+import t from 'tap'
+import { rolloutLimits } from '../../model/rollout.ts'
+import { leaderContextOf } from '../../plugins/proposals/background.ts'
+import { Patience } from '../../plugins/proposals/rollouts/patience.ts'
+import { RolloutRun, type RolloutContext } from '../../plugins/proposals/rollouts/run.ts'
+import { stepWrite } from '../../plugins/proposals/step-writes.ts'
+import { startNode } from '../support/node.ts'
+import { waitFor } from '../support/wait-for.ts'
+import { startEndpoint } from './endpoint.ts'
+import { Service } from './service.ts'
+
+t.jobs = 6
+
+const node = await startNode(t)
+/** By the name of a ring: the next statuses of its check. The last one stays. */
+const statuses = new Map<string, number[]>()
+const url = await startEndpoint(t, (request, response) => {
+  const next = statuses.get(decodeURIComponent(request.url!.slice(1))) ?? [502]
+  response.writeHead(next.length > 1 ? next.shift()! : next[0]!).end()
+})
+const healthChecks = [{ name: 'errors', url: `${url}/{tenant}`, timeoutMs: 60_000 }]
+await waitFor(async () => (await node.put('/cluster/settings', { healthChecks })).status === 200, 'the settings')
+
+/** Stores a time in the record, as an earlier leader would have, and returns the reason of the abort. */
+async function abortAtDeadline (service: Service): Promise<string> {
+  await waitFor(async () => {
+    const { state, rollout } = service.record
+    const waitedMs = 1000 * rolloutLimits.waitSeconds - 500
+    return (await node.app.raft.propose(stepWrite(service.record, { state, rollout: { ...rollout!, waitedMs } }))).ok
+  }, 'the step')
+  return (await service.event('aborted')).reason!
+}
+
+const waits: Record<string, [(service: Service) => Promise<unknown>, string]> = {
+  'a consumer does not confirm': [async (service) => {
+    await service.start({ seconds: 0 })
+    await service.event('stage-started')
+  }, 'still at revision'],
+  'no ring has a consumer': [async (service) => {
+    for (const ring of [service.canary, service.early]) await service.report(ring, { stopped: true })
+    await service.start({ seconds: 0 })
+    await service.event('paused')
+  }, 'no ring has a consumer'],
+  'the health check has no result': [async (service) => {
+    await service.start({ seconds: 0, check: 'errors' })
+    await service.confirm('canary')
+    await service.event('paused')
+  }, 'status 502'],
+}
+
+for (const [name, [reach, cause]] of Object.entries(waits)) {
+  t.test(`takes the values back at the deadline if ${name}`, async (t) => {
+    const service = await Service.create(node)
+    await reach(service)
+    t.match(await abortAtDeadline(service), new RegExp(`^no progress for 10 minutes: .*${cause}`))
+    t.strictSame(await service.values(), { parent: 'old' })
+  })
+}
+
+t.test('aborts a rollout that a person has paused a week ago', async (t) => {
+  const service = await Service.baking(node)
+  await service.post(`/rollouts/${service.id}/pause`)
+  const lookAfter = (days: number) => waitFor(() => new RolloutRun({
+    ...leaderContextOf(node.app),
+    judge: node.app.consumers.judge,
+    authorRefusal: () => null,
+    time: () => Date.now() + days * 86_400_000,
+  } as unknown as RolloutContext, 0, service.record).look(service.record).then(() => true, () => false), 'a look')
+  await lookAfter(6)
+  t.equal(service.record.state, 'paused')
+  await lookAfter(7)
+  t.equal((await service.event('aborted')).reason, 'the rollout was not resumed within 7 days')
+})
+
+t.test('passes although the health check fails once', async (t) => {
+  const service = await Service.create(node)
+  const next = [503, 200, 200]
+  statuses.set(service.canary, next)
+  await service.start({ seconds: 0, check: 'errors' })
+  await service.confirm('canary')
+  await service.event('stage-passed')
+  t.equal(next.length, 1, 'the stage needs a good result')
+})
+
+t.test('stops the time while consumers return, for at most ten minutes', async (t) => {
+  const patience = new Patience(1000)
+  for (let now = 0; now <= 605_000; now += 5000) patience.count(now, true)
+  t.equal(patience.waitedMs, 6000)
+  patience.count(3_600_000, false)
+  t.equal(patience.waitedMs, 16_000, 'a stalled leader has seen nothing')
+})
