@@ -21,6 +21,15 @@ t.test('keeps all invariants under faults and recovers afterwards', async (t) =>
   t.strictSame(faultKinds.filter((kind) => counts.all[kind] === undefined), [], 'every kind of fault occurred')
 })
 
+// Few runs reach a last write, so these seeds are fixed.
+t.test('keeps a good last write of a rollout, and undoes a harmful one', async (t) => {
+  for (const [seed, end] of [[10, 'good'], [46, 'undone']] as const) {
+    const { violation, counts } = await simulate(seed, { code: currentCode })
+    t.equal(violation, null)
+    t.ok(counts[`last writes: ${end}`]! > 0, `seed ${seed} has a last write that is ${end}`)
+  }
+})
+
 t.test('runs a seed identically each time, with or without a trace', async (t) => {
   const first = await simulate(7, { code: currentCode })
   const second = await simulate(7, { code: currentCode, trace: true })

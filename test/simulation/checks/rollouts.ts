@@ -15,12 +15,23 @@ export const parent = 'production'
 export const rings = ['canary', 'early']
 export const collection = 'env'
 
-/** The consumers reject this value. */
+/** The consumers of the rings reject this value. */
 export const badValue = 'bad value'
+
+/** Returns a value that only the consumer of the parent rejects, after it has run with it for `delayMs`. */
+export function harmfulValue (id: number, delayMs: number): unknown {
+  return { id, delayMs }
+}
+
+/** Returns undefined unless the value is from `harmfulValue`. */
+export function harmDelayMsOf (value: unknown): number | undefined {
+  return (value as { delayMs?: number } | undefined)?.delayMs
+}
 
 const stepOrder = [...rings.flatMap((ring) => ['started', 'confirmed', 'passed'].map((step) => `stage-${step} ${ring}`)), 'finished']
 
-interface Change {
+export interface Change {
+  revision: number
   type: string
   tenant?: string
   collection?: string
@@ -80,11 +91,12 @@ export class RolloutCheck implements Check {
     if (identity === undefined && type !== 'aborted' && term !== entry.term) {
       throw new Violation('no step of an old leader', `rollout ${id} has "${name}" from term ${term} in term ${entry.term}`)
     }
+    const endsWatch = rollout?.outcome !== undefined
     const hasEnded = earlier.includes('aborted') || earlier.includes('finished')
-    if (hasEnded || (stepOrder.includes(name) && name !== stepOrder[earlier.length])) {
+    if ((endsWatch ? earlier.at(-1) !== 'finished' : hasEnded) || (stepOrder.includes(name) && name !== stepOrder[earlier.length])) {
       throw new Violation('order of steps', `rollout ${id} has "${name}" after "${earlier.at(-1)}"`)
     }
-    if (stepOrder.includes(name) || type === 'aborted') this.#steps.set(id, [...earlier, name])
+    if (stepOrder.includes(name) || type === 'aborted' || endsWatch) this.#steps.set(id, [...earlier, name])
     if (type !== 'stage-passed') return
     const { seconds } = rollout!.stages.find((stage) => stage.ring === ring)!
     const bakedMs = Math.ceil(this.#bakedMs.get(`${id} ${ring}`) ?? 0)
@@ -115,7 +127,7 @@ export class RolloutCheck implements Check {
 }
 
 /** Returns the steps of an entry that have changed a record. */
-function stepsOf ({ type, data }: Entry, outcome: Outcome | null): Update[] {
+export function stepsOf ({ type, data }: Entry, outcome: Outcome | null): Update[] {
   if (type !== entryTypes.command || data.length === 0 || outcome?.ok !== true) return []
   const command = decodeCommand(data)
   const applied = command.kind === 'writes' ? command.writes.filter((_, at) => outcome.parts![at]!.ok) : [command]

@@ -1,16 +1,16 @@
-import type { Consumer } from '../../../model/consumer.ts'
-import type { ProposalRecord } from '../../../model/proposal-record.ts'
+import { writeOf, type ProposalRecord } from '../../../model/proposal-record.ts'
 import type { Operation, CommandDraft, SingleCommand } from '../../../model/types.ts'
-import type { SurveyRange } from '../../../plugins/consumers/tenant-survey.ts'
 import { stepWrite } from '../../../plugins/proposals/step-writes.ts'
 import type { Database } from '../../../storage/database/database.ts'
 import { startProposal } from '../../support/database/start-proposal.ts'
-import { badValue, collection, parent, rings, RolloutCheck } from '../checks/rollouts.ts'
+import { LastWriteCheck } from '../checks/last-writes.ts'
+import { badValue, collection, harmfulValue, parent, rings, RolloutCheck } from '../checks/rollouts.ts'
 import type { Environment } from '../environment/environment.ts'
 import type { Cluster } from '../nodes/cluster.ts'
 import type { SimNode } from '../nodes/node.ts'
 import { NodeRollouts } from '../nodes/rollouts.ts'
 import { clockOf } from './receipts.ts'
+import { RolloutConsumers } from './rollout-consumers.ts'
 
 const thinkMicros = 10_000
 
@@ -22,20 +22,24 @@ const places: Operation[] = [
   ...rings.map((ring): Operation => ({ type: 'tenant-create', tenant: `${parent}/${ring}`, ring: true })),
 ]
 
-/** Starts one rollout after the other, interferes with them as people do, and acts as the consumer of each ring. */
+/** Starts one rollout after the other, and interferes with them as people do. */
 export class RolloutClient {
   readonly #env: Environment
   readonly #cluster: Cluster
   readonly #workers = new WeakMap<Database, NodeRollouts>()
-  /** The revision that the consumers have received. */
-  #revision = 0
+  readonly #consumers: RolloutConsumers
+  /** Until this time, the cluster has version 3, which does not watch the last write. */
+  readonly #upgradeMicros: number
   /** The terms in which a request has no result yet. */
   readonly #busyTerms = new Set<number>()
 
   constructor (env: Environment, cluster: Cluster) {
     this.#env = env
     this.#cluster = cluster
+    this.#consumers = new RolloutConsumers(env, cluster.committedLog)
+    this.#upgradeMicros = env.random.chance(0.25) ? env.random.below(env.plan.faultsEndMicros) : 0
     cluster.checks.add(new RolloutCheck(env, cluster))
+    cluster.checks.add(new LastWriteCheck(env, cluster))
   }
 
   start (): void {
@@ -48,36 +52,23 @@ export class RolloutClient {
     })
   }
 
-  /** Describes a rollout that has not ended, or is null. */
+  /** Describes a rollout or a watch that has not ended, or is null. */
   get blocker (): string | null {
-    const [record] = this.#cluster.ahead.machine.database.proposals.active.values()
+    const { active, watched } = this.#cluster.ahead.machine.database.proposals
+    const [record] = [...active.values(), ...watched.values()]
     return record === undefined ? null : `rollout ${record.id} is still at ${JSON.stringify(record.events.at(-1))}`
   }
 
   #workersOf (node: SimNode): NodeRollouts {
     const { database } = node.machine
-    const workers = this.#workers.get(database) ??
-      new NodeRollouts(this.#env, this.#cluster, node, (ring, range) => this.#consumerOf(database, ring, range))
+    const workers = this.#workers.get(database) ?? new NodeRollouts(this.#env, this.#cluster, node, this.#consumers)
     this.#workers.set(database, workers)
     return workers
   }
 
   #consume (node: SimNode): void {
     const { revision, catalog } = node.machine.database
-    const hasBadValue = this.#cluster.committedLog.feed.slice(this.#revision + 1, revision + 1).some(isBad)
-    this.#revision = Math.max(this.#revision, revision)
-    if (!hasBadValue) return
-    const tenants = catalog.tenant(`${parent}/${rings[0]}`)!.path
-    this.#workersOf(node).alarms.add({ name: 'web', instance: '', inherit: true, intervalSeconds: 5, tenants, revision })
-  }
-
-  #consumerOf ({ catalog }: Database, ring: number, { since = 0, until = 0 }: SurveyRange): Consumer {
-    const tenant = catalog.tenantById(ring)!.name
-    const consumer = { tenant, name: 'web', instance: '', inherit: true, reportedAt: '', ageSeconds: 0, lagSeconds: 0 }
-    const revision = this.#revision
-    if (revision < until) return { ...consumer, state: 'late', revision, lag: 1 }
-    if (!isBad(this.#cluster.committedLog.feed[until]!)) return { ...consumer, state: 'current', revision, lag: 0 }
-    return { ...consumer, state: 'rejected', revision: since, lag: 1, rejected: { revision: until, reason: 'invalid' } }
+    if (this.#consumers.receive(revision)) this.#workersOf(node).alarms.add(catalog.tenant(`${parent}/${rings[0]}`)!.path)
   }
 
   async #request (leader: SimNode): Promise<void> {
@@ -93,14 +84,31 @@ export class RolloutClient {
     const { random, faultsEnded, events } = this.#env
     const [record] = database.proposals.active.values()
     if (record?.rollout!.isHeld === true && random.chance(0.1)) return decision(record, 'resumed')
+    const [watched] = database.proposals.watched.values()
+    if (watched !== undefined && this.#overwrites(watched)) return write(put(parent, 'contested', `emergency ${events.now}`))
     if (faultsEnded) return null
-    if (database.clusterVersion < 3) return { kind: 'cluster-version', version: 3 }
+    const version = events.now < this.#upgradeMicros ? 3 : 4
+    if (database.clusterVersion < version) return { kind: 'cluster-version', version }
     if (database.settings.healthChecks === undefined) return { kind: 'settings', settings: { healthChecks: [healthCheck] } }
     if (database.catalog.tenant(parent) === null) return write(...places)
     if (record !== undefined) return this.#interference(record)
-    const value = random.chance(0.25) ? badValue : events.now
+    return watched === undefined || random.chance(0.05) ? await this.#newRollout(database) : null
+  }
+
+  /** A person who sees a rejection races with the undo of the cluster. */
+  #overwrites (watched: ProposalRecord): boolean {
+    const { previous, revision } = writeOf(watched)!
+    const isRejected = this.#consumers.valuesIn(parent, previous!, revision) === 'rejected'
+    return this.#env.random.chance(isRejected ? 0.15 : 0.02)
+  }
+
+  #newRollout (database: Database): Promise<CommandDraft> {
+    const { random, events } = this.#env
     const stages = rings.map((ring) => (
       { ring, seconds: random.pick([0, 3, 8]), ...random.chance(0.5) && { check: healthCheck.name } }))
+    // The harm shows before the end of the watch, which lasts as long as the longest stage.
+    const delayMs = random.pick([0, 0.5, 1]) * 1000 * Math.max(...stages.map(({ seconds }) => seconds))
+    const value = random.weighted<unknown>([[1, badValue], [2, harmfulValue(events.now, delayMs)], [2, events.now]])
     return startProposal(database, [put(parent, 'contested', value), put(parent, 'undisturbed', value)], stages)
   }
 
@@ -117,10 +125,6 @@ export class RolloutClient {
       [2, write({ type: 'delete', tenant: ring, collection, key: 'contested' })],
     ])
   }
-}
-
-function isBad (change: string): boolean {
-  return change.includes(badValue)
 }
 
 function put (tenant: string, key: string, value: unknown): Operation {

@@ -1,6 +1,7 @@
 import type { Mutant } from './mutant.ts'
 
 const run = 'plugins/proposals/rollouts/run.ts'
+const watch = 'plugins/proposals/rollouts/last-write.ts'
 const step = 'storage/apply/proposal-step.ts'
 
 /** Bugs in rollouts. */
@@ -26,7 +27,7 @@ export const rolloutMutants: readonly Mutant[] = [
     name: 'a stalled old leader advances a rollout',
     mistake: 26,
     edits: [{ file: step, find: 'step.term !== position.term', replace: 'false' }],
-    seed: 100,
+    seed: 640,
     invariant: 'no step of an old leader',
   },
   {
@@ -41,14 +42,35 @@ export const rolloutMutants: readonly Mutant[] = [
           .filter((key) => workspace.keyState({ tenant: ring.id, collection: id, key }).dataBytes > 0)
           .map((key) => ({ type: 'delete', tenant: ring.name, collection: name, key }))))),`,
     }],
-    seed: 64,
+    seed: 190,
     invariant: 'overrides of others stay',
   },
   {
     name: 'the pause of a rollout counts as baking',
     mistake: 27,
     edits: [{ file: 'plugins/proposals/rollouts/bake.ts', find: 'this.#healthyAt = null', replace: '' }],
-    seed: 352,
+    seed: 334,
     invariant: 'full baking time',
+  },
+  {
+    name: 'the undo of a last write overwrites a later write',
+    mistake: 27,
+    edits: [{ file: watch, find: 'compare: undo.compare,', replace: '' }],
+    seed: 64,
+    invariant: 'later writes stay',
+  },
+  {
+    name: 'the watch of a last write ends with the first confirmation',
+    mistake: 27,
+    edits: [{ file: watch, find: 'watched !== null || bakeMs === 0', replace: 'true' }],
+    seed: 46,
+    invariant: 'result of the watch',
+  },
+  {
+    name: 'a node that does not respond causes the undo of a last write',
+    mistake: 27,
+    edits: [{ file: watch, find: "verdict.result === 'bad'", replace: "verdict.result === 'bad' || verdict.gaps.length > 0" }],
+    seed: 334,
+    invariant: 'result of the watch',
   },
 ]

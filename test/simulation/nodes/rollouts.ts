@@ -1,7 +1,7 @@
-import type { Consumer } from '../../../model/consumer.ts'
+import { judge } from '../../../model/verdict/judge.ts'
 import type { LeaderContext } from '../../../plugins/proposals/keeper.ts'
-import type { SurveyRange } from '../../../plugins/consumers/tenant-survey.ts'
 import type { RolloutAlarms } from '../../../plugins/proposals/rollouts/alarms.ts'
+import type { RolloutConsumers } from '../clients/rollout-consumers.ts'
 import type { Environment } from '../environment/environment.ts'
 import type { Cluster } from './cluster.ts'
 import { startMillis } from './initial-state.ts'
@@ -13,16 +13,13 @@ export function rolloutMillis ({ events }: Environment): number {
   return events.now / 20
 }
 
-/** Returns the consumer of the ring with this id. */
-type Survey = (ring: number, range: SurveyRange) => Consumer
-
-/** Runs the real keeper, driver and alarms on a node, until a crash or a snapshot replaces its database. */
+/** Runs the real keeper, driver, alarms and verdict on a node, until a crash or a snapshot replaces its database. */
 export class NodeRollouts {
   readonly alarms: RolloutAlarms
   readonly #tasks: NodeTasks
   readonly #workers: Array<{ tick: () => Promise<void> }>
 
-  constructor (env: Environment, cluster: Cluster, node: SimNode, survey: Survey) {
+  constructor (env: Environment, cluster: Cluster, node: SimNode, consumers: RolloutConsumers) {
     const { code, events, random } = env
     const { database } = node.machine
     const tasks = new NodeTasks(env, cluster, node, () => node.isUp && node.machine.database === database)
@@ -43,14 +40,18 @@ export class NodeRollouts {
       listConsumers: (_, query) => delayed({
         counts: { failed: 0, rejected: 0, late: 0, silent: 0, current: 0 },
         incompleteSeconds: 0,
-        ...isUnreachable() ? { consumers: [], unreachable: ['a node'] } : { consumers: [survey(query.tenant, query)], unreachable: [] },
+        ...isUnreachable() ? { consumers: [], unreachable: ['a node'] } : { consumers: consumers.list(database.catalog, query), unreachable: [] },
       }),
+      judge: (_, query) => delayed(judge({
+        ...consumers.facts(database.catalog, query),
+        ...isUnreachable() && { processes: [], gaps: ['There is no response from a node.'] },
+      }, query)),
       checkHealth: () => delayed(isUnreachable() ? { result: 'unknown', reason: 'no response' } : { result: 'good' }),
       authorRefusal: () => null,
       describe: ({ code }) => code,
     })
     this.alarms = new code.RolloutAlarms({
-      ...context, survey: async (reports, range) => reports.map(({ tenants }) => survey(tenants.at(-1)!, range)),
+      ...context, judge: async (_, query) => judge(consumers.facts(database.catalog, query), query),
     })
     this.#tasks = tasks
     this.#workers = [new code.ProposalKeeper(context), driver, this.alarms]
