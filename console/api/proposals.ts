@@ -48,7 +48,9 @@ async function withProgress (details: ProposalDetails<string>, signal: AbortSign
   const rollout = stages && await get<RolloutDetails>(url`rollouts/${id}`, signal)
   const summary = rollout ?? (await readProposals('proposals', { all: 'true', before: String(id + 1), limit: '1' }, signal)).items[0]
   if (summary?.id !== id || summary.state !== state || summary.updatedAt !== updatedAt) return null
-  return { ...details, actions: summary.actions, ...rollout && { rollout, stages: rollout.stages } }
+  // A good watch ends without an event, and the summary then omits `isWatched`.
+  const { isWatched, ...unchanged } = details
+  return { ...unchanged, ...summary, ...rollout && { rollout, stages: rollout.stages } }
 }
 
 export function isRolling ({ state }: ProposalSummary): boolean {

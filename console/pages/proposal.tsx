@@ -5,7 +5,7 @@ import { useLoaded } from '../api/load.ts'
 import { useProposal, type ProposalKind } from '../api/proposals.ts'
 import { Moment } from '../parts/moment.tsx'
 import { Failure } from '../parts/notice.tsx'
-import { extentText, titleOf, tones } from '../parts/proposal-list.tsx'
+import { badgeOf, extentText, titleOf } from '../parts/proposal-list.tsx'
 import { link } from '../parts/route.ts'
 import { Decision } from './proposal/decision.tsx'
 import { Deliveries } from './proposal/deliveries.tsx'
@@ -28,6 +28,7 @@ export function ProposalPage ({ kind, id }: { kind: ProposalKind, id: string }) 
   const path = <p class='path'><a href={link([kind])}>{kind === 'proposals' ? 'Proposals' : 'Rollouts'}</a></p>
   if (proposal === undefined) return <>{path}<Failure error={error} /></>
   const { state, author, approver, needsApproval, createdAt } = proposal
+  const { label, tone } = badgeOf(proposal)
   // A reviewer needs the differences first. Afterwards, the progress matters most.
   const hasStarted = !needsApproval || approver !== undefined
   const stages = proposal.stages !== undefined && <Stages proposal={proposal} />
@@ -36,7 +37,7 @@ export function ProposalPage ({ kind, id }: { kind: ProposalKind, id: string }) 
       {path}
       <h1>{titleOf(proposal)} <span class='muted'>#{proposal.id}</span></h1>
       <p class='byline'>
-        <span class={`pill ${tones[state]}`}>{state}</span>{' '}
+        <span class={`pill ${tone}`}>{label}</span>{' '}
         <b>{authorText(author, proposal) ?? 'An anonymous caller'}</b> {needsApproval ? 'proposed' : 'staged'} {extentText(proposal)}
         {' · '}<Moment time={createdAt} />
       </p>

@@ -7,8 +7,13 @@ import { Moment } from './moment.tsx'
 import { link } from './route.ts'
 import { durationText } from './text/format.ts'
 
+interface Badge {
+  label: string
+  tone: string
+}
+
 /** The class that sets the colors of each state */
-export const tones: Record<ProposalSummary['state'], string> = {
+const tones: Record<ProposalSummary['state'], string> = {
   open: 'tone-active',
   running: 'tone-active',
   outdated: 'tone-warning',
@@ -21,6 +26,19 @@ export const tones: Record<ProposalSummary['state'], string> = {
   expired: 'tone-neutral',
 }
 
+const watchBadges: Record<NonNullable<ProposalSummary['verdict']>['result'], Badge> = {
+  good: { label: 'applied', tone: 'tone-good' },
+  bad: { label: 'harmful', tone: 'tone-bad' },
+  unknown: { label: 'unconfirmed', tone: 'tone-warning' },
+}
+
+/** An applied rollout is a success only if the watch of its last write says so. */
+export function badgeOf ({ state, isWatched, verdict }: ProposalSummary): Badge {
+  if (isWatched === true) return { label: 'watching', tone: 'tone-active' }
+  if (state === 'applied' && verdict !== undefined) return watchBadges[verdict.result]
+  return { label: state, tone: verdict?.result === 'bad' ? 'tone-bad' : tones[state] }
+}
+
 export function ProposalList ({ label, proposals }: { label: string, proposals: ProposalSummary[] }) {
   return (
     <ul class='panel items' aria-label={label}>
@@ -31,17 +49,18 @@ export function ProposalList ({ label, proposals }: { label: string, proposals: 
 
 function Row ({ proposal }: { proposal: ProposalSummary }) {
   const { id, state, needsApproval, author, approver, reason, updatedAt } = proposal
+  const { label, tone } = badgeOf(proposal)
   const note = state === 'running' ? progressText(proposal) : reason
   return (
     <a class='proposal-row' href={link([needsApproval && !isRolling(proposal) ? 'proposals' : 'rollouts', String(id)])}>
-      <span class={`pill ${tones[state]}`}>{state}</span>
+      <span class={`pill ${tone}`}>{label}</span>
       <span class='proposal-text'>
         <span><b>{titleOf(proposal)}</b> <span class='muted'>#{id}</span></span>
         <span class='muted'>
           {extentText(proposal)} · {authorText(author, proposal) ?? 'anonymous'}
           {approver !== undefined && ` · approved by ${approverText(proposal)}`}
         </span>
-        {note !== undefined && <span class={`proposal-note ${tones[state]}`}>{note}</span>}
+        {note !== undefined && <span class={`proposal-note ${tone}`}>{note}</span>}
       </span>
       <Moment time={updatedAt} />
     </a>

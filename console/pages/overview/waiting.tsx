@@ -29,7 +29,7 @@ export function Waiting () {
         {waiting.length > 0 && <FoldedList label='Waiting for you' proposals={waiting} />}
         {waiting.length === 0 && active !== undefined && error === undefined && <p class='panel empty'>Nothing waits for your decision.</p>}
       </section>
-      <Aborted />
+      <Failed />
       {others.length > 0 && (
         <section>
           <div class='heading'><h2>In progress <span class='count'>{numberText(others.length)}</span></h2></div>
@@ -40,16 +40,23 @@ export function Waiting () {
   )
 }
 
-/** A rollout can abort by itself, and then leaves no change in its tenant. */
-function Aborted () {
+/** A rollout can fail while no person looks, and an abort leaves no change in its tenant. */
+function Failed () {
   const { value } = useLoaded((signal) => readProposals('rollouts', { all: 'true' }, signal), [], updateSeconds)
-  const aborted = value?.items.filter(({ state, updatedAt }) => state === 'aborted' && Date.now() - Date.parse(updatedAt) < dayMs) ?? []
-  if (aborted.length === 0) return null
+  const recent = value?.items.filter(({ updatedAt }) => Date.now() - Date.parse(updatedAt) < dayMs) ?? []
+  const groups = [
+    { title: 'Aborted', label: 'Aborted rollouts', proposals: recent.filter(({ state }) => state === 'aborted') },
+    { title: 'Harmful last writes', label: 'Harmful last writes', proposals: recent.filter(({ verdict }) => verdict?.result === 'bad') },
+  ]
   return (
-    <section>
-      <div class='heading'><h2>Aborted in the last 24 hours</h2></div>
-      <FoldedList label='Aborted rollouts' proposals={aborted} />
-    </section>
+    <>
+      {groups.filter(({ proposals }) => proposals.length > 0).map(({ title, label, proposals }) => (
+        <section key={label}>
+          <div class='heading'><h2>{title} in the last 24 hours</h2></div>
+          <FoldedList label={label} proposals={proposals} />
+        </section>
+      ))}
+    </>
   )
 }
 

@@ -8,7 +8,7 @@ import type { Proposal, ProposalKind } from '../../api/proposals.ts'
 import { FormDialog } from '../../parts/form-dialog.tsx'
 import { Moment } from '../../parts/moment.tsx'
 import { Notice } from '../../parts/notice.tsx'
-import { extentText, tones } from '../../parts/proposal-list.tsx'
+import { badgeOf, extentText } from '../../parts/proposal-list.tsx'
 import { link } from '../../parts/route.ts'
 import { Undo } from '../../parts/undo.tsx'
 import { approvalText, verdictOf } from './verdict.ts'
@@ -42,7 +42,7 @@ export function Decision ({ proposal, effects, onChange }: Props) {
   const close = (): void => setChosen(undefined)
   return (
     <>
-      <section class={`decision ${isBlocked ? 'tone-bad' : tones[state]}`} aria-label='Decision'>
+      <section class={`decision ${isBlocked ? 'tone-bad' : badgeOf(proposal).tone}`} aria-label='Decision'>
         <div>
           <p role='status'><b>{headline}</b>{reason !== undefined && `: ${reason}`}</p>
           <p class='muted'>

@@ -4,6 +4,7 @@ import type { RolloutDetails } from '../../../presentation/responses.ts'
 import { isRolling, type Proposal } from '../../api/proposals.ts'
 import { ConsumerCounts, Consumers, GapNotice } from '../../parts/consumers.tsx'
 import { Dialog } from '../../parts/dialog.tsx'
+import { badgeOf } from '../../parts/proposal-list.tsx'
 import { durationText } from '../../parts/text/format.ts'
 
 type Stage = NonNullable<Proposal['stages']>[number]
@@ -13,6 +14,7 @@ export function Stages ({ proposal }: { proposal: Proposal }) {
   const { stages = [], unstaged = 0, rollout, state, revision } = proposal
   // The node counts the consumers of now, which say nothing about a rollout that has ended.
   const live = state === 'open' || isRolling(proposal) ? rollout : undefined
+  const [lastLabel, lastTone] = lastWriteStatusOf(proposal)
   return (
     <section aria-label='Stages'>
       <h2>Stages</h2>
@@ -21,8 +23,8 @@ export function Stages ({ proposal }: { proposal: Proposal }) {
         {stages.map((stage, at) => (
           <Ring key={stage.ring} stage={stage} proposal={proposal} counts={live?.stages[at]!.consumers} />
         ))}
-        <li class={revision === undefined ? 'tone-neutral' : 'tone-good'}>
-          <div class='ring-head'><h3>All others</h3> <span class='pill'>{revision === undefined ? waitingText(proposal) : 'written'}</span></div>
+        <li class={lastTone}>
+          <div class='ring-head'><h3>All others</h3> <span class='pill'>{lastLabel}</span></div>
           <progress aria-label='Last write' value={revision === undefined ? 0 : 1} />
           <p class='muted'>
             One write after the stages.
@@ -90,6 +92,12 @@ function statusOf ({ state }: Stage, proposal: Proposal): [label: string, tone: 
   if (proposal.state === 'aborted') return state === 'passed' ? ['taken back', 'neutral'] : ['aborted', 'bad']
   if (state === 'passed') return [state, 'good']
   return proposal.state === 'paused' ? ['paused', 'warning'] : [state, 'active']
+}
+
+function lastWriteStatusOf (proposal: Proposal): [label: string, toneClass: string] {
+  if (proposal.revision === undefined) return [waitingText(proposal), 'tone-neutral']
+  const { label, tone } = badgeOf(proposal)
+  return [label === 'applied' ? 'written' : label, tone]
 }
 
 function waitingText (proposal: Proposal): string {

@@ -16,7 +16,7 @@ export interface Verdict {
 }
 
 export function verdictOf (proposal: Proposal, effects: ProposalEffects | undefined, caller: Caller): Verdict {
-  const { state, reason, approver, events } = proposal
+  const { state, reason, events } = proposal
   const { identity } = events.at(-1)!
   const by = identity === undefined ? '' : ` by ${identity}`
   const unchanged = 'Nothing was changed.'
@@ -25,7 +25,7 @@ export function verdictOf (proposal: Proposal, effects: ProposalEffects | undefi
     case 'outdated': return { headline: 'Outdated', reason, advice: 'It cannot be approved. A new proposal compares the same values with the current data.' }
     case 'running': return { headline: 'Rolling out', advice: `${progressText(proposal)} A failure takes the change back.` }
     case 'paused': return { headline: `Paused${by}`, reason, advice: pauseAdvice(proposal) }
-    case 'applied': return { headline: 'Applied', advice: approver === undefined ? 'It needed no approval.' : `Approved by ${approverText(proposal)}.` }
+    case 'applied': return appliedVerdict(proposal)
     case 'aborted': return { headline: `Aborted${by}`, reason, advice: 'The rings no longer have the staged values.' }
     case 'undone': return { headline: `Undone${by}`, reason, advice: 'The changes were applied, and then taken back.' }
     case 'rejected': return { headline: `Rejected${by}`, reason, advice: unchanged }
@@ -43,6 +43,16 @@ function openVerdict (proposal: Proposal, effects: ProposalEffects | undefined, 
   }
   if (!actions.includes('approve')) return { headline: 'Waiting for a second person', advice: refusalOf(proposal, caller) }
   return { headline: 'Waiting for your review', advice: approvalText(proposal) }
+}
+
+function appliedVerdict (proposal: Proposal): Verdict {
+  const { approver, isWatched, verdict } = proposal
+  const approval = approver === undefined ? 'It needed no approval.' : `Approved by ${approverText(proposal)}.`
+  if (isWatched === true) return { headline: 'Watching the last write', advice: `${approval} The cluster undoes the write if it harms the consumers.` }
+  const headlines = { good: 'Applied', bad: 'Applied, but harmful', unknown: 'Applied, but not confirmed' }
+  const { result = 'good', summary } = verdict ?? {}
+  const advice = result === 'good' ? approval : `${approval} The cluster no longer watches the write. Check its consumers.`
+  return { headline: headlines[result], reason: summary, advice }
 }
 
 /** Says what an approval causes. */
