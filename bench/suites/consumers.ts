@@ -1,7 +1,7 @@
 import { join, resolve } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { ConsumerList } from '../../model/consumer.ts'
-import { runProgram } from '../children.ts'
+import { runProgram, startChild } from '../children.ts'
 import { buildFleet } from '../clients/go-fleet.ts'
 import { cpuSeconds } from '../measure/cpu-time.ts'
 import { describeMachine } from '../measure/machine.ts'
@@ -30,7 +30,9 @@ export function consumers (options: SuiteOptions): Promise<void> {
     const url = `http://127.0.0.1:${node.port}`
     const empty = await percentOfCore(node, 5)
     await startReplicas({ url, count: count - 1, gap })
-    const victim = await startReplicas({ url, count: 1, gap })
+    const program = resolve(options.dist, 'app/main.js')
+    // A second fleet would repeat the names of the first one.
+    const victim = startChild(process.execPath, [program, 'sync', 'bench/values', join(folder, 'values.json'), '--url', url], { stdio: 'ignore' })
     await untilCounts(node, ({ current }) => current === count)
     // The node compiles code and collects garbage for some time after the connections have opened.
     await sleep(20_000)
@@ -41,7 +43,7 @@ export function consumers (options: SuiteOptions): Promise<void> {
       await untilCounts(node, ({ current }) => current === count, `&since=${revision - 1}&until=${revision}`)
     })
     const command = await timesOf(node, trials, () => runProgram([
-      process.execPath, resolve(options.dist, 'app/main.js'), 'put', 'bench/values', 'key', String(Date.now()),
+      process.execPath, program, 'put', 'bench/values', 'key', String(Date.now()),
       '--url', url, '--wait', '60s', '--min-consumers', String(count),
     ]))
     const list = await timesOf(node, trials, () => sendRequest(node, 'GET', '/tenants/bench/consumers'))
@@ -51,7 +53,7 @@ export function consumers (options: SuiteOptions): Promise<void> {
     })
     await publish('consumers', [
       '# Consumers', '',
-      `Measured with \`npm run bench -- consumers\`, which needs Go. ${count.toLocaleString('en')} replicas of the Go library read one node ` +
+      `Measured with \`npm run bench -- consumers\`, which needs Go. ${(count - 1).toLocaleString('en')} replicas of the Go library and one \`sync\` read one node ` +
         'with inheritance and without TLS, and share the cores with it. Each has one connection for its stream and one for its reports.', '',
       '| load | CPU of the node, % of a core |', '| :-- | --: |',
       `| none | ${shown(empty)} |`,
