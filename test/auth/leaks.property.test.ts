@@ -179,7 +179,8 @@ class Run {
       await this.#send('admin', { method: 'POST', url: `/tenants/${encodeURIComponent(reference)}/consumers`, body })
     }
     const references = random.chance(0.8) ? [tenant] : [tenant, other]
-    return { tenants: references.map(String), since: random.pick([0, changes.length]), until: changes.length, habits: undefined }
+    const until = changes.length
+    return { tenants: references.map(String), since: random.pick([0, until]), until, habits: undefined }
   }
 
   async #remember (id: number): Promise<void> {

@@ -43,7 +43,7 @@ test('refuses a hidden tenant in the same way as one that does not exist', async
   }
 })
 
-test('gives the same verdict whatever the consumers of hidden tenants report', async (t) => {
+test('gives the same verdict after consumers of hidden tenants reject the write', async (t) => {
   const { ids, report, reject, judge } = await setUp(t)
   for (const tenant of ['acme/eu', 'globex']) await report(tenant)
   // These two have no common ancestor, so the node collects the consumers of all tenants.

@@ -149,7 +149,7 @@ test('limits the size of a verdict and of its request', async (t) => {
   t.equal(summary, '0 of 100 instances run with it; web0, web1 and 98 others reject it')
   t.strictSame([suspects.count, suspects.instances.length], [100, 20])
   for (const fields of [{ tenants: Array(10_001).fill('acme') }, { habits: Array(101).fill({ program: 'web', unwell: 0 }) }]) {
-    t.equal((await judge(fields)).status, 400, Object.keys(fields)[0])
+    t.equal((await judge(fields)).status, 400, Object.keys(fields).join())
   }
 })
 

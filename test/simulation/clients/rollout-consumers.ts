@@ -64,7 +64,8 @@ export class RolloutConsumers {
 
   /** Omits the changes of the other clients. */
   #changes (since: number, until: number): Change[] {
-    return this.#log.feed.slice(since + 1, until + 1).filter((text) => text.includes(parent)).map((text) => JSON.parse(text))
+    return this.#log.feed.slice(since + 1, until + 1).filter((text) => text.includes(parent))
+      .map((text) => JSON.parse(text))
   }
 }
 
