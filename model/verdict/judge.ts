@@ -16,7 +16,7 @@ interface Objection {
 export function judge (facts: Facts, rules: Rules): Verdict {
   const programs = byProgram(facts.processes).map((processes) => examine(processes, facts, rules))
   const all = programs.flatMap(({ standings }) => standings)
-  const objection = findHarm(programs, facts, rules) ?? findDoubt(programs, facts, rules)
+  const objection = findHarm(programs, facts, rules) ?? findDoubtOrReplacement(programs, facts, rules)
   const { cause, suspects = [] } = objection ?? {}
   const isBad = badCauses.some((each) => each === cause)
   const ended = inState(all, 'left', 'awaited', 'absent', 'lost', 'missing', 'loops')
@@ -53,10 +53,17 @@ function findHarm (programs: Program[], { now, gaps }: Facts, rules: Rules): Obj
   return suspects.length > 0 ? { cause: 'lost', suspects } : null
 }
 
+/** One tenant can override a value while the others still depend on the verdict. */
+function findDoubtOrReplacement (programs: Program[], facts: Facts, rules: Rules): Objection | null {
+  const replaced = inState(programs.flatMap(({ standings }) => standings), 'replaced')
+  if (replaced.length === 0) return findDoubt(programs, facts, rules)
+  const rest = programs.map((each) => ({ ...each, standings: each.standings.filter(({ state }) => state !== 'replaced') }))
+  const hasRest = rest.some(({ standings }) => counted(standings).length > 0)
+  return (hasRest ? findDoubt(rest, facts, { ...rules, consumersMin: 0 }) : null) ?? { cause: 'replaced', suspects: replaced }
+}
+
 function findDoubt (programs: Program[], { gaps }: Facts, rules: Rules): Objection | null {
   const all = programs.flatMap(({ standings }) => standings)
-  const replaced = inState(all, 'replaced')
-  if (replaced.length > 0) return { cause: 'replaced', suspects: replaced }
   const inDoubt = counted(all).filter(({ process, wasUnwell }) => process.values === 'doubt' && !wasUnwell)
   if (inDoubt.length > 0) return { cause: 'doubt', suspects: inDoubt }
 
@@ -93,7 +100,11 @@ function beyondTolerance (programs: Program[], { isStrict }: Rules, hasFault: (e
 }
 
 function keepsWrite (programs: Program[], { cause, suspects }: Objection): boolean {
-  if (cause === 'replaced' || programs.some(({ wasDown, hasRecovered }) => wasDown && hasRecovered)) return true
+  const well = new Set(suspects.filter(({ wasUnwell }) => !wasUnwell))
+  const harmed = programs.filter(({ standings }) => standings.some((each) => well.has(each)))
+    .reduce((sum, { standings, repaired }) => sum + (repaired > 0 ? 0 : counted(standings).length), 0)
+  const repaired = programs.reduce((sum, program) => sum + program.repaired, 0)
+  if (cause === 'replaced' || (repaired > 0 && repaired >= harmed)) return true
   if (suspects.length > 0) return suspects.every(({ state, wasUnwell }) => wasUnwell || state === 'unwell')
   // The programs were down before the write, and have not returned yet.
   const all = programs.flatMap(({ standings }) => standings)

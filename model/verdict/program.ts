@@ -42,10 +42,8 @@ export interface Program {
   standings: Standing[]
   /** The program ran at the time of the write. */
   isTried: boolean
-  /** Most places were unwell before the write. */
-  wasDown: boolean
-  /** One of them is well since. */
-  hasRecovered: boolean
+  /** The number of places that were unwell, if they were the majority and one of them is well since the write. */
+  repaired: number
   /** The processes that have ended without a goodbye since the write. */
   lost: Process[]
   /** Undefined if nothing ended before the write. */
@@ -55,7 +53,13 @@ export interface Program {
 type Usual = Pick<Habit, 'lifeMs' | 'saysGoodbye'>
 
 export function examine (processes: Process[], facts: Facts, rules: Rules): Program {
-  return new Examination(processes, facts, rules).result()
+  // Crashes with values that have been taken back are no excuse for the next ones.
+  const relevant = processes.filter((process) => process.isOutdated !== true || !isCrash(process))
+  return new Examination(relevant.length > 0 ? relevant : processes, facts, rules).result()
+}
+
+function isCrash ({ startedAt, end }: Process): boolean {
+  return end?.how === 'lost' && end.at - startedAt < shortLifeMs
 }
 
 class Examination {
@@ -95,13 +99,14 @@ class Examination {
       for (const each of standings) if (each.state === 'left') each.state = this.#absenceOf(each.process)
     }
     const present = standings.filter(({ state, wasUnwell }) => state !== 'gone' || wasUnwell)
+    const isRepaired = 2 * unwell.length > present.length &&
+      this.#places.some((place) => this.#wasUnwell(place) && this.#isSettled(place, Infinity))
     const hasHabit = this.#isTried && (this.#usual.lifeMs !== undefined || unwell.length > 0)
     const habit = { program: this.#processes[0]!.program, ...this.#usual, unwell: unwell.length }
     return {
       standings,
       isTried: this.#isTried,
-      wasDown: 2 * unwell.length > present.length,
-      hasRecovered: this.#places.some((place) => this.#wasUnwell(place) && this.#isSettled(place, Infinity)),
+      repaired: isRepaired ? unwell.length : 0,
       lost: this.#processes.filter((process) => process.end?.how === 'lost' && !this.#hasEndedBefore(process)),
       habit: this.#given ?? (hasHabit ? habit : undefined),
     }
@@ -113,8 +118,9 @@ class Examination {
     const { bakeMs, watchedMs, isStrict } = this.#rules
     const last = place.at(-1)!
     const wasUnwell = this.#wasUnwell(place)
-    const repeatsRejection = isRepeat && last.rejected !== undefined && last.end === undefined
-    const isExcused = wasUnwell && isStrict !== true && !repeatsRejection
+    const isStillUnwell = (): boolean => (
+      (last.rejected !== undefined && last.end === undefined) || this.#stateOf(place) === 'loops')
+    const isExcused = wasUnwell && isStrict !== true && !(isRepeat && isStillUnwell())
     const rejecting = isRepeat ? this.#stillRejecting(last) : place.findLast(({ values }) => values === 'rejected')
     if (rejecting !== undefined && !(isExcused && this.#hasRunner)) {
       return { state: 'rejects', process: rejecting, wasUnwell, isProven: false }
@@ -137,7 +143,7 @@ class Examination {
     if (earlyEnds.length >= loopEnds && !this.#isSettled(place, Infinity)) return 'loops'
     if (last.end === undefined) return this.#stateOfRunning(last)
     if (last.failedLater === true) return 'unwell'
-    if (!this.#wasInTouch(last)) return last.end.how === 'left' ? null : 'gone'
+    if (!this.#wasInTouch(last)) return last.end.how === 'left' || !this.#isRecent(last) ? null : 'gone'
     if (!this.#isTried) return last.values === 'doubt' ? 'late' : null
     // Two short lives are a crash loop whose supervisor pauses.
     const shortLives = earlyEnds.filter((process) => this.#timeWithValues(process) < shortLifeMs)
@@ -156,6 +162,7 @@ class Examination {
   #stateOfUnwell (place: Place): State {
     const { now, writtenAt } = this.#facts
     const last = place.at(-1)!
+    if (last.end?.how === 'left' && last.rejected === undefined) return this.#wasInTouch(last) ? 'left' : 'gone'
     if (last.end !== undefined) return last.end.how === 'failed' || this.#wasInTouch(last) ? 'unwell' : 'gone'
     if (this.#isSettled(place, this.#rules.bakeMs)) return 'runs'
     const isUndecided = last.values === 'late' && now < writtenAt + reactionMs
@@ -164,20 +171,22 @@ class Examination {
 
   #absenceOf (process: Process): State {
     const { now } = this.#facts
-    const { how, at, quietSince, awaitedUntil } = process.end!
+    const { how, quietSince, awaitedUntil } = process.end!
     if (now < awaitedUntil) return 'awaited'
     if (how === 'missing') return 'missing'
     if (now - quietSince < absentMs) return 'absent'
-    // A process that lost its connection together with others may have lived until after the write.
-    return this.#hasEndedBefore(process) && quietSince === at ? 'gone' : 'lost'
+    return this.#hasEndedBefore(process) ? 'gone' : 'lost'
   }
 
   /** All processes have said goodbye, and they were no jobs that have used the values. */
   #hasVanished (standings: Standing[]): boolean {
     if (standings.some(({ state }) => state !== 'left' && state !== 'gone')) return false
-    if (standings.some(({ state, process }) => state === 'left' && process.values !== 'applied')) return true
+    const left = standings.filter(({ state }) => state === 'left')
+    if (left.some(({ process }) => process.values !== 'applied')) return true
+    if (left.length > 1 && this.#usual.lifeMs === undefined) return true
     const wasRefilled = (place: Place): boolean => place.some((process, at) => (
-      at + 1 < place.length && this.#hasEndedBefore(process) && !this.#isFollowedByPause(process, place[at + 1])))
+      at + 1 < place.length && this.#hasEndedBefore(process) &&
+      this.#pauseAfter(process, place[at + 1]) < Math.min(absentMs, this.#lifeOf(process))))
     return this.#processes.some((process) => this.#lifeOf(process) > jobMsMax) || this.#places.some(wasRefilled)
   }
 
@@ -188,11 +197,12 @@ class Examination {
     if (atWrite.wasUnwell) return true
     const at = place.findLastIndex((process) => this.#hasEndedBefore(process))
     const previous = place[at]
-    if (at < 1 || previous!.end!.how !== 'lost' || previous!.end!.at < writtenAt - recentMs) return false
-    const lifeMs = this.#lifeOf(previous!)
+    const hasCrashedTwice = previous?.end!.how === 'lost' && at > 0 && place[at - 1]!.end!.how !== 'left'
+    if (!hasCrashedTwice || !this.#isRecent(previous)) return false
+    const lifeMs = this.#lifeOf(previous)
     const hasOutlived = atWrite !== previous && writtenAt - atWrite.startedAt > 2 * lifeMs
     // A job that never says goodbye looks like a crash loop with pauses.
-    return !hasOutlived && (lifeMs < shortLifeMs || this.#isFollowedByPause(previous!, place[at + 1]))
+    return !hasOutlived && (lifeMs < shortLifeMs || this.#pauseAfter(previous, place[at + 1]) > lifeMs)
   }
 
   /** Returns true if the process runs with the values, and has lived twice as long as those that ended early. */
@@ -206,16 +216,19 @@ class Examination {
     return Math.max(0, last.reportedAt - Math.max(last.startedAt, writtenAt)) >= Math.min(enoughMs, 2 * longestMs)
   }
 
-  /** Returns the last processes of a place that have all ended sooner, or less orderly, than before the write. */
+  /** Returns the last processes of a place that have all ended sooner, or in another way, than before the write. */
   #earlyEndsOf (place: Place): Process[] {
-    const ended = place.filter(({ end }) => end !== undefined && end.how !== 'missing')
+    // Only a successor proves that a silent process has ended.
+    const ended = place.filter(({ end }, at) => end !== undefined && (at < place.length - 1 || end.how === 'left'))
     if (ended.length === 0) return []
     const own = this.#usualOf(place)
     const { lifeMs = Infinity, saysGoodbye = false } = own.lifeMs === undefined ? this.#usual : own
     const isOrdinary = (process: Process): boolean => {
       if (this.#hasEndedBefore(process) || this.#handedOver.has(process) || process.failedLater === true) return true
-      if (process.end!.how === 'left') return !this.#isTried || this.#lifeOf(process) >= lifeMs / 3
-      return !saysGoodbye && this.#lifeOf(process) >= lifeMs / 3
+      if (process.end!.how === 'missing') return true
+      const hasLeft = process.end!.how === 'left'
+      if (hasLeft && !this.#isTried) return true
+      return hasLeft === saysGoodbye && !(this.#isTried && isCrash(process)) && this.#lifeOf(process) >= lifeMs / 3
     }
     return ended.slice(ended.findLastIndex(isOrdinary) + 1)
   }
@@ -226,7 +239,8 @@ class Examination {
     const meanMs = ended.reduce((sum, process) => sum + this.#lifeOf(process), 0) / ended.length
     const next = place[ended.length]
     const ageMs = next === undefined ? 0 : this.#facts.writtenAt - next.startedAt
-    return { lifeMs: Math.round(Math.max(meanMs, ageMs)), saysGoodbye: ended.every(({ end }) => end!.how === 'left') }
+    const goodbyes = ended.filter(({ end }) => end!.how === 'left').length
+    return { lifeMs: Math.round(Math.max(meanMs, ageMs)), saysGoodbye: 2 * goodbyes >= ended.length }
   }
 
   /** The median of the places that were in use at the write, or else of all. */
@@ -239,8 +253,8 @@ class Examination {
     return all.sort((a, b) => lifeOf(a) - lifeOf(b))[all.length >> 1] ?? {}
   }
 
-  #isFollowedByPause (process: Process, next: Process | undefined): boolean {
-    return (next?.startedAt ?? this.#facts.writtenAt) - process.end!.at > this.#lifeOf(process)
+  #pauseAfter (process: Process, next: Process | undefined): number {
+    return (next?.startedAt ?? this.#facts.writtenAt) - process.end!.at
   }
 
   #hasEndedBefore ({ end }: Process): boolean {
@@ -251,6 +265,10 @@ class Examination {
   /** Returns false if it was known at the time of the write that the process had ended. */
   #wasInTouch (process: Process): boolean {
     return !this.#hasEndedBefore(process) || process.end!.awaitedUntil > this.#facts.writtenAt
+  }
+
+  #isRecent ({ end }: Process): boolean {
+    return end!.at > this.#facts.writtenAt - recentMs
   }
 
   #timeWithValues ({ startedAt, end }: Process): number {

@@ -33,6 +33,7 @@ export function summaryOf (standings: Standing[]): string {
 }
 
 function shownState ({ state, process }: Standing): State {
+  if (state === 'late' && process.rejected !== undefined) return 'unwell'
   return state === 'awaited' && process.end!.how === 'missing' ? 'missing' : state
 }
 

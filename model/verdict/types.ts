@@ -31,6 +31,8 @@ export interface Process extends Instance {
   values: 'applied' | 'late' | 'rejected' | 'doubt' | 'superseded' | 'skipped'
   /** It rejected the values before the write, or lacked them for long. */
   wasUnwell: boolean
+  /** It has ended before the write, and its values have changed in between. */
+  isOutdated?: boolean
   /** It has failed with a later write. */
   failedLater?: boolean
   /** The last revision that it has applied. */

@@ -1,3 +1,4 @@
+import { Slices } from '../../lib/pacing/slices.ts'
 import type { End } from '../../model/verdict/types.ts'
 import type { Progress } from './recorder.ts'
 import { missedReportsMax, type Report } from './reports.ts'
@@ -57,10 +58,11 @@ export class Attendance {
   }
 
   /** Returns the processes that have ever reported for the selected tenants. */
-  list (includes: (tenants: number[]) => boolean): Presence[] {
+  async list (includes: (tenants: number[]) => boolean): Promise<Presence[]> {
+    const slices = new Slices()
     const found: Presence[] = []
-    for (const [key, sightings] of this.#rosters.processes) {
-      if (!includes(sightings.values().next().value!.tenants)) continue
+    for (const [key, sightings] of this.#select(includes)) {
+      if (slices.isOver) await slices.next()
       const presence = this.#presenceOf(key, sightings)
       if (presence !== null) found.push(presence)
     }
@@ -70,7 +72,23 @@ export class Attendance {
   /** Returns the processes that are missing with a node. */
   missing (includes: (tenants: number[]) => boolean): Presence[] {
     if (this.#closedAt.size === 0) return []
-    return this.list(includes).filter(({ end }) => end?.how === 'missing')
+    return this.#select(includes).flatMap(([key, sightings]) => {
+      let isCandidate = false
+      for (const [roster, each] of sightings) {
+        if (isReporting(each) && this.#responding.has(roster)) return []
+        isCandidate ||= isReporting(each)
+      }
+      const presence = isCandidate ? this.#presenceOf(key, sightings) : null
+      return presence?.end?.how === 'missing' ? [presence] : []
+    })
+  }
+
+  #select (includes: (tenants: number[]) => boolean): Array<[string, Sightings]> {
+    const selected: Array<[string, Sightings]> = []
+    for (const entry of this.#rosters.processes) {
+      if (includes(entry[1].values().next().value!.tenants)) selected.push(entry)
+    }
+    return selected
   }
 
   /** Returns the end of a process whose last stream was cut, unless it has reported since. */
@@ -82,7 +100,7 @@ export class Attendance {
       else if (each.stream !== undefined && each.streamAt >= (last?.streamAt ?? 0)) last = each
     }
     if (last?.stream !== 'cut' || openAt > last.streamAt || reportedAt > last.streamAt + lastReportMs) return undefined
-    const quietSince = this.#rosters.quietSince(last.streamAt)
+    const quietSince = this.#rosters.quietSince(last.streamAt, last)
     return { how: 'lost', at: last.streamAt, quietSince, awaitedUntil: quietSince + graceMs }
   }
 
@@ -142,7 +160,8 @@ function firstRejectionOf (sightings: Sightings, revision: number): Pick<Report,
 
 /** A new identity does not make a new process. */
 function withoutEarlierTokens (all: Presence[]): Presence[] {
-  if (!all.some(({ end }) => end?.how === 'lost')) return all
+  const identities = new Set(all.map(({ report }) => report.identity))
+  if (identities.size === 1 || !all.some(({ end }) => end?.how === 'lost')) return all
   const runOf = ({ report: { streamKey, tenants, name, instance } }: Presence): string => (
     JSON.stringify([streamKey?.split(' ', 2)[1], tenants.at(-1), name, instance]))
   const newest = new Map<string, Presence>()

@@ -47,6 +47,7 @@ export async function processesOf (
       if (values === null) continue
       const canBeStuck = values === 'late' && end === undefined && startedAt < writtenAt - stuckMs
       const isStuck = canBeStuck && await survey.lacksChangeBefore(report, write.writtenAt - stuckMs)
+      const hasCrashed = end?.how === 'lost' && end.at < writtenAt
       processes.push({
         tenant: tenant.name,
         name,
@@ -57,6 +58,7 @@ export async function processesOf (
         end,
         values,
         wasUnwell: isStuck || (!revoked && wasRejecting(presence, since)),
+        isOutdated: hasCrashed && since < until && await survey.lacksChangeBefore(report, Infinity),
         failedLater: end?.how === 'failed' && revision >= until && write.isLeased !== true,
         revision,
         rejected,

@@ -12,28 +12,33 @@ interface Entry {
   places: number
   /** Infinity while it runs. */
   endedAt: number
+  /** It was running when its node stopped, so it can still return. */
+  isMissing: boolean
 }
 
 /**
  * Each program keeps its newest ends. In a full table, the owner with the most places loses its oldest processes.
  *
+ * @param ends the end of each roster, or Infinity
  * @returns also the size of the remaining processes
  */
 export function findForgettable (
-  processes: ReadonlyMap<string, ReadonlyMap<Roster, Sighting>>, oldest: number, placesMax: number
+  processes: ReadonlyMap<string, ReadonlyMap<Roster, Sighting>>, ends: Map<Roster, number>, oldest: number,
+  placesMax: number
 ): { keys: string[], places: number } {
   const keys: string[] = []
   const kept: Entry[] = []
   const ended: Entry[] = []
   const rooms = new Map<string, number>()
   for (const [key, sightings] of processes) {
-    const entry = entryOf(key, [...sightings.values()])
-    if (entry.endedAt < Infinity) ended.push(entry)
+    const entry = entryOf(key, sightings, ends)
+    if (entry.endedAt < Infinity && !entry.isMissing) ended.push(entry)
     else {
       kept.push(entry)
       rooms.set(entry.program, (rooms.get(entry.program) ?? endsMin) + endsPerProcess)
     }
   }
+  kept.sort((a, b) => Number(a.endedAt < Infinity) - Number(b.endedAt < Infinity))
   for (const entry of ended.sort((a, b) => b.endedAt - a.endedAt)) {
     const room = rooms.get(entry.program) ?? endsMin
     rooms.set(entry.program, room - 1)
@@ -51,13 +56,15 @@ export function findForgettable (
   return { keys, places: total }
 }
 
-function entryOf (key: string, sightings: Sighting[]): Entry {
-  const { owner, report } = sightings.find((each) => each.report !== undefined) ?? sightings[0]!
-  const entry = { key, owner, program: `${report && programOf(report)} ${owner}`, places: 0, endedAt: 0 }
-  for (const each of sightings) {
+function entryOf (key: string, sightings: ReadonlyMap<Roster, Sighting>, ends: Map<Roster, number>): Entry {
+  const all = [...sightings.values()]
+  const { owner, report } = all.find((each) => each.report !== undefined) ?? all[0]!
+  const entry = { key, owner, program: `${report && programOf(report)} ${owner}`, places: 0, endedAt: 0, isMissing: false }
+  for (const [roster, each] of sightings) {
     const isPresent = isReporting(each) || each.stream === 'open'
     entry.places += each.places
-    entry.endedAt = Math.max(entry.endedAt, isPresent ? Infinity : Math.max(each.endedAt ?? 0, each.streamAt))
+    const endedAt = isPresent ? ends.get(roster)! : Math.max(each.endedAt ?? 0, each.streamAt)
+    if (endedAt >= entry.endedAt) Object.assign(entry, { endedAt, isMissing: isPresent })
   }
   return entry
 }

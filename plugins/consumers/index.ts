@@ -12,6 +12,7 @@ import { Reports, type Report } from './reports.ts'
 import { RevisionTimes } from './revision-times.ts'
 import { RosterFile } from './roster-file.ts'
 import { Rosters } from './rosters.ts'
+import { isReporting } from './sighting.ts'
 
 declare module 'fastify' {
   interface FastifyInstance {
@@ -31,12 +32,12 @@ declare module 'fastify' {
 /** Time after which a node counts as not responding. */
 const timeoutMs = 1500
 
-const tickMs = 1000
-const saveMs = 250
-const pruneTicks = 30
+const tickMs = 250
+const sweepTicks = 4
+const pruneTicks = 120
 
-/** In a larger cluster, the nodes exchange their rosters less often than at each tick. */
-const membersPerTick = 20
+/** In a larger cluster, the nodes exchange their rosters less often than once a second. */
+const membersPerSecond = 20
 
 /** Knows which programs have applied which revision. See docs/internals/consumers.md. */
 async function consumers (app: FastifyInstance): Promise<void> {
@@ -44,30 +45,38 @@ async function consumers (app: FastifyInstance): Promise<void> {
   const { nodeId } = raft.status
   const now = (): number => performance.timeOrigin + performance.now()
   const members = (): Map<string, string> => new Map(raft.members.map(({ id, name }) => [id, name ?? '']))
+  const isMember = (node: string): boolean => node === nodeId || raft.members.some(({ id }) => id === node)
   const reports = new Reports(config.consumersMax)
-  const rosters = new Rosters(() => config.consumersMax * (raft.members.length + 3), now)
+  const rosters = new Rosters(() => config.consumersMax * (raft.members.length + 3), now, isMember)
+  rosters.onForget.push((sighting) => { if (isReporting(sighting)) reports.markIncomplete(sighting.report!) })
   const file = new RosterFile(config.dataDir, rosters, now)
   const lacksPast = !await file.load(database.clusterId) && database.revision > 0
   const ask = (node: string, query: unknown): Promise<unknown> => raft.leaderQueries.askNode(node, 'consumers', timeoutMs, query)
   const exchange = new Exchange({ nodeId, reports, rosters, members, ask, now }, lacksPast)
   raft.leaderQueries.handleOnNode('consumers', (query) => exchange.answer(query as Query | number))
 
+  /** The leader collects the rosters of all nodes, and passes them on. A leader of an older release does neither. */
+  function sources (): string[] {
+    const { leader } = raft.status
+    const asksAll = leader === nodeId || leader === null || database.clusterVersion < 4
+    return asksAll ? [...members().keys()].filter((id) => id !== nodeId) : [leader]
+  }
+
   let ticks = 0
   const stopTicks = repeat(tickMs, async () => {
-    exchange.recorder.sweep()
-    if (++ticks % pruneTicks === 0) rosters.prune((node) => node === nodeId || members().has(node))
-    const { leader } = raft.status
-    if (ticks % Math.ceil(raft.members.length / membersPerTick) !== 0) return
-    // The leader collects the rosters of all nodes, and passes them on. A leader of an older release does neither.
-    const asksAll = leader === nodeId || leader === null || database.clusterVersion < 4
-    await exchange.census(0, 'rosters', asksAll ? [...members().keys()].filter((id) => id !== nodeId) : [leader])
+    if (++ticks % sweepTicks === 0) exchange.recorder.sweep()
+    if (ticks % pruneTicks === 0) rosters.prune()
+    const isDue = ticks % (sweepTicks * Math.ceil(raft.members.length / membersPerSecond)) === 0
+    // A member that dies before its first answer would make all lists incomplete.
+    const asked = isDue ? sources() : sources().filter((id) => !rosters.all.some(({ node }) => node === id))
+    if (asked.length > 0) await exchange.census(0, 'rosters', asked)
   }, { canOverlap: true })
   // A file would hide from the next run that this one did not know whom to expect.
   const save = async (isLast: boolean): Promise<void> => {
     if (exchange.blindMsOf(exchange.recorder.roster) === 0) await file.save(database.clusterId, isLast)
   }
   const onError = (err: Error): void => app.log.warn({ err }, 'cannot store the roster of consumers')
-  const stopSaves = repeat(saveMs, () => save(false), { onError })
+  const stopSaves = repeat(tickMs, () => save(false), { onError })
   app.addHook('onClose', async () => {
     await Promise.all([stopTicks(), stopSaves()])
     await save(true).catch(onError)

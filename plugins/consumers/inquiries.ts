@@ -78,7 +78,7 @@ export class Inquiries {
     const writtenAt = timeOf(query)
     const census = await exchange.census(query.tenant, 'progress', query.isLocal ? [nodeId] : undefined)
     const time = now()
-    const presences = census.attendance.list(selectorOf(query))
+    const presences = await census.attendance.list(selectorOf(query))
     const processes = await processesOf(presences, reading, query, writtenAt)
     return judge({
       now: time,

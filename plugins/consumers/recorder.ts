@@ -1,3 +1,4 @@
+import { Tally } from '../../storage/rows/tally.ts'
 import { missedReportsMax, placesOf, withFirstRejected, type Report } from './reports.ts'
 import type { Rosters } from './rosters.ts'
 import { isReporting, processKeyOf, type Roster, type Sighting } from './sighting.ts'
@@ -17,6 +18,7 @@ export class Recorder {
   readonly #now: () => number
   /** For each process that reports, a function that returns true while its credentials can read the tenant. */
   readonly #reporting = new Map<Sighting, () => boolean>()
+  readonly #reportingByOwner = new Tally()
   /** The number of open streams of each process. The limit for streams bounds this map. */
   readonly #streams = new Map<string, number>()
   #awakeSince = 0
@@ -24,8 +26,14 @@ export class Recorder {
   constructor (rosters: Rosters, roster: Pick<Roster, 'id' | 'node' | 'bornAt' | 'lacksPast'>, now: () => number) {
     this.#rosters = rosters
     this.#now = now
-    rosters.onForget.push((sighting) => this.#reporting.delete(sighting))
+    rosters.onForget.push((sighting) => this.#setReporting(sighting, null))
     this.roster = rosters.add({ ...roster, heardAt: now(), version: 0, beat: 0 })
+  }
+
+  /** Returns false for a new process of an owner that already has this many running ones. */
+  hasRoom (report: Report, owner: string, max: number): boolean {
+    return this.#reportingByOwner.useOf(owner).held < max ||
+      this.#rosters.sighting(this.roster, processKeyOf(report)) !== undefined
   }
 
   /** @param isAuthorized returns true while the credentials of the report can read the tenant */
@@ -46,8 +54,7 @@ export class Recorder {
     sighting.reportedAt = at
     sighting.endedAt = report.stopped ? at : undefined
     sighting.revoked = undefined
-    if (report.stopped) this.#reporting.delete(sighting)
-    else this.#reporting.set(sighting, isAuthorized)
+    this.#setReporting(sighting, report.stopped ? null : isAuthorized)
     if (!isNews) return
     sighting.places = placesOf(report)
     this.#publish(sighting)
@@ -114,9 +121,16 @@ export class Recorder {
     Object.assign(sighting, { startedAt: at, report: undefined, recovery: undefined, trail: [] })
   }
 
+  #setReporting (sighting: Sighting, isAuthorized: (() => boolean) | null): void {
+    const before = this.#reporting.size
+    if (isAuthorized === null) this.#reporting.delete(sighting)
+    else this.#reporting.set(sighting, isAuthorized)
+    if (this.#reporting.size !== before) this.#reportingByOwner.add(sighting.owner, this.#reporting.size - before)
+  }
+
   #end (sighting: Sighting, at: number): void {
     sighting.endedAt = at
-    this.#reporting.delete(sighting)
+    this.#setReporting(sighting, null)
     this.#publish(sighting)
   }
 

@@ -125,9 +125,7 @@ export class Reports {
     const isFull = (): boolean => this.#places + growth() > this.#placesMax
     if (isFull() || this.#now() - this.#prunedAt > pruneMs) this.#prune(isFull())
     while (isFull()) {
-      if (this.#displace((this.#portions.get(owner)?.places ?? 0) + growth())) continue
-      this.#markIncomplete(report, refusedMs)
-      throw new Problem('TOO_MANY_READERS', { setting: 'CHANGEWELL_CONSUMERS_MAX', limit: this.#placesMax })
+      if (!this.#displace((this.#portions.get(owner)?.places ?? 0) + growth())) this.refuse(report)
     }
     const portion = this.#portions.get(owner) ?? { entries: new Map(), places: 0 }
     const previous = portion.entries.get(key)
@@ -137,6 +135,18 @@ export class Reports {
     portion.places += places
     this.#places += places
     this.#portions.set(owner, portion)
+  }
+
+  /** @throws Problem TOO_MANY_READERS, and makes the lists of the tenant incomplete */
+  refuse (report: Report): never {
+    this.markIncomplete(report)
+    throw new Problem('TOO_MANY_READERS', { setting: 'CHANGEWELL_CONSUMERS_MAX', limit: this.#placesMax })
+  }
+
+  /** Notes that a running consumer is unknown until its next report. */
+  markIncomplete ({ tenants }: Report): void {
+    const until = this.#now() + Math.max(refusedMs, 2 * this.intervalSeconds * 1000)
+    this.#incomplete.set(tenants.at(-1)!, { tenants, until })
   }
 
   /** @param tenant id of a tenant, which includes its descendants. 0 selects all tenants. */
@@ -176,15 +186,9 @@ export class Reports {
     }
     if (largest === undefined) return false
     const [key, { report }] = largest.entries.entries().next().value!
-    this.#markIncomplete(report, Math.max(refusedMs, 2 * this.intervalSeconds * 1000))
+    this.markIncomplete(report)
     this.#remove(largest, key)
     return true
-  }
-
-  #markIncomplete ({ tenants }: Report, durationMs: number): void {
-    const id = tenants.at(-1)!
-    const until = Math.max(this.#now() + durationMs, this.#incomplete.get(id)?.until ?? 0)
-    this.#incomplete.set(id, { tenants, until })
   }
 
   #remove (portion: Portion, key: string): void {

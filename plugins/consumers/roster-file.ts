@@ -11,6 +11,8 @@ const respondingMs = 5000
 /** The time of the file is renewed at this interval. */
 const touchMs = 2000
 
+const pauseMsMax = 15_000
+
 interface Line extends Deltas {
   clusterId: string | null
 }
@@ -57,7 +59,8 @@ export class RosterFile {
     const responding = this.#rosters.all.filter(({ heardAt }) => heardAt > now - respondingMs)
     const state = `${clusterId} ${this.#rosters.version} ${responding.length}`
     const isChanged = state !== this.#saved.state
-    if (!isLast && now < this.#saved.at + (isChanged ? this.#rosters.processes.size / 2 : touchMs)) return
+    const pauseMs = isChanged ? Math.min(pauseMsMax, this.#rosters.processes.size / 2) : touchMs
+    if (!isLast && now < this.#saved.at + pauseMs) return
     this.#saved = { state, at: now }
     try {
       if (!isChanged) return await utimes(this.#path, now / 1000, now / 1000)

@@ -25,6 +25,9 @@ const pagePlaces = 2000
 /** Streams that are cut within this time probably have one cause. */
 const togetherMs = 5000
 
+/** A process that returns sooner had no trouble, so it excuses no other one. */
+const troubleMs = 1000
+
 /** Each process that returns gives those that left with it this much more time, up to the time of its return. */
 const turnMs = 100
 
@@ -38,14 +41,17 @@ export class Rosters {
   readonly onForget: Array<(sighting: Sighting) => void> = []
   readonly #rosters = new Map<string, Roster>()
   readonly #processes = new Map<string, Map<Roster, Sighting>>()
-  /** By the id of a roster, or by the period in which streams were cut: the processes that have returned from there. */
-  readonly #returns = new Map<string | number, { count: number, lastAt: number }>()
+  /** The processes that have returned, by the id of a roster, or by a top-level tenant and the period of a cut. */
+  readonly #returns = new Map<string, { count: number, lastAt: number }>()
   readonly #placesMax: () => number
+  readonly #isMember: (node: string) => boolean
   readonly #now: () => number
   /** At least the size of all sightings. */
   #places = 0
 
-  constructor (placesMax: () => number, now: () => number) {
+  /** @param isMember selects the nodes whose last roster stays */
+  constructor (placesMax: () => number, now: () => number, isMember: (node: string) => boolean = () => true) {
+    this.#isMember = isMember
     this.#placesMax = placesMax
     this.#now = now
   }
@@ -92,17 +98,16 @@ export class Rosters {
   noteReturn (key: string, at: number): void {
     const streams = [...this.#processes.get(key)?.values() ?? []].filter(({ stream }) => stream !== undefined)
     const last = streams.sort((a, b) => a.streamAt - b.streamAt).at(-1)
-    if (last?.stream === 'cut') this.#countReturn(Math.floor(last.streamAt / togetherMs), at)
+    if (last?.stream === 'cut' && at > last.streamAt + troubleMs) this.#countReturn(groupOf(last, 0), at)
   }
 
   /**
    * Returns the time since which a process has had no excuse for its absence.
    *
-   * @param roster the run of a node that it has lost. Without it, its stream was cut at `since`.
+   * @param lost the run of a node that it has lost, or the sighting of its cut stream
    */
-  quietSince (since: number, roster?: Roster): number {
-    const period = Math.floor(since / togetherMs)
-    const groups = (roster === undefined ? [period - 1, period, period + 1] : [roster.id])
+  quietSince (since: number, lost: Roster | Sighting): number {
+    const groups = ('id' in lost ? [lost.id] : [-1, 0, 1].map((shift) => groupOf(lost, shift)))
       .flatMap((group) => this.#returns.get(group) ?? [])
     const count = groups.reduce((sum, group) => sum + group.count, 0)
     return Math.max(since, Math.min(since + count * turnMs, Math.max(0, ...groups.map(({ lastAt }) => lastAt))))
@@ -110,20 +115,25 @@ export class Rosters {
 
   /** Returns the start of the next run of the node of a roster, if there is one. */
   closedAt (roster: Roster): number | undefined {
-    const later = this.all.filter(({ node, bornAt }) => node === roster.node && bornAt > roster.bornAt)
-    return later.length === 0 ? undefined : Math.min(...later.map(({ bornAt }) => bornAt))
+    let next: number | undefined
+    for (const { node, bornAt } of this.#rosters.values()) {
+      if (node === roster.node && bornAt > roster.bornAt) next = Math.min(next ?? Infinity, bornAt)
+    }
+    return next
   }
 
   /** Returns the changes that a node with these versions lacks, or the first of them. */
   deltas (known: Versions): Deltas {
     const isNew = ({ id }: Roster, version: number): boolean => version > (known[id] ?? 0)
+    // Otherwise, nodes would return to each other the rosters that they have just forgotten.
+    const shared = this.all.filter((roster) => this.#endOf(roster) > this.#now() - keepMs / 2)
     const pending = new Map<Roster, Sighting[]>()
-    for (const roster of this.all) if (isNew(roster, roster.version)) pending.set(roster, [])
+    for (const roster of shared) if (isNew(roster, roster.version)) pending.set(roster, [])
     for (const sightings of pending.size === 0 ? [] : this.#processes.values()) {
       for (const [roster, each] of sightings) if (isNew(roster, each.version)) pending.get(roster)?.push(each)
     }
     let room = pagePlaces
-    const deltas = this.all.map((roster): Delta => {
+    const deltas = shared.map((roster): Delta => {
       const all = pending.get(roster)?.sort((a, b) => a.version - b.version) ?? []
       const sightings = all.filter(({ places }) => (room -= places) + places > 0)
       if (sightings.length === all.length) return { ...roster, sightings }
@@ -150,23 +160,17 @@ export class Rosters {
     }
   }
 
-  /**
-   * Forgets what is old, and what exceeds the limits. Each node does this for itself.
-   *
-   * @param isMember selects the nodes whose last roster stays
-   */
-  prune (isMember: (node: string) => boolean = () => true): void {
+  /** Forgets what is old, and what exceeds the limits. Each node does this for itself. */
+  prune (): void {
     const oldest = this.#now() - keepMs
-    for (const roster of this.all) {
-      const endedAt = this.closedAt(roster) ?? (isMember(roster.node) ? Infinity : roster.heardAt)
-      if (endedAt < oldest) this.#rosters.delete(roster.id)
-    }
+    const ends = new Map(this.all.map((roster) => [roster, this.#endOf(roster)]))
+    for (const [{ id }, endedAt] of ends) if (endedAt < oldest) this.#rosters.delete(id)
     for (const [group, { lastAt }] of this.#returns) if (lastAt < oldest) this.#returns.delete(group)
     for (const [key, sightings] of this.#processes) {
       for (const roster of sightings.keys()) if (!this.#rosters.has(roster.id)) sightings.delete(roster)
       if (sightings.size === 0) this.#processes.delete(key)
     }
-    const { keys, places } = findForgettable(this.#processes, oldest, this.#placesMax())
+    const { keys, places } = findForgettable(this.#processes, ends, oldest, this.#placesMax())
     for (const key of keys) {
       for (const sighting of this.#processes.get(key)!.values()) for (const forget of this.onForget) forget(sighting)
       this.#processes.delete(key)
@@ -174,8 +178,17 @@ export class Rosters {
     this.#places = places
   }
 
-  #countReturn (group: string | number, at: number): void {
+  /** Infinity for the last roster of a member. */
+  #endOf (roster: Roster): number {
+    return this.closedAt(roster) ?? (this.#isMember(roster.node) ? Infinity : roster.heardAt)
+  }
+
+  #countReturn (group: string, at: number): void {
     const { count, lastAt } = this.#returns.get(group) ?? { count: 0, lastAt: at }
     this.#returns.set(group, { count: count + 1, lastAt: Math.max(lastAt, at) })
   }
+}
+
+function groupOf ({ tenants, streamAt }: Sighting, shift: number): string {
+  return `${tenants[0]} ${Math.floor(streamAt / togetherMs) + shift}`
 }

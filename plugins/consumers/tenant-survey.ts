@@ -73,7 +73,7 @@ export class TenantSurvey {
     return first !== undefined && await this.#effectFor(report, this.#range.since!).fateAt(first) === 'kept'
   }
 
-  /** Returns true if a consumer lacks a change that is older than a timestamp. */
+  /** Returns true if a consumer lacks a change before the selected ones that is older than a timestamp. */
   async lacksChangeBefore (report: Report, timestamp: number): Promise<boolean> {
     const { first, isUnknown } = await this.#earlier.after(report.revision, report)
     return isUnknown !== true && first !== undefined && first.timestamp < timestamp

@@ -9,6 +9,7 @@ import type { AccessCheck, WriteDraft } from '../../model/types.ts'
 import { findInheritedConflict, findProposalConflict } from '../../storage/plan/proposal-conflict.ts'
 import { readProposalContent } from '../../storage/read/proposals.ts'
 import { assertNoOtherRollout, finishedRollout } from './stages.ts'
+import { memoryOf } from '../writes/memory-of.ts'
 import { authorRefusal } from './author.ts'
 import { checksOf } from './checks.ts'
 import { detailOf } from './problem-detail.ts'
@@ -69,6 +70,7 @@ export async function decide (
       const write = state === 'applied'
         ? await applyingWrite(app, request, record, { state, event })
         : stepWrite(record, { state, event, ...heldOrReleased(app, record, decision) }, access.authored)
+      request.yieldTurn?.(memoryOf(write))
       const outcome = await raft.propose(write, {
         requestId: request.id, traceparent: request.traceparent ?? undefined,
       })
@@ -125,7 +127,7 @@ async function assertCanStart (
   transition: Transition
 ): Promise<void> {
   for (const { run } of checksOf(app, request, finalWrite(record, content, transition))) await run()
-  await assertNoOtherRollout(app.database, content, record.rollout!)
+  await app.responses.resumeTurn(request, () => assertNoOtherRollout(app.database, content, record.rollout!))
 }
 
 /** The write is rejected if a rule or a token of one of the two people changes before it is applied. */

@@ -2,6 +2,7 @@ import type { FastifyInstance, FastifyRequest } from 'fastify'
 import type { WriteDraft } from '../../model/types.ts'
 import { boundValuesOf } from '../schemas/bindings.ts'
 import { inputFor } from '../webhooks/payload.ts'
+import { memoryOf } from '../writes/memory-of.ts'
 
 export interface Check {
   type: 'schemas' | 'hooks' | 'data'
@@ -25,12 +26,16 @@ export function checksOf (app: FastifyInstance, request: FastifyRequest, write: 
   }, {
     type: 'hooks',
     names: hooks.map(({ name }) => name),
-    run: () => webhooks.dryRun(write, request.id, { proposed: true }),
+    run () {
+      // A slow hook must not delay reads.
+      if (hooks.length > 0) request.yieldTurn?.(memoryOf(write))
+      return webhooks.dryRun(write, request.id, { proposed: true })
+    },
   }, {
     type: 'data',
     names: [],
     async run () {
-      const outcome = await database.tryWrite(write)
+      const outcome = await app.responses.resumeTurn(request, () => database.tryWrite(write))
       if (!outcome.ok) throw app.rejectionOf(request, { then: [] }, outcome)
     },
   }]

@@ -62,8 +62,13 @@ async function startSite (t: Test, count: number) {
 }
 
 t.test('undoes a value with which instances confirm, crash and restart under their names', async (t) => {
-  const { put } = await startSite(t, 2)
-  matches(t, await put('crash', '--bake', '1h').ended, { code: 1, stderr: /did not stay up .*web-\d.*The write was undone/s })
+  const { site, put } = await startSite(t, 2)
+  for (const attempt of ['first', 'second']) {
+    const { ended } = put('crash', '--bake', '1h')
+    matches(t, await ended, { code: 1, stderr: /did not stay up .*web-\d.*The write was undone/s }, attempt)
+    const revision = await site.node.revision()
+    await waitFor(async () => (await site.consumers()).every((each) => each.revision === revision), 'the recovery')
+  }
 })
 
 t.test('passes although one of three instances is killed, unless it is strict', async (t) => {

@@ -3,6 +3,7 @@ import { Attendance } from '../../plugins/consumers/attendance.ts'
 import { Recorder } from '../../plugins/consumers/recorder.ts'
 import { RevisionTimes } from '../../plugins/consumers/revision-times.ts'
 import { Rosters } from '../../plugins/consumers/rosters.ts'
+import { startNode } from '../support/node.ts'
 
 function setUp (placesMax = 100_000) {
   const clock = { now: 1_000_000 }
@@ -70,31 +71,71 @@ test('waits for a process while those return that were cut with it', async (t) =
 
 test('does not count the time in which the node has stood still', async (t) => {
   const { clock, recorder, report, attendance } = setUp()
-  const endAfter = (...steps: number[]) => {
+  const endAfter = async (...steps: number[]) => {
     for (const ms of steps) {
       clock.now += ms
       recorder.sweep()
     }
-    return attendance().list(() => true)[0]!.end?.how
+    return (await attendance().list(() => true))[0]!.end?.how
   }
   report('web')
-  t.equal(endAfter(60_000, 4000, 4000, 4000), undefined)
-  t.equal(endAfter(4000), 'lost')
+  t.equal(await endAfter(60_000, 4000, 4000, 4000), undefined)
+  t.equal(await endAfter(4000), 'lost')
 })
 
 test('takes a process with a new identity for the same process', async (t) => {
   const { clock, recorder, report, attendance } = setUp()
-  report('1 id old', { instance: 'web-1' })
+  report('1 id old', { instance: 'web-1', identity: 'old' })
   for (let step = 0; step < 5; step++) {
     clock.now += 4000
-    report('1 id new', { instance: 'web-1' })
+    report('1 id new', { instance: 'web-1', identity: 'new' })
     recorder.sweep()
   }
-  t.strictSame(attendance().list(() => true).map(({ key, startedAt }) => [key, startedAt]), [['1 id new', 1_000_000]])
+  t.strictSame((await attendance().list(() => true)).map(({ key, startedAt }) => [key, startedAt]), [['1 id new', 1_000_000]])
 })
 
 test('knows by when the node had a revision', async (t) => {
   const times = new RevisionTimes()
   for (const [revision, at] of [[5, 1000], [6, 1050], [9, 3000]] as const) times.add(revision, at)
   t.strictSame([4, 5, 8, 9].map((revision) => times.latestTimeOf(revision)), [Infinity, 1100, 1100, 3100])
+})
+
+test('gives no more time for the returns of another tenant, or of one process', async (t) => {
+  const { clock, recorder, attendance } = setUp()
+  const cutAt = clock.now
+  recorder.openStream('dead', [1], 'fleet')(true)
+  for (let at = 0; at < 1000; at++) recorder.openStream(`other-${at}`, [2], 'other')(true)
+  for (let at = 0; at < 1000; at++, clock.now++) recorder.openStream('restless', [1], 'fleet')(true)
+  clock.now += 60_000
+  for (let at = 0; at < 1000; at++) recorder.openStream(`other-${at}`, [2], 'other')
+  t.equal(attendance().cutOf('dead', 0)!.awaitedUntil, cutAt + 8000)
+})
+
+test('forgets an earlier run of a node for good', async (t) => {
+  const { clock, now, rosters, report } = setUp()
+  report('web')
+  clock.now++
+  const { roster } = new Recorder(rosters, { id: 'second', node: 'a', bornAt: now(), lacksPast: false }, now)
+  const peer = new Rosters(() => 1000, now)
+  for (let minute = 0; minute < 70; minute++, clock.now += 60_000) {
+    for (const [from, to] of [[rosters, peer], [peer, rosters]] as const) {
+      to.prune()
+      to.merge(from.deltas(to.versions).deltas, 0)
+    }
+  }
+  for (const { all, processes } of [rosters, peer]) {
+    t.strictSame([all.map(({ id }) => id), processes.size], [[roster.id], 0])
+  }
+})
+
+test('limits the processes of one owner, also if they have the same name', async (t) => {
+  const node = await startNode(t, { consumersMax: 5 })
+  await node.post('/tenants', { name: 'acme' })
+  const report = async (id: number) => (await node.post('/tenants/acme/consumers', { name: 'web', revision: 1, intervalSeconds: 600 }, {
+    'changewell-consumer': String(id).padEnd(16, '-'),
+  })).body.code
+  const codes = []
+  for (const id of [1, 2, 3, 4, 5, 6, 1]) codes.push(await report(id))
+  t.strictSame(codes.map((code) => code ?? 'accepted'), [...Array(5).fill('accepted'), 'TOO_MANY_READERS', 'accepted'])
+  t.equal((await node.post('/verdicts', { tenants: ['acme'], since: 1, until: 1 })).body.cause, 'incomplete')
 })

@@ -96,6 +96,8 @@ test('passes a scale-down and the end of a job, but no service that vanishes', a
   t.equal(verdictAt(60, [running(), ...many(9, () => ended('left', -day, 5))], bake).result, 'good')
   t.equal(verdictAt(60, [other, ended('left', -10, 5)], bake).result, 'good')
   t.equal(verdictAt(60, [other, ...[10, 20, 30, 40].map((at) => ended('left', at, at + 1))], bake).result, 'good')
+  t.equal(verdictAt(60, [other, ended('left', -480, -300), ended('left', -170, 10)], bake).result, 'good', 'a long job')
+  t.equal(verdictAt(60, [other, ...many(2, () => ended('left', -10, 5))], bake).cause, 'vanished')
   t.equal(verdictAt(60, [other, ended('left', -day, 5)], bake).cause, 'vanished')
   t.equal(verdictAt(60, [other, ended('left', -10, 5, { values: 'late' })], bake).cause, 'vanished')
   t.equal(verdictAt(60, [ended('left', -10, 5)], bake).cause, 'ended', 'no other program has confirmed it')
@@ -114,6 +116,8 @@ test('keeps the write if the earlier values are known to be bad', async (t) => {
   matches(t, verdictAt(1, [running(-day, { ...rejected, wasUnwell: true })]), { result: 'bad', keepsWrite: true })
   const repaired = many(3, () => running(-day, { wasUnwell: true }))
   matches(t, verdictAt(1, [...repaired, running(-day, { ...rejected, program: 'other' })]), { result: 'bad', keepsWrite: true })
+  const others = many(4, () => running(-day, { ...rejected, program: 'other' }))
+  matches(t, verdictAt(1, [...repaired, ...others]), { result: 'bad', keepsWrite: false }, 'it harms more')
   matches(t, verdictAt(1, [running(-day, rejectedBefore), running(-day, { ...rejected, program: 'other' })]), { keepsWrite: false })
   matches(t, verdictAt(30, [ended('lost', -day, -60)], { consumersMin: 1 }), { cause: 'too-few', keepsWrite: true })
 })
@@ -130,4 +134,27 @@ test('neither passes nor blames a write while processes are missing with a node'
   matches(t, verdictAt(10, [...many(39), missing()]), { cause: 'incomplete', isReturning: true })
   t.equal(verdictAt(40, [...many(39), missing()]).result, 'good')
   matches(t, verdictAt(300, [running(-day, { program: 'other' }), missing()]), { result: 'unknown', cause: 'incomplete', isReturning: false })
+})
+
+test('does not excuse a crash loop because of values that were taken back', async (t) => {
+  const history = chain('lost', [-20, -14, -8, 5, 11, 17], {}, -25)
+    .map((process) => (process.end?.at ?? 0) < 0 ? { ...process, isOutdated: true } : process)
+  const other = running(-day, { program: 'other' })
+  matches(t, verdictAt(18, [other, ...history], bake), { result: 'bad', keepsWrite: false })
+  matches(t, verdictAt(18, [other, ...chain('lost', [-8, -2, 4, 10, 16], {}, -14)], bake, true), { result: 'bad' }, 'a repeated command')
+})
+
+test('keeps judging the others after one tenant has overridden the value', async (t) => {
+  const overridden = running(-day, { program: 'other', values: 'superseded' })
+  t.equal(verdictAt(10, [overridden], bake).cause, 'replaced')
+  t.equal(verdictAt(10, [overridden, running()], bake).cause, 'baking')
+  t.equal(verdictAt(60, [overridden, running()], bake).cause, 'replaced')
+  matches(t, verdictAt(40, [overridden, ended('lost', -day, 5)], bake), { result: 'bad', keepsWrite: false })
+})
+
+test('passes a rolling update that has begun just before the write', async (t) => {
+  t.equal(verdictAt(60, [ended('lost', -day, 5), running(-10)], bake).result, 'good')
+  t.equal(verdictAt(60, [ended('lost', -20, 5), running(-10)], bake).result, 'bad', 'these two are siblings')
+  const update = [ended('lost', -day, 1), ended('left', -day, 13), running(10)]
+  t.equal(verdictAt(60, update, bake).cause, 'lost', 'its new process hides no crash')
 })

@@ -9,6 +9,7 @@ export interface Awaited {
   waitSeconds: number
   consumersMin: number
   isBaking: boolean
+  isStrict: boolean
 }
 
 const listedMax = 20
@@ -24,17 +25,18 @@ export function progressOf ({ cause, running, expected, gaps }: Verdict, revisio
 export function warningsOf ({ result, ended, ignored }: Verdict): string[] {
   return [
     result === 'good' && ended.count > 0 && `${count(ended.count, 'consumer')} ended during the wait:${findingsText(ended)}`,
-    ignored.count > 0 && `ignored ${count(ignored.count, 'silent or failed consumer')}:${findingsText(ignored)}`,
+    ignored.count > 0 && `ignored ${count(ignored.count, `${hasRejection(ignored) ? 'unwell' : 'silent or failed'} consumer`)}:${findingsText(ignored)}`,
   ].filter((text) => text !== false)
 }
 
 /** Says why a verdict is not good. */
-export function failureOf (verdict: Verdict, { revision, waitSeconds, consumersMin, isBaking }: Awaited): string {
+export function failureOf (verdict: Verdict, awaited: Awaited): string {
+  const { revision, waitSeconds, consumersMin, isBaking, isStrict } = awaited
   const { cause, suspects, gaps, running } = verdict
   const consumers = count(suspects.count, 'consumer')
   const list = listOf(suspects.instances.map(({ problem, ...instance }) => (
     `${consumerName(instance)}${problem.startsWith('rejects') ? ', possibly because of another write' : ''}: ${problem}`)), suspects.count)
-  const ended = `no consumer runs with revision ${revision}, because they have failed or ended.`
+  const ended = `no consumer runs with revision ${revision}, because they ${hasRejection(suspects) ? 'reject other values' : 'have failed or ended'}.`
   const incomplete = `list of consumers is incomplete. ${gaps.join(' ')}`
   switch (cause) {
     case 'rejected':
@@ -44,7 +46,7 @@ export function failureOf (verdict: Verdict, { revision, waitSeconds, consumersM
     }
     case 'restarts': return `${consumers} did not stay up with revision ${revision}:${list}`
     case 'vanished': return `${consumers} ended after revision ${revision}, and did not return:${list}`
-    case 'lost': return `${consumers} fell silent after revision ${revision}:${list}`
+    case 'lost': return `${consumers} fell silent after revision ${revision}${isStrict ? ', and --strict tolerates none' : ''}:${list}`
     case 'replaced': {
       const moment = isBaking ? 'before the end of --bake' : `before ${consumers} confirmed it`
       return `a later write or an expiry has replaced a value of revision ${revision} ${moment}:` +
@@ -57,6 +59,10 @@ export function failureOf (verdict: Verdict, { revision, waitSeconds, consumersM
   if (suspects.count === 0) return `cannot confirm revision ${revision}, because the ${gaps.length > 0 ? incomplete : 'time has ended.'}`
   const verb = isBaking ? `did not stay current after revision ${revision}` : `did not apply revision ${revision} within ${waitSeconds} s`
   return `${consumers} ${verb}:${list}${gaps.length > 0 ? `\nThe ${incomplete}` : ''}`
+}
+
+function hasRejection ({ instances }: Findings): boolean {
+  return instances.some(({ problem }) => problem.startsWith('rejects'))
 }
 
 function findingsText ({ count, instances }: Findings, shorten = (problem: string): string => problem): string {

@@ -218,7 +218,7 @@ async function pollUntilGood (watch: Watch): Promise<Failure | null> {
 /** Asks for the verdict once. Returns null if it is good. */
 async function poll (watch: Watch, askedAt: number): Promise<Failure | null> {
   const { source, bakeStart, write: { previous, revision, collection } } = watch
-  const { wait, bake, minConsumers = 0, strict } = watch.options
+  const { wait, bake, minConsumers = 0, strict: isStrict = false } = watch.options
   const tenants = await idsOf(watch)
   // The write has deleted its tenants.
   if (tenants.length === 0) return null
@@ -231,16 +231,18 @@ async function poll (watch: Watch, askedAt: number): Promise<Failure | null> {
     watchedSeconds: Math.max(0, askedAt - (bakeStart ?? askedAt)) / 1000,
     waitedSeconds: (askedAt - watch.startedAt) / 1000,
     minConsumers,
-    strict: strict === true,
+    strict: isStrict,
     habits: watch.verdict?.habits,
   })
   watch.verdict = verdict
-  const line = progressOf(verdict, revision)
+  // During --bake, the numbers would change with each restart.
+  const line = bakeStart === null || verdict.cause === 'incomplete' ? progressOf(verdict, revision) : watch.shown
   if (line !== null && line !== watch.shown) stderr.write(`${line}\n`)
   watch.shown = line
   if (verdict.result === 'good') return await checkOtherValues(watch)
   const isReplaced = verdict.cause === 'replaced'
-  const awaited = { revision, waitSeconds: wait, consumersMin: minConsumers, isBaking: bakeStart !== null }
+  const isBaking = bakeStart !== null
+  const awaited = { revision, waitSeconds: wait, consumersMin: minConsumers, isBaking, isStrict }
   return {
     reason: failureOf(verdict, awaited),
     keepsWrite: verdict.keepsWrite,

@@ -50,8 +50,11 @@ export function acceptReport (app: FastifyInstance, request: ReportRequest, tena
   if (failed === true) report.failed = true
   const isAuthorized = readCheck(app, request.caller?.principal ?? anonymous, tenant.id)
   const root = identity === null ? undefined : ownerOf(app.database, identity)
+  const owner = root ?? `#${tenant.id}`
+  // Many processes with one name need only one place among the reports.
+  if (!recorder.hasRoom(report, owner, app.config.consumersMax)) reports.refuse(report)
   reports.add(report, isAuthorized, root)
-  recorder.report(report, root ?? `#${tenant.id}`, isAuthorized)
+  recorder.report(report, owner, isAuthorized)
   if (rejected !== undefined) app.consumers.onRejection(report)
   return intervalSeconds
 }

@@ -30,7 +30,7 @@ const body = Type.Object({
   since: integer('The revision before the write. If it equals `until`, the consumers must have all changes so far.'),
   until: integer('The last revision of the write.'),
   collection: Type.Optional(Type.String({ minLength: 1, maxLength: collectionBytesMax, description: 'Ignores consumers that do not read this collection.' })),
-  bakeSeconds: seconds('Time for which the consumers must run with the values. The default is 0.'),
+  bakeSeconds: seconds('Time for which the consumers must run with the values. The default is 0. Requires `watchedSeconds`.'),
   watchedSeconds: seconds('Time since the first good verdict without `bakeSeconds`.'),
   waitedSeconds: seconds('Time since your first request. It replaces the age of a write that is not in the history.'),
   minConsumers: Type.Optional(integer('The verdict is good only if this many instances run with the values.')),
@@ -83,6 +83,11 @@ export function verdictRoute (instance: FastifyInstance): void {
   const app = instance.withTypeProvider<TypeBoxTypeProvider>()
   const { config, consumers, database, raft } = app
 
+  async function timestampAt (revision: number): Promise<number | null> {
+    const change = await readChange(database.store, revision)
+    return change && timestampOf(change)
+  }
+
   app.post('/verdicts', {
     config: { role: 'read', tenant: 'visible' },
     schema: {
@@ -104,13 +109,14 @@ export function verdictRoute (instance: FastifyInstance): void {
       return database.catalog.existingTenant(reference).id
     })
     const scope = scopeOf(database.catalog, assertReadable())
-    const change = since < until ? await readChange(database.store, until) : null
+    // A change can be large, so the request keeps only its time.
+    const timestamp = since < until ? await app.responses.inTurn(request, () => timestampAt(until)) : null
     const found = await consumers.judge(request.owner, {
       ...scope,
       since,
       until,
       collection,
-      writtenAt: change === null ? raft.clock.now - waitedSeconds * 1000 : timestampOf(change),
+      writtenAt: timestamp ?? raft.clock.now - waitedSeconds * 1000,
       bakeMs: bakeSeconds * 1000,
       watchedMs: watchedSeconds * 1000,
       consumersMin: request.body.minConsumers,

@@ -11,7 +11,7 @@ test(`each exit code and each sentence of success is true (seed ${seed})`, async
   const { violations, outcomes } = await runModel(t, { seed, extraRounds, program: program(), canBake: true })
   t.strictSame(violations, [])
   const output = outcomes.map(({ stderr }) => stderr).join('')
-  for (const text of ['consumers have applied', 'rejected revision', 'sh failed (exit code 1)', 'The write was undone', 'is incomplete']) {
+  for (const text of ['consumers have applied', 'rejected revision', 'sh failed (exit code 1)', 'The write was undone', 'instances run with it']) {
     matches(t, output, containing(text))
   }
 })

@@ -111,7 +111,8 @@ export class Cluster {
 
   async judge (node: Node, rules: Rules): Promise<Verdict> {
     const { attendance } = await node.exchange!.census(0, 'progress')
-    const processes = attendance.list(() => true).map(({ report, startedAt, reportedAt, end }): Process => {
+    const presences = await attendance.list(() => true)
+    const processes = presences.map(({ report, startedAt, reportedAt, end }): Process => {
       const { name, instance, revision, rejected } = report
       const values = rejected === undefined ? revision < written ? 'late' : 'applied' : 'rejected'
       const program = programOf(report)

@@ -99,6 +99,10 @@ class Process {
     this.#after(0, () => this.#connect())
   }
 
+  get isConnected (): boolean {
+    return this.#connection !== null
+  }
+
   /** Takes the write, if it is made. */
   receive (): void {
     const { clock, writtenAt } = this.#fleet.cluster

@@ -80,6 +80,8 @@ export async function runTrial (seed: number, size: number, isBad: boolean): Pro
   const kinds = random.shuffled(Object.keys(weathers).filter((name) => !isBad || !name.startsWith('scale'))).slice(0, random.between(1, 3))
   for (const kind of kinds) clock.after(random.below(bakeMs), () => weathers[kind]!(fleet))
   await clock.pass(random.below(20_000))
+  // A stage starts only in a ring with a consumer.
+  while (fleet.slots.every(({ process }) => process?.isConnected !== true)) await clock.pass(1000)
   cluster.writtenAt = clock.now()
   for (const slot of fleets.flatMap(({ slots }) => slots)) {
     clock.after(random.between(1, 50), () => slot.process?.receive())
@@ -109,7 +111,7 @@ async function watch (cluster: Cluster, bakeMs: number): Promise<Pick<Trial, 're
   const end = clock.now() + 4 * 3_600_000
   for (; clock.now() < end; await clock.pass(watchedMs === null ? 1000 : lookMs)) {
     if (cluster.leader === null) continue
-    const rules = { habits, bakeMs: watchedMs === null ? 0 : bakeMs, watchedMs: watchedMs ?? 0 }
+    const rules = { habits, consumersMin: 1, bakeMs: watchedMs === null ? 0 : bakeMs, watchedMs: watchedMs ?? 0 }
     const verdict = await cluster.judge(cluster.leader, rules)
     summary = `${verdict.cause} ${verdict.summary}`
     if (verdict.result === 'bad') return { result: 'taken back', summary }

@@ -98,10 +98,11 @@ function rowOf (rollout: ProposalSummary | RolloutDetails): string[] {
 async function show (id: number, { url, json }: NodeOptions): Promise<void> {
   const rollout = await request<RolloutDetails>(url, 'GET', `/rollouts/${id}`)
   if (json) return printJson(rollout)
-  const { changeCount, unstaged = 0, tenants, author, approver, message, stages, events, gaps, isWatched, verdict } = rollout
+  const { changeCount, unstaged = 0, tenants, author, approver, message, stages, events, gaps } = rollout
+  const { isWatched, verdict } = rollout
   const facts = {
     state: stateText(rollout),
-    'last write': isWatched ? 'being watched' : verdict && `${verdict.result}: ${verdict.summary}`,
+    'last write': isWatched ? 'being watched' : rollout.state === 'applied' ? verdict && `${verdict.result}: ${verdict.summary}` : undefined,
     changes: `${changeCount} in ${tenants.join(', ')}`,
     'not staged': unstaged === 0 ? undefined : `${count(unstaged, 'change')}, only in the last write`,
     author: authorText(author, rollout),
