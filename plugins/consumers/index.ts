@@ -34,7 +34,7 @@ const timeoutMs = 1500
 
 const tickMs = 250
 const sweepTicks = 4
-const pruneTicks = 120
+const pruneTicks = 240
 
 /** In a larger cluster, the nodes exchange their rosters less often than once a second. */
 const membersPerSecond = 20

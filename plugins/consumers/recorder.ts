@@ -22,6 +22,8 @@ export class Recorder {
   /** The number of open streams of each process. The limit for streams bounds this map. */
   readonly #streams = new Map<string, number>()
   #awakeSince = 0
+  /** No process is silent before this time. */
+  #quietUntil = Infinity
 
   constructor (rosters: Rosters, roster: Pick<Roster, 'id' | 'node' | 'bornAt' | 'lacksPast'>, now: () => number) {
     this.#rosters = rosters
@@ -54,6 +56,7 @@ export class Recorder {
     sighting.reportedAt = at
     sighting.endedAt = report.stopped ? at : undefined
     sighting.revoked = undefined
+    this.#quietUntil = Math.min(this.#quietUntil, at + missedReportsMax * report.intervalSeconds * 1000)
     this.#setReporting(sighting, report.stopped ? null : isAuthorized)
     if (!isNews) return
     sighting.places = placesOf(report)
@@ -91,11 +94,15 @@ export class Recorder {
     if (now - this.roster.heardAt > stallMs) this.#awakeSince = now
     this.roster.heardAt = now
     this.roster.beat++
+    if (now <= this.#quietUntil) return
+    this.#quietUntil = Infinity
     for (const sighting of this.#reporting.keys()) {
-      if (tenant !== 0 && !sighting.tenants.includes(tenant)) continue
       const intervalMs = sighting.report!.intervalSeconds * 1000
       const heardAt = Math.max(sighting.reportedAt, this.#awakeSince)
-      if (now > heardAt + missedReportsMax * intervalMs) this.#end(sighting, heardAt + intervalMs)
+      const silentAt = heardAt + missedReportsMax * intervalMs
+      const isSelected = tenant === 0 || sighting.tenants.includes(tenant)
+      if (now > silentAt && isSelected) this.#end(sighting, heardAt + intervalMs)
+      else this.#quietUntil = Math.min(this.#quietUntil, silentAt)
     }
   }
 

@@ -127,7 +127,7 @@ export class Cluster {
     this.#ticks++
     for (const node of up) {
       node.exchange!.recorder.sweep()
-      if (this.#ticks % 30 === 0) node.prune()
+      if (this.#ticks % 60 === 0) node.prune()
       const asked = leader === node || leader === null ? up : [leader]
       await node.exchange!.census(0, 'rosters', asked.filter((each) => each !== node).map(({ id }) => id))
     }
