@@ -70,7 +70,7 @@ t.test('a recovery can be repeated after it was killed at any file operation', a
       await t.rejects(startNode(t, { dataDir }), { code: 'RECOVERY_INTERRUPTED', message: `changewell recover --data-dir ${dataDir}` })
     }
     matches(t, await recover(t, dataDir), { code: 0, stderr: '' })
-    t.strictSame(readdirSync(dataDir).filter((name) => !name.startsWith('before-')).sort(), ['db', 'log', 'node-id', 'queue'])
+    t.strictSame(readdirSync(dataDir).filter((name) => !/^(before-|roster)/.test(name)).sort(), ['db', 'log', 'node-id', 'queue'])
     await assertRecovered(t, dataDir, written, `killed at operation ${killed}`)
   }
   t.ok(killed > 5, `${killed} operations`)

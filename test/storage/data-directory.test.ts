@@ -133,7 +133,7 @@ t.test('does not touch unknown files in the data directory', async (t) => {
   await app.close()
   t.ok(existsSync(join(dataDir, 'lost+found')))
   t.equal(readFileSync(join(dataDir, 'notes.txt'), 'utf8'), 'mine')
-  t.strictSame(readdirSync(dataDir).sort(), ['db', 'log', 'lost+found', 'node-id', 'notes.txt', 'queue', 'snapshots'])
+  t.strictSame(readdirSync(dataDir).sort(), ['db', 'log', 'lost+found', 'node-id', 'notes.txt', 'queue', 'roster.jsonl', 'snapshots'])
 })
 
 t.test('rejects a file as data directory', async (t) => {

@@ -10,21 +10,23 @@ import { scopeOf } from '../../consumers/inquiries.ts'
 import { problems } from '../../http/route-schemas.ts'
 import { reachRevision } from './reach-revision.ts'
 
-const integer = (description: string) => Type.Integer({ minimum: 0, maximum: Number.MAX_SAFE_INTEGER, description })
-const seconds = (description: string) => Type.Optional(Type.Number({ minimum: 0, maximum: 1e9, description }))
+const integer = (description: string) => Type.Integer({
+  minimum: 0, maximum: Number.MAX_SAFE_INTEGER, description, examples: [1],
+})
+const seconds = (description: string) => Type.Optional(Type.Number({ minimum: 0, maximum: 1e9, description, examples: [60] }))
 
 const habits = Type.Array(Type.Object({
-  program: Type.String({ maxLength: 300 }),
-  lifeMs: Type.Optional(Type.Number({ minimum: 0 })),
+  program: Type.String({ maxLength: 300, examples: ['1 checkout'] }),
+  lifeMs: Type.Optional(Type.Number({ minimum: 0, examples: [60_000] })),
   saysGoodbye: Type.Optional(Type.Boolean()),
-  unwell: Type.Integer({ minimum: 0 }),
+  unwell: Type.Integer({ minimum: 0, examples: [0] }),
 }, { additionalProperties: false }), {
   maxItems: habitsMax,
   description: 'How the programs ended before the write. Send the value of the last response with the next request, because nodes forget old processes.',
 })
 
 const body = Type.Object({
-  tenants: Type.Array(Type.String({ minLength: 1 }), {
+  tenants: Type.Array(Type.String({ minLength: 1, examples: ['acme'] }), {
     minItems: 1, maxItems: 10_000, description: 'Names or ids of the changed tenants. Their descendants are included.',
   }),
   since: integer('The revision before the write. If it equals `until`, the consumers must have all changes so far.'),
