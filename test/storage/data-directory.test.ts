@@ -197,7 +197,7 @@ t.test('refuses to start with an unreadable join record', async (t) => {
 t.test('refuses to start and creates no files if only the file node-id exists', async (t) => {
   const dataDir = tempDir(t)
   await (await startNode(t, { dataDir })).app.close()
-  for (const part of ['db', 'log', 'snapshots', 'queue']) rmSync(join(dataDir, part), { recursive: true })
+  for (const part of ['db', 'log', 'snapshots', 'queue', 'roster.jsonl']) rmSync(join(dataDir, part), { recursive: true })
   for (let attempt = 0; attempt < 2; attempt++) {
     const message = /^changewell: .* contains a node id, but no database and no Raft log\. Check that/m
     matches(t, await failedStart(t, dataDir), message)

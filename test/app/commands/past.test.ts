@@ -101,5 +101,5 @@ test('reads the past after tenants and collections were renamed, deleted and cre
   t.match(await output('history globex-corp/eu'), /^revision 11 .*\n- globex-corp\/eu\/\n\nrevision 5 /)
   t.match(await output('revert acme --at 6'), /the tenant acme was renamed to globex-corp\. Use its current name\./)
   t.match(await output('revert globex-corp/eu/c --at 6'), /no longer exists under this name\. Revert that tenant first\./)
-  t.match(await output('revert globex-corp/eu --at 6'), /\+ globex-corp\/eu\/c\/k: "eu"\n.* run: changewell undo \d+\n$/)
+  t.match(await output('revert globex-corp/eu --at 6'), /\+ globex-corp\/eu\/c\/k: "eu"\n.*: changewell tenants delete globex-corp\/eu\n.* run: changewell undo \d+\n$/)
 })

@@ -215,7 +215,7 @@ groups:
           severity: warning
         annotations:
           summary: The cluster has aborted a rollout
-          description: The change was removed from its rings, or its last write was bad. Run "changewell rollouts --all" to see the reason.
+          description: The change was removed from its rings. Run "changewell rollouts --all" to see the reason.
 
   - name: changewell-security
     rules:
