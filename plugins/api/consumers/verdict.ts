@@ -2,6 +2,7 @@ import type { FastifyInstance } from 'fastify'
 import type { TypeBoxTypeProvider } from '@fastify/type-provider-typebox'
 import { Type } from '../../../lib/schema-type.ts'
 import { collectionBytesMax } from '../../../model/names.ts'
+import { Problem } from '../../../model/problem.ts'
 import { habitsMax, verdictCauses, verdictResults } from '../../../model/verdict/types.ts'
 import { readChange } from '../../../storage/read/history.ts'
 import { timestampOf } from '../../../storage/rows/change.ts'
@@ -12,7 +13,8 @@ import { reachRevision } from './reach-revision.ts'
 const integer = (description: string) => Type.Integer({
   minimum: 0, maximum: Number.MAX_SAFE_INTEGER, description, examples: [1],
 })
-const seconds = (description: string) => Type.Optional(Type.Number({ minimum: 0, maximum: 1e9, description, examples: [60] }))
+const seconds = (description: string) => (
+  Type.Optional(Type.Number({ minimum: 0, maximum: 1e9, description, examples: [60] })))
 
 const habits = Type.Array(Type.Object({
   program: Type.String({ maxLength: 300, examples: ['1 checkout'] }),
@@ -28,7 +30,7 @@ const body = Type.Object({
   tenants: Type.Array(Type.String({ minLength: 1, examples: ['acme'] }), {
     minItems: 1, maxItems: 10_000, description: 'Names or ids of the changed tenants. Their descendants are included.',
   }),
-  since: integer('The revision before the write. Unless it is below `until`, the consumers must have all changes up to `until`.'),
+  since: integer('The revision before the write. At most `until`. If they are equal, the consumers must have all changes so far.'),
   until: integer('The last revision of the write.'),
   collection: Type.Optional(Type.String({ minLength: 1, maxLength: collectionBytesMax, description: 'Ignores consumers that do not read this collection.' })),
   bakeSeconds: seconds('Time for which the consumers must run with the values. The default is 0. Requires `watchedSeconds`.'),
@@ -100,8 +102,8 @@ export function verdictRoute (instance: FastifyInstance): void {
       response: { 200: verdict, ...problems },
     },
   }, async (request, reply) => {
-    const { tenants, until, collection, bakeSeconds = 0, watchedSeconds = 0, waitedSeconds = 0 } = request.body
-    const since = Math.min(request.body.since, until)
+    const { tenants, since, until, collection, bakeSeconds = 0, watchedSeconds = 0, waitedSeconds = 0 } = request.body
+    if (since > until) throw new Problem('INVALID_FIELD', { field: '/since', reason: 'must not be above `until`' })
     await reachRevision(reply, until, config.leaderWaitSeconds)
     const assertReadable = (): number[] => tenants.map((reference) => {
       const name = database.catalog.tenant(reference)?.name

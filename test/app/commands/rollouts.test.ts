@@ -71,7 +71,8 @@ t.test('waits for the approval and the stages, and exits with 0 until an undo', 
   const { revision } = await until(id, 'applied')
   await waitFor(() => waiting.output.stderr.includes('watching the last write'), 'the watch')
   await report()
-  const stderr = /stage-passed canary\nfinished\nchangewell: warning: the stage early was skipped.*\n.*\n1 of 1 instance runs with it\.\n$/
+  const stderr = new RegExp('stage-passed canary\nfinished\nchangewell: warning: the stage early was skipped.*\n' +
+    '.*\n1 of 1 instance runs with it\\.\n$')
   matches(t, await waiting.ended, { code: 0, stdout: `revision ${revision}\n`, stderr })
   await node.post(`/changes/${revision}/undo`, {}, admin)
   matches(t, await rollouts('wait', id), { code: 4, stdout: '', stderr: /was undone/ })
