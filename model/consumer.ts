@@ -15,10 +15,14 @@ export interface ConsumerReport {
   collections?: string[]
   /** True if the consumer reads effective values. */
   inherit: boolean
-  rejected?: { revision: number, reason: string }
+  /** The id of the trial in the state of `revision`. */
+  trial?: string
+  rejected?: { revision: number, reason: string, trial?: string }
 }
 
-export interface Consumer extends ConsumerReport {
+export interface Consumer extends Omit<ConsumerReport, 'trial'> {
+  /** The ids of the rollouts in its trial. */
+  trials?: number[]
   tenant: string
   /** Nodes of 0.2.0 omit this field and `ageSeconds`. */
   tenantId?: string

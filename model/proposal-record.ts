@@ -18,6 +18,7 @@ export type ProposalState = typeof proposalStates[number]
 export const proposalEventTypes = [
   'proposed', 'outdated', 'approved', 'rejected', 'withdrawn', 'expired', 'undone',
   'started', 'stage-started', 'stage-confirmed', 'stage-passed', 'paused', 'resumed', 'aborted', 'finished', 'unconfirmed',
+  'retried',
 ] as const
 
 /** The person or program that has caused an event. Both fields are absent if the cluster has caused it. */

@@ -1,8 +1,9 @@
 /* A rollout is a proposal with stages. See docs/internals/proposals.md. */
+import type { Trial } from './trial.ts'
 import type { Habit, Verdict } from './verdict/types.ts'
 
 export interface StageRequest {
-  /** The last segment of the name of a ring. */
+  /** A percentage such as `5%`, or the last segment of the name of a ring. */
   ring: string
   /** The time for which the consumers must stay healthy. */
   seconds: number
@@ -13,7 +14,9 @@ export interface StageRequest {
 export const stageStates = ['pending', 'confirming', 'baking', 'passed', 'skipped'] as const
 
 export interface Stage extends StageRequest {
-  /** The ring of each changed tenant that has one with this name. */
+  /** Set if the cluster picks the processes. The stage then has no rings. */
+  percent?: number
+  /** The ring of each tenant that gets a change, and has one with this name. */
   rings: Array<{ id: number, name: string }>
   state: typeof stageStates[number]
   /** The time for which a leader has seen the stage healthy, as of the last step. */
@@ -38,12 +41,24 @@ export interface Rollout {
   waitedMs?: number
   /** Since cluster version 4: the time for which the consumers must run with the last write. */
   watchSeconds?: number
+  /** Since cluster version 4: the processes that have the values outside of the rings. */
+  trial?: Trial
+  /** Set after the values were withdrawn for a second attempt. */
+  retry?: Retry
   /** The end of that watch. */
   outcome?: Pick<Verdict, 'result' | 'summary'>
 }
 
+export interface Retry {
+  /** The attempt shares no program and no ring with another rollout. */
+  isAlone?: true
+  /** By program: the number of well processes that it must have again before the attempt. */
+  awaits?: Record<string, number>
+}
+
 export const pauseCauses = [
   'manual', 'restored', 'incomplete-list', 'no-consumers', 'empty-ring', 'no-confirmation', 'health-unknown', 'write-failed',
+  'other-rollout', 'recovering',
 ] as const
 
 export type PauseCause = typeof pauseCauses[number]
@@ -58,6 +73,16 @@ export interface HealthCheck {
   timeoutMs: number
 }
 
+/** The consumers about which one call of a health check asks. */
+export interface HealthTarget {
+  /** The percentage of the stage, or the last segment of the name of its ring. */
+  ring: string
+  /** The full name of the ring, or of the tenant of the picked processes. */
+  tenant: string
+  /** The instances that have the values, by the name of their program. Readers have chosen all these names. */
+  programs: Map<string, string[]>
+}
+
 /** The stages of those proposals for a tenant that name none. */
 export interface DefaultStages {
   /** Name or id. */
@@ -67,7 +92,7 @@ export interface DefaultStages {
 
 export const rolloutLimits = {
   stages: 10,
-  rings: 100,
+  rings: 1000,
   overrides: 10_000,
   stageSeconds: 7 * 86_400,
   /** A rollout that waits for this time is aborted. A longer stage also waits longer. */

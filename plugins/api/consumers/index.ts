@@ -17,6 +17,10 @@ const revision = (description: string) => Type.Integer({
 const label = (minLength: number, example: string, description: string) => (
   Type.String({ minLength, maxLength: 128, pattern: '^[^\\x00-\\x1f\\x7f-\\x9f]*$', description, examples: [example] }))
 
+const trial = (description: string) => Type.Optional(Type.String({
+  pattern: '^\\d{1,16}\\.\\d{1,16}(,\\d{1,16}\\.\\d{1,16}){0,19}$', description, examples: ['17.1043'],
+}))
+
 const reported = {
   name: label(1, 'checkout', 'Name of the program.'),
   instance: Type.Optional(label(0, 'web-1', 'Distinguishes the processes of one program, such as a host name.')),
@@ -28,6 +32,7 @@ const reported = {
   rejected: Type.Optional(Type.Object({
     revision: revision('The revision that the consumer did not apply.'),
     reason: Type.String({ maxLength: 1000, description: 'Explains the rejection to people.', examples: ['Unknown directive'] }),
+    trial: trial('The id of the trial in the rejected state.'),
   }, { additionalProperties: false, description: 'Set until the consumer has applied a later revision.' })),
 }
 
@@ -35,6 +40,7 @@ const example = { name: 'checkout', instance: 'web-1', revision: 1 }
 
 const report = Type.Object({
   ...reported,
+  trial: trial('The id of the trial in the state of `revision`. See the header `Changewell-Trials` of the feed.'),
   intervalSeconds: Type.Optional(Type.Integer({
     minimum: 1, maximum: 86_400, description: 'Time until the next report, for a program that does not follow `reportSeconds`.', examples: [60],
   })),
@@ -61,6 +67,7 @@ export const list = Type.Object({
     tenantId: Type.Optional(Type.String({ description: 'Id of the tenant.' })),
     ...reported,
     identity: Type.Optional(Type.String({ description: 'Identity of the consumer. Absent for anonymous callers.' })),
+    trials: Type.Optional(Type.Array(Type.Integer(), { description: 'Ids of the rollouts whose values the consumer runs with before their last write.' })),
     state: Type.Enum([...consumerStates], { description: '`late` if the lag is above 0, `silent` if the consumer has missed three reports or has lost its stream, and `failed` if it has ended because of an error. With `since`, `rejected` means that the selected changes caused the rejection.' }),
     lag: Type.Integer({ description: `Number of changes that concern the consumer, and that it has not applied. At most ${lagMax}.` }),
     lagSeconds: Type.Integer({ description: 'Age of the oldest of these changes.' }),

@@ -14,7 +14,7 @@ import { detailOf } from '../../proposals/problem-detail.ts'
 import { Permitted } from '../../proposals/permitted.ts'
 import { finalWrite } from '../../proposals/step-writes.ts'
 import { list } from '../consumers/index.ts'
-import { gaps, idParams } from './schemas.ts'
+import { forecast, gaps, idParams } from './schemas.ts'
 
 const listedMax = 100
 
@@ -33,6 +33,7 @@ export const proposalEffects = Type.Object({
   consumers: Type.Array(list.properties.consumers.items, { description: `The first ${listedMax} consumers that would get a change, with problems first.` }),
   consumersCount: Type.Integer({ minimum: 0, description: 'Number of all these consumers.' }),
   gaps,
+  forecast,
 }, {
   examples: [{
     checks: [{ type: 'schemas', names: ['settings'], result: 'passed' }],

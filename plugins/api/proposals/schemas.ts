@@ -1,5 +1,7 @@
+import type { TInteger } from 'typebox'
 import { proposalEventTypes, proposalLimits, proposalStates } from '../../../model/proposal-record.ts'
 import { pauseCauses, rolloutLimits, stageStates } from '../../../model/rollout.ts'
+import { instanceStates, untriedCauses, type InstanceState } from '../../../model/trial.ts'
 import { verdictResults } from '../../../model/verdict/types.ts'
 import { Type } from '../../../lib/schema-type.ts'
 import { messageLimits, type Limits } from '../../http/limits.ts'
@@ -12,8 +14,8 @@ const integer = (description: string) => Type.Integer({ minimum: 0, description 
 export const checkName = Type.String({ pattern: '^[a-z0-9][a-z0-9-]{0,62}$', description: 'Name of a health check in the cluster settings.' })
 
 const stageRequest = Type.Object({
-  ring: Type.String({ minLength: 1, maxLength: 255, description: 'Last segment of the name of a ring, such as `canary`. The stage uses this ring of each changed tenant that has one.' }),
-  seconds: Type.Integer({ minimum: 0, maximum: rolloutLimits.stageSeconds, description: 'Time for which the ring must stay healthy after its consumers have confirmed.' }),
+  ring: Type.String({ minLength: 1, maxLength: 255, description: 'A percentage such as `5%`: the cluster picks this part of the processes of each program, which requires cluster version 4. Or the last segment of the name of a ring, such as `canary`: the stage uses this ring of each tenant that gets a change. A ring with a name such as `5%` wins.' }),
+  seconds: Type.Integer({ minimum: 0, maximum: rolloutLimits.stageSeconds, description: 'Time for which the consumers of the stage must stay healthy after they have confirmed.' }),
   check: Type.Optional(checkName),
 }, { additionalProperties: false })
 
@@ -26,7 +28,7 @@ export const submission = {
   })),
   stages: Type.Optional({
     ...stageRequests,
-    description: 'Writes the values into these rings first, and returns 202. With `propose`, the rollout starts at the approval, and the default is the default stages of the tenant. Also requires `read`, and cluster version 3.',
+    description: 'Tries the values in these stages first, and returns 202. With `propose`, the rollout starts at the approval, and the default is the default stages of the tenant. Also requires `read`, and cluster version 3.',
   }),
 }
 
@@ -47,24 +49,58 @@ const state = Type.Enum([...proposalStates], {
 
 const stage = Type.Object({
   ...stageRequest.properties,
-  tenants: Type.Array(Type.String(), { description: 'Full names of the rings.' }),
-  state: Type.Enum([...stageStates], { description: '`skipped` if the ring had no consumer, or a person has finished the rollout early. An aborted rollout keeps the states that its stages had.' }),
+  percent: Type.Optional(Type.Number({ description: 'Set if the cluster picks the processes.' })),
+  tenants: Type.Array(Type.String(), { description: 'Full names of the rings. Empty with `percent`.' }),
+  state: Type.Enum([...stageStates], { description: '`skipped` if no consumer could try the values, or a person has finished the rollout early. An aborted rollout keeps the states that its stages had.' }),
   secondsLeft: integer('Estimate of the time that the stage still has to bake.'),
 })
 
 const staging = {
   stages: Type.Optional(Type.Array(stage, { description: 'Absent without a rollout.' })),
-  unstaged: Type.Optional(integer('With `stages`: number of changes that no ring tests, such as deletions. They happen in the last write.')),
+  unstaged: Type.Optional(integer('With `stages`: number of changes that no stage tries, such as schemas. They happen in the last write.')),
 }
 
-/** The member of the response to a dry run with `propose` or `stages`. */
-export const plannedStaging = Type.Optional(Type.Object(staging, { description: 'Only in a dry run with `propose` or `stages`.' }))
+export const gaps = Type.Array(Type.String(), { description: 'One sentence for each reason why consumers can be missing.' })
 
-export const submitted = Type.Object({
+export const programsListedMax = 500
+export const instancesListedMax = 2000
+
+const program = {
+  tenant: Type.String({ description: 'Name of the tenant that the program reads.' }),
+  name: Type.String({ description: 'Name of the program. A reader has chosen it.' }),
+}
+
+export const forecast = Type.Optional(Type.Object({
+  programs: Type.Array(Type.Object({
+    ...program,
+    instances: integer('Number of instances that can get the values before the last write.'),
+    stages: Type.Array(Type.Integer(), { description: 'For each stage, the number of them that have the values during it.' }),
+    hasCanary: Type.Boolean({ description: 'False for a program with one instance, which gets the values after the other programs.' }),
+  }), { description: `The first ${programsListedMax} running programs that the change reaches.` }),
+  programCount: integer('Number of all these programs.'),
+  untried: Type.Array(Type.Object({
+    ...program,
+    instances: integer('Number of instances.'),
+    cause: Type.Enum([...untriedCauses], {
+      description: '`library`: the reader does not announce trials, like the libraries up to 0.3.0. `job`: the program runs only at intervals. ' +
+        '`unwell`: the instances reject their values or keep restarting. `too-large`: the difference has more than 1 MiB.',
+    }),
+  }), { description: `The first ${programsListedMax} groups of instances that get only the last write.` }),
+  untriedCount: integer('Number of all these groups.'),
+  seconds: integer('Estimate of the time until the end of the watch of the last write, if all instances confirm at once.'),
+  gaps,
+}, { description: 'How the rollout would run with the present consumers. Absent without stages, and before cluster version 4.' }))
+
+/** The member of the response to a dry run with `propose` or `stages`. */
+export const plannedStaging = Type.Optional(Type.Object({ ...staging, forecast }, { description: 'Only in a dry run with `propose` or `stages`.' }))
+
+const stored = {
   id: integer('Id of the proposal or rollout.'),
   needsApproval: Type.Boolean({ description: 'False for a rollout that has started without a proposal.' }),
   ...staging,
-}, { description: 'Stored as a proposal, or started as a rollout. The changes are not applied yet.', examples: [{ id: 17, needsApproval: true }] })
+}
+
+export const submitted = Type.Object({ ...stored, forecast }, { description: 'Stored as a proposal, or started as a rollout. The changes are not applied yet.', examples: [{ id: 17, needsApproval: true }] })
 
 const example = {
   id: 17,
@@ -82,7 +118,7 @@ const example = {
 }
 
 export const proposal = Type.Object({
-  ...submitted.properties,
+  ...stored,
   state,
   reason: Type.Optional(Type.String({ description: 'Why the proposal has this state.' })),
   pauseCause: Type.Optional(Type.String({
@@ -129,7 +165,7 @@ const event = Type.Object({
   previous: Type.Optional(integer('Revision before the event. Set only if the event has changed data.')),
   identity: Type.Optional(Type.String({ description: 'The caller. Absent for an anonymous caller, and for the cluster itself.' })),
   root: attribution.root,
-  ring: Type.Optional(Type.String({ description: 'In the events of a stage: the last segment of the name of its ring.' })),
+  ring: Type.Optional(Type.String({ description: 'In the events of a stage: its percentage, or the last segment of the name of its ring.' })),
   reason: Type.Optional(Type.String({ description: 'Explains the event to people. It can contain the text of a consumer or a hook.' })),
   pauseCause: Type.Optional(Type.String({ description: 'The cause of a pause, as in the rollout. Absent in the events of release 0.3.0.' })),
 })
@@ -158,7 +194,7 @@ export const proposalDetails = Type.Object({
     ttlSeconds: Type.Optional(Type.Integer({ description: 'The value ends this long after it is applied.' })),
     keepPrevious: Type.Optional(Type.Boolean({ description: 'The permanent value returns after the TTL.' })),
     promotedFrom: Type.Optional(Type.Object({ tenant: Type.String(), revision: Type.Integer() }, { description: 'Set in a promotion.' })),
-    staged: Type.Optional(Type.Boolean({ description: 'With `stages`: false if no ring tests the change.' })),
+    staged: Type.Optional(Type.Boolean({ description: 'With `stages`: false if no stage tries the change.' })),
     inheritedFrom: Type.Optional(Type.String({ description: 'Name of the tenant that shares the value in `inherited`.' })),
     inherited: Type.Optional(Type.Any({ description: 'The inherited value that a new key overrides, or that applies again after a deletion.' })),
     before: Type.Optional(Type.Any({ description: 'The value that the change replaces. For a collection, its previous sharing or schemas.' })),
@@ -180,11 +216,22 @@ const consumerCounts = Type.Object({
   silent: Type.Integer(),
 }, { description: 'Number of consumers in each state.' })
 
-export const gaps = Type.Array(Type.String(), { description: 'One sentence for each reason why consumers can be missing.' })
-
 export const rolloutDetails = Type.Object({
   ...proposal.properties,
-  stages: Type.Array(Type.Object({ ...stage.properties, consumers: consumerCounts }), { description: 'The stages with the current consumers of their rings.' }),
+  stages: Type.Array(Type.Object({ ...stage.properties, consumers: consumerCounts }), { description: 'The stages with their current consumers.' }),
+  programs: Type.Optional(Type.Array(Type.Object({
+    ...program,
+    counts: Type.Object(Object.fromEntries(instanceStates.map((name) => [name, Type.Integer()])) as Record<InstanceState, TInteger>, {
+      description: 'Number of instances in each state.',
+    }),
+    instances: Type.Array(Type.Object({
+      instance: Type.String({ description: 'Name of the instance. A reader has chosen it.' }),
+      state: Type.Enum([...instanceStates], {
+        description: '`waiting`: it has the old values. `picked`: it gets the new ones, and has not confirmed them. `trying`: it runs with them. ' +
+          '`rejected`: it refuses them. `ended`: it has ended with them. `untried`: it gets only the last write.',
+      }),
+    }), { description: `Sorted by name. All programs together list at most ${instancesListedMax}, and omit those with the old values first.` }),
+  }), { description: `Only while the rollout runs or is paused: the first ${programsListedMax} programs that the change reaches, in rings or not.` })),
   gaps,
   events,
 }, { examples: [{ ...example, stages: [], gaps: [], events: [exampleEvent] }] })

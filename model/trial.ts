@@ -1,0 +1,62 @@
+/* A trial gives the values of a rollout to processes that the cluster picks. See docs/internals/trials.md. */
+
+/** The part of a rollout that says which processes have its trial. */
+export interface Trial {
+  /** The revision of the first step. The state machine replaces 0. */
+  revision: number
+  /** The timestamp of that step. */
+  startedAt: number
+  /** Counts the changes of `places`. Each one takes a revision. */
+  steps: number
+  waves: number
+  /** By program. A place has the picks of its last processes, separated by spaces. The last pick has the trial. */
+  places: Record<string, string[]>
+  /** The programs in which a place has moved during the current stage. */
+  moved: string[]
+}
+
+export const trialLimits = {
+  places: 10_000,
+  /** Enough for a crash loop. */
+  picksPerPlace: 5,
+  waves: 100,
+  /** The size of the trial of one process. */
+  bytes: 1024 * 1024,
+}
+
+/** Returns the percentage in a name such as `5%`. */
+export function percentOf (name: string): number | undefined {
+  return /^\d+(\.\d+)?%$/.test(name) ? parseFloat(name) : undefined
+}
+
+export function currentPickOf (place: string): string {
+  return place.slice(place.lastIndexOf(' ') + 1)
+}
+
+/** The id of the trial of a process lists one such part for each rollout, separated by commas. */
+export function trialPartOf (rollout: number, { revision }: Trial): string {
+  return `${rollout}.${revision}`
+}
+
+export function partsOf (trialId: string | undefined): string[] {
+  return trialId?.split(',') ?? []
+}
+
+/** Returns the ids of the rollouts in the trial of a process. */
+export function rolloutsIn (trialId: string | undefined): number[] {
+  return partsOf(trialId).map((part) => parseInt(part))
+}
+
+/** Returns the parts of a rejected trial that the process has not accepted before. */
+export function refusedParts ({ trial, rejected }: { trial?: string, rejected?: { trial?: string } }): string[] {
+  return partsOf(rejected?.trial).filter((part) => !partsOf(trial).includes(part))
+}
+
+/** Why a process gets only the last write. */
+export const untriedCauses = ['library', 'job', 'unwell', 'too-large'] as const
+
+export type UntriedCause = typeof untriedCauses[number]
+
+export const instanceStates = ['rejected', 'ended', 'picked', 'trying', 'waiting', 'untried'] as const
+
+export type InstanceState = typeof instanceStates[number]
