@@ -4,10 +4,11 @@ import { matches } from '../support/matches.ts'
 import { startEndpoint } from './endpoint.ts'
 
 const url = await startEndpoint(t, (request, response) => response.end(decodeURIComponent(request.url!.slice(1))))
+const target = { ring: 'b', tenant: 'a/b', programs: new Map() }
 
 function ask (body: unknown): Promise<Health> {
   const check = { name: 'errors', type: 'prometheus', headers: {}, timeoutMs: 60_000 } as const
-  return callHealthCheck({ ...check, url: `${url}/${encodeURIComponent(JSON.stringify(body))}` }, 'a/b', new AbortController().signal)
+  return callHealthCheck({ ...check, url: `${url}/${encodeURIComponent(JSON.stringify(body))}` }, target, new AbortController().signal)
 }
 
 const success = (resultType: string, result: unknown) => ({ status: 'success', data: { resultType, result } })

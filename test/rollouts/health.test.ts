@@ -125,13 +125,14 @@ t.test('accepts only a clear result from a health check', async (t) => {
     ['prometheus', 200, '<html>', 'unknown'], ['prometheus', 503, '', 'unknown'],
   ] as const
   const { signal } = new AbortController()
+  const target = { ring: 'b', tenant: 'a/b', programs: new Map() }
   const check = { name: 'errors', headers: {}, timeoutMs: 60_000 }
   for (const [type, status, body, result] of cases) {
     const url = await startEndpoint(t, (_, response) => response.writeHead(status).end(body))
-    t.equal((await callHealthCheck({ ...check, type, url }, 'a/b', signal)).result, result, `${type} ${status} ${body}`)
+    t.equal((await callHealthCheck({ ...check, type, url }, target, signal)).result, result, `${type} ${status} ${body}`)
   }
   const hanging = { ...check, type: 'http', url: await startEndpoint(t, () => {}), timeoutMs: 10 } as const
-  t.strictSame(await callHealthCheck(hanging, 'a/b', signal), { result: 'unknown', reason: 'no response within 10 ms' })
+  t.strictSame(await callHealthCheck(hanging, target, signal), { result: 'unknown', reason: 'no response within 10 ms' })
 })
 
 t.test('finishes and aborts after the history of a stage was trimmed', async (t) => {

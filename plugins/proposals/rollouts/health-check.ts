@@ -3,7 +3,10 @@ import { get as httpGet, type IncomingMessage } from 'node:http'
 import { get as httpsGet } from 'node:https'
 import { withDeadline } from '../../../discovery/deadline.ts'
 import { serialLookupWithoutTimeout } from '../../../discovery/names.ts'
-import type { HealthCheck } from '../../../model/rollout.ts'
+import type { HealthCheck, HealthTarget } from '../../../model/rollout.ts'
+import { healthRequests, PlaceholderError, type HealthRequest } from './health-urls.ts'
+
+export { namesInstances } from './health-urls.ts'
 
 /** `failed` aborts a rollout, and `unknown` pauses it. Readers of the tenant see the reason, but not the response. */
 export type Health = { result: 'good' } | { result: 'failed' | 'unknown', reason: string }
@@ -13,19 +16,49 @@ const responseBytesMax = 1024 * 1024
 /** Other errors can come from a proxy, a wrong path or wrong credentials, and say nothing about the ring. */
 const failureStatuses = [500, 503]
 
-/**
- * Asks whether a ring is healthy. Never throws.
- *
- * @param ring the full name of the ring
- */
-export async function callHealthCheck (check: HealthCheck, ring: string, signal: AbortSignal): Promise<Health> {
+const parallelRequests = 8
+
+/** Asks whether the consumers are healthy. Of several requests, the worst result counts. Never throws. */
+export async function callHealthCheck (check: HealthCheck, target: HealthTarget, signal: AbortSignal): Promise<Health> {
   // The calls of all rollouts share the signal.
   setMaxListeners(0, signal)
+  let requests: HealthRequest[]
+  try {
+    requests = healthRequests(check, target)
+  } catch (error) {
+    return unknown(error instanceof PlaceholderError ? `the URL ${error.message}` : 'the URL is invalid')
+  }
+  const results: Health[] = []
+  const queue = requests.entries()
+  let hasFailed = false
+  await Promise.all(Array.from({ length: parallelRequests }, async () => {
+    for (const [at, { url, program }] of queue) {
+      const { health, status } = await ask(check, url, signal)
+      results[at] = health.result === 'good' || program === undefined
+        ? health
+        : { ...health, reason: `${health.reason} (program ${JSON.stringify(program)})` }
+      hasFailed ||= health.result === 'failed'
+      // A server that hangs must not cost one timeout for each request.
+      if (hasFailed || status === undefined) return
+    }
+  }))
+  return results.find(({ result }) => result === 'failed') ?? results.find(({ result }) => result === 'unknown') ?? { result: 'good' }
+}
+
+export interface Answer {
+  health: Health
+  /** Absent if no complete response has arrived. */
+  status?: number
+}
+
+/** Sends one request of a check. Never throws. */
+export async function ask (check: HealthCheck, url: string, signal: AbortSignal): Promise<Answer> {
   try {
     return await withDeadline(check.timeoutMs, signal, async (combined) => {
-      const response = await get(urlFor(check, ring), check.headers, combined)
+      const response = await get(url, check.headers, combined)
+      const status = response.statusCode!
       try {
-        return check.type === 'prometheus' ? await judgeQuery(response) : judgeStatus(response.statusCode!)
+        return { status, health: check.type === 'prometheus' ? await judgeQuery(response) : judgeStatus(status) }
       } finally {
         response.destroy()
       }
@@ -33,14 +66,8 @@ export async function callHealthCheck (check: HealthCheck, ring: string, signal:
   } catch (error) {
     const { name, code, cause } = error as NodeJS.ErrnoException
     const isTimeout = (cause as Error | undefined)?.name === 'TimeoutError'
-    return unknown(isTimeout ? `no response within ${check.timeoutMs} ms` : `the request failed (${code ?? name})`)
+    return { health: unknown(isTimeout ? `no response within ${check.timeoutMs} ms` : `the request failed (${code ?? name})`) }
   }
-}
-
-/** Tools that encode a query also encode the braces. */
-function urlFor ({ url }: HealthCheck, ring: string): string {
-  const values = { ring: ring.slice(ring.lastIndexOf('/') + 1), tenant: ring }
-  return url.replace(/(?:\{|%7[Bb])(ring|tenant)(?:\}|%7[Dd])/g, (_, name: 'ring' | 'tenant') => encodeURIComponent(values[name]))
 }
 
 function get (url: string, headers: HealthCheck['headers'], signal: AbortSignal): Promise<IncomingMessage> {
