@@ -1,17 +1,24 @@
 package io.changewell.client;
 
+import java.io.IOException;
 import java.net.InetAddress;
+import java.net.URLEncoder;
 import java.net.UnknownHostException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.security.SecureRandom;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.UUID;
 import java.util.stream.Collectors;
 
 /** Tracks which revision the program has applied, and which it has rejected. */
 final class ConsumerState {
     static final String ID_HEADER = "Changewell-Consumer";
+    static final String TRIALS_HEADER = "Changewell-Trials";
     static final int NAME_LENGTH_MAX = 128;
     static final int COLLECTIONS_MAX = 32;
     private static final int REASON_LENGTH_MAX = 1000;
@@ -27,12 +34,21 @@ final class ConsumerState {
         }
     }
 
-    /** The lookup can block, so it happens with the first report and not when a replica without rings opens. */
+    /** The lookup can block, so a replica without rings starts it only after it has read the copy on disk. */
     static final class Host {
         static final String FULL_NAME = find();
         static final String NAME = shorten(FULL_NAME, NAME_LENGTH_MAX - 30);
 
         private static String find() {
+            try {
+                // The first stream waits for the name. This file has it without a DNS query.
+                return Files.readString(Path.of("/proc/sys/kernel/hostname")).strip();
+            } catch (IOException notLinux) {
+                return lookUp();
+            }
+        }
+
+        private static String lookUp() {
             try {
                 return InetAddress.getLocalHost().getHostName();
             } catch (UnknownHostException error) {
@@ -61,6 +77,7 @@ final class ConsumerState {
     private String reason;
     /** The listeners by their mailboxes. Stays empty for a manual consumer. */
     private final Map<Object, Listener> listeners = new LinkedHashMap<>();
+    private final TrialHistory trials = new TrialHistory();
 
     ConsumerState(ReplicaBuilder options) {
         name = options.consumerName != null ? options.consumerName : programName();
@@ -82,6 +99,30 @@ final class ConsumerState {
     private static String shorten(String text, int lengthMax) {
         boolean fits = text.codePointCount(0, text.length()) <= lengthMax;
         return fits ? text : text.substring(0, text.offsetByCodePoints(0, lengthMax));
+    }
+
+    private String instance() {
+        return instance != null ? instance : Host.NAME + ":" + ProcessHandle.current().pid() + ":" + number;
+    }
+
+    /** Returns the value of {@link #TRIALS_HEADER}. */
+    String announcement() {
+        return "id=" + id + "&name=" + URLEncoder.encode(name, StandardCharsets.UTF_8)
+            + "&instance=" + URLEncoder.encode(instance(), StandardCharsets.UTF_8);
+    }
+
+    /**
+     * Records the trial of a copy. Must be called before the program sees the copy.
+     *
+     * @param next the step that leads to the copy, or null
+     */
+    synchronized void addTrial(Copy copy, Step next) {
+        boolean isNew = !Objects.equals(copy.trial.id, trials.idAt(copy.revision));
+        // The copy on disk can have the same revision. Its confirmation must not count for the trial.
+        if (isNew && next != null && next.changes().stream().anyMatch(this::uses)) {
+            confirmed = Math.max(0, Math.min(confirmed, copy.revision - 1));
+        }
+        trials.add(copy.revision, copy.trial.id);
     }
 
     /** Returns false if steps do not affect the report. */
@@ -188,18 +229,17 @@ final class ConsumerState {
      *
      * @param copyRevision the revision of the copy, which also advances without a step
      * @param rejection null unless the validator rejects the newest state
+     * @param trialRejection null unless the validator rejects only the trial of the node
      */
-    String report(long copyRevision, Rejection rejection, Ending ending) {
-        String process = instance != null ? instance
-            : Host.NAME + ":" + ProcessHandle.current().pid() + ":" + number;
+    String report(long copyRevision, Rejection rejection, Rejection trialRejection, Ending ending) {
         String names = collections == null ? ""
             : collections.stream().map(Json::quote).collect(Collectors.joining(",", ",\"collections\":[", "]"));
-        return "{\"name\":" + Json.quote(name) + ",\"instance\":" + Json.quote(process) + names
+        return "{\"name\":" + Json.quote(name) + ",\"instance\":" + Json.quote(instance()) + names
             + (inherit ? ",\"inherit\":true" : "") + ending.members
-            + revisionMembers(copyRevision, rejection) + "}";
+            + revisionMembers(copyRevision, rejection, trialRejection) + "}";
     }
 
-    private synchronized String revisionMembers(long copyRevision, Rejection rejection) {
+    private synchronized String revisionMembers(long copyRevision, Rejection rejection, Rejection trialRejection) {
         long applied = rejection == null ? copyRevision : rejection.acceptedRevision();
         if (isManual && confirmed < step) applied = Math.min(applied, confirmed);
         if (reason != null) applied = Math.max(0, Math.min(applied, rejected - 1));
@@ -210,14 +250,27 @@ final class ConsumerState {
             applied = Math.min(applied, listener.failure.applied());
             if (failure == null || listener.failure.revision() > failure.revision()) failure = listener.failure;
         }
-        String members = ",\"revision\":" + applied;
-        if (rejection != null) return members + rejectedMember(rejection.copy().revision, rejection.reason());
-        if (reason != null) return members + rejectedMember(rejected, reason);
-        return failure == null ? members : members + rejectedMember(failure.revision(), failure.reason());
+        String members = ",\"revision\":" + applied + trialMember(trials.idAt(applied));
+        if (rejection != null) return members + rejectedMember(rejection);
+        // A report has room for one rejection, so the newer one wins.
+        long failedAt = reason != null ? rejected : failure != null ? failure.revision() : -1;
+        if (trialRejection != null && trialRejection.copy().revision > failedAt) {
+            return members + rejectedMember(trialRejection);
+        }
+        String why = reason != null ? reason : failure != null ? failure.reason() : null;
+        return why == null ? members : members + rejectedMember(failedAt, trials.idAt(failedAt), why);
     }
 
-    private static String rejectedMember(long revision, String why) {
+    private static String trialMember(String trialId) {
+        return trialId == null ? "" : ",\"trial\":" + Json.quote(trialId);
+    }
+
+    private static String rejectedMember(Rejection rejection) {
+        return rejectedMember(rejection.copy().revision, rejection.copy().trial.id, rejection.reason());
+    }
+
+    private static String rejectedMember(long revision, String trialId, String why) {
         String text = Json.quote(shorten(why, REASON_LENGTH_MAX));
-        return ",\"rejected\":{\"revision\":" + revision + ",\"reason\":" + text + "}";
+        return ",\"rejected\":{\"revision\":" + revision + trialMember(trialId) + ",\"reason\":" + text + "}";
     }
 }

@@ -26,11 +26,37 @@ final class Copy {
     final long revision;
     /** The rows of each collection by key. A collection without keys has the value {@link #EMPTY}. */
     final Tree<String, Rows> collections;
+    /** The trial that {@link #collections} include. */
+    final Trial trial;
+    /** The same revision without the trial. */
+    final Copy committed;
 
     Copy(Edit.Identity identity, long revision, Tree<String, Rows> collections) {
         this.identity = identity;
         this.revision = revision;
         this.collections = collections;
+        trial = Trial.NONE;
+        committed = this;
+    }
+
+    private Copy(Copy committed, Trial trial, Tree<String, Rows> collections) {
+        identity = committed.identity;
+        revision = committed.revision;
+        this.collections = collections;
+        this.trial = trial;
+        this.committed = committed;
+    }
+
+    /** Returns the committed data with a trial over it. */
+    Copy with(Trial next) {
+        if (next == Trial.NONE) return committed;
+        return new Copy(committed, next, committed.apply(next.edits, revision).collections);
+    }
+
+    /** Returns the same data and trial at a later revision. */
+    Copy at(long later) {
+        Copy next = new Copy(identity, later, committed.collections);
+        return trial == Trial.NONE ? next : new Copy(next, trial, collections);
     }
 
     Tree<String, Row> rows(String collection) {
@@ -43,7 +69,7 @@ final class Copy {
         return new Copy(new Edit.Identity(clusterId, identity.tenantId(), identity.tenant()), revision, collections);
     }
 
-    /** Returns the copy after the edits, which must be in the order of their revisions. */
+    /** Returns the copy after the edits, which must be in the order of their revisions. It must have no trial. */
     Copy apply(List<Edit> edits, long newRevision) {
         Edit.Identity newIdentity = identity;
         Tree<String, Rows> all = collections;
@@ -68,7 +94,8 @@ final class Copy {
     /**
      * Returns the differences to a later copy, ordered by collection and key.
      *
-     * @param isReload if true, a key that was written again with the same text is not a difference
+     * @param isReload if true, a key that was written again with the same text is not a difference. For the keys of
+     *     a trial, it never is.
      */
     List<Change> changesTo(Copy later, boolean isReload) {
         List<Change> changes = new ArrayList<>();
@@ -76,7 +103,8 @@ final class Copy {
             Tree.compare(before == null ? null : before.tree, after == null ? null : after.tree, (key, old, now) -> {
                 String text = now == null ? null : now.text;
                 String previousText = old == null ? null : old.text;
-                if (isReload && Objects.equals(text, previousText)) return;
+                boolean comparesText = isReload || trial.covers(collection, key) || later.trial.covers(collection, key);
+                if (comparesText && Objects.equals(text, previousText)) return;
                 changes.add(new Change(collection, key, text, previousText));
             }));
         return changes;

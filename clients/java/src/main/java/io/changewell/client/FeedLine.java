@@ -15,6 +15,9 @@ final class FeedLine {
     private static final String VALUE_REVISION = ",\"valueRevision\":";
     private static final String DATA = ",\"data\":";
 
+    /** Starts a trial, whose changes are in the next lines. The id is null if the trial ends. */
+    record TrialStart(String id, long changes) {}
+
     /** The change, or null if the line does not change the copy. */
     final Edit edit;
     /** The feed has sent all changes up to this revision. */
@@ -23,8 +26,15 @@ final class FeedLine {
     final boolean isProgress;
     /** True if there are no more changes, so the last write is complete. */
     final boolean atEnd;
+    /** Null for all other lines. */
+    final TrialStart trial;
 
     private FeedLine(Edit edit, long revision, boolean isProgress, boolean atEnd) {
+        this(edit, revision, isProgress, atEnd, null);
+    }
+
+    private FeedLine(Edit edit, long revision, boolean isProgress, boolean atEnd, TrialStart trial) {
+        this.trial = trial;
         this.edit = edit;
         this.revision = revision;
         this.isProgress = isProgress;
@@ -63,6 +73,10 @@ final class FeedLine {
         Map<String, Object> members = membersOf(line);
         if (members.get("progress") instanceof Map<?, ?> progress) {
             return new FeedLine(null, (Long) progress.get("lastRevision"), true, (Boolean) progress.get("atEnd"));
+        }
+        if (members.get("trial") instanceof Map<?, ?> trial) {
+            TrialStart start = new TrialStart((String) trial.get("id"), (Long) trial.get("changes"));
+            return new FeedLine(null, 0, false, false, start);
         }
         if (members.containsKey("problem")) throw ChangewellException.of(Json.members(members.get("problem")), 0);
         return new FeedLine(edit(members, line), (Long) members.get("revision"), false, false);

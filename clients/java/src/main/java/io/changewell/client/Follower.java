@@ -1,5 +1,6 @@
 package io.changewell.client;
 
+import java.net.http.HttpRequest;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -19,6 +20,9 @@ final class Follower implements Runnable {
      * connection would take even longer.
      */
     private static final long LEARN_MS_MAX = 5_000;
+
+    /** The committed data and the trial that a node has sent. */
+    private record State(Copy committed, Trial trial) {}
 
     private final Http http;
     private final String tenant;
@@ -91,7 +95,7 @@ final class Follower implements Runnable {
 
     /** Follows the changes until the connection fails, which always ends with an exception. */
     private void follow(Node node) throws InterruptedException {
-        Copy copy = live.view().copy;
+        Copy copy = live.view().copy.committed;
         boolean continues = copy.identity != null && !hasNewRing(node, copy.identity);
         try {
             if (continues) follow(node, reloadCode == null ? copy : new Copy(copy.identity, 0, null));
@@ -119,7 +123,8 @@ final class Follower implements Runnable {
         isReload = copy.revision == 0;
         String id = Http.escape(copy.identity.tenantId());
         // This feed is short and always complete, but its intermediate states can lack keys.
-        copy = load(node, "/tenants/" + id + "/changes?since=", copy);
+        State loaded = load(node, "/tenants/" + id + "/changes?since=", copy);
+        copy = loaded.committed;
         Copy old = live.view().copy;
         // Only a restore can make the newest revision lower.
         if (copy.revision < old.revision && copy.identity.equals(old.identity)
@@ -127,8 +132,8 @@ final class Follower implements Runnable {
             throw new ChangewellException("REVISION_AHEAD", "The node has older data than the copy.", null);
         }
         http.nodes.setCluster(copy.identity.clusterId());
-        if (isReload || copy.collections != old.collections) offer(copy);
-        else live.publish(copy, false);
+        if (isReload || !live.hasAccepted(copy, loaded.trial)) offer(copy, loaded.trial);
+        else live.publish(old.at(copy.revision), false);
         reporter.restart();
         reloadCode = null;
         hasConnected = true;
@@ -139,16 +144,15 @@ final class Follower implements Runnable {
             learnt.countDown();
         });
         learnt.await(LEARN_MS_MAX, TimeUnit.MILLISECONDS);
-        publishSteps(node, "/changes?tenant=" + id + "&since=", copy);
+        publishSteps(node, "/changes?tenant=" + id + "&since=", loaded);
     }
 
     /** Makes a changed copy visible if the program accepts it. */
-    private void offer(Copy copy) throws InterruptedException {
-        Rejection rejection = live.validate(copy, isReload);
+    private void offer(Copy committed, Trial trial) throws InterruptedException {
+        Rejection rejection = live.offer(committed, trial, isReload);
         // The validator may have consumed the interrupt.
         if (live.isClosed()) throw new InterruptedException();
         if (rejection == null) {
-            live.publish(copy, isReload);
             isReload = false;
             return;
         }
@@ -164,44 +168,57 @@ final class Follower implements Runnable {
      * Returns the copy with all newer changes. If the connection fails, the next attempt must not continue with the
      * changes so far: another node can be older and not send the previous value of a key that this node has skipped.
      */
-    private Copy load(Node node, String path, Copy start) throws InterruptedException {
+    private State load(Node node, String path, Copy start) throws InterruptedException {
         List<Edit> edits = new ArrayList<>();
+        Trial trial = Trial.NONE;
         try (Response response = getFeed(node, path + start.revision, "Prefer", "until-end")) {
             check(response, start);
             while (true) {
                 FeedLine line = next(response);
                 if (line.edit != null) edits.add(line.edit);
+                if (line.trial != null) trial = readTrial(response, line.trial);
                 if (!line.atEnd) continue;
                 response.finish();
                 Copy copy = start.apply(edits, line.revision);
-                boolean hasCluster = copy.identity.clusterId() != null;
-                return hasCluster ? copy : copy.of(Objects.requireNonNullElse(response.clusterId(), ""));
+                String clusterId = Objects.requireNonNullElse(response.clusterId(), "");
+                return new State(copy.identity.clusterId() != null ? copy : copy.of(clusterId), trial);
             }
         }
     }
 
     /** Reads the feed and publishes each step until the connection ends. */
-    private void publishSteps(Node node, String path, Copy start) throws InterruptedException {
-        Copy copy = start;
+    private void publishSteps(Node node, String path, State start) throws InterruptedException {
+        Copy copy = start.committed;
+        Trial offered = start.trial;
+        // Each stream starts without a trial.
+        Trial trial = Trial.NONE;
         List<Edit> edits = new ArrayList<>();
         boolean hasWrite = false;
         try (Response response = getFeed(node, path + copy.revision)) {
             check(response, copy);
             while (true) {
                 FeedLine line = next(response);
+                if (line.trial != null) {
+                    trial = readTrial(response, line.trial);
+                    continue;
+                }
                 if (line.edit != null) edits.add(line.edit);
                 hasWrite |= !line.isProgress;
+                boolean hasNewTrial = line.isProgress && !trial.equals(offered);
                 // Without `atEnd`, the last change can be in the middle of a batch.
-                if (!line.atEnd && !(line.isProgress && edits.isEmpty())) continue;
+                if (!line.atEnd && !(line.isProgress && edits.isEmpty() && !hasNewTrial)) continue;
                 copy = copy.apply(edits, line.revision);
                 backoff.reset();
                 boolean wasRejected = live.rejection != null;
-                if (!edits.isEmpty()) offer(copy);
-                else if (live.rejection == null) live.publish(copy, false);
+                Rejection trialRejection = live.trialRejection;
+                if (!edits.isEmpty() || hasNewTrial) offer(copy, trial);
+                else if (live.rejection == null) live.publish(live.view().copy.at(copy.revision), false);
+                offered = trial;
                 edits.clear();
                 // A report before the listeners have finished would only delay the confirmation.
                 boolean isEarly = live.consumer != null && live.consumer.isBusy() && live.rejection == null;
-                if (hasWrite && (wasRejected || !isEarly)) reporter.request();
+                boolean isUrgent = wasRejected || live.trialRejection != trialRejection;
+                if ((hasWrite || hasNewTrial) && (isUrgent || !isEarly)) reporter.request();
                 hasWrite = false;
             }
         }
@@ -219,21 +236,36 @@ final class Follower implements Runnable {
         if (feed.status != 200) throw feed.problem();
     }
 
+    private static Trial readTrial(Response feed, FeedLine.TrialStart start) throws InterruptedException {
+        List<String> lines = new ArrayList<>();
+        while (lines.size() < start.changes()) lines.add(nextText(feed));
+        return start.id() == null ? Trial.NONE : new Trial(start.id(), lines);
+    }
+
     private static FeedLine next(Response feed) throws InterruptedException {
+        return FeedLine.parse(nextText(feed));
+    }
+
+    private static String nextText(Response feed) throws InterruptedException {
         String line = feed.next();
         if (line == null) throw ChangewellException.connectionClosed();
-        return FeedLine.parse(line);
+        return line;
     }
 
     private Response getFeed(Node node, String path, String... headers) throws InterruptedException {
-        return get(node, inherit ? path + "&inherit=true" : path, headers);
+        HttpRequest.Builder request = request(node, inherit ? path + "&inherit=true" : path);
+        if (headers.length > 0) request.headers(headers);
+        if (live.consumer != null) request.header(ConsumerState.TRIALS_HEADER, live.consumer.announcement());
+        return http.send(node, request);
     }
 
-    private Response get(Node node, String path, String... headers) throws InterruptedException {
+    private Response get(Node node, String path) throws InterruptedException {
+        return http.send(node, request(node, path));
+    }
+
+    private HttpRequest.Builder request(Node node, String path) {
         var request = http.request(node, path).header("Accept", "application/x-ndjson, application/json");
-        if (headers.length > 0) request.headers(headers);
-        if (live.consumer != null) request.header(ConsumerState.ID_HEADER, live.consumer.id);
-        return http.send(node, request);
+        return live.consumer == null ? request : request.header(ConsumerState.ID_HEADER, live.consumer.id);
     }
 
     private Edit.Identity findTenant(Node node) throws InterruptedException {

@@ -1,6 +1,7 @@
 package io.changewell.client;
 
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -34,6 +35,8 @@ final class LiveCopy {
     private final Validator validator;
     /** Null unless the program rejects the newest state of an open connection. */
     volatile Rejection rejection;
+    /** Null unless the validator rejects the trial of the node, and accepts the data without it. */
+    volatile Rejection trialRejection;
     /** A line for error messages if the program has rejected the copy on disk. */
     volatile String storedRejection = "";
 
@@ -74,9 +77,49 @@ final class LiveCopy {
         set(new Status(Status.State.STALE, view().revision(), confirmedAt, null, status.storageProblem()));
     }
 
-    /** Returns null if the program accepts the copy. Takes no lock, because the validator can be slow. */
-    Rejection validate(Copy copy, boolean isReload) {
-        return validator == null ? null : ask(validator, copy, isReload ? 0 : view().revision());
+    /** Returns true if the visible copy is already the result of {@link #offer} for this state. */
+    boolean hasAccepted(Copy committed, Trial trial) {
+        Copy visible = view().copy;
+        Rejection known = trialRejection;
+        return committed.collections == visible.committed.collections
+            && trial.equals(known == null ? visible.trial : known.copy().trial);
+    }
+
+    /**
+     * Publishes the first state that the program accepts: with the trial of the node, with the trial in use, or without
+     * a trial. Takes no lock, because the validator can be slow.
+     *
+     * @return null, or the first rejection if the program accepts none of them
+     */
+    Rejection offer(Copy committed, Trial trial, boolean isReload) {
+        Rejection known = trialRejection;
+        if (known != null && !known.copy().trial.equals(trial)) known = null;
+        Rejection first = null;
+        for (Trial candidate : candidates(committed, trial, known != null)) {
+            if (isClosed()) break;
+            Copy copy = committed.with(candidate);
+            Rejection found = validator == null ? null : ask(validator, copy, isReload ? 0 : view().revision());
+            if (found == null) {
+                trialRejection = known == null ? first : known;
+                publish(copy, isReload);
+                return null;
+            }
+            if (first == null) first = found;
+        }
+        // The committed data is a cause too, so a new trial gets another chance with the next write.
+        trialRejection = known;
+        return first;
+    }
+
+    private List<Trial> candidates(Copy committed, Trial trial, boolean isRejected) {
+        if (trial == Trial.NONE) return List.of(trial);
+        List<Trial> all = new ArrayList<>();
+        if (!isRejected) all.add(trial);
+        Copy visible = view().copy;
+        boolean usesAnother = visible.trial != Trial.NONE && !visible.trial.id.equals(trial.id);
+        if (usesAnother && committed.identity.equals(visible.identity)) all.add(visible.trial);
+        all.add(Trial.NONE);
+        return all;
     }
 
     private Rejection ask(Validator function, Copy copy, long acceptedRevision) {
@@ -105,7 +148,7 @@ final class LiveCopy {
         rejection = null;
         Instant now = Instant.now();
         // The program can end as soon as it sees the copy, so the copy must be queued for the disk first.
-        if (disk != null) disk.save(copy, now.toEpochMilli());
+        if (disk != null) disk.save(copy.committed, now.toEpochMilli());
         replace(copy, isReload);
         set(new Status(Status.State.CURRENT, copy.revision, now, null, status.storageProblem()));
         // After the status, because a caller of reached() can read it at once.
@@ -119,6 +162,7 @@ final class LiveCopy {
     synchronized void clear(Status.State state, ChangewellException problem) {
         if (isClosed()) return;
         if (disk != null) disk.save(Copy.NONE, 0);
+        trialRejection = null;
         replace(Copy.NONE, true);
         set(new Status(state, view().revision(), status.confirmedAt(), problem, status.storageProblem()));
     }
@@ -145,6 +189,8 @@ final class LiveCopy {
         boolean needsStep = !stepReceivers.isEmpty() || !isFirst && consumer != null && consumer.needsSteps();
         List<Change> changes = needsStep ? view().copy.changesTo(copy, isReload) : List.of();
         Step step = changes.isEmpty() ? null : new Step(copy.revision, changes);
+        boolean hasTrial = copy.trial != Trial.NONE || view().copy.trial != Trial.NONE;
+        if (consumer != null && (hasTrial || isReload)) consumer.addTrial(copy, step);
         if (consumer != null && isFirst) consumer.start(copy.revision);
         else if (consumer != null && step != null) consumer.add(step, view().revision());
         newest.set(view().advance(copy));

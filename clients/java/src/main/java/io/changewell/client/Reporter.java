@@ -28,7 +28,7 @@ final class Reporter {
     }
 
     /** The state that a report describes. The rejection is null if the copy is the visible one. */
-    private record Subject(Copy copy, Rejection rejection) {}
+    private record Subject(Copy copy, Rejection rejection, Rejection trialRejection) {}
 
     private final Http http;
     private final LiveCopy live;
@@ -113,10 +113,10 @@ final class Reporter {
     private Subject subject() {
         if (live.consumer == null) return null;
         Rejection rejection = live.rejection;
-        if (rejection != null) return new Subject(rejection.copy(), rejection);
+        if (rejection != null) return new Subject(rejection.copy(), rejection, null);
         Copy copy = live.view().copy;
         boolean isCurrent = live.status().state() == Status.State.CURRENT && copy.identity != null;
-        return isCurrent ? new Subject(copy, null) : null;
+        return isCurrent ? new Subject(copy, null, live.trialRejection) : null;
     }
 
     private void schedule() {
@@ -150,7 +150,8 @@ final class Reporter {
     private boolean send(Subject subject, Ending ending) {
         Node node = http.nodes.current();
         String path = "/tenants/" + Http.escape(subject.copy.identity.tenantId()) + "/consumers";
-        byte[] body = Json.encode(live.consumer.report(subject.copy.revision, subject.rejection, ending));
+        byte[] body = Json.encode(
+            live.consumer.report(subject.copy.revision, subject.rejection, subject.trialRejection, ending));
         try (Response response = http.sendShort(node, http.request(node, path)
                 .header(ConsumerState.ID_HEADER, live.consumer.id)
                 .header("Content-Type", "application/json").POST(BodyPublishers.ofByteArray(body)))) {
