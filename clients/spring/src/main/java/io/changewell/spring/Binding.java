@@ -26,12 +26,12 @@ import org.springframework.util.ReflectionUtils;
  * A place at which the application reads properties: a {@code @Value}, or a {@code @ConfigurationProperties} bean.
  *
  * @param isFixed true if a refresh does not reach the place
- * @param action repeats the binding in a trial
+ * @param action repeats the binding in a dry run
  */
-record Binding(boolean isFixed, Consumer<Trial> action) {
+record Binding(boolean isFixed, Consumer<DryRun> action) {
     /** Includes the fixed places, because the application must be able to restart with each accepted state. */
     static List<Binding> allOf(ConfigurableListableBeanFactory beans) {
-        List<Binding> all = new ArrayList<>(List.of(new Binding(false, Trial::bindLogLevels)));
+        List<Binding> all = new ArrayList<>(List.of(new Binding(false, DryRun::bindLogLevels)));
         for (String name : beans.getBeanDefinitionNames()) {
             boolean isProxy = beans.containsBeanDefinition(ScopedProxyUtils.getTargetBeanName(name));
             RootBeanDefinition definition = (RootBeanDefinition) beans.getMergedBeanDefinition(name);
@@ -44,10 +44,10 @@ record Binding(boolean isFixed, Consumer<Trial> action) {
             // A pool keeps its connections.
             boolean isRebound = hasSetters && !DataSource.class.isAssignableFrom(type);
             boolean isFixed = definition.isSingleton() && !isRebound;
-            if (isImmutable) all.add(new Binding(isFixed, trial -> trial.bindConstructor(name, type)));
-            if (hasSetters) all.add(new Binding(isFixed, trial -> trial.bindSetters(name, type, definition)));
+            if (isImmutable) all.add(new Binding(isFixed, dryRun -> dryRun.bindConstructor(name, type)));
+            if (hasSetters) all.add(new Binding(isFixed, dryRun -> dryRun.bindSetters(name, type, definition)));
             for (DependencyDescriptor point : valuesOf(type, definition.getResolvedFactoryMethod())) {
-                all.add(new Binding(isFixed, trial -> trial.resolve(point)));
+                all.add(new Binding(isFixed, dryRun -> dryRun.resolve(point)));
             }
         }
         return all;

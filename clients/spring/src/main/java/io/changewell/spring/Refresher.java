@@ -62,9 +62,9 @@ final class Refresher {
     private Set<ConfigurationPropertyName> check(State state) {
         if (bindings == null) bindings = findBindings();
         Set<ConfigurationPropertyName> fixed = new HashSet<>(fixedAtStart);
-        try (Trial trial = new Trial(context, state)) {
+        try (DryRun dryRun = new DryRun(context, state)) {
             for (Binding binding : bindings) {
-                Set<ConfigurationPropertyName> read = trial.run(binding);
+                Set<ConfigurationPropertyName> read = dryRun.run(binding);
                 if (binding.isFixed()) fixed.addAll(read);
             }
         }
@@ -74,11 +74,11 @@ final class Refresher {
     private List<Binding> findBindings() {
         List<Binding> found = new ArrayList<>();
         Set<ConfigurationPropertyName> fixed = new HashSet<>();
-        try (Trial trial = new Trial(context, first)) {
+        try (DryRun dryRun = new DryRun(context, first)) {
             for (Binding binding : Binding.allOf(context.getBeanFactory())) {
                 try {
-                    if (binding.isFixed()) fixed.addAll(trial.run(binding));
-                    else fixedAtStart.removeAll(trial.run(binding));
+                    if (binding.isFixed()) fixed.addAll(dryRun.run(binding));
+                    else fixedAtStart.removeAll(dryRun.run(binding));
                     found.add(binding);
                 } catch (RuntimeException error) {
                     // The application runs with this state, so the bean is unused or cannot be copied.

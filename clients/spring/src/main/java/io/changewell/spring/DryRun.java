@@ -24,13 +24,13 @@ import org.springframework.core.env.PropertySource;
  * Binds a state to temporary objects, without changing the application. A second context has the new properties, and
  * uses the converters and validators of the application.
  */
-final class Trial implements AutoCloseable {
+final class DryRun implements AutoCloseable {
     private final ConfigurableEnvironment environment = new AbstractEnvironment() {};
     private final DefaultListableBeanFactory beans;
     private final GenericApplicationContext context;
     private final ObservedSource observed;
 
-    Trial(ConfigurableApplicationContext application, State state) {
+    DryRun(ConfigurableApplicationContext application, State state) {
         MutablePropertySources sources = environment.getPropertySources();
         for (PropertySource<?> source : application.getEnvironment().getPropertySources()) {
             if (!ConfigurationPropertySources.isAttachedConfigurationPropertySource(source)) sources.addLast(source);
