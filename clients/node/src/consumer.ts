@@ -4,7 +4,8 @@ import { parse } from 'node:path'
 import { assertName } from './checks.ts'
 import { Listeners, type Call } from './listeners.ts'
 import type { Step } from './step.ts'
-import type { Rejection } from './validation.ts'
+import { TrialHistory } from './trial-history.ts'
+import type { Rejected, Rejection } from './validation.ts'
 
 /** Identifies a replica in the list of the consumers of its tenant. */
 export interface ConsumerOptions {
@@ -28,7 +29,9 @@ export interface Report {
   revision: number
   collections?: readonly string[] | undefined
   inherit?: true | undefined
-  rejected?: { revision: number, reason: string } | undefined
+  /** The id of the trial in the state of `revision`. */
+  trial?: string | undefined
+  rejected?: Rejected | undefined
 }
 
 const nameLengthMax = 128
@@ -44,6 +47,9 @@ export function newInstance (): string {
 export class Consumer {
   /** Links the streams to the reports, so that nodes notice when the process ends. */
   readonly headers = { 'changewell-consumer': randomUUID() }
+  /** The headers of the streams, which also ask for trials. */
+  readonly streamHeaders: Record<string, string>
+  readonly trials = new TrialHistory()
   /** Stays empty for a manual consumer. */
   readonly listeners = new Listeners()
   readonly #identity: Omit<Report, 'revision' | 'rejected'>
@@ -71,7 +77,11 @@ export class Consumer {
       throw new TypeError(`The option "consumer.collections" must be an array of at most ${collectionsMax} names. Omit it for all collections.`)
     }
     for (const collection of collections ?? []) assertName('The name of a collection', collection)
-    this.#identity = { name, instance, collections, inherit: inherit || undefined }
+    // The header must have the same names as the reports, but UTF-8 cannot encode unpaired surrogates.
+    const names = { name: Buffer.from(name).toString(), instance: Buffer.from(instance).toString() }
+    const announcement = new URLSearchParams({ id: this.headers['changewell-consumer'], ...names })
+    this.streamHeaders = { ...this.headers, 'changewell-trials': String(announcement) }
+    this.#identity = { ...names, collections, inherit: inherit || undefined }
     this.#isManual = options.manual === true
   }
 
@@ -113,24 +123,37 @@ export class Consumer {
 
   reject (revision: number, reason: string): void {
     this.#confirmed = Math.max(0, Math.min(this.#confirmed, revision - 1))
-    this.#rejected = { revision, reason: shorten(reason, reasonLengthMax) }
+    this.#rejected = this.#rejectionOf({ revision, reason })
   }
 
-  /** @param copyRevision the revision of the copy, which also advances without a step */
-  report (copyRevision: number): Report {
+  /**
+   * @param copyRevision the revision of the copy, which also advances without a step
+   * @param rejectedTrial does not limit the reported revision, because the copy continues without this trial
+   */
+  report (copyRevision: number, rejectedTrial: Rejected | null = null): Report {
     const { failure, applied } = this.listeners
-    const rejected = this.#rejected ??
-      (failure === null ? undefined : { revision: failure.revision, reason: shorten(failure.reason, reasonLengthMax) })
+    const rejected = this.#rejected ?? (failure === null ? undefined : this.#rejectionOf(failure))
     const isUnconfirmed = this.#isManual && this.#confirmed < this.#step
     const received = Math.min(copyRevision, isUnconfirmed ? this.#confirmed : Math.max(this.#confirmed, applied))
     const revision = rejected === undefined ? received : Math.max(0, Math.min(received, rejected.revision - 1))
-    return { ...this.#identity, revision, rejected }
+    // A report has room for one rejection, so it names the newer one.
+    const isTrialNewer = rejectedTrial !== null && rejectedTrial.revision > (rejected?.revision ?? -1)
+    const newest = isTrialNewer ? rejectedTrial : rejected
+    return { ...this.#identity, revision, trial: this.trials.idAt(revision), rejected: newest && reportable(newest) }
   }
 
   /** Returns the report for a state that has not passed the validation. */
-  reportOf ({ acceptedRevision, revision, reason }: Rejection): Report {
-    return { ...this.report(acceptedRevision), rejected: { revision, reason: shorten(reason, reasonLengthMax) } }
+  reportOf (rejection: Rejection): Report {
+    return { ...this.report(rejection.acceptedRevision), rejected: reportable(rejection) }
   }
+
+  #rejectionOf ({ revision, reason }: Rejected): Rejected {
+    return { revision, reason, trial: this.trials.idAt(revision) }
+  }
+}
+
+function reportable ({ revision, reason, trial }: Rejected): Rejected {
+  return { revision, reason: shorten(reason, reasonLengthMax), trial }
 }
 
 /** Returns the part of a text that a node accepts as a name. */

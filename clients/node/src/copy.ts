@@ -2,9 +2,10 @@ import type { Entry } from './entry.ts'
 import type { SortedEntries } from './sorted-entries.ts'
 import { Change } from './step.ts'
 import { EntryMap, Table } from './table.ts'
-import type { Tenant, Update } from './update.ts'
+import type { Trial } from './trial.ts'
+import type { CollectionUpdate, Tenant, Update } from './update.ts'
 
-/** The local copy of a tenant. */
+/** The local copy of a tenant. Its tables include the trial, so that a read needs only one lookup. */
 export class Copy {
   /** The tenant to which the data belongs, or null if there is no data. */
   tenant: Tenant | null = null
@@ -13,6 +14,9 @@ export class Copy {
   confirmedAt = 0
   /** Includes collections that the application has requested but that do not exist. */
   readonly tables = new Map<string, Table>()
+  trial: Trial | null = null
+  /** The committed data of each collection of the trial, or undefined if only the trial has the collection. */
+  #committed = new Map<string, SortedEntries | undefined>()
 
   table (name: string): Table {
     let table = this.tables.get(name)
@@ -23,6 +27,33 @@ export class Copy {
   /** Returns the entries of the existing collections. Later changes do not affect the result. */
   sortedCollections (): Map<string, SortedEntries> {
     return new Map([...this.tables].filter(([, { exists }]) => exists).map(([name, { sorted }]) => [name, sorted]))
+  }
+
+  /** Like `sortedCollections`, but without the trial. */
+  committedCollections (): Map<string, SortedEntries> {
+    const collections = new Map<string, SortedEntries>()
+    for (const name of this.tables.keys()) {
+      const sorted = this.#committedOf(name)
+      if (sorted !== undefined) collections.set(name, sorted)
+    }
+    return collections
+  }
+
+  /** Returns true if the collection, or its key, exists without the trial. */
+  isCommitted (name: string, key?: string): boolean {
+    const table = this.tables.get(name)
+    const visible = table?.exists === true ? table.entries : undefined
+    const entries = this.#committed.has(name) ? this.#committed.get(name) : visible
+    return (key === undefined ? entries : entries?.get(key)) !== undefined
+  }
+
+  /** Yields the entries without the trial. If a trial starts during the loop, a key can appear twice. */
+  * committedEntries (name: string): Generator<Entry> {
+    for (const entry of this.table(name).entries.peekValues()) {
+      if (this.#committed.has(name)) break
+      yield entry
+    }
+    yield * this.#committed.get(name)?.values() ?? []
   }
 
   /**
@@ -38,9 +69,11 @@ export class Copy {
     }
   }
 
-  /** Applies an update and returns the differences. */
-  apply (update: Update, revision: number): Change[] {
+  /** Applies an update to the committed data, replaces the trial, and returns the visible differences. */
+  apply (update: Update, revision: number, trial: Trial | null = null): Change[] {
     this.revision = revision
+    const oldTrial = this.trial
+    if (update.isEmpty && trial === oldTrial) return []
     if (update.tenant !== null) {
       this.tenant = update.tenant
       for (const name of this.tables.keys()) {
@@ -48,14 +81,16 @@ export class Copy {
       }
     }
     const changes: Change[] = []
-    for (const [name, { exists, isWhole, entries, expired }] of update.collections) {
+    const collections = (trial ?? oldTrial) === null ? update.collections : this.#replaceTrial(update, trial)
+    for (const [name, { exists, isWhole, entries, expired }] of collections) {
       const table = this.table(name)
       table.exists = exists
       const set = (key: string, entry: Entry | null): void => {
         const before = table.entries.get(key) ?? null
         if (before === null && entry === null) return
-        // If the update replaces the complete copy, most values are the same as before.
-        const isSameText = update.tenant !== null && before?.text === entry?.text
+        // A complete copy repeats most values, and the last write of a rollout repeats its trial.
+        const mayRepeat = update.tenant !== null || oldTrial?.covers(name, key) || trial?.covers(name, key)
+        const isSameText = mayRepeat === true && before?.text === entry?.text
         if (isSameText && before?.revision === entry?.revision && before?.from === entry?.from) return
         table.set(key, entry)
         if (!isSameText) changes.push(new Change(name, key, before, entry, expired?.has(key)))
@@ -80,6 +115,34 @@ export class Copy {
     this.tenant = null
     this.revision = 0
     this.confirmedAt = 0
+    this.trial = null
+    this.#committed.clear()
     return changes
+  }
+
+  #committedOf (name: string): SortedEntries | undefined {
+    if (this.#committed.has(name)) return this.#committed.get(name)
+    const table = this.tables.get(name)
+    return table?.exists === true ? table.sorted : undefined
+  }
+
+  /** Updates the committed data below the trial, and returns the changes that the tables need. */
+  #replaceTrial (update: Update, trial: Trial | null): Map<string, CollectionUpdate> {
+    const collections = new Map(update.collections)
+    for (const name of new Set([...this.#committed.keys(), ...trial?.collections.keys() ?? []])) {
+      const committed = update.applyTo(name, this.#committedOf(name))
+      if (trial?.collections.has(name) === true) this.#committed.set(name, committed)
+      else this.#committed.delete(name)
+      const visible = trial === null ? committed : trial.applyTo(name, committed)
+      const causes = [update, this.trial, trial].flatMap((cause) => cause?.collections.get(name) ?? [])
+      const isWhole = causes.some((cause) => cause.isWhole)
+      const keys = isWhole
+        ? Array.from(visible?.values() ?? [], ({ key }) => key)
+        : causes.flatMap(({ entries }) => [...entries.keys()])
+      const entries = new Map(keys.map((key) => [key, visible?.get(key) ?? null]))
+      collections.set(name, { ...collections.get(name), exists: visible !== undefined, isWhole, entries })
+    }
+    this.trial = trial
+    return collections
   }
 }

@@ -3,6 +3,7 @@ import type { TextSlice } from './entry.ts'
 import { ChangewellError, closedConnection } from './error.ts'
 import { linesOf } from './http.ts'
 import { TimeSlice } from './time-slice.ts'
+import { Trial } from './trial.ts'
 import { Update, type ChangeHead, type Tenant } from './update.ts'
 
 export interface Progress {
@@ -11,6 +12,8 @@ export interface Progress {
   revision: number
   /** False if the node has older changes that it has not sent yet. The update is then empty. */
   atEnd: boolean
+  /** The last trial of this stream. It is valid only with `atEnd`. */
+  trial: Trial | null
 }
 
 const closingBrace = 0x7d
@@ -27,15 +30,24 @@ const dataMember = Buffer.from(',"data":')
  */
 export async function * readFeed (response: IncomingMessage, tenant: Tenant | null): AsyncGenerator<Progress, never> {
   let update = new Update(tenant)
+  let trial: Trial | null = null
+  let trialLinesLeft = 0
   const slice = new TimeSlice()
   for await (const lines of linesOf(response)) {
     const characters = lines.toString('latin1')
     for (let start = 0, end; start < lines.length; start = end + 1) {
       end = characters.indexOf('\n', start)
       const { head, text } = parsePlainPut(lines, characters, start, end) ?? parseLine(lines, start, end)
-      if (head.progress === undefined) update.add(head, text)
+      if (trialLinesLeft > 0) {
+        if (head.type === undefined) throw new SyntaxError('A trial is incomplete')
+        trialLinesLeft--
+        trial?.add(head, text)
+      } else if (head.trial !== undefined) {
+        trial = head.trial.id === null ? null : new Trial(head.trial.id)
+        trialLinesLeft = head.trial.changes
+      } else if (head.progress === undefined) update.add(head, text)
       else if (head.progress.atEnd || update.isEmpty) {
-        yield { update, revision: head.progress.lastRevision, atEnd: head.progress.atEnd }
+        yield { update, revision: head.progress.lastRevision, atEnd: head.progress.atEnd, trial }
         update = new Update()
       }
     }
@@ -47,6 +59,7 @@ export async function * readFeed (response: IncomingMessage, tenant: Tenant | nu
 
 interface LineHead extends ChangeHead {
   progress?: { lastRevision: number, atEnd: boolean }
+  trial?: { id: string | null, changes: number }
   problem?: Record<string, unknown>
 }
 
@@ -93,6 +106,6 @@ export function parseLine (bytes: Buffer, start = 0, end = bytes.length): Line {
   const hasData = dataAt !== -1 && dataAt < end
   const head: LineHead = JSON.parse(hasData ? `${bytes.toString('utf8', start, dataAt)}}` : bytes.toString('utf8', start, end))
   if (head.problem !== undefined) throw ChangewellError.fromProblem(head.problem)
-  if (head.progress === undefined && typeof head.revision !== 'number') throw new SyntaxError('A change has no revision')
+  if ((head.progress ?? head.trial) === undefined && typeof head.revision !== 'number') throw new SyntaxError('A change has no revision')
   return { head, text: hasData ? { bytes, start: dataAt + dataMember.length, end: end - 1 } : nullText }
 }

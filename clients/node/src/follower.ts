@@ -3,10 +3,11 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { Backoff, pauseLimitMs } from './backoff.ts'
 import type { Copy } from './copy.ts'
 import { ChangewellError, closedConnection, isRejection } from './error.ts'
-import { readFeed } from './feed.ts'
+import { readFeed, type Progress } from './feed.ts'
 import { bodyOf, type Http, type RequestOptions } from './http.ts'
 import type { Node } from './nodes.ts'
 import type { GetTenant, RingChoice } from './rings.ts'
+import type { Trial } from './trial.ts'
 import type { Tenant, Update } from './update.ts'
 import { warn } from './warn.ts'
 
@@ -24,8 +25,11 @@ export interface FollowerOptions {
   signal: AbortSignal
   /** Called before each connection, which continues at the revision of the copy. */
   onConnect: () => void
-  /** Called when a node has confirmed the revision. The update contains all changes since the last call. */
-  onProgress: (revision: number, update: Update) => Promise<void>
+  /**
+   * Called when a node has confirmed the revision. The update contains all changes since the last call. An unchanged
+   * trial is the same object as in the last call.
+   */
+  onProgress: (revision: number, update: Update, trial: Trial | null) => Promise<void>
   onProblem: (problem: ChangewellError) => void
   /** Called before each pause. Before the first one, each configured URL has failed. */
   onPause: () => void
@@ -66,6 +70,7 @@ export class Follower {
   #isConfirmed = false
   /** The time of the first error since then, as in `performance.now()`. */
   #failedAt: number | null = null
+  #trial: Trial | null = null
 
   constructor (options: FollowerOptions) {
     this.#options = options
@@ -148,7 +153,7 @@ export class Follower {
     const { clusterId, end } = await this.#catchUp(node, tenant, since)
     await Promise.race([this.#learnNodes(node), sleep(learnMsMax, undefined, { ref: false })])
     const changes = await this.#open(node, `/changes?tenant=${tenant.id}&since=${end}`, clusterId)
-    for await (const { update, revision } of readFeed(changes, null)) await this.#report(revision, update)
+    for await (const progress of readFeed(changes, null)) await this.#report(progress)
   }
 
   /**
@@ -160,14 +165,15 @@ export class Follower {
     const feed = await this.#open(node, `/tenants/${tenant.id}/changes?since=${since}`, tenant.clusterId, { prefer: 'until-end' })
     const clusterId = clusterOf(feed)
     const steps = readFeed(feed, since === 0 ? { ...tenant, clusterId } : null)
-    for await (const { update, revision, atEnd } of steps) {
+    for await (const progress of steps) {
+      const { revision, atEnd } = progress
       if (!atEnd) continue
       // The next request can use the connection of a complete response.
       if (feed.headers['preference-applied'] === 'until-end') await steps.next().catch(() => {})
       this.#assertNotOlder(revision, clusterId)
       this.#reloadCode = null
       this.#options.http.nodes.setCluster(clusterId)
-      await this.#report(revision, update)
+      await this.#report(progress)
       return { clusterId, end: revision }
     }
     throw closedConnection()
@@ -195,8 +201,10 @@ export class Follower {
     throw new ChangewellError({ code: 'REVISION_AHEAD', message })
   }
 
-  async #report (revision: number, update: Update): Promise<void> {
-    await this.#options.onProgress(revision, update)
+  async #report ({ revision, update, atEnd, trial }: Progress): Promise<void> {
+    // Each stream repeats the trial.
+    if (atEnd && trial?.equals(this.#trial) !== true) this.#trial = trial
+    await this.#options.onProgress(revision, update, this.#trial)
     this.#backoff.succeeded()
     this.#startFailures = Infinity
     this.#isConfirmed = true

@@ -19,6 +19,7 @@ import type { State, Status } from './status.ts'
 import type { Change, Step } from './step.ts'
 import { StepBuffer } from './step-buffer.ts'
 import { openValue, type Decrypt } from './sealed.ts'
+import type { Trial } from './trial.ts'
 import { copyNameOf, Update } from './update.ts'
 import { Validation, type Validate } from './validation.ts'
 import { View } from './view.ts'
@@ -58,7 +59,8 @@ export interface ReplicaOptions extends ConnectionOptions {
   decrypt?: Decrypt | undefined
   /**
    * Checks each new state, and the copy on disk, before the program sees it. If the function throws, the replica keeps
-   * the last accepted state, is `stale`, and reports the message of the error to all readers of the tenant.
+   * the last accepted state, is `stale`, and reports the message of the error to all readers of the tenant. If it
+   * rejects only a trial, the replica stays `current` without this trial.
    */
   validate?: Validate | undefined
   /** With `clear`, the replica deletes its copy when the server denies access (403). Default: `keep`. */
@@ -72,6 +74,8 @@ interface Events {
   status: [Status]
   /** The copy has changed. The replica confirms the step after all listeners, and rejects it if one fails. */
   change: [Step]
+  /** The copy has another trial, or none (null). There is no step if all values stay the same. */
+  trial: [string | null]
 }
 
 /** If the first copy takes longer, the replica prints the reason. */
@@ -105,6 +109,8 @@ export class Replica extends EventEmitter<Events> {
   readonly #waiters = new Set<() => void>()
   #state: State = 'starting'
   #problem: ChangewellError | null = null
+  /** The id in the last event `trial`. */
+  #trialId: string | null = null
   #isNewConnection = false
   #haveAllUrlsFailed = false
 
@@ -119,8 +125,7 @@ export class Replica extends EventEmitter<Events> {
     const copyName = copyNameOf(this.ring ?? options.tenant, inherit)
     this.#options = options
     this.#consumer = options.consumer === false ? null : new Consumer(options.consumer ?? {}, inherit)
-    const headers = this.#consumer?.headers ?? {}
-    this.#reporter = new Reporter(http, headers, () => this.#nextReport())
+    this.#reporter = new Reporter(http, this.#consumer?.headers ?? {}, () => this.#nextReport())
     const { validate, decrypt } = options
     this.#validation = validate === undefined ? null : new Validation(this.#copy, validate, decrypt)
     this.#file = options.folder === undefined
@@ -135,7 +140,7 @@ export class Replica extends EventEmitter<Events> {
     }, inherit)
     this.#follower = new Follower({
       http,
-      headers,
+      headers: this.#consumer?.streamHeaders ?? {},
       copy: this.#copy,
       tenant: options.tenant,
       rings,
@@ -150,8 +155,8 @@ export class Replica extends EventEmitter<Events> {
         this.#haveAllUrlsFailed = true
         for (const check of this.#waiters) check()
       },
-      onProgress: async (revision, update) => {
-        await this.#receive(revision, update)
+      onProgress: async (revision, update, trial) => {
+        await this.#receive(revision, update, trial)
         if (this.#isNewConnection) this.#reporter.restart()
         this.#isNewConnection = false
       },
@@ -253,7 +258,12 @@ export class Replica extends EventEmitter<Events> {
 
   /** Returns all collections at the current revision. The first call for a collection sorts its keys. */
   view (): View {
-    return new View(this.#copy.revision, this.#copy.sortedCollections(), this.#options.decrypt)
+    return new View(this.#copy.revision, this.#copy.sortedCollections(), this.#options.decrypt, this.#copy.trial?.id)
+  }
+
+  /** Like `view`, but without the values of a trial. Use it for data that outlasts the process. */
+  committedView (): View {
+    return new View(this.#copy.revision, this.#copy.committedCollections(), this.#options.decrypt)
   }
 
   /**
@@ -426,37 +436,44 @@ export class Replica extends EventEmitter<Events> {
     const rejection = this.#validation?.rejection
     if (rejection != null) return { tenantId: rejection.tenantId, report: this.#consumer.reportOf(rejection) }
     if (this.#state !== 'current') return null
-    return { tenantId: this.#copy.tenant!.id, report: this.#consumer.report(this.#copy.revision) }
+    const report = this.#consumer.report(this.#copy.revision, this.#validation?.rejectedTrial)
+    return { tenantId: this.#copy.tenant!.id, report }
   }
 
-  async #receive (revision: number, update: Update): Promise<void> {
-    if (this.#validation === null || this.#closing.signal.aborted) return this.#apply(revision, update)
-    const accepted = await this.#validation.check(revision, update)
-    if (accepted !== null) return this.#apply(revision, accepted)
-    if (update.isEmpty || this.#state === 'closed') return
+  async #receive (revision: number, update: Update, trial: Trial | null): Promise<void> {
+    if (this.#validation === null || this.#closing.signal.aborted) return this.#apply(revision, update, trial)
+    const { rejection, rejectedTrial } = this.#validation
+    const accepted = await this.#validation.check(revision, update, trial)
+    if (this.#validation.rejectedTrial !== rejectedTrial) this.#reporter.request()
+    if (accepted !== null) return this.#apply(revision, accepted.update, accepted.trial)
+    if (this.#validation.rejection === rejection || this.#state === 'closed') return
     this.#reporter.request()
     this.#publish(this.#state === 'current' ? 'stale' : this.#state, this.#validation.rejection!.problem)
   }
 
-  #apply (revision: number, update: Update): void {
+  #apply (revision: number, update: Update, trial: Trial | null): void {
     // The last data of a connection can arrive after the replica was closed.
     if (this.#state === 'closed') return
     const { isEmpty } = update
     const before = this.#copy.revision
     const wasCurrent = this.#state === 'current'
+    const isOtherTrial = trial?.id !== this.#copy.trial?.id
     let changes: Change[] = []
     // While the replica opens, there are no listeners and no collections that refer to tables.
     if (this.#state === 'starting') {
       this.#copy.load(update, revision)
+      this.#copy.apply(new Update(), revision, trial)
       this.#consumer?.start(revision)
-    } else changes = this.#copy.apply(update, revision)
+    } else changes = this.#copy.apply(update, revision, trial)
+    this.#consumer?.trials.add(revision, trial?.id)
     const { hasWrite } = update
     this.#copy.confirmedAt = Date.now()
     // The first update is not needed, because the file starts with the complete copy.
     if (!isEmpty) this.#file?.save(this.#state === 'starting' ? new Update() : update)
     this.#publish('current', null, changes, before)
     // A report before the listeners have finished would only delay the confirmation.
-    if (!wasCurrent || (hasWrite && this.#consumer?.listeners.isBusy !== true)) this.#reporter.request()
+    const hasNews = hasWrite || isOtherTrial
+    if (!wasCurrent || (hasNews && this.#consumer?.listeners.isBusy !== true)) this.#reporter.request()
   }
 
   #handleProblem (problem: ChangewellError): void {
@@ -494,6 +511,8 @@ export class Replica extends EventEmitter<Events> {
       const results = this.#notify('change', step)
       if (call !== null) void this.#awaitListeners(call, results)
     }
+    const trialId = this.#copy.trial?.id ?? null
+    if (trialId !== this.#trialId) this.#notify('trial', this.#trialId = trialId)
     if (!isSameStatus) this.#notify('status', this.status)
     for (const check of this.#waiters) check()
   }

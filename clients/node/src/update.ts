@@ -1,5 +1,6 @@
 import { decodeText, Entry, EntryList, type TextSlice } from './entry.ts'
 import { expiryOf, type ExpiryFields } from './expiry.ts'
+import { SortedEntries } from './sorted-entries.ts'
 import { parseTimestamp } from './timestamp.ts'
 
 export interface Tenant {
@@ -89,6 +90,20 @@ export class Update {
   /** @param found a value of `CollectionUpdate.entries` */
   entryOf (key: string, found: Entry | number | null): Entry | null {
     return typeof found === 'number' ? this.list!.read(found, key) : found
+  }
+
+  /** Returns a collection after this update. Undefined stands for a collection that does not exist. */
+  applyTo (name: string, before: SortedEntries | undefined): SortedEntries | undefined {
+    const changes = this.collections.get(name)
+    if (changes === undefined) return before
+    const { exists, isWhole, entries } = changes
+    if (!exists) return undefined
+    if (isWhole || before === undefined) {
+      return SortedEntries.from([...entries].flatMap(([key, found]) => this.entryOf(key, found) ?? []))
+    }
+    let sorted = before
+    for (const [key, found] of entries) sorted = sorted.with(key, this.entryOf(key, found))
+    return sorted
   }
 
   /** Deletes all keys of the collection. */

@@ -5,12 +5,18 @@ import { SortedEntries } from './sorted-entries.ts'
 /** All collections at one revision. Later changes do not affect the view. */
 export class View {
   readonly revision: number
+  /** The opaque id of the trial in this view, or null if the view has only committed data. */
+  readonly trial: string | null
   /** The existing collections by name. */
   readonly collections: ReadonlyMap<string, CollectionView>
   readonly #decrypt: Decrypt | undefined
 
-  constructor (revision: number, collections: ReadonlyMap<string, SortedEntries>, decrypt: Decrypt | undefined) {
+  constructor (
+    revision: number, collections: ReadonlyMap<string, SortedEntries>, decrypt: Decrypt | undefined,
+    trial: string | null = null
+  ) {
     this.revision = revision
+    this.trial = trial
     this.collections = new Map([...collections].map(([name, sorted]) => [name, new CollectionView(sorted)]))
     this.#decrypt = decrypt
   }

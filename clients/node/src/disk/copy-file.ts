@@ -189,14 +189,14 @@ export class CopyFile {
     }
   }
 
-  /** Yields the complete copy. Changes during the loop follow at the end, so the result is exact. */
+  /** Yields all committed data. Changes during the loop follow at the end, so the result is exact. */
   * #allRecords (): Generator<WriteRecord> {
     this.#pending = null
     const { tenant, tables } = this.#copy
     if (tenant !== null) yield tenantRecord(tenant)
-    for (const [name, table] of tables) {
-      if (table.exists) yield collectionRecord(name, true)
-      for (const entry of table.entries.peekValues()) yield keyRecord(name, entry.key, entry)
+    for (const name of tables.keys()) {
+      if (this.#copy.isCommitted(name)) yield collectionRecord(name, true)
+      for (const entry of this.#copy.committedEntries(name)) yield keyRecord(name, entry.key, entry)
     }
     yield * this.#pendingRecords()
   }
