@@ -36,6 +36,7 @@ const ecosystem = {
   'test/discovery': ['documented-provider'],
   'test/docs': ['event-source', 'examples', 'identity-providers', 'openapi', 'schemathesis', 'single-sign-on'],
   'test/flags': ['providers'],
+  'test/rollouts': ['prometheus'],
   'test/sealed': ['recipes', 'terminal'],
   'test/tls': ['curl-and-openssl'],
   'test/transfer': ['incomplete-sources', 'other-readers'],

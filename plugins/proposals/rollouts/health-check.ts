@@ -49,6 +49,8 @@ export interface Answer {
   health: Health
   /** Absent if no complete response has arrived. */
   status?: number
+  /** The body of a response from Prometheus. Only administrators may see parts of it. */
+  body?: QueryResponse | undefined
 }
 
 /** Sends one request of a check. Never throws. */
@@ -58,7 +60,7 @@ export async function ask (check: HealthCheck, url: string, signal: AbortSignal)
       const response = await get(url, check.headers, combined)
       const status = response.statusCode!
       try {
-        return { status, health: check.type === 'prometheus' ? await judgeQuery(response) : judgeStatus(status) }
+        return { status, ...check.type === 'prometheus' ? await judgeQuery(response) : { health: judgeStatus(status) } }
       } finally {
         response.destroy()
       }
@@ -89,6 +91,8 @@ type Sample = [time: number, value: string]
 /** The response of an instant query: https://prometheus.io/docs/prometheus/latest/querying/api/ */
 interface QueryResponse {
   status?: string
+  errorType?: string
+  error?: string
   /** Can be present after an error. A native histogram has no `value`. */
   data?: { resultType: 'vector', result: Array<{ value?: Sample, histogram?: unknown }> } | { resultType: 'scalar', result: Sample }
   /** Thanos, Cortex and remote reads report missing data here, in free text. PromQL reports dropped series. */
@@ -97,24 +101,27 @@ interface QueryResponse {
   isPartial?: boolean
 }
 
+export const noResult = 'the query has no result'
+
 const notInstant = 'the response is not the result of an instant query'
 
 /** Servers without the field `infos` list these hints among the warnings. */
 const hint = /^(PromQL info:|\d+ more info annotations omitted$)/
 
-async function judgeQuery (response: IncomingMessage): Promise<Health> {
-  if (response.statusCode !== 200) return unknown(`status ${response.statusCode}`)
+async function judgeQuery (response: IncomingMessage): Promise<Answer> {
   const chunks: Buffer[] = []
   let bytes = 0
   for await (const chunk of response as AsyncIterable<Buffer>) {
     bytes += chunk.length
-    if (bytes > responseBytesMax) return unknown('the response is larger than 1 MiB')
+    if (bytes > responseBytesMax) return { health: unknown('the response is larger than 1 MiB') }
     chunks.push(chunk)
   }
+  const refusal = response.statusCode === 200 ? undefined : unknown(`status ${response.statusCode}`)
   try {
-    return judgeResult(JSON.parse(Buffer.concat(chunks).toString()) as QueryResponse)
+    const body = JSON.parse(Buffer.concat(chunks).toString()) as QueryResponse
+    return { health: refusal ?? judgeResult(body), body }
   } catch {
-    return unknown(notInstant)
+    return { health: refusal ?? unknown(notInstant) }
   }
 }
 
@@ -129,7 +136,7 @@ function judgeResult ({ status = 'success', data, warnings, isPartial }: QueryRe
   if (warnings?.some((text) => !hint.test(text))) return unknown('the result has warnings and can be incomplete; run the query to read them')
   if (data?.resultType !== 'scalar' && data?.resultType !== 'vector') return unknown(notInstant)
   const samples = data.resultType === 'scalar' ? [{ value: data.result }] : data.result
-  if (samples.length === 0) return unknown('the query has no result')
+  if (samples.length === 0) return unknown(noResult)
   if (samples.some(({ histogram }) => histogram != null)) return unknown('the query returns a histogram; compare a number, such as its quantile')
   const values = samples.map(({ value }) => value![1])
   if (values.includes('NaN')) return unknown('the query returns NaN, for example from 0 / 0')

@@ -5,8 +5,8 @@
 import type { HealthCheck, HealthTarget } from '../../../model/rollout.ts'
 
 type Template = Pick<HealthCheck, 'url' | 'type'>
-type Placeholder = 'name' | 'instances' | 'hosts'
-type Names = Record<Placeholder, string[]>
+type Names = Record<'ring' | 'tenant' | 'name', string> & Record<'instances' | 'hosts', string[]>
+type Placeholder = keyof Names
 
 export interface HealthRequest {
   url: string
@@ -21,15 +21,15 @@ export class PlaceholderError extends Error {}
 const urlLengthMax = 8000
 const requestsMax = 500
 
-/** Tools that encode a query also encode the braces. After a dollar sign, the braces belong to `label_replace`. */
-const placeholders = /(?<!\$|%24)(?:\{|%7[Bb])(name|instances|hosts)(?:\}|%7[Dd])/g
+/** Tools that encode a query also encode the braces. In `label_replace`, `${name}` refers to a group. */
+const placeholders = /(?:\{|%7[Bb])(ring|tenant|(?<!(?:\$|%24)(?:\{|%7[Bb]))(?:name|instances|hosts))(?:\}|%7[Dd])/g
 
 /** A comment, or a string with the operator of its label matcher: https://prometheus.io/docs/prometheus/latest/querying/basics/ */
 const promqlTokens = /#[^\r\n]*|(?:(=~|!~|=)\s*)?("(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*'|`[^`]*`)|\$?\{\w+\}/gs
 
 /** Returns whether the check needs `programs` in its target. */
 export function namesInstances ({ url }: Pick<HealthCheck, 'url'>): boolean {
-  return placeholdersIn(url).size > 0
+  return [...placeholdersIn(url)].some((placeholder) => placeholder === 'name' || isList(placeholder))
 }
 
 /**
@@ -38,10 +38,7 @@ export function namesInstances ({ url }: Pick<HealthCheck, 'url'>): boolean {
  * @throws PlaceholderError if a placeholder is in a wrong place, or the names do not fit
  */
 export function healthRequests (check: Template, { ring, tenant, programs }: HealthTarget): HealthRequest[] {
-  const url = check.url.replace(/(?:\{|%7[Bb])(ring|tenant)(?:\}|%7[Dd])/g, (_, name) => encodeURIComponent(name === 'ring' ? ring : tenant))
-  const used = placeholdersIn(url)
-  if (used.size === 0) return [{ url }]
-
+  const used = placeholdersIn(check.url)
   const hasList = used.has('instances') || used.has('hosts')
   const groups = used.has('name') ? [...programs] : [[undefined, [...programs.values()].flat()] as const]
   const requests = groups.flatMap(([program, instances]) => {
@@ -50,7 +47,7 @@ export function healthRequests (check: Template, { ring, tenant, programs }: Hea
     const list = [...new Set(used.has('instances') ? named : named.map(hostOf))]
     if (program === '' || (hasList && list.length === 0)) return []
     const urlOf = (part: string[]): string => (
-      fill({ url, type: check.type }, { name: [program ?? ''], instances: part, hosts: [...new Set(part.map(hostOf))] }))
+      fill(check, { ring, tenant, name: program ?? '', instances: part, hosts: [...new Set(part.map(hostOf))] }))
     return shortUrls(hasList ? list : [], urlOf).map((url) => program === undefined ? { url } : { url, program })
   })
   if (requests.length === 0) throw new PlaceholderError('needs the names of instances, but no instance with the values has a name')
@@ -58,8 +55,8 @@ export function healthRequests (check: Template, { ring, tenant, programs }: Hea
   return requests
 }
 
-function placeholdersIn (text: string): Set<string> {
-  return new Set([...text.matchAll(placeholders)].map(([, name]) => name!))
+function placeholdersIn (text: string): Set<Placeholder> {
+  return new Set([...text.matchAll(placeholders)].map(([, name]) => name as Placeholder))
 }
 
 /** The libraries and `run` name an instance HOST:PID:RANDOM, and `sync` names it HOST:PATH:HASH. */
@@ -76,38 +73,42 @@ function shortUrls (list: string[], urlOf: (part: string[]) => string): string[]
 }
 
 function fill ({ url, type }: Template, names: Names): string {
-  const { origin, pathname, searchParams } = new URL(url)
+  const { origin, pathname, search } = new URL(url)
   const path = pathname.replace(placeholders, (_, placeholder: Placeholder) => {
-    if (placeholder !== 'name') throw new PlaceholderError(`can have {${placeholder}} only in its query`)
+    if (isList(placeholder)) throw new PlaceholderError(`can have {${placeholder}} only in its query`)
     // Some servers decode a path before they resolve it.
-    if (/^\.+$|[/\\]/.test(names.name[0]!)) {
+    if (placeholder === 'name' && /^\.+$|[/\\]/.test(names.name)) {
       throw new PlaceholderError('has {name} in its path, but the name of a program has a slash or only dots')
     }
-    return encode(names.name[0]!)
+    return encode(names[placeholder])
   })
-  const parameters = [...searchParams].map(([key, value]) => {
-    if (placeholdersIn(key).size > 0) throw new PlaceholderError('cannot have a placeholder in the name of a parameter')
-    const text = type === 'prometheus'
-      ? fillPromql(value, names)
-      : value.replace(placeholders, (_, placeholder: Placeholder) => placeholder === 'name' ? names.name[0]! : patternOf(names[placeholder]))
-    return `${encode(key)}=${encode(text)}`
+  const parameters = search.replace(/([^?&=]+)[^&]*/g, (parameter, key: string) => {
+    if (namesInstances({ url: key })) throw new PlaceholderError('cannot have a placeholder in the name of a parameter')
+    if (placeholdersIn(parameter).size === 0) return parameter
+    if (type === 'prometheus') return `${key}=${encode(fillPromql([...new URLSearchParams(parameter).values()][0]!, names))}`
+    return parameter.replace(placeholders, (_, placeholder: Placeholder) => (
+      encode(isList(placeholder) ? patternOf(names[placeholder]) : names[placeholder])))
   })
-  return origin + path + (parameters.length === 0 ? '' : `?${parameters.join('&')}`)
+  return origin + path + parameters
 }
 
 function fillPromql (query: string, names: Names): string {
   return query.replace(promqlTokens, (token, operator: string | undefined, literal: string | undefined) => {
     if (token.startsWith('#') || placeholdersIn(token).size === 0) return token
-    const isPattern = operator?.endsWith('~') === true
     // A raw string cannot contain every name, so it becomes a string with escapes.
     const quoted = literal?.startsWith('`') ? `"${escapeString(literal.slice(1, -1))}"` : literal ?? token
     return (operator ?? '') + quoted.replace(placeholders, (_, placeholder: Placeholder) => {
-      if (isPattern) return escapeString(patternOf(names[placeholder]))
-      if (placeholder === 'name' && operator !== undefined) return escapeString(names.name[0]!)
+      if (placeholder === 'ring' || placeholder === 'tenant') return escapeString(names[placeholder])
+      if (operator?.endsWith('~')) return escapeString(patternOf([names[placeholder]].flat()))
+      if (placeholder === 'name' && operator !== undefined) return escapeString(names.name)
       const example = placeholder === 'name' ? 'job="{name}"' : `instance=~"{${placeholder}}"`
       throw new PlaceholderError(`can have {${placeholder}} only in a label matcher such as ${example}`)
     })
   })
+}
+
+function isList (placeholder: Placeholder): placeholder is 'instances' | 'hosts' {
+  return placeholder === 'instances' || placeholder === 'hosts'
 }
 
 /** Returns a regular expression that matches only these names. */
