@@ -467,6 +467,13 @@ export const errors: ErrorTable = {
       'then retry with its current revision.',
     example: { tenant: 'acme', collection: 'settings', key: 'checkout', revision: 12 },
   },
+  SETTINGS_CHANGED: {
+    status: 412,
+    title: 'Cluster settings changed',
+    detail: () => 'The cluster settings no longer have the entity tag in If-Match. Nothing was changed. Read the settings again, ' +
+      'then retry with their current ETag.',
+    example: {},
+  },
   PATCH_FAILED: {
     status: 409,
     title: 'Patch does not fit the value',

@@ -6,7 +6,7 @@ import { receiptIdBytes } from './receipt.ts'
 import {
   changeTypes, type Command, type Compare, type Idempotency, type Operation, type Receipt, type RejectCommand,
   type Settings, type SingleCommand, type TenantLimits, type Webhook, type WriteCommand, type WritePart,
-  type CommandDraft, type WriteDraft, type LeaseGrant, type ExpectedCollection, type AccessCommand,
+  type CommandDraft, type WriteDraft, type LeaseGrant, type ExpectedCollection, type AccessCommand, type SettingsCommand,
 } from './types.ts'
 
 /**
@@ -93,7 +93,7 @@ export function encodeCommand (command: Command): Buffer {
       out.u32(command.revisions.length)
       for (const revision of command.revisions) out.u64(revision)
       break
-    case 'settings': out.bytes(Buffer.from(JSON.stringify(command.settings))); break
+    case 'settings': out.bytes(Buffer.from(JSON.stringify({ ...command.settings, expectedHash: command.expectedHash }))); break
     case 'reject':
       writeReceipt(out, command.receipt)
       out.bytes(Buffer.from(JSON.stringify({ code: command.code, params: command.params })))
@@ -164,7 +164,7 @@ function readCommand (from: BinaryReader): Command {
     case 'bootstrap': return { kind, timestamp, clusterId: from.text() }
     case 'trim': return { kind, timestamp, firstRevision: from.u64() }
     case 'trim-tenants': return { kind, timestamp, revisions: Array.from({ length: from.u32() }, () => from.u64()) }
-    case 'settings': return { kind, timestamp, settings: readSettings(from) }
+    case 'settings': return { kind, timestamp, ...readSettings(from) }
     case 'reject': {
       const receipt = readReceipt(from)
       const problem = JSON.parse(from.bytes().toString()) as Pick<RejectCommand, 'code' | 'params'>
@@ -230,12 +230,12 @@ function choiceAt<Choice> (at: number, choices: readonly Choice[], name: string)
   return choices[at]!
 }
 
-function readSettings (from: BinaryReader): Partial<Settings> {
-  const settings = JSON.parse(from.bytes().toString()) as Partial<Settings>
+function readSettings (from: BinaryReader): Pick<SettingsCommand, 'settings' | 'expectedHash'> {
+  const { expectedHash, ...settings } = JSON.parse(from.bytes().toString()) as Partial<Settings> & Pick<SettingsCommand, 'expectedHash'>
   assertKnownFields(settings, settingNames)
   for (const webhook of settings.webhooks ?? []) assertKnownFields(webhook, webhookNames)
   for (const limits of settings.tenants ?? []) assertKnownFields(limits, tenantLimitNames)
-  return settings
+  return expectedHash === undefined ? { settings } : { settings, expectedHash }
 }
 
 function readAccessChange (from: BinaryReader): Pick<AccessCommand, 'change' | 'expectedTokens'> {

@@ -208,6 +208,8 @@ export interface SettingsCommand extends Audited {
   timestamp: number
   /** The settings to change. */
   settings: Partial<Settings>
+  /** The command fails unless the current settings have this hash. Needs cluster version 4. */
+  expectedHash?: string
 }
 
 /** The first command of a database. Sets the cluster id. */

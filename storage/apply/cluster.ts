@@ -7,6 +7,7 @@ import { boundedDetails, memberEvent, settingsEvents, type AuditEvent } from './
 import { type AppliedConfiguration, encodeConfiguration, formatOf } from '../rows/meta.ts'
 import { metaKeys, nodeRowKey } from '../rows/keys.ts'
 import { reconfiguredNodes, leavingNode, updatedNode, type NodeRecord } from './nodes.ts'
+import { settingsHash } from './settings-hash.ts'
 import { firstClusterVersion } from '../../model/cluster-version.ts'
 import { Problem } from '../../model/problem.ts'
 import type { Workspace } from './workspace.ts'
@@ -79,7 +80,7 @@ export class Cluster {
     this.#setNodes(nodes)
   }
 
-  /** @throws Problem NODE_REMOVED, MEMBER_NOT_FOUND, LAST_VOTER, INVALID_FIELD, and those of `accessEffects` */
+  /** @throws Problem NODE_REMOVED, MEMBER_NOT_FOUND, LAST_VOTER, INVALID_FIELD, SETTINGS_CHANGED, and those of `accessEffects` */
   execute (workspace: Workspace, command: ClusterCommand): void {
     const { nodes, configuration } = this
     switch (command.kind) {
@@ -89,6 +90,8 @@ export class Cluster {
         return workspace.put('meta', metaKeys.clusterId, Buffer.from(command.clusterId))
       }
       case 'settings': {
+        const { expectedHash } = command
+        if (expectedHash !== undefined && expectedHash !== settingsHash(this.settings)) throw new Problem('SETTINGS_CHANGED', {})
         const settings = { ...this.settings, ...command.settings }
         assertTimeouts(settings)
         this.#tentative.state.settings = settings

@@ -260,6 +260,7 @@ const requests: Record<ProblemCode, (t: Test) => Promise<Refusal>> = {
   async LAST_VOTER () {
     return shared.delete(`/cluster/members/${(await shared.get('/cluster')).body.id as string}`)
   },
+  SETTINGS_CHANGED: () => shared.put('/cluster/settings', {}, { 'if-match': `"${'0'.repeat(32)}"` }),
   NO_SUCCESSOR: () => shared.put('/cluster/leader', {}),
   async CERTIFICATE_REFUSED (t) {
     const pem = new PemFolder(t)

@@ -216,6 +216,7 @@ const table: Record<string, Case[]> = {
   'GET /cluster/health': [{ allowed: admin }],
   'GET /cluster/settings': [{ allowed: admin }],
   'PUT /cluster/settings': [{ allowed: admin, body: { nothing: 1 } }],
+  'POST /cluster/health-checks/test': [{ allowed: admin, body: {} }],
   'GET /cluster/slow-writes': [{ allowed: admin }],
   'GET /cluster/members': [{ allowed: admin }],
   'POST /cluster/members': [{ allowed: admin, body: {} }],

@@ -197,6 +197,7 @@ const harmless: Record<string, number> = {
   startDeviceSignIn: 404,
   finishSignIn: 404,
   endSignIn: 404,
+  testHealthCheck: 400,
   logIn: 403,
   getLease: 404,
   renewLease: 404,

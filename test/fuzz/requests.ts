@@ -29,8 +29,9 @@ const usualHeaders = [
 
 /** Generates requests for every route in the document, so that new routes are tested, too. */
 export function requestsOf (document: OpenApi): fc.Arbitrary<FuzzedRequest> {
-  // After this route, the node would reject all other requests.
-  return fc.oneof(...routesOf(document).filter(({ path }) => path !== '/auth/enable').map(requestOf))
+  // After the first route, the node would reject all other requests. The second one would call random hosts.
+  const omitted = ['/auth/enable', '/cluster/health-checks/test']
+  return fc.oneof(...routesOf(document).filter(({ path }) => !omitted.includes(path)).map(requestOf))
 }
 
 /** Makes at most two parts invalid. Otherwise the node would reject most requests before it reads the other parts. */

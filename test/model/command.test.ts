@@ -25,6 +25,7 @@ const commands: Command[] = [
   { kind: 'trim', timestamp, firstRevision: 1 },
   { kind: 'trim-tenants', timestamp, revisions: [1] },
   { kind: 'settings', timestamp, settings: { tenants: [{ tenant: 't', keysMax: 1 }] } },
+  { kind: 'settings', timestamp, settings: { historyDays: 1 }, expectedHash: id },
   { kind: 'node', timestamp, id, role: null, peerAddress: 'a:1', apiAddress: 'a:2', name: 'n' },
   { kind: 'node-remove', timestamp, id },
   { kind: 'node-remove', timestamp, id, author: 'ann' },

@@ -1,4 +1,4 @@
-import type { FastifyInstance } from 'fastify'
+import type { FastifyInstance, FastifyRequest } from 'fastify'
 import fp from 'fastify-plugin'
 import type { TypeBoxTypeProvider } from '@fastify/type-provider-typebox'
 import { Type } from '../../../lib/schema-type.ts'
@@ -6,9 +6,11 @@ import { supportedClusterVersion } from '../../../model/cluster-version.ts'
 import { Problem } from '../../../model/problem.ts'
 import type { Settings } from '../../../model/types.ts'
 import type { Catalog } from '../../../storage/rows/catalog.ts'
+import { settingsHash } from '../../../storage/apply/settings-hash.ts'
 import { rejectConditions } from '../../http/checks.ts'
-import { consistencyQuery, problems } from '../../http/route-schemas.ts'
+import { consistencyQuery, problems, withHeaders } from '../../http/route-schemas.ts'
 import { clusterHealthRoute } from './health.ts'
+import { healthCheckTestRoute } from './health-check-test.ts'
 import { memberRoutes } from './members.ts'
 import { nodeRoutes } from './nodes.ts'
 import { checkRolloutSettings } from './rollout-settings.ts'
@@ -17,6 +19,10 @@ import { slowWritesRoute } from './slow-writes.ts'
 import { checkTenantLimits } from './tenant-limits.ts'
 import { addressOf, reportOf } from './view.ts'
 import { checkWebhooks } from './webhooks.ts'
+
+const settingsTag = {
+  ETag: Type.String({ description: 'Hash of the settings in double quotes, for `If-Match`. Absent before cluster version 4.', examples: ['"5f1d3a9c0b7e42d68a31c4f09e2b7d55"'] }),
+}
 
 async function cluster (instance: FastifyInstance, { version }: { version: string }): Promise<void> {
   const app = instance.withTypeProvider<TypeBoxTypeProvider>()
@@ -56,10 +62,11 @@ async function cluster (instance: FastifyInstance, { version }: { version: strin
       description: 'Returns the settings that all nodes share.',
       tags: ['cluster'],
       querystring: consistencyQuery,
-      response: { 200: settings, ...problems },
+      response: { 200: withHeaders(settings, settingsTag), ...problems },
     },
-  }, async (request) => {
+  }, async (request, reply) => {
     if (request.query.consistency === 'linearizable') await raft.readBarrier()
+    if (database.clusterVersion >= 4) reply.header('etag', `"${settingsHash(database.settings)}"`)
     return database.settings
   })
 
@@ -68,27 +75,39 @@ async function cluster (instance: FastifyInstance, { version }: { version: strin
     schema: {
       operationId: 'updateClusterSettings',
       summary: 'Update the cluster settings',
-      description: 'Changes the settings in the request on all nodes, without a restart. Other settings keep their values. Returns all settings, and the tenants in the request that do not exist.',
+      description: 'Changes the settings in the request on all nodes, without a restart. Other settings keep their values. Returns all settings, and the tenants in the request that do not exist. To change one item of a list safely, send the `ETag` of `GET /cluster/settings` in `If-Match`. The status is then 412 if any setting has changed.',
       tags: ['cluster'],
       // The example is an empty object, because a request without settings changes nothing.
       body: Type.Partial(settings, { additionalProperties: false, examples: [{}] }),
       response: { 200: updatedSettings, ...problems },
     },
   }, async (request) => {
-    rejectConditions(request)
+    const condition = conditionOf(request)
     checkWebhooks(request.body.webhooks ?? [])
     checkTenantLimits(request.body.tenants ?? [])
     checkRolloutSettings(request.body)
-    const outcome = await raft.propose({ kind: 'settings', settings: request.body, ...app.authorOf(request) })
+    const outcome = await raft.propose({ kind: 'settings', settings: request.body, ...condition, ...app.authorOf(request) })
     if (!outcome.ok) throw new Problem(outcome.code, outcome.params)
     const missingTenants = missingIn(database.catalog, request.body)
     return { ...database.settings, ...(missingTenants.length === 0 ? {} : { missingTenants }) }
   })
 
   clusterHealthRoute(instance, version)
+  healthCheckTestRoute(instance)
   memberRoutes(instance)
   nodeRoutes(instance)
   slowWritesRoute(instance)
+}
+
+/** @throws Problem INVALID_FIELD */
+function conditionOf (request: FastifyRequest): { expectedHash?: string } {
+  rejectConditions(request, ['if-none-match'])
+  const tag = request.headers['if-match']
+  if (tag === undefined) return {}
+  // A proxy that compresses the response marks its tag as weak.
+  const [, expectedHash] = /^(?:W\/)?"([0-9a-f]{32})"$/.exec(tag) ?? []
+  if (expectedHash === undefined) throw new Problem('INVALID_FIELD', { field: 'if-match', reason: 'must be one entity tag from GET /cluster/settings' })
+  return { expectedHash }
 }
 
 /** Returns the tenants in the settings that do not exist. */

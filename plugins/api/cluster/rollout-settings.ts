@@ -1,5 +1,6 @@
 import { validateReference } from '../../../model/names.ts'
 import { Problem } from '../../../model/problem.ts'
+import type { HealthCheck } from '../../../model/rollout.ts'
 import { Type } from '../../../lib/schema-type.ts'
 import type { Settings } from '../../../model/types.ts'
 import { checkFault } from '../../http/checks.ts'
@@ -7,18 +8,25 @@ import { referenceLimits } from '../../http/limits.ts'
 import { checkName, stageRequests } from '../proposals/schemas.ts'
 import { checkEndpoint, webhook } from './webhooks.ts'
 
-const { url, headers, timeoutMs } = webhook.properties
+const { headers, timeoutMs } = webhook.properties
 
-export const healthChecks = Type.Optional(Type.Array(Type.Object({
+export const healthCheck = Type.Object({
   name: { ...checkName, description: 'Unique name, by which a stage refers to the check.' },
-  url: { ...url, description: 'URL that the leader gets while a stage bakes. `{ring}` and `{tenant}` stand for the last segment and the full name of the ring. It must use https, or http with a loopback address.' },
+  url: Type.String({
+    maxLength: 2048,
+    description: 'URL that the leader gets while a stage bakes. `{ring}` stands for the stage, `{tenant}` for its tenant, and `{name}` for each program. `{instances}` and `{hosts}` are regular expressions for the instances that have the values, and for their hosts. Without `allowHttp`, the URL must use https, or http with a loopback address.',
+    limits: () => ({ pattern: '^https?://' }),
+  }),
+  allowHttp: Type.Optional(Type.Boolean({ description: 'True allows plain HTTP to any host. The headers and the result are then not encrypted. Requires cluster version 4.' })),
   type: Type.Enum(['http', 'prometheus'], {
     default: 'http',
     description: '`http`: 2xx is good, and 500 and 503 are failures. `prometheus`: the URL is an instant query; 1 in all samples is good, and a 0 is a failure. Everything else pauses the rollout.',
   }),
   headers,
   timeoutMs,
-}, { additionalProperties: false }), {
+}, { additionalProperties: false })
+
+export const healthChecks = Type.Optional(Type.Array(healthCheck, {
   maxItems: 100, description: 'Health checks for the stages of rollouts. An update replaces the whole list. Requires cluster version 3.',
 }))
 
@@ -36,15 +44,18 @@ export function checkRolloutSettings (
 ): void {
   assertUnique(checks.map(({ name }) => name), (at) => `/healthChecks/${at}/name`)
   assertUnique(defaults.map(({ tenant }) => tenant), (at) => `/defaultStages/${at}/tenant`)
-  for (const [at, check] of checks.entries()) {
-    checkEndpoint(check, `/healthChecks/${at}`)
-    // The name of a tenant must not decide which host gets the headers.
-    if (/[{%]/.test(new URL(check.url).host)) checkFault('can have {ring} and {tenant} only in its path and query', `/healthChecks/${at}/url`)
-  }
+  for (const [at, check] of checks.entries()) checkHealthCheck(check, `/healthChecks/${at}`)
   for (const [at, { tenant, stages }] of defaults.entries()) {
     checkFault(validateReference(tenant), `/defaultStages/${at}/tenant`)
     assertUnique(stages.map(({ ring }) => ring), (stage) => `/defaultStages/${at}/stages/${stage}/ring`)
   }
+}
+
+/** @throws Problem INVALID_FIELD */
+export function checkHealthCheck (check: HealthCheck, pointer: string): void {
+  checkEndpoint(check, pointer, check.allowHttp)
+  // The name of a tenant or a program must not decide which host gets the headers.
+  if (/[{%]/.test(new URL(check.url).host)) checkFault('can have {ring} and other placeholders only in its path and query', `${pointer}/url`)
 }
 
 function assertUnique (names: string[], fieldOf: (at: number) => string): void {

@@ -1,3 +1,4 @@
+import { isLoopbackHost } from '../../../lib/loopback-host.ts'
 import { Type } from '../../../lib/schema-type.ts'
 import { validateTenantName } from '../../../model/names.ts'
 import { Problem } from '../../../model/problem.ts'
@@ -58,8 +59,8 @@ export function checkWebhooks (hooks: readonly Webhook[]): void {
 }
 
 /** @throws Problem INVALID_FIELD */
-export function checkEndpoint ({ url, headers }: Pick<Webhook, 'url' | 'headers'>, pointer: string): void {
-  checkFault(faultOfUrl(url), `${pointer}/url`)
+export function checkEndpoint ({ url, headers }: Pick<Webhook, 'url' | 'headers'>, pointer: string, allowsHttp = false): void {
+  checkFault(faultOfUrl(url, allowsHttp), `${pointer}/url`)
   for (const [name, value] of Object.entries(headers)) {
     const field = `${pointer}/headers/${name}`
     // Errors do not include the value, which may be a secret.
@@ -69,11 +70,10 @@ export function checkEndpoint ({ url, headers }: Pick<Webhook, 'url' | 'headers'
   }
 }
 
-function faultOfUrl (text: string): string | null {
+function faultOfUrl (text: string, allowsHttp: boolean): string | null {
   if (!URL.canParse(text)) return 'is not a valid URL'
   const { protocol, hostname, username, password } = new URL(text)
   if (username !== '' || password !== '') return 'must not contain credentials; send them in headers'
   if (protocol === 'https:') return null
-  const isLoopback = hostname === 'localhost' || hostname === '[::1]' || /^127(\.[0-9]+){3}$/.test(hostname)
-  return protocol === 'http:' && isLoopback ? null : 'must use https:, or http: with a loopback address'
+  return protocol === 'http:' && (allowsHttp || isLoopbackHost(hostname)) ? null : 'must use https:, or http: with a loopback address'
 }

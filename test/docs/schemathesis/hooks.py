@@ -15,6 +15,7 @@ def before_load_schema(context, raw_schema):
     # The node calls webhooks and health checks, and connects to new members.
     for setting in ["webhooks", "healthChecks"]:
         del body_of(raw_schema, "/cluster/settings", "put")[setting]
+    del raw_schema["paths"]["/cluster/health-checks/test"]
     for path, method in [("/cluster/members", "post"), ("/cluster/members/{id}", "put")]:
         for field in ["peerAddress", "apiAddress"]:
             body_of(raw_schema, path, method)[field]["pattern"] = rf"^127\.0\.0\.1:{os.environ['MEMBER_PORT']}$"

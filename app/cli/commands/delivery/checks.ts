@@ -2,46 +2,56 @@ import { stdout } from 'node:process'
 import { InvalidArgumentError, type Command } from 'commander'
 import type { Settings } from '../../../../presentation/responses.ts'
 import { ExplainedError } from '../../../../lib/explained-error.ts'
+import { isLoopbackHost } from '../../../../lib/loopback-host.ts'
 import { decodeText } from '../../../../formats/config/parse/decode-text.ts'
 import type { HealthCheck } from '../../../../model/rollout.ts'
 import { callOnce } from '../../api/call.ts'
+import { settingsPath, updateSettings } from '../../api/update-settings.ts'
 import { durationOption } from '../../options/duration.ts'
 import { addNodeCommand, type NodeOptions } from '../../options/node-options.ts'
 import { printJson } from '../../terminal/print-json.ts'
 import { printRows } from '../../terminal/print-rows.ts'
 import { readInput } from '../../files/value-input.ts'
+import { testCheck } from './test-check.ts'
 
 interface SetOptions extends NodeOptions {
   query?: string
   headersFile?: string
   /** In seconds. */
   timeout: number
+  allowHttp?: true
+  strict?: true
 }
-
-const settingsPath = '/cluster/settings'
 
 export default function checks (command: Command): void {
   command
     .usage('[options]')
     .description('Lists and changes the health checks that the stages of a rollout can name. Without a subcommand, lists the checks.')
     .addHelpText('afterAll', `
-In a URL or a query, {ring} and {tenant} stand for the last segment and the full name of the ring.
+Placeholders in a URL or a query:
+  {ring}       the percentage of the stage, or the last segment of the name of its ring
+  {tenant}     the tenant of the picked instances, or the full name of the ring
+  {name}       the program; each program gets its own request
+  {instances}  a regular expression for the instances that have the values
+  {hosts}      a regular expression for the hosts of these instances
 
 Examples:
   changewell checks set smoke 'https://status.example.com/rings/{ring}'
-  changewell checks set errors https://prometheus.example.com --query 'max(error_ratio{ring="{ring}"}) < bool 0.01'
-  changewell put acme/production/env WORKERS 8 --stages canary:10m:errors`)
+  changewell checks set errors https://prometheus.example.com --query 'max(error_ratio{job="{name}",pod=~"{hosts}"}) < bool 0.01'
+  changewell put acme/production/env WORKERS 8 --stages 5%:10m:errors`)
 
   addNodeCommand(command, 'list', 'List the health checks', true).action(async ({ url, json }: NodeOptions) => {
     const { healthChecks = [] } = await callOnce<Settings>(url, 'GET', settingsPath)
     print(healthChecks, json)
   })
-  addNodeCommand(command, 'set', 'Add a health check, or replace all its settings')
+  addNodeCommand(command, 'set', 'Add a health check, or replace all its settings. A node first calls it once.')
     .argument('<name>', 'Name by which a stage refers to the check', checkName)
     .argument('<check-url>', 'URL that returns 2xx for a healthy ring, and 500 or 503 for a broken one. With --query, the URL of Prometheus.', checkUrl)
     .option('--query <promql>', 'Prometheus query that returns 1 for a healthy ring, and 0 for a broken one')
     .option('--headers-file <file>', 'Send the headers in this file, one "Name: value" on each line. - reads standard input.')
     .addOption(durationOption('--timeout <duration>', 'Timeout for each call, at most one minute').default(2, '2s'))
+    .option('--allow-http', 'Allow plain HTTP to a host that is not a loopback address. The headers are then not encrypted.')
+    .option('--strict', 'Fail and store nothing if the first call causes a warning')
     .action(set)
   addNodeCommand(command, 'delete', 'Delete a health check. Rollouts pause when they need it.')
     .argument('<name>', 'Name of the check', checkName)
@@ -59,9 +69,14 @@ function checkUrl (text: string): string {
 }
 
 async function set (name: string, target: string, options: SetOptions): Promise<void> {
-  const { url, json, query, headersFile, timeout } = options
-  if (query === undefined && new URL(target).pathname.endsWith('/api/v1/query')) {
+  const { url, json, query, headersFile, timeout, allowHttp, strict } = options
+  const { protocol, hostname, pathname } = new URL(target)
+  if (query === undefined && pathname.endsWith('/api/v1/query')) {
     throw new ExplainedError('Prometheus returns the status 200 for any result, so this check would never fail. Pass the query with --query.', 2)
+  }
+  const isPlain = protocol === 'http:' && !isLoopbackHost(hostname)
+  if (isPlain && !allowHttp) {
+    throw new ExplainedError(`the requests to ${hostname} would not be encrypted. Use https, or add --allow-http if you trust the network.`)
   }
   const check: HealthCheck = {
     name,
@@ -69,24 +84,25 @@ async function set (name: string, target: string, options: SetOptions): Promise<
     type: query === undefined ? 'http' : 'prometheus',
     headers: headersFile === undefined ? {} : await readHeaders(headersFile),
     timeoutMs: timeout * 1000,
+    ...isPlain && { allowHttp: true },
   }
-  const { healthChecks = [] } = await callOnce<Settings>(url, 'GET', settingsPath)
-  const others = healthChecks.filter((each) => each.name !== name)
-  await callOnce(url, 'PUT', settingsPath, { healthChecks: [...others, check] })
+  await testCheck(url, check, strict === true)
+  await updateSettings(url, ({ healthChecks = [] }) => ({ healthChecks: [...healthChecks.filter((each) => each.name !== name), check] }))
   print([check], json)
 }
 
 async function remove (name: string, { url, json }: NodeOptions): Promise<void> {
-  const { healthChecks = [], defaultStages = [] } = await callOnce<Settings>(url, 'GET', settingsPath)
-  const others = healthChecks.filter((each) => each.name !== name)
-  if (others.length === healthChecks.length) {
-    throw new ExplainedError(`there is no health check ${name}. To list the checks, run: changewell checks`)
-  }
-  const user = defaultStages.find(({ stages }) => stages.some(({ check }) => check === name))
-  if (user !== undefined) {
-    throw new ExplainedError(`the default stages of the tenant ${user.tenant} use this check. Change them first with: changewell rollouts defaults`)
-  }
-  await callOnce(url, 'PUT', settingsPath, { healthChecks: others })
+  await updateSettings(url, ({ healthChecks = [], defaultStages = [] }) => {
+    const others = healthChecks.filter((each) => each.name !== name)
+    if (others.length === healthChecks.length) {
+      throw new ExplainedError(`there is no health check ${name}. To list the checks, run: changewell checks`)
+    }
+    const user = defaultStages.find(({ stages }) => stages.some(({ check }) => check === name))
+    if (user !== undefined) {
+      throw new ExplainedError(`the default stages of the tenant ${user.tenant} use this check. Change them first with: changewell rollouts defaults`)
+    }
+    return { healthChecks: others }
+  })
   if (json) printJson({ deleted: name })
   else stdout.write(`deleted the health check ${name}\n`)
 }

@@ -2,23 +2,23 @@ import type { Command } from 'commander'
 import type { Settings, Tenant } from '../../../../presentation/responses.ts'
 import { ExplainedError } from '../../../../lib/explained-error.ts'
 import type { DefaultStages, StageRequest } from '../../../../model/rollout.ts'
+import { percentOf } from '../../../../model/trial.ts'
 import { stagesText } from '../../../../presentation/stages.ts'
 import { openCall, type Call } from '../../api/call.ts'
 import { tenantPath } from '../../api/paths.ts'
 import { unlessMissing } from '../../api/place.ts'
+import { settingsPath, updateSettings } from '../../api/update-settings.ts'
 import { addNodeCommand, type NodeOptions } from '../../options/node-options.ts'
 import { printJson } from '../../terminal/print-json.ts'
 import { printRows } from '../../terminal/print-rows.ts'
 import { shellWord } from '../../terminal/shell-word.ts'
 import { parseStagesArgument } from '../../writes/submission.ts'
 
-const settingsPath = '/cluster/settings'
-
 /** Adds the subcommand `rollouts defaults`. */
 export function addDefaultStages (command: Command): void {
   addNodeCommand(command, 'defaults', 'List or set the stages of proposals that name none. Requires the role admin.')
     .argument('[tenant]', 'Name or id of a tenant')
-    .argument('[stages]', 'Its new default stages, such as canary:10m,early:30m, or none', parseStagesArgument)
+    .argument('[stages]', 'Its new default stages, such as 5%:10m,25%:30m or canary:10m, or none', parseStagesArgument)
     .action(defaults)
 }
 
@@ -26,34 +26,38 @@ async function defaults (
   reference: string | undefined, stages: StageRequest[] | undefined, { url, json }: NodeOptions
 ): Promise<void> {
   const call = await openCall(url)
-  const settings = (await call<Settings>('GET', settingsPath)).body
-  const all = settings.defaultStages ?? []
+  const { defaultStages: all = [] } = (await call<Settings>('GET', settingsPath)).body
   if (reference === undefined) return print(all, json)
 
   const tenant = await findTenant(call, reference)
-  const old = all.filter((entry) => [reference, tenant?.name, tenant?.id].includes(entry.tenant))
+  const isOwn = (entry: DefaultStages): boolean => [reference, tenant?.name, tenant?.id].includes(entry.tenant)
   const added = stages === undefined || stages.length === 0 ? [] : [{ tenant: reference, stages }]
   // The entry of a deleted tenant can still be shown and removed.
-  if (tenant === null && (old.length === 0 || added.length > 0)) {
+  if (tenant === null && (!all.some(isOwn) || added.length > 0)) {
     throw new ExplainedError(`the tenant ${reference} does not exist. To list the tenants, run: changewell tenants`)
   }
-  if (stages === undefined) return print(old, json)
+  if (stages === undefined) return print(all.filter(isOwn), json)
 
-  for (const stage of stages) await assertUsable(call, settings, tenant!, stage)
-  await call('PUT', settingsPath, { defaultStages: [...all.filter((entry) => !old.includes(entry)), ...added] })
+  for (const { ring } of stages) await assertUsable(call, tenant!, ring)
+  await updateSettings(url, ({ defaultStages = [], healthChecks = [] }) => {
+    const missing = stages.find(({ check }) => check !== undefined && !healthChecks.some(({ name }) => name === check))?.check
+    if (missing !== undefined) {
+      throw new ExplainedError(`there is no health check ${missing}. Register it with: changewell checks set ${missing} URL`)
+    }
+    return { defaultStages: [...defaultStages.filter((entry) => !isOwn(entry)), ...added] }
+  })
   print([{ tenant: reference, stages }], json)
 }
 
 /** The node would accept a wrong name here, and then refuse each proposal. */
-async function assertUsable (call: Call, settings: Settings, tenant: Tenant, stage: StageRequest): Promise<void> {
-  const { check } = stage
-  const ring = `${tenant.name}/${stage.ring}`
-  if ((await findTenant(call, ring))?.ring !== true) {
+async function assertUsable (call: Call, tenant: Tenant, stage: string): Promise<void> {
+  const ring = `${tenant.name}/${stage}`
+  if ((await findTenant(call, ring))?.ring === true) return
+  if (percentOf(stage) === undefined) {
     throw new ExplainedError(`there is no ring ${ring}. Create it with: changewell tenants create ${shellWord(ring)} --ring`)
   }
-  if (check !== undefined && settings.healthChecks?.some(({ name }) => name === check) !== true) {
-    throw new ExplainedError(`there is no health check ${check}. Register it with: changewell checks set ${check} URL`)
-  }
+  const { clusterVersion = 1 } = (await call<{ clusterVersion?: number }>('GET', '/cluster')).body
+  if (clusterVersion < 4) throw new ExplainedError(`the stage ${stage} needs cluster version 4. Upgrade all members, or name a ring.`)
 }
 
 async function findTenant (call: Call, reference: string): Promise<Tenant | null> {
