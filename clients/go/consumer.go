@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"math/rand/v2"
+	"net/url"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -17,6 +18,7 @@ type report struct {
 	Name        string     `json:"name"`
 	Instance    string     `json:"instance"`
 	Revision    int64      `json:"revision"`
+	Trial       string     `json:"trial,omitempty"`
 	Collections []string   `json:"collections,omitempty"`
 	Inherit     bool       `json:"inherit,omitempty"`
 	Rejected    *rejection `json:"rejected,omitempty"`
@@ -28,10 +30,11 @@ type report struct {
 type rejection struct {
 	Revision int64  `json:"revision"`
 	Reason   string `json:"reason"`
+	Trial    string `json:"trial,omitempty"`
 }
 
 func newRejection(revision int64, reason string) *rejection {
-	return &rejection{revision, fmt.Sprintf("%.1000s", cmp.Or(reason, "no reason given"))}
+	return &rejection{Revision: revision, Reason: fmt.Sprintf("%.1000s", cmp.Or(reason, "no reason given"))}
 }
 
 // consumerState tracks which revision the program has applied, and which it has rejected.
@@ -42,6 +45,7 @@ type consumerState struct {
 	rejected  *rejection
 	loops     map[*loop]struct{} // empty with Manual
 	failure   *failure
+	trials    trialHistory
 }
 
 func newConsumerState(c Consumer, host string) (*consumerState, error) {
@@ -57,6 +61,14 @@ func newConsumerState(c Consumer, host string) (*consumerState, error) {
 		return nil, errorf("INVALID_OPTION", "Consumer.Collections must list at most 32 names. Omit it for all collections.")
 	}
 	return &consumerState{Consumer: c, loops: map[*loop]struct{}{}}, nil
+}
+
+// announcement returns the value of the header that asks for trials. Only a replica that reports can have one.
+func (c *consumerState) announcement(id string) string {
+	if c.Disabled {
+		return ""
+	}
+	return url.Values{"id": {id}, "name": {c.Name}, "instance": {c.Instance}}.Encode()
 }
 
 func (c *consumerState) uses(change Change) bool {
@@ -113,8 +125,10 @@ func (c *consumerState) report(revision int64) *report {
 	}
 	if rejected != nil {
 		revision = max(0, min(revision, rejected.Revision-1))
+		rejected = &rejection{rejected.Revision, rejected.Reason, c.trials.at(rejected.Revision)}
 	}
 	return &report{
-		Name: c.Name, Instance: c.Instance, Collections: c.Collections, Revision: revision, Rejected: rejected,
+		Name: c.Name, Instance: c.Instance, Collections: c.Collections,
+		Revision: revision, Trial: c.trials.at(revision), Rejected: rejected,
 	}
 }

@@ -13,18 +13,23 @@ const lineBytesMax = 256 << 20
 
 // progress is the state at a progress line of a feed.
 type progress struct {
-	snapshot *Snapshot
-	atEnd    bool // false if the node has more changes
-	isEdited bool // a key or a collection was written since the last progress
-	hasWrite bool // the feed had a change, even one that does not affect the copy
-	isFirst  bool // the first state of a connection, which starts from the accepted snapshot
-	isReload bool // the snapshot was loaded from revision 0
+	snapshot       *Snapshot // the committed data
+	trial          trial
+	isTrialChanged bool // the trial differs from that of the last progress
+	atEnd          bool // false if the node has more changes
+	isEdited       bool // a key or a collection was written since the last progress
+	hasWrite       bool // the feed or the trial had a change, even one that does not affect the copy
+	isFirst        bool // the first state of a connection, which starts from the accepted snapshot
+	isReload       bool // the snapshot was loaded from revision 0
 }
 
 // feed applies a stream of changes to a snapshot.
 type feed struct {
-	lines *bufio.Scanner
-	draft *draft
+	lines          *bufio.Scanner
+	draft          *draft
+	trial          trial // the last trial of this stream
+	earlierTrial   trial // the trial of the last progress, which can be that of an earlier stream
+	trialLinesLeft int
 }
 
 type feedLine struct {
@@ -36,15 +41,19 @@ type feedLine struct {
 		LastRevision int64
 		AtEnd        bool
 	}
+	Trial *struct {
+		ID      string
+		Changes int
+	}
 	text string
 }
 
-func newFeed(body io.Reader, base *Snapshot) *feed {
+func newFeed(body io.Reader, base *Snapshot, earlierTrial trial) *feed {
 	lines := bufio.NewScanner(body)
 	lines.Buffer(nil, lineBytesMax)
 	// An incomplete last line is not a line.
 	lines.Split(func(data []byte, _ bool) (int, []byte, error) { return bufio.ScanLines(data, false) })
-	return &feed{lines, newDraft(base)}
+	return &feed{lines: lines, draft: newDraft(base), earlierTrial: earlierTrial}
 }
 
 // next reads up to the next complete state. The end of the stream is an error.
@@ -53,15 +62,23 @@ func (f *feed) next() (progress, error) {
 	for f.lines.Scan() {
 		line, isValid := parseLine(f.lines.Bytes())
 		switch {
-		case !isValid:
+		case !isValid, f.trialLinesLeft > 0 && (line.Progress != nil || line.Trial != nil):
 			return result, errorf("INVALID_RESPONSE", "A line of the feed is damaged")
 		case line.Problem != nil:
 			return result, line.Problem.toError()
+		case line.Trial != nil:
+			f.trial, f.trialLinesLeft = trial{id: line.Trial.ID}, line.Trial.Changes
+		case f.trialLinesLeft > 0:
+			f.trial.changes = append(f.trial.changes, line)
+			f.trialLinesLeft--
 		case line.Progress == nil:
-			f.apply(line)
+			f.draft.apply(line)
 			result.hasWrite = true
 			result.isEdited = len(f.draft.edited) > 0
-		case line.Progress.AtEnd || !result.isEdited:
+		case line.Progress.AtEnd || !result.isEdited && f.trial.equals(f.earlierTrial):
+			result.trial, result.isTrialChanged = f.trial, !f.trial.equals(f.earlierTrial)
+			result.hasWrite = result.hasWrite || result.isTrialChanged
+			f.earlierTrial = f.trial
 			result.atEnd = line.Progress.AtEnd
 			result.snapshot = f.draft.commit(line.Progress.LastRevision, time.Now())
 			return result, nil
@@ -71,16 +88,16 @@ func (f *feed) next() (progress, error) {
 }
 
 // apply ignores events, and the types of changes that it does not know.
-func (f *feed) apply(line feedLine) {
+func (d *draft) apply(line feedLine) {
 	switch {
 	case line.Type == "collection-create":
-		f.draft.createCollection(line.Collection)
+		d.createCollection(line.Collection)
 	case line.Type == "collection-delete":
-		f.draft.deleteCollection(line.Collection)
+		d.deleteCollection(line.Collection)
 	case line.Type == "delete" && line.Key != "":
-		f.draft.delete(line.Collection, line.Key)
+		d.delete(line.Collection, line.Key)
 	case line.Type == "put" && line.Key != "":
-		f.draft.put(line.Collection, line.Key, &Value{
+		d.put(line.Collection, line.Key, &Value{
 			Text: line.text,
 			// An inherited value that a deletion uncovers keeps its own revision.
 			Revision:   cmp.Or(line.ValueRevision, line.Revision),
@@ -102,5 +119,5 @@ func parseLine(text []byte) (line feedLine, isValid bool) {
 	if !isComplete || json.Unmarshal(append(bytes.Clone(head), '}'), &line) != nil {
 		return line, false
 	}
-	return line, line.Revision > 0 || line.Progress != nil || line.Problem != nil
+	return line, line.Revision > 0 || line.Progress != nil || line.Problem != nil || line.Trial != nil
 }

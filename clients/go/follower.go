@@ -21,6 +21,7 @@ type follower struct {
 	client         *client
 	options        *Options
 	uncheckedRings []string
+	announcement   string    // the value of Changewell-Trials; empty if the replica does not report
 	reloadCode     string    // the code of the error after which the copy must be replaced
 	failedAt       time.Time // the first error since the last working connection
 	hasConnected   bool
@@ -93,7 +94,7 @@ func (f *follower) connect(ctx context.Context) error {
 			return err
 		}
 		if ringID == "" || ringID == known.origin.tenantID {
-			base := *known
+			base := *known.withoutTrial()
 			if f.reloadCode != "" {
 				base = Snapshot{origin: known.origin}
 			}
@@ -118,17 +119,18 @@ func (f *follower) connect(ctx context.Context) error {
 }
 
 func (f *follower) follow(ctx context.Context, base Snapshot) error {
-	head, err := f.catchUp(ctx, base)
+	end, err := f.catchUp(ctx, base)
 	if err != nil {
 		return err
 	}
+	head := end.snapshot
 	path := fmt.Sprintf("/changes?tenant=%s&since=%d", head.origin.tenantID, head.revision)
 	response, err := f.open(ctx, path, http.Header{}, head.origin.clusterID)
 	if err != nil {
 		return err
 	}
 	defer response.Body.Close()
-	for changes := newFeed(response.Body, head); ; {
+	for changes := newFeed(response.Body, head, end.trial); ; {
 		next, err := changes.next()
 		if err != nil {
 			return err
@@ -139,7 +141,7 @@ func (f *follower) follow(ctx context.Context, base Snapshot) error {
 
 // catchUp reads the feed of the tenant, which is complete even if old history was deleted.
 // Only its end is a consistent state.
-func (f *follower) catchUp(ctx context.Context, base Snapshot) (*Snapshot, error) {
+func (f *follower) catchUp(ctx context.Context, base Snapshot) (*progress, error) {
 	path := fmt.Sprintf("/tenants/%s/changes?since=%d", base.origin.tenantID, base.revision)
 	response, err := f.open(ctx, path, http.Header{"Prefer": {"until-end"}}, base.origin.clusterID)
 	if err != nil {
@@ -150,8 +152,9 @@ func (f *follower) catchUp(ctx context.Context, base Snapshot) (*Snapshot, error
 		base.origin.clusterID = id
 	}
 	base.decrypt = f.options.Decrypt
+	known := f.replica.Snapshot()
 	var end progress
-	for changes := newFeed(response.Body, &base); !end.atEnd; {
+	for changes := newFeed(response.Body, &base, known.trial); !end.atEnd; {
 		if end, err = changes.next(); err != nil {
 			return nil, err
 		}
@@ -161,7 +164,6 @@ func (f *follower) catchUp(ctx context.Context, base Snapshot) (*Snapshot, error
 		_, _ = io.CopyN(io.Discard, response.Body, 1)
 	}
 	// A node that is behind must not replace a newer copy. Only a restore can lower the revision.
-	known := f.replica.Snapshot()
 	isSameHistory := f.reloadCode != "REVISION_LOST" && sameCluster(known.origin.clusterID, base.origin.clusterID)
 	if isSameHistory && end.snapshot.revision < known.revision {
 		const format = "The node is at revision %d, but the copy is at revision %d"
@@ -170,7 +172,7 @@ func (f *follower) catchUp(ctx context.Context, base Snapshot) (*Snapshot, error
 	f.reloadCode, f.failedAt, f.hasConnected = "", time.Time{}, true
 	end.isFirst, end.isReload = true, base.revision == 0
 	f.replica.advance(end)
-	return end.snapshot, nil
+	return &end, nil
 }
 
 // open starts a stream, unless the node belongs to another cluster.
@@ -180,6 +182,9 @@ func (f *follower) open(ctx context.Context, path string, header http.Header, cl
 	}
 	otherCluster := errorf("OTHER_CLUSTER", "The node is not part of cluster %s", clusterID)
 	header.Set("Accept", "application/x-ndjson")
+	if f.announcement != "" {
+		header.Set("Changewell-Trials", f.announcement)
+	}
 	response, err := f.client.send(ctx, path, header, nil)
 	switch {
 	case err != nil && sameCluster(problemOf(err).clusterID, clusterID):

@@ -36,6 +36,7 @@ type Options struct {
 	// Validate checks each new state before the program or the disk sees it. After an error
 	// or a panic, the replica keeps its last state and reports a rejection. Everyone who can
 	// read the tenant sees the message. Calls do not overlap, and no change arrives during one.
+	// If it rejects the trial of a rollout, the replica stays current without that trial.
 	Validate func(*Snapshot) error
 	// Decrypt returns the plain text of a JSON Web Encryption in the general JSON form.
 	// It must fail if its input was changed, and must be safe for concurrent use.

@@ -59,6 +59,7 @@ type Replica struct {
 	storageProblem error
 	steps          int // counts the snapshots with new data
 	held           *heldState
+	refusal        *rejection // the node still sends a trial that Options.Validate has rejected
 	consumer       *consumerState
 
 	haveAllURLsFailed bool
@@ -81,6 +82,7 @@ func Open(ctx context.Context, options Options) (*Replica, error) {
 		return nil, err
 	}
 	follower := &follower{replica: r, client: client, options: &r.options}
+	follower.announcement = r.consumer.announcement(client.consumerID)
 	if options.Rings != "" {
 		host = cmp.Or(options.Consumer.Instance, host)
 		if r.ring, follower.uncheckedRings, err = pickRing(options.Tenant, options.Rings, host); err != nil {
@@ -286,7 +288,7 @@ func (r *Replica) save() error {
 	}
 	r.fileMu.Lock()
 	defer r.fileMu.Unlock()
-	err := r.file.save(r.Snapshot())
+	err := r.file.save(r.Snapshot().withoutTrial())
 	if err != nil {
 		r.options.Logger.Warn("changewell: cannot save the copy", "error", err)
 	}

@@ -38,6 +38,8 @@ type Snapshot struct {
 	confirmedAt time.Time
 	tables      map[string]*table
 	decrypt     func([]byte) ([]byte, error)
+	trial       trial
+	committed   *Snapshot // the same revision without the trial; nil if there is no trial
 }
 
 // origin identifies a tenant. In another cluster, the same id belongs to a different tenant.

@@ -1,8 +1,9 @@
 package changewell
 
-// The transitions of a replica. Only the follower's goroutine replaces the snapshot and held.
+// The transitions of a replica. Only the follower's goroutine replaces the snapshot, held and refusal.
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -17,30 +18,59 @@ type heldState struct {
 
 // advance handles a state that a node has confirmed.
 func (r *Replica) advance(next progress) {
-	isNew := next.isEdited || next.isReload
+	current, offered, refusal := r.Snapshot(), next.trial, r.refusal
+	if refusal != nil && refusal.Trial == offered.id && refusal.Revision <= next.snapshot.revision {
+		offered = current.trial
+	} else {
+		refusal = nil
+	}
+	isNew := next.isEdited || next.isReload || next.isTrialChanged && refusal == nil
 	if !isNew && !next.isFirst && r.held != nil {
 		return
 	}
 	if next.isFirst {
 		defer r.reporter.restart()
 	}
+	accepted := current.movedTo(next.snapshot)
 	if isNew {
-		if err := r.validate(next.snapshot); err != nil {
-			r.hold(next, err)
-			r.reporter.due.raise()
-			return
+		var err error
+		if accepted, err = r.firstValid(next.snapshot, offered.withFallbacks(current.trial)); err != nil {
+			rejected := newRejection(next.snapshot.revision, err.Error())
+			rejected.Trial = offered.id
+			if accepted == nil {
+				r.hold(next, err, rejected, refusal)
+				r.reporter.due.raise()
+				return
+			}
+			r.options.Logger.Warn("changewell: the program rejects a trial", "trial", offered.id, "error", err)
+			refusal = cmp.Or(refusal, rejected)
 		}
 		defer r.saveDue.raise()
 	}
 	r.update(func() {
-		wasHeld := r.held != nil
-		r.publish(next.snapshot)
-		r.state, r.problem, r.held = Current, nil, nil
+		isUrgent := r.held != nil || r.refusal != refusal
+		r.publish(accepted)
+		r.state, r.problem, r.held, r.refusal = Current, nil, nil, refusal
 		// A report before the loops have finished would only delay the confirmation.
-		if next.hasWrite && !next.isFirst && (wasHeld || !r.consumer.isBusy()) {
+		if next.hasWrite && !next.isFirst && (isUrgent || !r.consumer.isBusy()) {
 			r.reporter.due.raise()
 		}
 	})
+}
+
+// firstValid returns the first state that passes, or nil. The error belongs to the first trial.
+func (r *Replica) firstValid(committed *Snapshot, trials []trial) (_ *Snapshot, firstErr error) {
+	for _, each := range trials {
+		candidate := each.over(committed)
+		err := r.validate(candidate)
+		if err == nil {
+			return candidate, firstErr
+		}
+		if firstErr == nil {
+			firstErr = err
+		}
+	}
+	return nil, firstErr
 }
 
 func (r *Replica) validate(candidate *Snapshot) (err error) {
@@ -55,15 +85,18 @@ func (r *Replica) validate(candidate *Snapshot) (err error) {
 	return r.options.Validate(candidate)
 }
 
-func (r *Replica) hold(next progress, reason error) {
+func (r *Replica) hold(next progress, reason error, rejected, refusal *rejection) {
 	candidate := next.snapshot
 	held := &heldState{
-		rejection: newRejection(candidate.revision, reason.Error()),
+		rejection: rejected,
 		tenantID:  candidate.origin.tenantID,
 		isReload:  next.isReload || r.held != nil && r.held.isReload,
 	}
 	problem := errorf("REJECTED", "The program rejects revision %d: %w", candidate.revision, reason)
-	r.update(func() { r.setProblem(problem, held) })
+	r.update(func() {
+		r.refusal = refusal
+		r.setProblem(problem, held)
+	})
 }
 
 // disconnect forgets a rejected state, because the next connection starts from the accepted one.
@@ -94,11 +127,13 @@ func (r *Replica) setProblem(problem *Error, held *heldState) {
 
 func (r *Replica) clear() {
 	r.publish(&Snapshot{})
+	r.refusal = nil
 	r.saveDue.raise()
 }
 
 func (r *Replica) publish(next *Snapshot) {
 	previous := r.snapshot.Swap(next)
+	r.consumer.trials = r.consumer.trials.with(next.revision, next.trial.id)
 	if r.state == starting {
 		r.consumer.startStep(0, next.revision)
 		return
@@ -121,10 +156,13 @@ func (r *Replica) nextReport() *report {
 	}
 	result := r.consumer.report(r.Snapshot().revision)
 	result.Inherit, result.tenantID = r.options.Inherit, r.Snapshot().origin.tenantID
+	if r.refusal != nil && (result.Rejected == nil || result.Rejected.Revision < r.refusal.Revision) {
+		result.Rejected = r.refusal
+	}
 	if r.held != nil {
 		result.Rejected, result.tenantID = r.held.rejection, r.held.tenantID
 		if r.held.isReload {
-			result.Revision = 0
+			result.Revision, result.Trial = 0, ""
 		}
 	}
 	return result
