@@ -42,6 +42,7 @@ class Client:
         self._is_closed = False
         # Links the streams to the reports, so that nodes notice when the process ends.
         self._consumer_id = secrets.token_hex(16)
+        self.first_consumer_id = self._consumer_id  # Survives a fork, so that a trial picks all workers.
         # Idle connections save TLS handshakes. The follower has the one for GET, and the reporter for POST.
         self._kept: dict[str, tuple[Address, HTTPConnection]] = {}
 

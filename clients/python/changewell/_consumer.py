@@ -6,9 +6,11 @@ import sys
 from collections.abc import Sequence
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Any, TypedDict
+from typing import Any, NamedTuple
+from urllib.parse import urlencode
 
 from ._loops import Loops
+from ._trial import TrialHistory
 
 _LABEL = re.compile(r"[^\x00-\x1f\x7f-\x9f]{1,128}")
 
@@ -34,13 +36,17 @@ class Consumer:
             raise ValueError("The collections of a consumer must be a list of at most 32 names, or None.")
 
 
-class Rejection(TypedDict):
+class Rejection(NamedTuple):
     revision: int
     reason: str
+    trial: str | None
+
+    def as_json(self) -> dict[str, Any]:
+        return {name: value for name, value in self._asdict().items() if value is not None}
 
 
-def rejection_of(revision: int, reason: object) -> Rejection:
-    return {"revision": revision, "reason": str(reason)[:1000] or "no reason given"}
+def rejection_of(revision: int, reason: object, trial: str | None = None) -> Rejection:
+    return Rejection(revision, str(reason)[:1000] or "no reason given", trial)
 
 
 class ConsumerState:
@@ -56,6 +62,7 @@ class ConsumerState:
         self._confirmed = 0
         self._rejected: Rejection | None = None
         self.loops = Loops()
+        self.trials = TrialHistory()
 
     def reset_after_fork(self) -> None:
         self._instance = self._new_instance()
@@ -65,6 +72,13 @@ class ConsumerState:
         # Two containers can have the same host name and the same process id.
         host = self._options.instance or socket.gethostname()
         return f"{host[:98]}:{os.getpid()}:{secrets.randbelow(10**8):08}"
+
+    def announcement(self, consumer_id: str) -> str:
+        """Return the value of the header that asks for trials."""
+        # The file name of the program need not be valid UTF-8.
+        return urlencode(
+            {"id": consumer_id, "name": self._name, "instance": self._instance}, errors="replace"
+        )
 
     def uses(self, collection: str) -> bool:
         return not self._options.collections or collection in self._options.collections
@@ -76,7 +90,7 @@ class ConsumerState:
         """Take the revisions of the copy before and after the step."""
         applied = before if before < revision else 0
         if self._rejected is not None:
-            applied = max(0, min(applied, self._rejected["revision"] - 1))
+            applied = max(0, min(applied, self._rejected.revision - 1))
         if not self._options.manual:
             self.loops.hold(applied)
         # After a restore, earlier revisions belong to another history.
@@ -89,7 +103,7 @@ class ConsumerState:
 
     def confirm(self, revision: int) -> None:
         self._confirmed = max(self._confirmed, revision)
-        if self._rejected is not None and revision >= self._rejected["revision"]:
+        if self._rejected is not None and revision >= self._rejected.revision:
             self._rejected = None
         if self.loops.failure is not None and revision >= self.loops.failure.revision:
             self.loops.failure = None
@@ -112,6 +126,8 @@ class ConsumerState:
         if self._options.collections:
             report["collections"] = list(self._options.collections)
         if rejected is not None:
-            report["revision"] = max(0, min(revision, rejected["revision"] - 1))
-            report["rejected"] = rejected
+            report["revision"] = max(0, min(revision, rejected.revision - 1))
+            report["rejected"] = rejected._replace(trial=self.trials.at(rejected.revision)).as_json()
+        if (trial := self.trials.at(report["revision"])) is not None:
+            report["trial"] = trial
         return report

@@ -2,11 +2,12 @@ import json
 from collections.abc import Iterator
 from datetime import datetime, timezone
 from http.client import HTTPResponse
+from itertools import islice
 from typing import Any, NamedTuple
 
 from ._client import from_document
 from ._error import ChangewellError
-from ._snapshot import Draft, Snapshot, Value
+from ._snapshot import NO_TRIAL, Draft, Snapshot, Trial, Value
 
 _LINE_BYTES_MAX = 256 << 20
 
@@ -15,37 +16,57 @@ class Progress(NamedTuple):
     """The state at a progress line of a feed."""
 
     snapshot: Snapshot
+    """The committed data."""
+    trial: Trial
     at_end: bool
     is_edited: bool
+    is_trial_changed: bool
     has_write: bool
-    """The feed had a change, even one that does not affect the copy."""
+    """The feed or the trial had a change, even one that does not affect the copy."""
     is_first: bool = False
     """The first state of a connection, which starts from the accepted snapshot."""
     is_reload: bool = False
     """The snapshot was loaded from revision 0."""
 
 
-def read_feed(response: HTTPResponse, base: Snapshot) -> Iterator[Progress]:
-    """Apply a stream of changes, and yield each complete state. The end of the stream is an error."""
-    draft, has_write = Draft(base), False
-    for line in _lines_of(response):
-        if not line.endswith("}"):
-            raise ValueError("a line of the feed is incomplete")
-        # The data is the last member. Quotes in strings are escaped, so this text is not in a string.
-        start, _, text = line[:-1].partition(',"data":')
-        head = json.loads(start + "}")
-        if "problem" in head:
-            raise from_document(head["problem"])
+def read_feed(response: HTTPResponse, base: Snapshot, earlier_trial: Trial) -> Iterator[Progress]:
+    """Apply a stream of changes, and yield each complete state. The end of the stream is an error.
+
+    Each stream starts without a trial. `earlier_trial` only shows whether the first state changes it.
+    """
+    draft, has_write, trial = Draft(base), False, NO_TRIAL
+    lines = map(_parse, _lines_of(response))
+    for head, text in lines:
+        if "trial" in head:
+            trial = Trial(head["trial"]["id"], tuple(islice(lines, head["trial"]["changes"])))
+            if not all("type" in change for change, _ in trial.changes):
+                raise ValueError("a trial is incomplete")
+            continue
         if "progress" not in head:
-            _apply(draft, head, text or "null")
+            apply_change(draft, head, text)
             has_write = True
             continue
         at_end, is_edited = head["progress"]["atEnd"], bool(draft.edited)
-        if at_end or not is_edited:
+        is_trial_changed = trial != earlier_trial
+        if at_end or not (is_edited or is_trial_changed):
             snapshot = draft.commit(int(head["progress"]["lastRevision"]), datetime.now(timezone.utc))
-            yield Progress(snapshot, at_end, is_edited, has_write)
-            has_write = False
+            yield Progress(
+                snapshot, trial, at_end, is_edited, is_trial_changed, has_write or is_trial_changed
+            )
+            has_write, earlier_trial = False, trial
     raise ChangewellError("UNREACHABLE", "The node closed the connection")
+
+
+def _parse(line: str) -> tuple[dict[str, Any], str]:
+    """Return the members of a line without its data, and the text of the data."""
+    if not line.endswith("}"):
+        raise ValueError("a line of the feed is incomplete")
+    # The data is the last member. Quotes in strings are escaped, so this text is not in a string.
+    start, _, text = line[:-1].partition(',"data":')
+    head = json.loads(start + "}")
+    if "problem" in head:
+        raise from_document(head["problem"])
+    return head, text or "null"
 
 
 def _lines_of(response: HTTPResponse) -> Iterator[str]:
@@ -60,7 +81,7 @@ def _lines_of(response: HTTPResponse) -> Iterator[str]:
             raise ValueError("a line of the feed is too long")
 
 
-def _apply(draft: Draft, head: dict[str, Any], text: str) -> None:
+def apply_change(draft: Draft, head: dict[str, Any], text: str) -> None:
     """Ignore events, and unknown types of changes."""
     kind = head["type"]
     if kind in ("collection-create", "collection-delete"):

@@ -11,6 +11,7 @@ from ._error import log
 from ._format import HEADER_BYTES, MAGIC, decode_file, encode_step
 from ._snapshot import Snapshot, has_copy
 from ._state import State
+from ._trial import without_trial
 
 _SAVE_SECONDS = 60
 _ABANDONED_SECONDS = 3 * _SAVE_SECONDS
@@ -63,7 +64,7 @@ class CopyFile:
     def save(self) -> None:
         with self._lock:
             try:
-                self._write(self._state.snapshot)
+                self._write(without_trial(self._state.snapshot))
                 self.problem = None
             except Exception as error:
                 # The end of the file may be damaged, so the next attempt creates a new file.

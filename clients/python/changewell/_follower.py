@@ -8,10 +8,11 @@ from http.client import HTTPException, HTTPResponse
 
 from ._client import CLUSTER_HEADER, Client, inheritance_unsupported
 from ._error import ChangewellError, is_denial, problem_of
-from ._feed import read_feed
+from ._feed import Progress, read_feed
 from ._snapshot import Origin, Snapshot, has_copy
 from ._state import State
 from ._target import Target
+from ._trial import without_trial
 
 _RELOAD_CODES = ("HISTORY_GONE", "REVISION_LOST", "RIGHTS_CHANGED", "INHERITANCE_CHANGED")
 _RETRY_SECONDS_MAX = 30
@@ -21,10 +22,11 @@ _DENIED_RETRY_SECONDS_MAX = 300  # A denial usually remains until an administrat
 class Follower:
     """Reads the feed of a tenant, and reconnects after all errors."""
 
-    def __init__(self, client: Client, target: Target, state: State) -> None:
+    def __init__(self, client: Client, target: Target, state: State, announcement: str | None) -> None:
         self._client = client
         self._target = target
         self._state = state
+        self._announcement = announcement  # The value of Changewell-Trials.
         self._reload_code: str | None = None  # The error after which the copy must be replaced.
         self._failed_at: float | None = None  # The first error since the last working connection.
         self._has_connected = False
@@ -90,18 +92,19 @@ class Follower:
         if ring_id not in (None, known._origin.tenant_id):
             return
         try:
-            self._follow(Snapshot(_origin=known._origin) if self._reload_code else known)
+            self._follow(Snapshot(_origin=known._origin) if self._reload_code else without_trial(known))
         except ChangewellError as problem:
             if problem.code not in ("TENANT_NOT_FOUND", "OTHER_CLUSTER"):
                 raise
 
     def _follow(self, base: Snapshot) -> None:
-        base = self._catch_up(base)
+        end = self._catch_up(base)
+        base = end.snapshot
         with self._open(f"/changes?tenant={base._origin.tenant_id}&since={base.revision}", base) as response:
-            for progress in read_feed(response, base):
+            for progress in read_feed(response, base, end.trial):
                 self._state.advance(progress)
 
-    def _catch_up(self, base: Snapshot) -> Snapshot:
+    def _catch_up(self, base: Snapshot) -> Progress:
         """Read the feed of the tenant, which is complete even if old history was deleted."""
         cluster_id, tenant_id = base._origin
         path = f"/tenants/{tenant_id}/changes?since={base.revision}"
@@ -109,7 +112,8 @@ class Follower:
             cluster_id = response.getheader(CLUSTER_HEADER, cluster_id)
             base = replace(base, _origin=Origin(cluster_id, tenant_id), _decrypt=self._state.decrypt)
             # Only the end of this feed is a consistent state.
-            end = next(progress for progress in read_feed(response, base) if progress.at_end)
+            feed = read_feed(response, base, self._state.snapshot._trial)
+            end = next(progress for progress in feed if progress.at_end)
             if response.getheader("Preference-Applied") == "until-end":
                 # The next stream can use the connection of a complete response.
                 with suppress(OSError, HTTPException):
@@ -126,13 +130,15 @@ class Follower:
             self._client.abort_report()
         self._has_connected = True
         self._state.advance(end._replace(is_first=True, is_reload=base.revision == 0))
-        return end.snapshot
+        return end
 
     @contextmanager
     def _open(self, path: str, base: Snapshot, **headers: str) -> Iterator[HTTPResponse]:
         """Start a stream, unless the node belongs to another cluster."""
         if self._state.inherit:
             path += "&inherit=true"
+        if self._announcement is not None:
+            headers["Changewell-Trials"] = self._announcement
         try:
             with self._client.send(path, {"Accept": "application/x-ndjson", **headers}) as response:
                 _check_cluster(response.getheader(CLUSTER_HEADER, ""), base)

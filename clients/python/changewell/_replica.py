@@ -50,6 +50,7 @@ class Replica:
         validate: Checks each new state before the program or the disk sees it. If it raises an
             exception or returns False, the replica keeps its last state and reports a rejection.
             Everyone who can read the tenant sees the message. It runs in a thread of the replica.
+            If it rejects the trial of a rollout, the replica stays current without that trial.
         decrypt: Returns the plain text of a JSON Web Encryption, and fails if that was changed.
         consumer: Describes the reports from which writers see that a change has arrived. None
             turns them off.
@@ -165,7 +166,11 @@ class Replica:
         raise ChangewellError(problem.code, f"{message}. {file_problem}" if file_problem else message)
 
     def _connect(self) -> None:
-        _start(Follower(self._client, self._target, self._state).run)
+        announcement = self._state.consumer.announcement(self._client.first_consumer_id)
+        follower = Follower(
+            self._client, self._target, self._state, announcement if self._is_consumer else None
+        )
+        _start(follower.run)
         if self._is_consumer:
             self._reporter = _start(Reporter(self._client, self._state).run)
 

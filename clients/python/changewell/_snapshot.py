@@ -1,7 +1,7 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import datetime
 from types import MappingProxyType
@@ -48,6 +48,14 @@ class Origin(NamedTuple):
     tenant_id: str = ""
 
 
+class Trial(NamedTuple):
+    """The difference that running rollouts would make to the copy."""
+
+    id: str | None
+    changes: Sequence[tuple[dict[str, Any], str]]  # The head and the data of each line.
+
+
+NO_TRIAL = Trial(None, ())
 _EMPTY: Mapping[str, Any] = MappingProxyType({})
 
 
@@ -60,6 +68,8 @@ class Snapshot:
     collections: Mapping[str, Mapping[str, Value]] = field(default_factory=lambda: _EMPTY, repr=False)
     _origin: Origin = field(default_factory=Origin, repr=False)
     _decrypt: Decrypt | None = field(default=None, repr=False)
+    _trial: Trial = field(default=NO_TRIAL, repr=False)
+    _committed: Snapshot | None = field(default=None, repr=False)  # The same revision without the trial.
 
     def collection(self, name: str) -> Mapping[str, Value]:
         """Return the values of a collection. The result is empty if the collection does not exist."""

@@ -11,7 +11,8 @@ from ._error import ChangewellError, is_denial, log
 from ._feed import Progress
 from ._loops import Loop, Owner
 from ._sealed import Decrypt
-from ._snapshot import Snapshot
+from ._snapshot import Snapshot, Trial
+from ._trial import moved_to, with_fallbacks, with_trial
 
 StateName = Literal["starting", "current", "stale", "gone", "closed"]
 
@@ -44,7 +45,10 @@ class Held(NamedTuple):
 
 @dataclass(kw_only=True)
 class State:
-    """The data that the threads of a replica share. Only the follower replaces `snapshot` and `held`."""
+    """The data that the threads of a replica share.
+
+    Only the follower replaces `snapshot`, `held` and `_refusal`.
+    """
 
     tenant: str
     inherit: bool
@@ -59,6 +63,7 @@ class State:
         self.steps = 0  # Counts the snapshots with new data.
         self.problem: ChangewellError | None = None
         self.held: Held | None = None
+        self._refusal: Rejection | None = None  # The node still sends a trial that `validate` has rejected.
         self.last_report: Report | None = None
         self.have_all_urls_failed = False
         self._create_locks()
@@ -90,20 +95,32 @@ class State:
 
     def advance(self, progress: Progress) -> None:
         """Handle a state that a node has confirmed."""
-        is_new = progress.is_edited or progress.is_reload
+        current, committed, offered = self.snapshot, progress.snapshot, progress.trial
+        refusal = self._refusal
+        if refusal is not None and refusal.trial == offered.id and refusal.revision <= committed.revision:
+            offered = current._trial
+        else:
+            refusal = None
+        is_new = progress.is_edited or progress.is_reload or (progress.is_trial_changed and refusal is None)
         if self.held is not None and not is_new and not progress.is_first:
             return
-        was_held = self.held is not None
-        reason = self._reason_against(progress.snapshot) if is_new else None
-        if reason is None:
-            self._publish(progress.snapshot, "current", None)
-        else:
-            self._hold(progress, reason)
+        accepted: Snapshot | None = moved_to(current, committed)
+        reason = None
+        if is_new:
+            accepted, reason = self._first_valid(committed, with_fallbacks(offered, current._trial))
+        if accepted is not None and reason is not None:
+            log.warning("replica of %s rejects the trial %s: %s", self.tenant, offered.id, reason)
+            refusal = refusal or rejection_of(committed.revision, reason, offered.id)
+        is_urgent = self.held is not None or accepted is None or refusal is not self._refusal
+        if accepted is not None:
+            self._publish(accepted, "current", None, refusal=refusal)
+        elif reason is not None:
+            self._hold(progress, reason, offered.id, refusal)
         if is_new:
             self.save_due.set()
         with self.lock:
             # A report before the loops have finished would only delay the confirmation.
-            is_early = self.consumer.loops.applied() is not None and reason is None and not was_held
+            is_early = self.consumer.loops.applied() is not None and not is_urgent
         if progress.is_first:
             self.report_now.set()
         if progress.is_first or (progress.has_write and not is_early):
@@ -144,9 +161,11 @@ class State:
         """Forget a rejected state, because the next connection starts from the accepted one."""
         must_clear = is_gone or (self.clear_on_forbidden and is_denial(problem) and problem.status == 403)
         name = "gone" if is_gone else self._name_with_problem()
-        self._publish(Snapshot() if must_clear else self.snapshot, name, problem)
         if must_clear:
+            self._publish(Snapshot(), name, problem)
             self.save_due.set()
+        else:
+            self._publish(self.snapshot, name, problem, refusal=self._refusal)
 
     def leave(self, *, has_failed: bool = False, is_crash: bool = False) -> None:
         """End the reports. A crash sends no goodbye, so that nodes see a lost process."""
@@ -169,12 +188,17 @@ class State:
     def report(self) -> Report | None:
         """Return None while no node is connected."""
         with self.lock:
-            body = self.consumer.report(self.snapshot.revision) | {"inherit": self.inherit}
+            body = self.consumer.report(self.snapshot.revision)
+            body["inherit"] = self.inherit
+            refusal = self._refusal
+            if refusal and ("rejected" not in body or body["rejected"]["revision"] < refusal.revision):
+                body["rejected"] = refusal.as_json()
             if self.held is None:
                 return Report(self.snapshot._origin.tenant_id, body) if self.name == "current" else None
             if self.held.is_reload:
                 body["revision"] = 0
-            return Report(self.held.tenant_id, body | {"rejected": self.held.rejection})
+                body.pop("trial", None)
+            return Report(self.held.tenant_id, body | {"rejected": self.held.rejection.as_json()})
 
     def wait(self, condition: Callable[[], bool], timeout: float | None = None) -> None:
         """Wait until the condition is true, the replica closes, or the time ends."""
@@ -192,6 +216,17 @@ class State:
         finally:
             self._tasks.pop(changed, None)
 
+    def _first_valid(self, committed: Snapshot, trials: list[Trial]) -> tuple[Snapshot | None, str | None]:
+        """Return the first state that passes, and the reason against the first trial."""
+        first_reason = None
+        for trial in trials:
+            candidate = with_trial(committed, trial)
+            reason = self._reason_against(candidate)
+            if reason is None:
+                return candidate, first_reason
+            first_reason = first_reason or reason
+        return None, first_reason
+
     def _reason_against(self, candidate: Snapshot) -> str | None:
         try:
             result = None if self.validate is None else self.validate(candidate)
@@ -204,18 +239,25 @@ class State:
             return "validate runs in a thread, so it must not be async"
         return "validate has returned False" if result is False else None
 
-    def _hold(self, progress: Progress, reason: str) -> None:
+    def _hold(self, progress: Progress, reason: str, trial_id: str | None, refusal: Rejection | None) -> None:
         candidate = progress.snapshot
         is_reload = progress.is_reload or (self.held is not None and self.held.is_reload)
-        held = Held(rejection_of(candidate.revision, reason), candidate._origin.tenant_id, is_reload)
+        held = Held(
+            rejection_of(candidate.revision, reason, trial_id), candidate._origin.tenant_id, is_reload
+        )
         problem = ChangewellError("REJECTED", f"The program rejects revision {candidate.revision}: {reason}")
-        self._publish(self.snapshot, self._name_with_problem(), problem, held)
+        self._publish(self.snapshot, self._name_with_problem(), problem, held, refusal)
 
     def _name_with_problem(self) -> StateName:
         return "stale" if self.name == "current" else self.name
 
     def _publish(
-        self, snapshot: Snapshot, name: StateName, problem: ChangewellError | None, held: Held | None = None
+        self,
+        snapshot: Snapshot,
+        name: StateName,
+        problem: ChangewellError | None,
+        held: Held | None = None,
+        refusal: Rejection | None = None,
     ) -> None:
         # The comparison can take milliseconds, and an event loop must not wait for the lock meanwhile.
         is_first = self.name == "starting"
@@ -226,7 +268,9 @@ class State:
                 return
             if is_first or any(map(self.consumer.uses, changed)):
                 self.consumer.start_step(self.snapshot.revision, snapshot.revision)
+            self.consumer.trials.note(snapshot.revision, snapshot._trial.id)
             self.snapshot, self.name, self.problem, self.held = snapshot, name, problem, held
+            self._refusal = refusal
             if changed:
                 self.steps += 1
         if problem is not None and (before is None or before.code != problem.code):
