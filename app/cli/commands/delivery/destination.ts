@@ -6,7 +6,7 @@ import { copyAccess, type Access } from '../../../../lib/disk/draft.ts'
 /** The content of each file, by its path in the destination. A single file has the empty path. */
 export type Files = Map<string, Buffer>
 
-/** A file or a folder that `changewell sync` writes. New content is on trial until `keep` or `undo`. */
+/** A file or a folder that `changewell sync` writes. New content is provisional until `keep` or `undo`. */
 export interface Destination {
   /** Returns the files that an earlier process has left, or null if there are none. */
   read: () => Promise<Files | null>
@@ -18,9 +18,9 @@ export interface Destination {
   pathsOf: (files: Files) => string[]
   /** Replaces all files in one step. */
   write: (files: Files) => Promise<void>
-  /** Ends the trial, and forgets the previous content. */
+  /** Makes provisional content final, and forgets the previous content. */
   keep: () => Promise<void>
-  /** Returns to the previous content if there is a trial, also a trial of a killed process. */
+  /** Returns to the previous content if the current one is provisional, also after a killed process. */
   undo: () => Promise<void>
 }
 

@@ -35,6 +35,7 @@ const entriesMax = 10
 /**
  * Remembers the values with which a program has run, also on disk: the copy of the replica has only the newest values.
  * Forgets values when the program has run with later ones for the trial time. See docs/decisions/0135.
+ * The values of a rollout's trial must never get here.
  */
 export class Fallback {
   readonly #path: string | undefined
@@ -86,17 +87,24 @@ export class Fallback {
     // After a return to earlier values, a failure must not bring back the values in between.
     const [known] = entries.splice(0, index + 1).slice(-1)
     const ranMs = known?.ranMs ?? 0
-    entries.unshift({ ...values, ranMs })
+    entries.unshift({ revision: values.revision, variables: values.variables, ranMs })
     const timer = setTimeout(() => this.#save(), Math.max(0, this.#trialMs - ranMs) + 100).unref()
     this.#running = { since: performance.now(), isNew: known === undefined, timer }
     await this.#save()
   }
 
-  /** Notes that the running values are also those of a later revision, which can have sealed them again. */
+  /** Notes that the running values are those of a later revision. It can commit a trial, or seal values again. */
   async confirmed ({ revision, variables }: Values): Promise<void> {
+    if (this.#running === undefined) return await this.started({ revision, variables })
     const [running] = this.#content.entries
-    if (this.#running === undefined || running!.revision === revision) return
+    if (running!.revision === revision) return
     Object.assign(running!, { revision, variables })
+    await this.#save()
+  }
+
+  /** Notes that the program no longer runs with the first entry. A blame stays. */
+  async left (): Promise<void> {
+    this.#stopClock()
     await this.#save()
   }
 

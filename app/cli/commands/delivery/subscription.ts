@@ -2,14 +2,17 @@ import { hash } from 'node:crypto'
 import { hostname } from 'node:os'
 import { join } from 'node:path'
 import { stderr } from 'node:process'
+import { isDeepStrictEqual } from 'node:util'
 import { InvalidArgumentError, Option, type Command } from 'commander'
 import { newInstance } from '../../../../clients/node/src/consumer.ts'
 import { ChangewellError, isRejection } from '../../../../clients/node/src/error.ts'
 import { Replica, type ReplicaOptions } from '../../../../clients/node/src/replica.ts'
 import { parseRings, RingChoice } from '../../../../clients/node/src/rings.ts'
 import type { Status } from '../../../../clients/node/src/status.ts'
+import type { View } from '../../../../clients/node/src/view.ts'
 import { ExplainedError } from '../../../../lib/explained-error.ts'
 import { isDecimal } from '../../../../model/names.ts'
+import { rolloutsIn } from '../../../../model/trial.ts'
 import { cacheDirectory } from '../../../config.ts'
 import { nodeTimeoutMs, openCall } from '../../api/call.ts'
 import { clientOptionsOf } from '../../api/client-options.ts'
@@ -34,6 +37,10 @@ export interface State {
   revision: number
   /** Null if the collection does not exist. */
   values: KeyValue[] | null
+  /** The id of the trial in `values`. Null if they equal the committed values, as in a trial of another collection. */
+  trial: string | null
+  /** The values without the trial. */
+  committed: KeyValue[] | null
 }
 
 /** With a copy on disk, the command waits this long for a node before it uses the copy. */
@@ -82,17 +89,26 @@ export class Subscription {
   readonly instance: string
   readonly #replica: Replica
   readonly #target: Target
-  readonly #steps: AsyncIterator<unknown>
-  #next: Promise<void>
-  #readRevision = 0
+  /** The replica does not keep the process running. */
+  readonly #keepAlive = setInterval(() => {}, 2 ** 30)
+  #changed: Promise<void>
+  #wake!: () => void
+  /** The trial of the last `read`. */
+  #trial: string | null = null
 
   private constructor (replica: Replica, target: Target, folder: string | undefined, instance: string) {
     this.folder = folder
     this.instance = instance
     this.#replica = replica
     this.#target = target
-    this.#steps = replica.changes({ collection: target.collection })
-    this.#next = this.#nextWrite()
+    this.#changed = new Promise((resolve) => { this.#wake = resolve })
+    replica.on('change', ({ changes }) => {
+      if (changes.some(({ collection }) => collection === target.collection)) this.#wake()
+    })
+    // The last write of a rollout ends the trial without a step.
+    replica.on('trial', () => {
+      if (this.#currentState().trial !== this.#trial) this.#wake()
+    })
   }
 
   /** @throws ExplainedError if there is neither a usable node nor a copy, or no such collection */
@@ -117,33 +133,35 @@ export class Subscription {
         : { instance, name: options.name ?? consumer.name, collections: [target.collection], manual: true },
     }, rings)
     const subscription = new Subscription(replica, target, folder, instance)
-    if (subscription.read().values === null) {
-      await replica.close()
+    if (subscription.#currentState().committed === null) {
+      await subscription.close()
       throw await missingCollection(await openCall(options.url, { timeoutMs: nodeTimeoutMs }), target)
     }
     logStatus(replica, target.tenant)
     return subscription
   }
 
+  /** Returns the newest state, and prints a line for a new trial. */
   read (): State {
-    const { revision, collections } = this.#replica.view()
-    const found = collections.get(this.#target.collection)
-    this.#readRevision = revision
-    if (found === undefined) return { revision, values: null }
-    return { revision, values: [...found.keys()].map((key) => ({ key, data: found.entry(key)!.text })) }
+    const state = this.#currentState()
+    if (state.trial !== null && state.trial !== this.#trial) {
+      const rollouts = rolloutsIn(state.trial)
+      stderr.write(`changewell: the values are a trial of ${rollouts.length === 1 ? 'rollout' : 'rollouts'} ${rollouts.join(', ')}\n`)
+    }
+    this.#trial = state.trial
+    this.#changed = new Promise((resolve) => { this.#wake = resolve })
+    return state
   }
 
-  /** Resolves when the collection has changed since the last `read`. Keeps the process running. */
+  /** Resolves when the collection or its trial has changed since the last `read`. */
   get changed (): Promise<void> {
-    return this.#next
+    return this.#changed
   }
 
   /** Waits for `changed`, and returns the newest state. Several writes can arrive as one. */
   async next (): Promise<State> {
-    await this.#next
-    const state = this.read()
-    this.#next = this.#nextWrite()
-    return state
+    await this.#changed
+    return this.read()
   }
 
   confirm (revision: number): void {
@@ -168,17 +186,26 @@ export class Subscription {
   }
 
   close (): Promise<void> {
-    return this.#replica.close()
+    return this.#replica.close().finally(() => clearInterval(this.#keepAlive))
   }
 
-  async #nextWrite (): Promise<void> {
-    for (;;) {
-      const { done, value } = await this.#steps.next() as IteratorResult<{ revision: number }>
-      if (done === true) return await new Promise(() => {})
-      // The last `read` can already contain the step.
-      if (value.revision !== this.#readRevision) return
-    }
+  #currentState (): State {
+    const view = this.#replica.view()
+    const values = this.#valuesIn(view)
+    const committed = view.trial === null ? values : this.#valuesIn(this.#replica.committedView())
+    const trial = isDeepStrictEqual(values, committed) ? null : view.trial
+    return { revision: view.revision, values, trial, committed }
   }
+
+  #valuesIn ({ collections }: View): KeyValue[] | null {
+    const found = collections.get(this.#target.collection)
+    return found === undefined ? null : [...found.keys()].map((key) => ({ key, data: found.entry(key)!.text }))
+  }
+}
+
+/** Returns the state with only the committed values. */
+export function withoutTrial (state: State): State {
+  return { ...state, values: state.committed, trial: null }
 }
 
 async function openReplica (options: ReplicaOptions, rings: RingChoice | undefined, inherit = true): Promise<Replica> {

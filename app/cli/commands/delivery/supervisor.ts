@@ -8,7 +8,7 @@ import { stopSignals } from '../../processes/process-group.ts'
 import type { Failure, Fallback, Values } from './fallback.ts'
 import { forwardSignals } from '../../processes/forward-signals.ts'
 import { Program, type Exit } from '../../processes/program.ts'
-import type { State, Subscription } from './subscription.ts'
+import { withoutTrial, type State, type Subscription } from './subscription.ts'
 import { openVariables, variablesOf, type Variables } from './variables.ts'
 import type { Opener } from '../../sealing/opener.ts'
 
@@ -30,6 +30,24 @@ export interface Outcome {
   failure?: Failure
 }
 
+/** The values for one start or reload of the program. */
+interface Attempt extends Values {
+  /** The same variables with opened values. They stay the same if a value is only sealed again. */
+  opened: Variables
+  /** As in `State`. */
+  trial: string | null
+}
+
+/** Refuses values with which the program has failed before. */
+class Blame extends ExplainedError {
+  readonly revision: number
+
+  constructor (revision: number, reason: string) {
+    super(reason)
+    this.revision = revision
+  }
+}
+
 /** A signal for all processes can end the program this long before this process notices the signal. */
 const signalDelayMs = 50
 
@@ -40,12 +58,10 @@ export class Supervisor {
   readonly #words: string[]
   readonly #options: SupervisorOptions
   #program: Program | undefined
-  /** The values of the last attempt to start or reload the program. */
-  #values: Values | undefined
-  /** The same variables with opened values. They stay the same if a value is only sealed again. */
-  #opened: Variables | undefined
-  /** With only `--signal`, the opened variables that the last signal was about. */
-  #announced: Variables | undefined
+  /** The last attempt to start or reload the program. */
+  #attempt: Attempt | undefined
+  /** With only `--signal`, the values that the last signal was about. */
+  #announced: Attempt | undefined
   /** The signals that this process has sent to the program, except in a restart or a reload. */
   readonly #sent = new Set<NodeJS.Signals>()
   /** Until this time, as in `performance.now()`, the program is expected to end because of a signal. */
@@ -66,10 +82,15 @@ export class Supervisor {
     })
     let state = this.#subscription.read()
     try {
+      // With a signal, the variables of the start stay after an abort.
+      if (state.trial !== null && this.#options.signal !== undefined) await this.#leaveTrial(state)
       await this.#update(state)
       while (await this.#waitForChange()) {
-        await this.#fallback.pardon()
-        await this.#update(state = await this.#subscription.next())
+        const before = state
+        state = await this.#subscription.next()
+        const isWrite = state.trial === before.trial
+        if (isWrite) await this.#fallback.pardon()
+        await this.#update(state)
       }
     } catch (error) {
       if (!(error instanceof ExplainedError)) throw error
@@ -100,101 +121,137 @@ export class Supervisor {
   }
 
   /** @throws ExplainedError if the program can start neither with this state nor with earlier values */
-  async #update ({ revision, values }: State): Promise<void> {
+  async #update (state: State): Promise<void> {
     try {
-      if (values === null) throw new ExplainedError('the collection does not exist, so the last values stay')
-      const variables = variablesOf(values, this.#options.allow ?? [])
-      const blame = this.#fallback.blameOf(variables)
-      if (blame !== undefined) {
-        // A restored cluster can have lower revisions.
-        revision = Math.min(revision, blame.revision)
-        throw new ExplainedError(blame.reason)
-      }
-      const opened = await openVariables(variables, this.#options.opener)
-      await this.#fallback.pardon()
-      await this.#apply({ revision, variables }, opened)
-      const isInUse = this.#program!.isRunning && isDeepStrictEqual(opened, this.#opened)
-      if (!isInUse) return
-      this.#values = { ...this.#values!, variables }
-      this.#subscription.confirm(revision)
-      await this.#fallback.confirmed({ revision, variables })
+      if (await this.#use(state)) this.#subscription.confirm(state.revision)
     } catch (error) {
       if (!(error instanceof ExplainedError)) throw error
       const { lastGood } = this.#fallback
-      const needsStart = this.#program === undefined
-      if (needsStart && lastGood === undefined) throw error
-      if (needsStart) await this.#start(lastGood!)
+      const needsValues = this.#program === undefined || this.#hasTrialVariables
+      if (needsValues && state.trial === null) await this.#startLastGood(error)
       // The node then knows which writes the rejected state adds.
-      if (needsStart) this.#subscription.confirm(lastGood!.revision)
-      this.#subscription.reject(revision, error.message)
-      if (needsStart) await this.#fallback.started(lastGood!)
+      if (needsValues && lastGood !== undefined) this.#subscription.confirm(lastGood.revision)
+      this.#subscription.reject(error instanceof Blame ? error.revision : state.revision, error.message)
+      if (needsValues && state.trial !== null) await this.#leaveTrial(state)
     }
   }
 
-  /** @throws ExplainedError if the program cannot run with these values */
-  async #apply (values: Values, opened: Variables): Promise<void> {
-    const { signal, confirmSignal, stopTimeout } = this.#options
-    const program = this.#program
-    if (program === undefined) return await this.#try(values)
-    if (signal !== undefined && !confirmSignal) return this.#announce(opened, signal)
-    if (!program.isRunning || this.#isStopping || isDeepStrictEqual(opened, this.#opened)) return
-    if (signal !== undefined) return await this.#reload(values, opened, signal)
-
-    stderr.write(`changewell: the values have changed, restarting ${this.#words[0]}\n`)
-    const stoppingUntil = this.#stoppingUntil
-    await program.stop(stopTimeout)
-    await this.#fallback.stopped()
-    const wasAskedToStop = this.#stoppingUntil !== stoppingUntil
-    if (wasAskedToStop) this.#stoppingUntil = Infinity
-    else await this.#try(values)
+  get #hasTrialVariables (): boolean {
+    return this.#options.signal === undefined && this.#attempt?.trial != null
   }
 
-  #announce (variables: Variables, signal: NodeJS.Signals): void {
-    if (isDeepStrictEqual(variables, this.#announced ?? this.#opened)) return
+  /**
+   * Returns true if the program runs with the values of the state.
+   *
+   * @throws ExplainedError if it cannot run with them
+   */
+  async #use ({ revision, values, trial }: State): Promise<boolean> {
+    if (values === null) throw new ExplainedError('the collection does not exist, so the last values stay')
+    const variables = variablesOf(values, this.#options.allow ?? [])
+    const blame = trial === null ? this.#fallback.blameOf(variables) : undefined
+    // A restored cluster can have lower revisions.
+    if (blame !== undefined) throw new Blame(Math.min(revision, blame.revision), blame.reason)
+    const attempt = { revision, variables, opened: await openVariables(variables, this.#options.opener), trial }
+    if (trial === null) await this.#fallback.pardon()
+    await this.#apply(attempt)
+    const running = this.#attempt!
+    if (!this.#program!.isRunning || !isDeepStrictEqual(attempt.opened, running.opened)) return false
+    // The revision of a failure determines the trial in its report.
+    this.#attempt = trial === running.trial ? { ...running, variables } : attempt
+    if (trial === null) await this.#fallback.confirmed(attempt)
+    return true
+  }
+
+  /** Runs the program with the committed values of a state, or else with the last good ones. Reports nothing. */
+  async #leaveTrial (state: State): Promise<void> {
+    try {
+      // A later report of the state's own revision would name the trial.
+      await this.#use({ ...withoutTrial(state), revision: state.revision - 1 })
+    } catch (error) {
+      if (!(error instanceof ExplainedError)) throw error
+      await this.#startLastGood(error)
+    }
+  }
+
+  /** @throws the refusal of the newer values if there are no last good ones */
+  async #startLastGood (refusal: ExplainedError): Promise<void> {
+    const { lastGood } = this.#fallback
+    if (this.#program !== undefined && !await this.#stopForRestart(this.#program)) return
+    if (lastGood === undefined) throw refusal
+    const opened = await openVariables(lastGood.variables, this.#options.opener)
+    await this.#start({ ...lastGood, opened, trial: null })
+    await this.#fallback.started(lastGood)
+  }
+
+  /** @throws ExplainedError if the program cannot run with these values */
+  async #apply (attempt: Attempt): Promise<void> {
+    const { signal, confirmSignal } = this.#options
+    const program = this.#program
+    if (program === undefined) return await this.#try(attempt)
+    if (signal !== undefined && !confirmSignal) return this.#announce(attempt, signal)
+    if (signal !== undefined) return await this.#reload(attempt, signal)
+    if (isDeepStrictEqual(attempt.opened, this.#attempt!.opened)) return
+    if (await this.#stopForRestart(program)) await this.#try(attempt)
+  }
+
+  /** Returns false if the program must not start again, because it has ended by itself or was asked to stop. */
+  async #stopForRestart (program: Program): Promise<boolean> {
+    if (!program.isRunning || this.#isStopping) return false
+    stderr.write(`changewell: the values have changed, restarting ${this.#words[0]}\n`)
+    const stoppingUntil = this.#stoppingUntil
+    await program.stop(this.#options.stopTimeout)
+    await this.#fallback.left()
+    const wasAskedToStop = this.#stoppingUntil !== stoppingUntil
+    if (wasAskedToStop) this.#stoppingUntil = Infinity
+    return !wasAskedToStop
+  }
+
+  #announce (attempt: Attempt, signal: NodeJS.Signals): void {
+    if (!needsSignal(this.#announced ?? this.#attempt!, attempt)) return
     stderr.write(`changewell: the values have changed, sending ${signal} to ${this.#words[0]}. ` +
       'Its variables stay the same, so the change is not confirmed. If it fetches its values itself, add --confirm-signal.\n')
-    this.#announced = variables
+    this.#announced = attempt
     this.#sent.add(signal)
     this.#program!.signal(signal)
   }
 
   /** From the signal on, a failure counts against the new values. So does a program that dies of the signal. */
-  async #reload (values: Values, opened: Variables, signal: NodeJS.Signals): Promise<void> {
+  async #reload (attempt: Attempt, signal: NodeJS.Signals): Promise<void> {
+    const program = this.#program!
+    if (!program.isRunning || this.#isStopping || !needsSignal(this.#attempt!, attempt)) return
     stderr.write(`changewell: the values have changed, sending ${signal} to ${this.#words[0]}\n`)
-    await this.#fallback.stopped()
-    this.#values = values
-    this.#opened = opened
-    this.#program!.signal(signal)
-    await this.#survives(this.#program!, values)
+    await this.#fallback.left()
+    this.#attempt = attempt
+    program.signal(signal)
+    await this.#survives(program, attempt)
   }
 
-  /** Returns true, and notes the values as good, if the program still runs after the start time. */
-  async #survives (program: Program, values: Values): Promise<boolean> {
+  /** Returns true, and notes committed values as good, if the program still runs after the start time. */
+  async #survives (program: Program, attempt: Attempt): Promise<boolean> {
     await Promise.race([program.exited, sleep(this.#options.startTime * 1000)])
     if (!program.isRunning) return false
-    await this.#fallback.started(values)
+    if (attempt.trial === null) await this.#fallback.started(attempt)
     return true
   }
 
   /** @throws ExplainedError if the program cannot start, or fails at once and has other values to return to */
-  async #try (values: Values): Promise<void> {
-    const program = await this.#start(values)
-    if (await this.#survives(program, values)) return
+  async #try (attempt: Attempt): Promise<void> {
+    const program = await this.#start(attempt)
+    if (await this.#survives(program, attempt)) return
     const reason = await this.#failureOf(program)
     const { lastGood } = this.#fallback
-    const canReturn = lastGood !== undefined && !isDeepStrictEqual(lastGood.variables, values.variables)
+    const canReturn = attempt.trial !== null ||
+      (lastGood !== undefined && !isDeepStrictEqual(lastGood.variables, attempt.variables))
     if (reason === undefined || !canReturn) return
     this.#program = undefined
     throw new ExplainedError(`${this.#words[0]} failed with the new values (${reason})`)
   }
 
-  async #start (values: Values): Promise<Program> {
-    const opened = await openVariables(values.variables, this.#options.opener)
+  async #start (attempt: Attempt): Promise<Program> {
     this.#program = undefined
-    this.#values = values
-    this.#opened = opened
+    this.#attempt = attempt
     this.#sent.clear()
-    this.#program = await Program.start(this.#words, environmentWith(opened), { sharesTerminal: true })
+    this.#program = await Program.start(this.#words, environmentWith(attempt.opened), { sharesTerminal: true })
     return this.#program
   }
 
@@ -209,7 +266,7 @@ export class Supervisor {
   }
 
   async #finish (): Promise<Outcome> {
-    const values = this.#values!
+    const attempt = this.#attempt!
     const cause = await this.#failureOf(this.#program!)
     const exit = await this.#program!.ended
     if (cause === undefined) {
@@ -221,7 +278,13 @@ export class Supervisor {
     const reason = `${this.#words[0]} failed (${cause})`
     // Such a signal comes from another process, and says nothing about the values.
     const wasStopped = stopSignals.some((signal) => signal === exit.signal)
-    await (wasStopped ? this.#fallback.stopped() : this.#fallback.failed(values, reason))
-    return { exit, failure: { revision: values.revision, reason } }
+    if (wasStopped) await this.#fallback.stopped()
+    else if (attempt.trial === null) await this.#fallback.failed(attempt, reason)
+    return { exit, failure: { revision: attempt.revision, reason } }
   }
+}
+
+/** A program can fetch the values of a trial only after the last write, so it then needs a second signal. */
+function needsSignal (before: Attempt, next: Attempt): boolean {
+  return !isDeepStrictEqual(before.opened, next.opened) || (before.trial !== null && next.trial === null)
 }

@@ -8,7 +8,7 @@ import {
   ensureFolder, statIfEqual, touchAfter, unlessAbsent, writeNewFile, type Destination, type Files,
 } from './destination.ts'
 
-/** One file with all values. During a trial, the previous file has a second, hidden name. */
+/** One file with all values. Until `keep` or `undo`, the previous file has a second, hidden name. */
 export class SyncedFile implements Destination {
   readonly #path: string
   readonly #newFileMode: number
@@ -16,7 +16,7 @@ export class SyncedFile implements Destination {
   #target: string
   /** A deleted file or folder returns with its former access. */
   #former: { file: Stats, folder: Stats } | null = null
-  /** True during a trial that has created the file. */
+  /** True if a provisional write has created the file. */
   #isNew = false
 
   private constructor (path: string, target: string, newFileMode: number) {

@@ -30,7 +30,7 @@ const readerMs = 100
  *
  *     site.conf -> ..changewell/site.conf
  *     ..changewell -> ..changewell.5f1c0e9a
- *     ..changewell-previous -> the last good version, during a trial
+ *     ..changewell-previous -> the last good version, until `keep` or `undo`
  *
  * A version is a second path to each file, so its subfolders have the access of the visible ones.
  */

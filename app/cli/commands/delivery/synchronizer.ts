@@ -9,7 +9,7 @@ import type { KeyValue } from '../../sealing/opener.ts'
 import type { Destination, Files } from './destination.ts'
 import { ExpectedFiles } from './expected-files.ts'
 import { RepairPolicy } from './repair-policy.ts'
-import type { State, Subscription } from './subscription.ts'
+import { withoutTrial, type State, type Subscription } from './subscription.ts'
 
 export interface Scripts {
   check?: string
@@ -51,6 +51,10 @@ export class Synchronizer {
   readonly #options: Options
   readonly #policy = new RepairPolicy()
   #good: ExpectedFiles | null = null
+  /** The last good files without a trial. */
+  #committed: Files | null = null
+  /** True while the files or the program can have the values of a trial. */
+  #hasTrial = false
   /** True if the scripts have succeeded without changing the files. A change during a repair is then not theirs. */
   #scriptsKeepFiles = false
   /** Why the files of the newest state are not in place. */
@@ -64,6 +68,7 @@ export class Synchronizer {
   #isCheckBroken = false
   #hasAccepted = false
   #isInScript = false
+  #isStopped = false
   /** The running change of the files. */
   #writing: Promise<unknown> = Promise.resolve()
 
@@ -81,6 +86,7 @@ export class Synchronizer {
     }
     if (this.#options.once) return await this.#runOnce(this.#subscription.read())
     const found = await this.#destination.read().catch(() => null)
+    this.#committed = found
     if (found !== null) this.#good = new ExpectedFiles(this.#destination, found)
     for (let state = this.#subscription.read(); ; state = await this.#subscription.next()) await this.#maintain(state)
   }
@@ -145,25 +151,44 @@ export class Synchronizer {
     else if (this.#fault !== null) await this.#repair()
   }
 
-  /** Puts the files of a state on trial, and activates them if they pass the check. */
-  async #apply ({ revision, values }: State): Promise<void> {
+  /** Writes the files of a state, and activates them if they pass the check. */
+  async #apply (state: State): Promise<void> {
     this.#isCheckBroken = false
     if (this.#isUnrepaired) this.#fault = null
+    this.#refusal = await this.#try(state)
+    if (this.#refusal === null) this.#fault = await this.#activate()
+    if (state.trial !== null) return
+    if (this.#refusal === null) this.#committed = this.#good!.written
+    else if (this.#hasTrial && this.#committed !== null) this.#fault = await this.#returnTo(this.#committed)
+    this.#hasTrial &&= this.#fault?.step === 'write'
+  }
+
+  /** Replaces the files of an ended trial although the committed state is refused. */
+  async #returnTo (files: Files): Promise<Failure | null> {
+    this.#good = new ExpectedFiles(this.#destination, files)
+    this.#scriptsKeepFiles = false
+    this.#needsExec = true
+    try {
+      await this.#change(() => this.#destination.write(files))
+      await this.#change(() => this.#destination.keep())
+    } catch (error) {
+      return await this.#failedWrite(error, '')
+    }
+    return await this.#activate()
+  }
+
+  async #try ({ revision, values, trial }: State): Promise<Failure | null> {
     let files: Files
     try {
       if (values === null) throw new Error('the collection does not exist, so the last files stay')
       files = await this.#options.render(values)
     } catch (error) {
-      this.#refusal = { step: 'render', reason: (error as Error).message }
-      return
+      return { step: 'render', reason: (error as Error).message }
     }
-    this.#refusal = await this.#try(files, revision)
-    if (this.#refusal === null) this.#fault = await this.#activate()
-  }
-
-  async #try (files: Files, revision: number): Promise<Failure | null> {
     try {
       const isSame = isDeepStrictEqual(files, this.#good?.written)
+      // A killed process can have left the files of the same trial.
+      this.#hasTrial ||= isSame && trial !== null
       if (isSame && this.#fault === null && await this.#good!.findChange() === null) return null
       const isWritten = await this.#destination.findDifference(files) !== null
       if (isWritten) await this.#change(() => this.#destination.write(files))
@@ -177,6 +202,7 @@ export class Synchronizer {
         this.#needsCheck = false
         this.#needsExec = true
       }
+      this.#hasTrial ||= trial !== null
       await this.#change(() => this.#destination.keep())
       this.#good = new ExpectedFiles(this.#destination, files)
       this.#scriptsKeepFiles = false
@@ -265,6 +291,7 @@ export class Synchronizer {
   async #runScript (step: 'check' | 'exec'): Promise<Failure | null> {
     const script = this.#options[step]
     if (script === undefined) return null
+    if (this.#isStopped) return await new Promise(() => {})
     let output = ''
     const onOutput = (text: string): void => {
       stderr.write(text)
@@ -279,10 +306,23 @@ export class Synchronizer {
     return { step, reason: `--${step} failed (${failure})${output.trim() === '' ? '' : `: ${output.trim()}`}` }
   }
 
-  /** Takes back files that have not passed the check. No change of the files starts afterwards. */
+  /** Takes back unchecked files, and those of a trial. This object then starts no change and no script. */
   async #stop (): Promise<void> {
+    this.#isStopped = true
     const undone = this.#change(() => this.#destination.undo())
     this.#writing = new Promise(() => {})
     await Promise.allSettled([undone, this.#subscription.close()])
+    if (!this.#hasTrial) return
+    const last = new Synchronizer(this.#subscription, this.#destination, this.#options)
+    last.#committed = this.#committed
+    await last.#restore()
+  }
+
+  async #restore (): Promise<void> {
+    stderr.write('changewell: restoring the committed files\n')
+    await this.#apply(withoutTrial(this.#subscription.read()))
+    if (this.#refusal !== null && this.#committed !== null) this.#fault = await this.#returnTo(this.#committed)
+    const failure = this.#fault ?? this.#refusal
+    if (failure !== null) printWarning(failure.reason)
   }
 }
