@@ -27,6 +27,7 @@ import metrics from '../plugins/metrics/index.ts'
 import nodeMetrics from '../plugins/metrics/node-metrics.ts'
 import proposals from '../plugins/proposals/index.ts'
 import rollouts from '../plugins/proposals/rollouts/index.ts'
+import trials from '../plugins/proposals/trials/index.ts'
 import queue from '../plugins/queue/index.ts'
 import raft, { assertDataPresent, assertNotRecovering, assertNotRestoring } from '../plugins/raft/index.ts'
 import retention from '../plugins/retention/index.ts'
@@ -95,6 +96,7 @@ export async function buildServer (config: Config, logger: FastifyBaseLogger): P
     await app.register(locks)
     await app.register(writes)
     await app.register(proposals)
+    await app.register(trials)
     await app.register(rollouts)
 
     // API

@@ -1,5 +1,6 @@
 import type { AccessChange } from './access.ts'
 import { Problem } from './problem.ts'
+import { isTrialStage, type Rollout } from './rollout.ts'
 import type { Operation, CommandDraft } from './types.ts'
 
 /*
@@ -17,6 +18,8 @@ export const supportedClusterVersion = 4
 function versionFor (draft: CommandDraft): number {
   // Only `VersionRaiser` can raise the version, because it does not pass this check.
   if (draft.kind === 'cluster-version') return draft.version
+  if (draft.kind === 'settings' && draft.expectedHash !== undefined) return 4
+  if (draft.kind === 'settings' && draft.settings.healthChecks?.some((check) => 'allowHttp' in check)) return 4
   if (draft.kind === 'access' && draft.change.action === 'issuer-set' && 'userinfoKey' in draft.change.issuer.settings) return 3
   if (describesCredential(draft) || 'expectedTokens' in draft) return 3
   if (draft.kind === 'settings' && draft.settings.webhooks?.some((hook) => 'inherit' in hook)) return 3
@@ -27,11 +30,16 @@ function versionFor (draft: CommandDraft): number {
   if (draft.kind === 'access' || draft.kind === 'tokens-used') return 2
   if (draft.kind === 'expiry' || draft.kind === 'lease-grant' || draft.kind === 'lease-revoke') return 2
   if (draft.kind !== 'write') return 'author' in draft ? 2 : firstClusterVersion
-  if (draft.step !== undefined && 'rollout' in draft.step && draft.step.rollout?.watchSeconds !== undefined) return 4
+  if (draft.step !== undefined && usesVersion4('proposal' in draft.step ? draft.step.proposal : draft.step)) return 4
   if (draft.expectedCollections !== undefined || draft.step !== undefined) return 3
   const { skipsSchemas, then, else: otherwise = [] } = draft
   if (then.some(needsVersion3) || otherwise.some(needsVersion3)) return 3
   return skipsSchemas === true || then.some(needsVersion2) || otherwise.some(needsVersion2) ? 2 : firstClusterVersion
+}
+
+function usesVersion4 ({ rollout }: { rollout?: Rollout }): boolean {
+  if (rollout === undefined) return false
+  return (rollout.watchSeconds ?? rollout.trial ?? rollout.retry) !== undefined || rollout.stages.some(isTrialStage)
 }
 
 function grantsLaterRole (change: AccessChange): boolean {

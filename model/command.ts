@@ -6,7 +6,8 @@ import { receiptIdBytes } from './receipt.ts'
 import {
   changeTypes, type Command, type Compare, type Idempotency, type Operation, type Receipt, type RejectCommand,
   type Settings, type SingleCommand, type TenantLimits, type Webhook, type WriteCommand, type WritePart,
-  type CommandDraft, type WriteDraft, type LeaseGrant, type ExpectedCollection, type AccessCommand, type SettingsCommand,
+  type CommandDraft, type WriteDraft, type LeaseGrant, type ExpectedCollection, type AccessCommand,
+  type SettingsCommand,
 } from './types.ts'
 
 /**

@@ -17,7 +17,12 @@ export interface Stage extends StageRequest {
   /** Set if the cluster picks the processes. The stage then has no rings. */
   percent?: number
   /** The ring of each tenant that gets a change, and has one with this name. */
-  rings: Array<{ id: number, name: string }>
+  rings: Array<{
+    id: number
+    name: string
+    /** The ring had no consumer at the start of the stage. */
+    isIdle?: true
+  }>
   state: typeof stageStates[number]
   /** The time for which a leader has seen the stage healthy, as of the last step. */
   bakedMs: number
@@ -50,7 +55,7 @@ export interface Rollout {
 }
 
 export interface Retry {
-  /** The attempt shares no program and no ring with another rollout. */
+  /** The attempt does not run together with another rollout for the same tenants. */
   isAlone?: true
   /** By program: the number of well processes that it must have again before the attempt. */
   awaits?: Record<string, number>
@@ -66,8 +71,10 @@ export type PauseCause = typeof pauseCauses[number]
 /** A URL that reports whether a ring is healthy. */
 export interface HealthCheck {
   name: string
-  /** `{ring}` and `{tenant}` stand for the last segment and the full name of the ring. */
+  /** Can contain `{ring}`, `{tenant}`, `{name}`, `{instances}` and `{hosts}`, which a `HealthTarget` fills in. */
   url: string
+  /** Since cluster version 4: allows plain HTTP to a host that is not a loopback address. */
+  allowHttp?: boolean
   type: 'http' | 'prometheus'
   headers: Record<string, string>
   timeoutMs: number
@@ -104,4 +111,19 @@ export const rolloutLimits = {
 
 export function hasStarted ({ state }: Stage): boolean {
   return state !== 'pending' && state !== 'skipped'
+}
+
+export function isTrialStage ({ percent }: Stage): boolean {
+  return percent !== undefined
+}
+
+/** Returns the time for which the consumers must run with the last write. */
+export function watchSecondsOf (stages: readonly StageRequest[]): number {
+  return Math.min(rolloutLimits.watchSeconds, Math.max(...stages.map(({ seconds }) => seconds)))
+}
+
+/** Returns a rollout whose stages with percentages start again. */
+export function withoutTrial ({ trial, ...rollout }: Rollout): Rollout {
+  const stages = rollout.stages.map((stage): Stage => isTrialStage(stage) ? { ...stage, state: 'pending', bakedMs: 0 } : stage)
+  return { ...rollout, stages }
 }

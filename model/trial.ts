@@ -20,6 +20,8 @@ export const trialLimits = {
   /** Enough for a crash loop. */
   picksPerPlace: 5,
   waves: 100,
+  /** The number of rollouts in the trial of one process. */
+  rollouts: 20,
   /** The size of the trial of one process. */
   bytes: 1024 * 1024,
 }

@@ -1,6 +1,7 @@
+import { partiesOf } from './parties.ts'
 import { examine, type Program, type Standing, type State } from './program.ts'
 import { findingsOf, summaryOf } from './texts.ts'
-import { badCauses, habitsMax, type Facts, type Process, type Rules, type Verdict, type VerdictCause } from './types.ts'
+import { badCauses, habitsMax, type Facts, type Rules, type Verdict, type VerdictCause } from './types.ts'
 
 const uncounted: State[] = ['left', 'unwell', 'gone']
 
@@ -14,7 +15,7 @@ interface Objection {
  * result. docs/operating/delivery.md has the rules.
  */
 export function judge (facts: Facts, rules: Rules): Verdict {
-  const programs = byProgram(facts.processes).map((processes) => examine(processes, facts, rules))
+  const programs = partiesOf(facts.processes, facts.writtenAt).map((processes) => examine(processes, facts, rules))
   const all = programs.flatMap(({ standings }) => standings)
   const objection = findHarm(programs, facts, rules) ?? findDoubtOrReplacement(programs, facts, rules)
   const { cause, suspects = [] } = objection ?? {}
@@ -117,13 +118,4 @@ function counted (standings: Standing[]): Standing[] {
 
 function inState (standings: Standing[], ...states: State[]): Standing[] {
   return standings.filter(({ state }) => states.includes(state))
-}
-
-function byProgram (processes: Process[]): Process[][] {
-  const groups = new Map<string, Process[]>()
-  for (const process of processes) {
-    if (groups.has(process.program)) groups.get(process.program)!.push(process)
-    else groups.set(process.program, [process])
-  }
-  return [...groups.values()]
 }

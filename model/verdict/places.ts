@@ -14,7 +14,7 @@ export interface Places {
 }
 
 /** A process that starts this shortly before the write can be the successor of one that is this much older. */
-const surgeMs = 60_000
+export const surgeMs = 60_000
 const seniorityMs = 300_000
 
 /** Replays the starts and ends of the processes of one program. */

@@ -12,7 +12,7 @@ const shortLifeMs = 60_000
 const recentMs = 15 * 60_000
 
 /** A process that runs longer is not a job. */
-const jobMsMax = 30 * 60_000
+export const jobMsMax = 30 * 60_000
 
 /** The first early end can be a deployment, and the second one its rollback. */
 const loopEnds = 3
@@ -21,7 +21,7 @@ const loopEnds = 3
 const reactionMs = 10_000
 
 /** The clocks of two nodes can differ by this much. An end in doubt counts as after the write. */
-const skewMs = 250
+export const skewMs = 250
 
 export type State =
   /** These count for or against the write. */
@@ -42,6 +42,8 @@ export interface Program {
   standings: Standing[]
   /** The program ran at the time of the write. */
   isTried: boolean
+  /** Its processes run for a short time, with pauses in between. */
+  isJob: boolean
   /** The number of places that were unwell, if they were the majority and one of them is well since the write. */
   repaired: number
   /** The processes that have ended without a goodbye since the write. */
@@ -58,7 +60,7 @@ export function examine (processes: Process[], facts: Facts, rules: Rules): Prog
   return new Examination(relevant.length > 0 ? relevant : processes, facts, rules).result()
 }
 
-function isCrash ({ startedAt, end }: Process): boolean {
+export function isCrash ({ startedAt, end }: Process): boolean {
   return end?.how === 'lost' && end.at - startedAt < shortLifeMs
 }
 
@@ -106,6 +108,7 @@ class Examination {
     return {
       standings,
       isTried: this.#isTried,
+      isJob: this.#isJob(),
       repaired: isRepaired ? unwell.length : 0,
       lost: this.#processes.filter((process) => process.end?.how === 'lost' && !this.#hasEndedBefore(process)),
       habit: this.#given ?? (hasHabit ? habit : undefined),
@@ -142,7 +145,7 @@ class Examination {
     const earlyEnds = this.#earlyEndsOf(place)
     if (earlyEnds.length >= loopEnds && !this.#isSettled(place, Infinity)) return 'loops'
     if (last.end === undefined) return this.#stateOfRunning(last)
-    if (last.failedLater === true) return 'unwell'
+    if (last.failedLater === true && this.#facts.now >= last.end.awaitedUntil) return 'unwell'
     if (!this.#wasInTouch(last)) return last.end.how === 'left' || !this.#isRecent(last) ? null : 'gone'
     if (!this.#isTried) return last.values === 'doubt' ? 'late' : null
     // Two short lives are a crash loop whose supervisor pauses.
@@ -184,10 +187,21 @@ class Examination {
     const left = standings.filter(({ state }) => state === 'left')
     if (left.some(({ process }) => process.values !== 'applied')) return true
     if (left.length > 1 && this.#usual.lifeMs === undefined) return true
+    return this.#isService()
+  }
+
+  #isService (): boolean {
     const wasRefilled = (place: Place): boolean => place.some((process, at) => (
       at + 1 < place.length && this.#hasEndedBefore(process) &&
       this.#pauseAfter(process, place[at + 1]) < Math.min(absentMs, this.#lifeOf(process))))
     return this.#processes.some((process) => this.#lifeOf(process) > jobMsMax) || this.#places.some(wasRefilled)
+  }
+
+  #isJob (): boolean {
+    const lives = (place: Place): number[] => place.filter(({ end }) => end !== undefined).map((each) => this.#lifeOf(each))
+    const runs = this.#places.map(lives).filter(({ length }) => length > 1).flat()
+    const longestMs = runs.reduce((longest, ms) => Math.max(longest, ms), 0)
+    return runs.length > 0 && !this.#isService() && this.#processes.every((each) => this.#lifeOf(each) <= 2 * longestMs)
   }
 
   #wasUnwell (place: Place): boolean {

@@ -1,7 +1,7 @@
 /* The words of a verdict. They contain names that readers have chosen. */
 import { count } from '../../lib/amounts.ts'
 import type { Standing, State } from './program.ts'
-import type { Findings } from './types.ts'
+import type { Findings, Process } from './types.ts'
 
 const findingsMax = 20
 const namesMax = 3
@@ -54,12 +54,16 @@ export function findingsOf (standings: Standing[]): Findings {
   return { count: standings.length, instances }
 }
 
+export function rejectionText ({ revision, reason, trial }: NonNullable<Process['rejected']>, hasFailed: boolean): string {
+  return `${hasFailed ? 'failed with' : 'rejects'} ${trial === undefined ? `revision ${revision}` : 'the trial'}: ${reason}`
+}
+
 function problemOf ({ state, process: { end, rejected, revision, revoked, values } }: Standing): string {
   if (state === 'loops') return 'ends again after each restart'
   if (state === 'runs') return 'has not reported since the end of the time, or has just restarted'
   if (state === 'replaced') return `has gone on to revision ${revision}`
   const isRejecting = rejected !== undefined && (end === undefined || end.how === 'failed' || state === 'rejects')
-  if (isRejecting) return `${end?.how === 'failed' ? 'failed with' : 'rejects'} revision ${rejected.revision}: ${rejected.reason}`
+  if (isRejecting) return rejectionText(rejected, end?.how === 'failed')
   if (end === undefined) return values === 'applied' ? 'was already restarting before the write' : `still at revision ${revision}`
   if (end.how === 'missing') return 'was connected to a node that is down or has restarted'
   if (end.how === 'left') return `ended at revision ${revision}`

@@ -21,6 +21,8 @@ export interface End {
 export interface Process extends Instance {
   /** Equal for all processes with one tenant and name. */
   program: string
+  /** The identity for whose share it counts. */
+  owner?: string | undefined
   startedAt: number
   reportedAt: number
   end?: End | undefined
@@ -33,11 +35,11 @@ export interface Process extends Instance {
   wasUnwell: boolean
   /** It has ended before the write, and its values have changed in between. */
   isOutdated?: boolean
-  /** It has failed with a later write. */
+  /** It has failed with a later write, or has ended with the trial of another one. */
   failedLater?: boolean
   /** The last revision that it has applied. */
   revision: number
-  rejected?: { revision: number, reason: string } | undefined
+  rejected?: { revision: number, reason: string, trial?: string } | undefined
   revoked?: true | undefined
 }
 

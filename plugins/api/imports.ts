@@ -93,7 +93,9 @@ async function imports (instance: FastifyInstance): Promise<void> {
         return await submit(app, request, write, request.body).catch(withoutForceHint)
       })
       if (dryRun !== true) return acceptSubmission(reply, stored)
-      return { previous: app.database.revision, revision: app.database.revision, staging: renderStaging(stored) }
+      const { database: { revision } } = app
+      const { skippedChecks } = stored
+      return { previous: revision, revision, staging: renderStaging(stored), ...skippedChecks && { skippedChecks } }
     }
     if (dryRun === true) {
       const skipped = await app.responses.inTurn(request, async () => {

@@ -54,5 +54,6 @@ export function rejectIdempotencyKey ({ headers }: FastifyRequest, advice: strin
 /** Sends the result of `runPlan`. */
 export function sendPlan (reply: FastifyReply, { fields, changes, submitted }: PlanResult): FastifyReply {
   if (submitted?.id !== undefined) return reply.send(acceptSubmission(reply, submitted))
-  return sendJson(reply, jsonBytesWith({ ...fields, staging: submitted && renderStaging(submitted) }, { changes }))
+  const staged = submitted && { staging: renderStaging(submitted), skippedChecks: submitted.skippedChecks }
+  return sendJson(reply, jsonBytesWith({ ...fields, ...staged }, { changes }))
 }

@@ -11,6 +11,12 @@ export interface Presence extends Pick<Sighting, 'key' | 'startedAt' | 'reported
   end: End | undefined
   /** The run of a node with which the process is missing. */
   missingWith?: Roster
+  pick?: string | undefined
+  /** The id of the trial on its last stream, and the time since which it has had one. */
+  sentTrial?: string | undefined
+  trialAt?: number | undefined
+  /** It has announced trials, but has not reported yet. `report` has only its names. */
+  isOpening?: true | undefined
 }
 
 /** The time for a process to open another stream. */
@@ -21,6 +27,9 @@ export const returnMs = 35_000
 
 /** A process is expected for this time while its node does not respond. It may still run with the old values. */
 const missingMs = 15 * 60_000
+
+/** The time for a process to get from its first copy to its first report. */
+const openingMs = 10_000
 
 /** A report that a process has sent just before its end can arrive this much later. */
 const lastReportMs = 2000
@@ -57,14 +66,14 @@ export class Attendance {
     return this.#closedAt.get(roster) !== undefined
   }
 
-  /** Returns the processes that have ever reported for the selected tenants. */
-  async list (includes: (tenants: number[]) => boolean): Promise<Presence[]> {
+  /** Returns the processes that have ever reported for the selected tenants, and optionally those that are opening. */
+  async list (includes: (tenants: number[]) => boolean, withOpening = false): Promise<Presence[]> {
     const slices = new Slices()
     const found: Presence[] = []
     for (const [key, sightings] of this.#select(includes)) {
       if (slices.isOver) await slices.next()
-      const presence = this.#presenceOf(key, sightings)
-      if (presence !== null) found.push(presence)
+      const presence = this.#presenceOf(key, sightings) ?? (withOpening ? this.#openingOf(key, sightings) : null)
+      if (presence !== null) found.push(withTrial(presence, sightings))
     }
     return withoutEarlierTokens(found)
   }
@@ -137,6 +146,16 @@ export class Attendance {
     return Object.assign(presence, { end: { ...endAt('lost', newest.endedAt!), awaitedUntil } })
   }
 
+  #openingOf (key: string, sightings: Sightings): Presence | null {
+    const all = [...sightings.values()]
+    const report = all.find(({ announced }) => announced !== undefined)?.announced
+    if (report === undefined) return null
+    const startedAt = Math.min(...all.map((each) => each.startedAt))
+    const seenAt = Math.max(startedAt, ...[...sightings].map(([{ heardAt }, each]) => each.stream === 'open' ? heardAt : each.streamAt))
+    const end = this.cutOf(key, 0) ?? (this.#now > seenAt + openingMs ? endAt('lost', seenAt) : undefined)
+    return { key, startedAt, reportedAt: startedAt, report, end, isOpening: true }
+  }
+
   #absenceWith (roster: Roster): End {
     const closedAt = this.#closedAt.get(roster)
     const quietSince = this.#rosters.quietSince(Math.max(closedAt ?? 0, roster.heardAt), roster)
@@ -148,6 +167,21 @@ export class Attendance {
 
 function endAt (how: End['how'], at: number): End {
   return { how, at, quietSince: at, awaitedUntil: at }
+}
+
+function withTrial (presence: Presence, sightings: Sightings): Presence {
+  let last: Sighting | undefined
+  let trialAt = Infinity
+  // The end of an earlier stream can be noticed after the start of the next one.
+  const orderOf = ({ stream, streamAt }: Sighting): number => streamAt + (stream === 'open' ? graceMs : 0)
+  for (const each of sightings.values()) {
+    if (each.pick !== undefined && (last === undefined || orderOf(each) > orderOf(last))) last = each
+    trialAt = Math.min(trialAt, each.trialAt ?? Infinity)
+  }
+  presence.pick = last?.pick
+  presence.sentTrial = last?.trial
+  presence.trialAt = last?.trial === undefined ? undefined : trialAt
+  return presence
 }
 
 /** A process that moves to another node keeps the start of its rejection. */

@@ -1,9 +1,11 @@
 /* Relates the processes in the rosters to one write, as the input of the verdict. */
 import { Slices } from '../../lib/pacing/slices.ts'
 import type { Process } from '../../model/verdict/types.ts'
+import { ownerOf } from '../fairness/owner.ts'
 import type { Presence } from './attendance.ts'
 import { ReadBudget } from './read-budget.ts'
 import type { ReadingContext } from './reading.ts'
+import { withoutRefusal } from './reports.ts'
 import { programOf } from './sighting.ts'
 import { groupsOf } from './survey.ts'
 import { TenantSurvey } from './tenant-survey.ts'
@@ -21,7 +23,7 @@ export interface JudgedWrite {
 }
 
 /** A process that has lacked an earlier write for this time was already unwell. */
-const stuckMs = 60_000
+export const stuckMs = 60_000
 
 /** @param writtenAt the time of the write on the clock of the rosters */
 export async function processesOf (
@@ -40,26 +42,30 @@ export async function processesOf (
     const survey = new TenantSurvey({ ...context, budget: new ReadBudget() }, tenant, range)
     for (const presence of group) {
       if (slices.isOver) await slices.next()
-      const { report, startedAt, reportedAt, end, revoked } = presence
+      presence.report = withoutRefusal(presence.report)
+      const { report, startedAt, reportedAt, end, revoked, sentTrial } = presence
       const { name, instance, revision } = report
       const rejected = revoked ? undefined : report.rejected
       const values = await valuesOf(presence, survey, write)
       if (values === null) continue
       const canBeStuck = values === 'late' && end === undefined && startedAt < writtenAt - stuckMs
       const isStuck = canBeStuck && await survey.lacksChangeBefore(report, write.writtenAt - stuckMs)
+      const hadTrial = sentTrial !== undefined
       const hasCrashed = end?.how === 'lost' && end.at < writtenAt
       processes.push({
         tenant: tenant.name,
         name,
         instance,
         program: programOf(report),
+        owner: ownerOf(database, report.identity),
         startedAt,
         reportedAt,
         end,
         values,
         wasUnwell: isStuck || (!revoked && wasRejecting(presence, since)),
-        isOutdated: hasCrashed && since < until && await survey.lacksChangeBefore(report, Infinity),
-        failedLater: end?.how === 'failed' && revision >= until && write.isLeased !== true,
+        isOutdated: hasCrashed && (hadTrial || (since < until && await survey.lacksChangeBefore(report, Infinity))),
+        failedLater: (end?.how === 'failed' && revision >= until && write.isLeased !== true) ||
+          (hadTrial && end !== undefined && end.how !== 'missing' && end.at > writtenAt),
         revision,
         rejected,
         revoked,

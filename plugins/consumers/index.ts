@@ -5,7 +5,8 @@ import type { ConsumerList } from '../../model/consumer.ts'
 import type { Verdict } from '../../model/verdict/types.ts'
 import { FairSemaphore } from '../fairness/fair-semaphore.ts'
 import { Exchange, type Query } from './exchange.ts'
-import { Inquiries, type ConsumerQuery, type VerdictQuery } from './inquiries.ts'
+import { Inquiries, type ConsumerQuery, type Scope, type VerdictQuery } from './inquiries.ts'
+import type { Members } from './members.ts'
 import { consumerMetrics } from './metrics.ts'
 import type { Recorder } from './recorder.ts'
 import { Reports, type Report } from './reports.ts'
@@ -22,9 +23,10 @@ declare module 'fastify' {
       recorder: Recorder
       /** Called with each report that has `rejected`. */
       onRejection: (report: Report) => void
-      /** These two ask all nodes, in a turn of the owner. */
+      /** These three ask all nodes, in a turn of the owner. */
       list: (owner: string, query: ConsumerQuery) => Promise<ConsumerList>
       judge: (owner: string, query: VerdictQuery) => Promise<Verdict>
+      members: (owner: string, scope: Scope) => Promise<Members>
     }
   }
 }
@@ -98,6 +100,7 @@ async function consumers (app: FastifyInstance): Promise<void> {
     onRejection: () => {},
     list: (owner, query) => turns.run(owner, () => inquiries.list(query)),
     judge: (owner, query) => query.isLocal ? inquiries.judge(query) : turns.run(owner, () => inquiries.judge(query)),
+    members: (owner, scope) => turns.run(owner, () => inquiries.members(scope)),
   })
   // The other metrics must remain available if the storage fails.
   consumerMetrics(app.metrics.registry, async () => (

@@ -4,6 +4,7 @@ import type { Rules, Verdict } from '../../model/verdict/types.ts'
 import type { Catalog } from '../../storage/rows/catalog.ts'
 import type { Census, Exchange } from './exchange.ts'
 import { processesOf, type JudgedWrite } from './facts.ts'
+import { membersOf, type Members } from './members.ts'
 import type { ReadingContext } from './reading.ts'
 import { surveyConsumers } from './survey.ts'
 import type { SurveyRange } from './tenant-survey.ts'
@@ -88,6 +89,14 @@ export class Inquiries {
       gaps: gapsOf(completenessOf(census, query)),
       isReturning: census.restarted.size > 0,
     }, query)
+  }
+
+  async members (scope: Scope): Promise<Members> {
+    const { exchange, reading, now } = this.#context
+    const census = await exchange.census(scope.tenant, 'progress')
+    const time = now()
+    const members = await membersOf(await census.attendance.list(selectorOf(scope), true), reading)
+    return { now: time, members, gaps: gapsOf(completenessOf(census, scope)), isReturning: census.restarted.size > 0 }
   }
 }
 

@@ -56,10 +56,38 @@ export class Recorder {
     sighting.reportedAt = at
     sighting.endedAt = report.stopped ? at : undefined
     sighting.revoked = undefined
+    sighting.announced &&= undefined
     this.#quietUntil = Math.min(this.#quietUntil, at + missedReportsMax * report.intervalSeconds * 1000)
     this.#setReporting(sighting, report.stopped ? null : isAuthorized)
     if (!isNews) return
     sighting.places = placesOf(report)
+    this.#publish(sighting)
+  }
+
+  /**
+   * Notes that a process accepts trials. Returns true if it is new.
+   *
+   * @param announced has the names of the process, and its `streamKey`
+   */
+  announce (announced: Report, owner: string, pick: string): boolean {
+    const key = announced.streamKey!
+    const isNew = ![...this.#rosters.processes.get(key)?.values() ?? []].some(({ report }) => report !== undefined)
+    const sighting = this.#sightingOf(key, announced.tenants, owner, this.#now())
+    if (sighting.pick !== pick) this.#publish(Object.assign(sighting, { pick }, isNew && { announced }))
+    return isNew
+  }
+
+  /** Returns undefined unless a node has seen the process announce trials. */
+  pickOf (report: Report): string | undefined {
+    return [...this.#rosters.processes.get(processKeyOf(report))?.values() ?? []].find(({ pick }) => pick !== undefined)?.pick
+  }
+
+  /** Notes the trial that a stream of a process has, if any. */
+  setTrial (key: string, trial: string | undefined): void {
+    const sighting = this.#rosters.sighting(this.roster, key)
+    if (sighting === undefined || sighting.trial === trial) return
+    sighting.trialAt = trial === undefined ? undefined : sighting.trialAt ?? this.#now()
+    sighting.trial = trial
     this.#publish(sighting)
   }
 
@@ -156,6 +184,6 @@ function isSameApartFromRevision (a: Report, b: Report): boolean {
   if (a.rejected !== undefined || b.rejected !== undefined) {
     if (a.revision !== b.revision || a.rejected?.revision !== b.rejected?.revision) return false
   }
-  return a.name === b.name && a.instance === b.instance && a.inherit === b.inherit &&
-    a.collections?.join('/') === b.collections?.join('/')
+  return a.trial === b.trial && a.rejected?.trial === b.rejected?.trial && a.name === b.name &&
+    a.instance === b.instance && a.inherit === b.inherit && a.collections?.join('/') === b.collections?.join('/')
 }

@@ -1,4 +1,5 @@
 import type { ConsumerReport } from '../../model/consumer.ts'
+import { refusedParts } from '../../model/trial.ts'
 import { Problem } from '../../model/problem.ts'
 
 export interface Report extends ConsumerReport {
@@ -226,7 +227,14 @@ function isObsolete ({ report, receivedAt, isAuthorized }: Entry, now: number, n
 
 /** A consumer rejects each state that contains a bad value. Only the first rejection points to the cause. */
 export function withFirstRejected (report: Report, previous: Report | undefined): Report {
-  if (report.rejected === undefined) return report
+  if (report.rejected === undefined || refusedParts(report).length > 0) return report
   const continues = previous?.revision === report.revision
   return { ...report, firstRejected: (continues ? previous.firstRejected : undefined) ?? report.rejected.revision }
+}
+
+/** The rejection of a trial says nothing about committed values. */
+export function withoutRefusal<Given extends Report> (report: Given): Given {
+  if (refusedParts(report).length === 0) return report
+  const { rejected, ...rest } = report
+  return rest as Given
 }

@@ -1,3 +1,4 @@
+import { hash } from 'node:crypto'
 import type { Report } from './reports.ts'
 
 /** One process, as one node sees it. Streams and reports of a process can go to different nodes. */
@@ -25,6 +26,13 @@ export interface Sighting {
   /** Only `cut` shows that the process may have died: the client has closed its last stream. */
   stream?: 'open' | 'closed' | 'cut'
   streamAt: number
+  /** See `pickOf`. Absent unless a stream has announced trials. */
+  pick?: string
+  /** Stands for the first report until it arrives. */
+  announced?: Report | undefined
+  /** The id of the last trial that the node has sent, and the time since which the process has had one. */
+  trial?: string | undefined
+  trialAt?: number | undefined
 }
 
 /** The processes that one run of one node has seen. Only that run changes it. */
@@ -47,12 +55,17 @@ export function processKey (tenant: number, identity: string | null, consumerId:
   return `${tenant} ${consumerId} ${identity ?? ''}`
 }
 
+/** Names a process and its forks in the record of a rollout. Other readers cannot derive the id from it. */
+export function pickOf (tenant: number, announcedId: string): string {
+  return hash('sha256', `${tenant} ${announcedId}`, 'base64url').slice(0, 11)
+}
+
 /** Without an id, a process is known by its names. */
 export function processKeyOf ({ streamKey, tenants, identity, name, instance }: Report): string {
   return streamKey ?? JSON.stringify([tenants.at(-1), identity, name, instance])
 }
 
-export function programOf ({ tenants, name }: Report): string {
+export function programOf ({ tenants, name }: Pick<Report, 'tenants' | 'name'>): string {
   return `${tenants.at(-1)} ${name}`
 }
 
@@ -62,11 +75,12 @@ export function isReporting ({ report, endedAt }: Sighting): boolean {
 
 /** Converts the times of a sighting to another clock. */
 export function shifted (sighting: Sighting, offsetMs: number): Sighting {
-  const { startedAt, reportedAt, streamAt, endedAt } = sighting
+  const { startedAt, reportedAt, streamAt, endedAt, trialAt } = sighting
   return Object.assign({}, sighting, {
     startedAt: startedAt + offsetMs,
     reportedAt: reportedAt + offsetMs,
     streamAt: streamAt + offsetMs,
     endedAt: endedAt === undefined ? undefined : endedAt + offsetMs,
+    trialAt: trialAt === undefined ? undefined : trialAt + offsetMs,
   })
 }

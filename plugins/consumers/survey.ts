@@ -1,10 +1,11 @@
 import { consumerStates, type Consumer, type ConsumerList, type ConsumerState } from '../../model/consumer.ts'
 import { Slices } from '../../lib/pacing/slices.ts'
+import { rolloutsIn } from '../../model/trial.ts'
 import type { TenantNode } from '../../storage/rows/catalog.ts'
 import { lagMax } from './backlog.ts'
 import { ReadBudget } from './read-budget.ts'
 import type { ReadingContext } from './reading.ts'
-import { isSilent, keyOf, silenceMsOf, type AgedReport, type Report } from './reports.ts'
+import { isSilent, keyOf, silenceMsOf, withoutRefusal, type AgedReport, type Report } from './reports.ts'
 import { programOf } from './sighting.ts'
 import { TenantSurvey, type Progress, type SurveyRange } from './tenant-survey.ts'
 
@@ -25,7 +26,7 @@ export async function surveyConsumers (
     const survey = new TenantSurvey({ ...context, budget: new ReadBudget() }, tenant, { ...range, lastRevision })
     for (const report of group) {
       if (slices.isOver) await slices.next()
-      const progress = await survey.progressOf(report)
+      const progress = await survey.progressOf(range.since === undefined ? report : withoutRefusal(report))
       if (progress === null) continue
       // No write that is made after the failure of a consumer can be late for it.
       if (hasFailedBefore(report, range.since)) progress.lag = { count: 0, first: undefined }
@@ -93,6 +94,7 @@ function consumerOf (report: AgedReport, tenant: TenantNode, progress: Progress,
     reportedAt: new Date(now - ageMs).toISOString(),
     ageSeconds: ageMs / 1000,
     ...(state === 'silent' && !revoked && { silentSeconds: silenceMsOf(report) / 1000 }),
+    ...(report.trial !== undefined && { trials: rolloutsIn(report.trial) }),
     ...(collections !== undefined && { collections }),
     inherit,
     ...(revoked ? { revoked } : rejected !== undefined && { rejected }),

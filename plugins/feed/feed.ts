@@ -153,7 +153,7 @@ export class Feed {
    */
   openStream (
     owner: string,
-    options: Pick<StreamOptions, 'response' | 'source' | 'view' | 'framing' | 'since' | 'isFinite' | 'hold'>,
+    options: Pick<StreamOptions, 'response' | 'source' | 'view' | 'framing' | 'since' | 'isFinite' | 'hold' | 'trial'>,
     onEnd?: (reason: EndReason) => void
   ): void {
     const stream = new FeedStream({

@@ -8,7 +8,16 @@ import { endAtAccessChange } from './page.ts'
 import { JointSlices } from './joint-slices.ts'
 import { encodeChanges, encodeProgress, type Framing } from './tail.ts'
 
+/** The lines that give a picked process its trial. They must precede each progress message that completes a state. */
+export interface StreamTrial {
+  /** Returns true if the trial can differ from the last one of the stream. */
+  isDue: () => boolean
+  /** Returns null if there is nothing to send. */
+  next: () => Promise<Buffer | null>
+}
+
 export interface StreamOptions extends Reader {
+  trial?: StreamTrial | undefined
   response: ServerResponse
   since: number
   /** True ends the response after the first progress message with `atEnd`. */
@@ -80,7 +89,8 @@ export class FeedStream {
 
   /** Sends new changes until the buffer is full. Call this function when there may be new changes. */
   pump (shared?: ChunkCache): void {
-    const { tail, source } = this.#options
+    const { tail, source, trial } = this.#options
+    if (this.#isReady() && trial?.isDue() === true) return void this.#sendTrial(trial)
     while (this.#isReady() && this.#cursor < tail.lastRevision) {
       const since = this.#cursor
       if (!tail.covers(since)) return void this.#readPage()
@@ -145,8 +155,8 @@ export class FeedStream {
   }
 
   #sendProgress (): void {
-    const { framing, tail } = this.#options
-    const atEnd = this.#cursor === tail.lastRevision
+    const { framing, tail, trial } = this.#options
+    const atEnd = this.#cursor === tail.lastRevision && trial?.isDue() !== true
     this.#write(encodeProgress(framing, this.#cursor, atEnd), atEnd)
   }
 
@@ -180,6 +190,7 @@ export class FeedStream {
       const { changes, lastRevision, atEnd = false } = page
       this.#isReading = false
       if (this.#isWritten) return
+      if (atEnd && this.#options.trial?.isDue() === true) return this.pump()
       // During constant writes, each read ends behind the newest revision. The reader could never apply its changes.
       const bytes = changes.length > 0 || (atEnd && !this.#isEndReported) ? encodePage(page, framing) : null
       const chunk = { changes, bytes, lastRevision, isEndReported: atEnd, problem: null }
@@ -191,15 +202,34 @@ export class FeedStream {
       if (isHeld && size > 2 * diskChunkBytesMax) this.#release ??= this.#options.hold(size)
       this.pump()
     } catch (error) {
-      this.#isReading = false
-      const problem = asProblem(error)
-      // The read got no turn in time. The client is better off waiting than connecting again.
-      if (problem.code === 'SHARE_EXCEEDED') return void setTimeout(() => this.pump(), retryMs).unref()
-      // The database is not readable while the node installs a snapshot. After the installation, `Feed.restart` resumes
-      // the stream. If `Feed.restart` was already called during this read, resume the stream here.
-      if (problem.code !== 'NOT_READY') this.end('problem', problem)
-      else if (tail.restarts !== restarts) this.pump()
+      this.#handleFailedRead(error, restarts)
     }
+  }
+
+  async #sendTrial (trial: StreamTrial): Promise<void> {
+    const { restarts } = this.#options.tail
+    this.#isReading = true
+    try {
+      const bytes = await trial.next()
+      this.#isReading = false
+      if (bytes !== null && !this.#isWritten) this.#write(bytes, false)
+      if (this.#isBlocked && (bytes?.length ?? 0) > 2 * diskChunkBytesMax) this.#release ??= this.#options.hold(bytes!.length)
+      this.pump()
+    } catch (error) {
+      this.#handleFailedRead(error, restarts)
+    }
+  }
+
+  /** @param restarts the value of the tail before the read */
+  #handleFailedRead (error: unknown, restarts: number): void {
+    this.#isReading = false
+    const problem = asProblem(error)
+    // The read got no turn in time. The client is better off waiting than connecting again.
+    if (problem.code === 'SHARE_EXCEEDED') return void setTimeout(() => this.pump(), retryMs).unref()
+    // The database is not readable while the node installs a snapshot. After the installation, `Feed.restart` resumes
+    // the stream. If `Feed.restart` was already called during this read, resume the stream here.
+    if (problem.code !== 'NOT_READY') this.end('problem', problem)
+    else if (this.#options.tail.restarts !== restarts) this.pump()
   }
 
   #write (bytes: Buffer, reportsEnd: boolean): void {

@@ -5,6 +5,7 @@ import { Problem } from '../../model/problem.ts'
 import {
   approvalOf, proposalLimits, type NewEvent, type ProposalContent, type ProposalRecord, type ProposalState,
 } from '../../model/proposal-record.ts'
+import { withoutTrial } from '../../model/rollout.ts'
 import type { AccessCheck, WriteDraft } from '../../model/types.ts'
 import { findInheritedConflict, findProposalConflict } from '../../storage/plan/proposal-conflict.ts'
 import { readProposalContent } from '../../storage/read/proposals.ts'
@@ -94,7 +95,9 @@ function isRepeated (record: ProposalRecord, decision: Decision, identity: strin
 function heldOrReleased (app: FastifyInstance, record: ProposalRecord, decision: Decision): Pick<Transition, 'rollout'> {
   if (decision !== 'pause' && decision !== 'resume') return {}
   const { isHeld, waitedMs, ...rollout } = record.rollout!
-  if (decision === 'resume') return { rollout: { ...rollout, clusterId: app.database.clusterId! } }
+  const clusterId = app.database.clusterId!
+  // The processes of a restored cluster have never had the trial of its backup.
+  if (decision === 'resume') return { rollout: rollout.clusterId === clusterId ? rollout : { ...withoutTrial(rollout), clusterId } }
   if (record.events.length < proposalLimits.events) return { rollout: { ...rollout, isHeld: true } }
   throw new Problem('PROPOSAL_LIMIT_REACHED', { limit: `${proposalLimits.events} events in one rollout` })
 }

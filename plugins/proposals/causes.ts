@@ -27,7 +27,7 @@ const earlierErrors: Array<[RegExp, ProblemCode]> = [
 /** Returns undefined unless the rollout is paused. */
 export function pauseCauseOf ({ state, events, rollout }: ProposalRecord): PauseCause | undefined {
   if (state !== 'paused') return undefined
-  const { pauseCause, identity, reason = '' } = events.at(-1)!
+  const { pauseCause, identity, reason = '' } = events.findLast(({ type }) => type !== 'retried')!
   if (pauseCause !== undefined) return pauseCause
   if (rollout!.isHeld !== true) return earlierPauses.find(([text]) => text.test(reason))?.[1] ?? 'write-failed'
   return identity === undefined && reason.startsWith('the cluster was restored') ? 'restored' : 'manual'

@@ -1,34 +1,36 @@
-/* Decides which changes of a proposal each stage writes into which rings. */
+/* Decides which changes of a proposal each stage tries, and in which rings. */
 import { randomBytes } from 'node:crypto'
-import { parentOf } from '../../model/names.ts'
+import { groupBy } from '../../lib/group-by.ts'
+import { assertClusterVersion } from '../../model/cluster-version.ts'
+import { isWithin, parentOf } from '../../model/names.ts'
 import { Problem } from '../../model/problem.ts'
-import type { ProposalContent, ProposedChange } from '../../model/proposal-record.ts'
-import { rolloutLimits, type Rollout, type Stage, type StageRequest } from '../../model/rollout.ts'
+import { isRolling, proposalLimits, type ProposalContent, type ProposedChange } from '../../model/proposal-record.ts'
+import { isTrialStage, rolloutLimits, watchSecondsOf, type Rollout, type Stage, type StageRequest } from '../../model/rollout.ts'
 import { Slices } from '../../lib/pacing/slices.ts'
+import { percentOf } from '../../model/trial.ts'
 import type { Compare, Operation } from '../../model/types.ts'
 import type { Database } from '../../storage/database/database.ts'
+import { PendingWrite, readDifferences, sharingOf } from '../../storage/plan/pending-write.ts'
+import { readProposalContent } from '../../storage/read/proposals.ts'
 import { readValue } from '../../storage/read/values.ts'
+import type { TenantNode } from '../../storage/rows/catalog.ts'
 import { sourcesOf } from '../../storage/rows/sources.ts'
 
 /**
  * Returns the rollout for a proposal, or undefined without stages. Adds the rings to the conditions of the content.
  *
- * @throws Problem INVALID_FIELD, PROPOSAL_TOO_LARGE
+ * @throws Problem INVALID_FIELD, PROPOSAL_TOO_LARGE, CLUSTER_VERSION_TOO_LOW
  */
-export function planRollout (
+export async function planRollout (
   database: Database, content: ProposalContent, requests: StageRequest[]
-): Rollout | undefined {
+): Promise<Rollout | undefined> {
   if (requests.length === 0) return undefined
-  const puts = lastPuts(content)
-  if (puts.size === 0) throw invalid('', 'must be empty for a write that puts no key: a ring cannot test a deletion')
-  const stages = requests.map((request, at): Stage => (
-    { ...request, rings: ringsFor(database, [...puts.keys()], requests, at), state: 'pending', bakedMs: 0 }))
+  const puts = new RingPuts(database, content)
+  const stages: Stage[] = []
+  for (const at of requests.keys()) stages.push(await planStage(database, puts, requests, at))
+  const falling = stages.findIndex(({ percent }, at) => stages.slice(0, at).some((other) => other.percent! >= percent!))
+  if (falling !== -1) throw invalid(`/${falling}/ring`, 'must be above the earlier percentages, because it includes their instances')
   const rings = stages.flatMap((stage) => stage.rings)
-  if (rings.length > rolloutLimits.rings) throw new Problem('PROPOSAL_TOO_LARGE', { limit: `${rolloutLimits.rings} rings` })
-  const overrides = rings.reduce((sum, { name }) => sum + puts.get(parentOf(name))!.length, 0)
-  if (overrides > rolloutLimits.overrides) {
-    throw new Problem('PROPOSAL_TOO_LARGE', { limit: `${rolloutLimits.overrides} keys in all its rings together` })
-  }
   const changedTenants = new Set(content.changes.map(({ tenant }) => tenant))
   const changed = rings.find(({ name }) => changedTenants.has(name))
   if (changed !== undefined) throw invalid('', `cannot name the ring ${changed.name}, because the write changes it. Make that change first`)
@@ -37,34 +39,112 @@ export function planRollout (
   return { stages, unstaged, lease: randomBytes(8).toString('hex'), overrides: 0, clusterId: database.clusterId! }
 }
 
-function ringsFor ({ catalog, settings }: Database, tenants: string[], requests: StageRequest[], at: number): Stage['rings'] {
+async function planStage (database: Database, puts: RingPuts, requests: StageRequest[], at: number): Promise<Stage> {
   const { ring, check } = requests[at]!
+  const stage: Stage = { ...requests[at]!, rings: [], state: 'pending', bakedMs: 0 }
   if (requests.findIndex((other) => other.ring === ring) < at) throw invalid(`/${at}/ring`, 'is already the ring of an earlier stage')
-  if (check !== undefined && settings.healthChecks?.some(({ name }) => name === check) !== true) {
+  if (check !== undefined && database.settings.healthChecks?.some(({ name }) => name === check) !== true) {
     throw invalid(`/${at}/check`, `names no health check. An administrator can register it with: changewell checks set ${check} URL`)
   }
-  const children = tenants.flatMap((tenant) => catalog.tenantByName(tenant)?.children.get(ring) ?? [])
-  const rings = children.filter((child) => child.ring === true).map(({ id, name }) => ({ id, name }))
-  if (rings.length > 0) return rings
-  if (children.length > 0) throw invalid(`/${at}/ring`, `names the tenant ${children[0]!.name}, which was not created with --ring`)
-  throw invalid(`/${at}/ring`, `names no ring of a changed tenant. To create it, run \`changewell tenants create ${tenants[0]}/${ring} --ring\``)
+  const children = puts.childrenNamed(ring)
+  for (const child of children) {
+    if (child.ring === true && await puts.add(child)) stage.rings.push({ id: child.id, name: child.name })
+  }
+  if (stage.rings.length > 0) return stage
+  const percent = percentOf(ring)
+  if (percent !== undefined) {
+    if (percent === 0 || percent > 100) throw invalid(`/${at}/ring`, 'must be a percentage above 0% and up to 100%')
+    assertClusterVersion(database, 4)
+    return { ...stage, percent }
+  }
+  const [tenant] = puts.byTenant.keys()
+  if (tenant === undefined) throw invalid('', 'must have percentages such as 5% for a write that puts no key: a ring cannot test a deletion')
+  const plain = children.find((child) => child.ring !== true && puts.byTenant.has(parentOf(child.name)))
+  if (plain !== undefined) throw invalid(`/${at}/ring`, `names the tenant ${plain.name}, which was not created with --ring`)
+  throw invalid(`/${at}/ring`, `names no ring of a changed tenant. Use a percentage such as 5%, or run \`changewell tenants create ${tenant}/${ring} --ring\``)
+}
+
+/** Finds the puts of a write that rings can test. */
+class RingPuts {
+  /** The puts that determine the values after the write, by the name of their tenant. */
+  readonly byTenant: Map<string, ProposedChange[]>
+  readonly #database: Database
+  readonly #content: ProposalContent
+  #write: PendingWrite | undefined
+  #rings = 0
+  #overrides = 0
+
+  constructor (database: Database, content: ProposalContent) {
+    this.#database = database
+    this.#content = content
+    this.byTenant = lastPuts(content)
+  }
+
+  /** Returns the children with a name, of the tenants with a put and, since cluster version 4, of their descendants. */
+  childrenNamed (segment: string): TenantNode[] {
+    const { catalog, clusterVersion } = this.#database
+    const changed = [...this.byTenant.keys()].flatMap((name) => catalog.tenantByName(name) ?? [])
+    const ids = new Set(changed.map(({ id }) => id))
+    const tops = changed.filter(({ path }) => !path.slice(0, -1).some((id) => ids.has(id)))
+    const parents = clusterVersion < 4 ? changed : tops.flatMap((top) => catalog.unsortedTenants(top))
+    return parents.flatMap(({ children }) => children.get(segment) ?? [])
+  }
+
+  /**
+   * Counts a ring. Returns false if it gets no put.
+   *
+   * @throws Problem PROPOSAL_TOO_LARGE
+   */
+  async add (ring: TenantNode): Promise<boolean> {
+    const { length } = await this.of(ring)
+    if (length > 0 && ++this.#rings > rolloutLimits.rings) throw new Problem('PROPOSAL_TOO_LARGE', { limit: `${rolloutLimits.rings} rings` })
+    if ((this.#overrides += length) <= rolloutLimits.overrides) return length > 0
+    throw new Problem('PROPOSAL_TOO_LARGE', { limit: `${rolloutLimits.overrides} keys in all its rings together` })
+  }
+
+  /** Returns the puts of the parent of a ring, and those that the parent inherits. */
+  async of (ring: TenantNode): Promise<ProposedChange[]> {
+    const { catalog, clusterVersion } = this.#database
+    const parent = catalog.tenantById(ring.parent)!
+    const own = this.byTenant.get(parent.name) ?? []
+    const above = [...this.byTenant].filter(([tenant]) => tenant !== parent.name && isWithin(parent.name, tenant))
+    if (clusterVersion < 4 || above.length === 0) return own
+    const write = this.#write ??= new PendingWrite(this.#content.changes)
+    const differences = await readDifferences(this.#database, [write], parent, true, 2 * proposalLimits.contentBytes) ?? []
+    const inherited = new Set(differences.map(({ from, collection, key }) => placeOf({ tenant: from!, collection, key })))
+    return [...own, ...above.flatMap(([, puts]) => puts.filter((put) => inherited.has(placeOf(put))))]
+  }
 }
 
 /** @throws Problem INVALID_FIELD if the changed tenants have different default stages */
 export function defaultStagesFor ({ catalog, settings }: Database, content: ProposalContent): StageRequest[] {
   const puts = lastPuts(content)
-  const found = (settings.defaultStages ?? []).filter(({ tenant }) => puts.has(catalog.tenant(tenant)?.name ?? ''))
+  const tried = new Set(content.changes.filter(canBeTried).map(({ tenant }) => tenant))
+  const found = (settings.defaultStages ?? []).filter(({ tenant, stages }) => {
+    const node = catalog.tenant(tenant)
+    const hasRing = stages.some(({ ring }) => percentOf(ring) === undefined || node?.children.has(ring))
+    return (hasRing ? puts : tried).has(node?.name ?? '')
+  })
   const kinds = new Set(found.map(({ stages }) => (
     JSON.stringify(stages.map(({ ring, seconds, check }) => [ring, seconds, check])))))
   if (kinds.size > 1) throw invalid('', 'is required, because the changed tenants have different default stages')
   return found[0]?.stages ?? []
 }
 
-/** Returns the changes that at least one ring gets before the last write. */
+/** Returns true for a change that can alter the values of a reader. */
+function canBeTried (change: ProposedChange): boolean {
+  const { type, key } = change
+  return key !== undefined || type === 'collection-create' || type === 'collection-delete' || sharingOf(change) !== undefined
+}
+
+/** Returns the changes that at least one stage tries. */
 export function stagedChanges (content: ProposalContent, stages: readonly Stage[]): Set<ProposedChange> {
-  const puts = lastPuts(content)
-  const parents = new Set(stages.flatMap(({ rings }) => rings.map(({ name }) => parentOf(name))))
-  return new Set([...parents].flatMap((tenant) => puts.get(tenant)!))
+  if (stages.some(isTrialStage)) return new Set(content.changes.filter(canBeTried))
+  const above = new Set<string>()
+  for (const { name } of stages.flatMap(({ rings }) => rings)) {
+    for (let tenant = parentOf(name); tenant !== ''; tenant = parentOf(tenant)) above.add(tenant)
+  }
+  return new Set([...lastPuts(content)].flatMap(([tenant, puts]) => above.has(tenant) ? puts : []))
 }
 
 export interface Overrides {
@@ -82,12 +162,12 @@ export interface Overrides {
 export async function planOverrides (
   database: Database, content: ProposalContent, { rings }: Stage, lease: string
 ): Promise<Overrides> {
-  const puts = lastPuts(content)
+  const puts = new RingPuts(database, content)
   const plan: Overrides = { compare: [], then: [], pinned: [] }
   const slices = new Slices()
   for (const { id, name: tenant } of rings) {
     const created = new Set<string>()
-    for (const { collection = '', key = '', data = '', tags } of puts.get(parentOf(tenant))!) {
+    for (const { tenant: changed, collection = '', key = '', data = '', tags } of await puts.of(database.catalog.existingTenant(String(id)))) {
       if (slices.isOver) await slices.next()
       const ring = database.catalog.tenantById(id)
       if (ring === null) throw new Problem('TENANT_NOT_FOUND', { tenant })
@@ -95,7 +175,7 @@ export async function planOverrides (
       const own = ring.collections.get(collection)
       const override = own === undefined ? null : await readValue(database.cache, id, own.id, key)
       const other = database.leases.byId.get(override?.lease ?? '')?.rollout
-      if (other !== undefined) throw new Problem('ROLLOUT_CONFLICT', { id: other, tenant: parentOf(tenant), collection, key })
+      if (other !== undefined) throw new Problem('ROLLOUT_CONFLICT', { id: other, tenant: changed, collection, key })
       if (override !== null) {
         plan.pinned.push({ tenant, collection, key })
         continue
@@ -103,7 +183,7 @@ export async function planOverrides (
       if (isNew) plan.then.push({ type: 'collection-create', tenant, collection })
       created.add(collection)
       plan.compare.push({ tenant, collection, key, revision: 0 })
-      plan.then.push({ type: 'put', tenant, collection, key, data: Buffer.from(data), lease, ...tags && { tags } })
+      plan.then.push({ type: 'put', tenant, collection, key, data: Buffer.from(data), lease, ...tags && changed === parentOf(tenant) && { tags } })
     }
   }
   return plan
@@ -114,6 +194,14 @@ export async function assertNoOtherRollout (
   database: Database, content: ProposalContent, { stages, lease }: Rollout
 ): Promise<void> {
   for (const stage of stages) await planOverrides(database, content, stage, lease)
+  const keys = new Set(content.compare.map(placeOf))
+  const tenants = new Set(content.changes.map(({ tenant }) => tenant))
+  for (const other of [...database.proposals.active.values()].filter(isRolling)) {
+    const hasTrials = [...stages, ...other.rollout!.stages].some(isTrialStage)
+    if (!hasTrials || other.rollout!.lease === lease || !other.tenants.some((tenant) => tenants.has(tenant))) continue
+    const common = (await readProposalContent(database.store, other.id)).compare.find((each) => keys.has(placeOf(each)))
+    if (common !== undefined) throw new Problem('ROLLOUT_CONFLICT', { id: other.id, tenant: common.tenant, collection: common.collection, key: common.key })
+  }
 }
 
 /** Returns undefined before, between and after the stages. */
@@ -125,21 +213,18 @@ export function currentStageOf ({ stages }: Rollout): Stage | undefined {
 export function finishedRollout (database: Database, { isHeld, waitedMs, ...rollout }: Rollout): Rollout {
   const { clusterVersion, clusterId } = database
   const stages = rollout.stages.map(({ habits, ...stage }): Stage => stage.state === 'passed' ? stage : { ...stage, state: 'skipped' })
-  const watchSeconds = Math.min(rolloutLimits.watchSeconds, Math.max(...stages.map(({ seconds }) => seconds)))
+  const watchSeconds = watchSecondsOf(stages)
   return { ...rollout, stages, ...clusterVersion >= 4 && { watchSeconds, clusterId: clusterId! } }
 }
 
 /** Returns the puts that determine the values after the write, by the name of their tenant. */
 function lastPuts ({ changes }: ProposalContent): Map<string, ProposedChange[]> {
-  const last = new Map(changes.map((change) => (
-    [JSON.stringify([change.tenant, change.collection, change.key]), change])))
-  const byTenant = new Map<string, ProposedChange[]>()
-  for (const change of last.values()) {
-    if (change.type !== 'put') continue
-    if (byTenant.has(change.tenant)) byTenant.get(change.tenant)!.push(change)
-    else byTenant.set(change.tenant, [change])
-  }
-  return byTenant
+  const last = new Map(changes.map((change) => [placeOf(change), change]))
+  return groupBy([...last.values()].filter(({ type }) => type === 'put'), ({ tenant }) => tenant)
+}
+
+function placeOf ({ tenant, collection, key }: { tenant: string, collection?: string | undefined, key?: string | undefined }): string {
+  return JSON.stringify([tenant, collection, key])
 }
 
 function invalid (member: string, reason: string): Problem {

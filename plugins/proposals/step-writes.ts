@@ -50,6 +50,17 @@ export function finalWrite (record: ProposalRecord, content: ProposalContent, tr
   return { ...conditionalWrite(record, content, transition, then), ...content.skipsSchemas && { skipsSchemas: true } }
 }
 
+/** Returns the write that starts a stage with rings. */
+export function stageWrite (
+  record: ProposalRecord, content: ProposalContent, { compare, then }: Pick<WriteDraft, 'compare' | 'then'>, transition: Transition
+): WriteDraft {
+  const { id, message = `Stage ${transition.event!.ring} of rollout ${id}` } = record
+  const write = conditionalWrite(record, content, transition, then.map((operation) => ({ ...operation, message })))
+  // The values fit the schemas as they are after the last write.
+  const skipsSchemas = content.skipsSchemas ?? content.changes.some(({ type }) => type === 'collection-update')
+  return { ...write, compare: [...write.compare, ...compare], ...skipsSchemas && { skipsSchemas } }
+}
+
 /** Returns the write that ends a rollout without its changes. Any node may send it at any time. */
 export function abortWrite (record: ProposalRecord, reason: string): WriteDraft {
   return stepWrite(record, { state: 'aborted', event: { type: 'aborted', reason } })

@@ -10,6 +10,7 @@ import type { Catalog } from '../../storage/rows/catalog.ts'
 import { assertNoOtherRollout, defaultStagesFor, planRollout } from './stages.ts'
 import type { WriteRequest } from '../writes/index.ts'
 import { describeAuthor } from './author.ts'
+import { forecastFor, type ShownForecast } from './trials/forecast.ts'
 import { assertScope } from './permitted.ts'
 
 /** The fields of a request that turn its write into a proposal or a rollout. */
@@ -20,7 +21,7 @@ export interface Submission {
 }
 
 /** `id` is absent in a dry run. */
-export type Submitted = NewProposal & { id?: number }
+export type Submitted = NewProposal & { id?: number, forecast?: ShownForecast | undefined, skippedChecks?: string[] }
 
 export function isSubmission ({ propose, stages = [] }: Submission): boolean {
   return propose === true || stages.length > 0
@@ -37,7 +38,8 @@ export async function submit (
 ): Promise<Submitted> {
   const { database, raft } = app
   const role = needsApproval ? 'propose' : 'write'
-  const write: WriteRequest = { ...requested, role, isProposed: true, allowsReaders: false }
+  const allowsReaders = requested.allowsReaders === true && !needsApproval
+  const write: WriteRequest = { ...requested, role, isProposed: true, allowsReaders }
   await raft.readBarrier()
   const prepared = app.prepareWrite(request, write)
   const author = describeAuthor(app, request)
@@ -48,13 +50,14 @@ export async function submit (
   for (const tenant of new Set(then.map((operation) => operation.tenant))) access.assert('read', tenant)
   const content = await planProposalContent(database, { ...prepared, then })
   const { tenants, scope } = tenantsOf(content)
-  assertScope(access, role, scope)
+  if (!allowsReaders) assertScope(access, role, scope)
   const text = Buffer.from(JSON.stringify(content))
-  await app.tryWrite(request, { ...write, planBytes: text.length + (write.planBytes ?? 0) })
-  const rollout = planRollout(database, content, stages ?? defaultStagesFor(database, content))
-  if (rollout !== undefined && !needsApproval) {
-    await app.responses.resumeTurn(request, () => assertNoOtherRollout(database, content, rollout))
-  }
+  const skipped = await app.tryWrite(request, { ...write, planBytes: text.length + (write.planBytes ?? 0) })
+  const rollout = await app.responses.resumeTurn(request, async () => {
+    const planned = await planRollout(database, content, stages ?? defaultStagesFor(database, content))
+    if (planned !== undefined && !needsApproval) await assertNoOtherRollout(database, content, planned)
+    return planned
+  })
   if (text.length > proposalLimits.contentBytes) throw contentTooLarge()
   const { message } = then[0]!
   const proposal: NewProposal = {
@@ -68,13 +71,14 @@ export async function submit (
     plan: hash('sha256', text, 'base64url').slice(0, 16),
     ...rollout !== undefined && { rollout },
   }
-  if (dryRun) return proposal
+  const forecast = rollout && await forecastFor(request, content, rollout)
+  if (dryRun) return { ...proposal, ...skipped, forecast }
   const creation = creationWrite(prepared, { proposal, content, ...replaces && { replaces } })
   const outcome = await raft.propose(creation, { requestId: request.id, traceparent: request.traceparent ?? undefined })
   if (!outcome.ok) throw app.rejectionOf(request, { then: [] }, outcome)
   const { id } = outcome.written[0]!
   // A retry gets the proposal of its first attempt.
-  return database.proposals.byId.get(id!) ?? { ...proposal, id: id! }
+  return { ...database.proposals.byId.get(id!) ?? { ...proposal, id: id! }, forecast }
 }
 
 function assertCanSubmit ({ access, database: { clusterVersion } }: FastifyInstance, lacksIdentity: boolean): void {

@@ -61,22 +61,43 @@ function update (workspace: Workspace, command: WriteCommand, step: Update): Res
   // A later leader may know of a failure that the earlier one has missed.
   if (step.term !== undefined && step.term !== position.term) throw new Problem('NO_LEADER', { reason: 'the leader has changed' })
   if (step.access !== undefined && !isCurrent(access, step.access)) throw new Problem('ACCESS_CHANGED', { epoch: access.epoch })
+  const rollout = record.rollout && withTrialStep(workspace, command, record, step)
   const previous = position.revision
   const result = isRolling(record)
     ? executeRolloutWrite(workspace, command, record, step)
     : executeWrite(workspace, command)
   const event = step.event && stamp(workspace, step.event, previous)
   const next = { ...advanced(workspace, record, event), state: step.state }
-  if (record.rollout !== undefined) {
-    const { lease, overrides } = record.rollout
-    const hasAdded = isRolling(step) && command.then.length > 0
-    next.rollout = { ...step.rollout ?? record.rollout, overrides: hasAdded ? leases.keyCountOf(lease) : overrides }
+  if (rollout !== undefined) {
+    const { lease, overrides } = record.rollout!
+    const hasChanged = isRolling(step) && (command.then.length > 0 || isRetry(step))
+    next.rollout = { ...rollout, overrides: hasChanged ? leases.keyCountOf(lease) : overrides }
   }
   setProposal(workspace, record.id, next)
   return result
 }
 
-/** The overrides of a rollout are the keys of its lease. Each step that ends the rollout deletes them. */
+/**
+ * Returns the rollout after a step. Each change of its trial appends an event, because programs ignore a step at an
+ * unchanged revision. The event has no tenant, so only readers of the whole feed see it.
+ */
+function withTrialStep (workspace: Workspace, command: WriteCommand, record: ProposalRecord, step: Update): Rollout {
+  const { trial: wanted, ...rollout } = step.rollout ?? record.rollout!
+  const trial = isRolling(step) ? wanted : undefined
+  if (trial?.steps !== record.rollout!.trial?.steps) {
+    const event: Operation = { type: 'put', data: Buffer.from(`{"trial":${record.id}}`), message: `Trial of rollout ${record.id}` }
+    executeWrite(workspace, { ...command, compare: [], then: [event] })
+  }
+  if (trial === undefined) return rollout
+  const { revision, timestamp } = workspace.position
+  return { ...rollout, trial: trial.revision === 0 ? { ...trial, revision, startedAt: timestamp } : trial }
+}
+
+function isRetry ({ event }: Update): boolean {
+  return event?.type === 'retried'
+}
+
+/** The overrides of a rollout are the keys of its lease. Its end and its retry delete them. */
 function executeRolloutWrite (
   workspace: Workspace, command: WriteCommand, record: ProposalRecord, step: Update
 ): Result {
@@ -86,14 +107,15 @@ function executeRolloutWrite (
   const hasOperations = command.then.length > 0
   // Another write has replaced or deleted an override, so the leader is about to abort the rollout.
   if (hasOperations && leases.keyCountOf(lease) !== overrides) throw new Problem('PROPOSAL_CHANGED', { id })
-  if (isRolling(step)) {
+  if (isRolling(step) && !isRetry(step)) {
     const isFirstStage = hasOperations && !leases.byId.has(lease)
     const grant = { id: lease, ttlSeconds: 0, term: position.term, root: ownerOfProposal(record), rollout: id }
     if (isFirstStage) setLease(workspace, lease, grant)
     return executeWrite(workspace, command)
   }
   const isAbort = step.state === 'aborted'
-  const removals = [...overrideDeletions(workspace, rollout!), ...isAbort ? collectionDeletions(workspace, record) : []]
+  const isUnapplied = isAbort || isRetry(step)
+  const removals = [...overrideDeletions(workspace, rollout!), ...isUnapplied ? collectionDeletions(workspace, record) : []]
   // Version 3 stores the reason. `StoredChange.text` hides it from readers, and depends on this wording.
   const reason = workspace.clusterVersion < 4 ? step.event?.reason : undefined
   const note = isAbort ? `Abort rollout ${id}${reason === undefined ? '' : `: ${reason}`}` : message

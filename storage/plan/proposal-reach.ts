@@ -5,6 +5,7 @@ import { isSourceOf, sourcesOf } from '../rows/sources.ts'
 import type { CachedDatabase } from '../read/inheritance.ts'
 import { reachReadsMax } from '../read/reach.ts'
 import { readValue } from '../read/values.ts'
+import { sharingOf } from './pending-write.ts'
 
 export interface ProposalReach {
   /** Names of the tenants that inherit at least one change. */
@@ -73,9 +74,10 @@ interface Group {
 /** Returns the changes that affect values, for each collection of an existing tenant. */
 function groupsOf ({ catalog }: CachedDatabase, changes: ProposedChange[]): Group[] {
   const groups = new Map<string, Group>()
-  for (const { type, tenant, collection = '', key, data, before } of changes) {
+  for (const change of changes) {
+    const { tenant, collection = '', key } = change
     const top = catalog.tenantByName(tenant)
-    const switchesSharing = type === 'collection-update' && data!.startsWith('{"shared":') && data !== before
+    const switchesSharing = sharingOf(change) !== undefined
     if (top === null || (key === undefined && !switchesSharing)) continue
     const place = `${top.id} ${collection}`
     const isShared = top.collections.get(collection)?.shared === true

@@ -15,7 +15,7 @@ import { endAtAccessChange, newestOfEachKey, renderPage } from '../../feed/page.
 import type { View } from '../../auth/visibility/feed-view.ts'
 import { confirmInherit, inheritHeader } from '../inherit.ts'
 import { deletedProblem, effectiveQueryOf, filterOf, framingOf, prefersUntilEnd, sinceOf, waitSecondsOf, type FilterQuery } from './query.ts'
-import { trackConsumer } from './track-consumer.ts'
+import { admitToTrials, trackConsumer } from './track-consumer.ts'
 import { EffectiveSource, type EffectiveQuery } from '../../feed/effective-source.ts'
 import { historySource, tenantSource, type Source } from '../../feed/source.ts'
 import { sourceInTurns } from '../../feed/source-in-turns.ts'
@@ -68,6 +68,11 @@ const feedHeaders = Type.Object({
   'last-event-id': Type.Optional(Type.String({ description: 'Revision to resume after. It overrides `since`. Browsers send this header when they reconnect.', examples: ['1041'], limits: sinceLimits })),
   prefer: Type.Optional(Type.String({ description: '`wait=30` is an alternative to `block`. `until-end` ends a stream after the first progress message with `atEnd`.', examples: ['wait=30'] })),
   ...consumerHeader,
+  'changewell-trials': Type.Optional(Type.String({
+    description: 'With `Changewell-Consumer`, announces that the reader of an NDJSON stream of one tenant accepts trials: the values of a rollout before its last write. ' +
+      'The stream can then have `trial` lines. See docs/internals/trial-protocol.md.',
+    examples: ['id=9f2c41d07be35a68c1d4e7f0a3b69c52&name=checkout&instance=web-1'],
+  })),
 })
 
 const feedResponseHeaders = {
@@ -235,6 +240,8 @@ async function readRoutes (instance: FastifyInstance): Promise<void> {
   async function serve (request: FastifyRequest, reply: FastifyReply, feedRequest: FeedRequest): Promise<FastifyReply> {
     const { view, rightsHash, query } = feedRequest
     const source = sourceInTurns(feedRequest.source, request)
+    assertAccess(view)
+    const trial = 'changewell-trials' in request.headers ? await admitToTrials(request, reply) : undefined
     // Permissions may have changed while the request waited for a revision.
     assertAccess(view)
     const vary = reply.getHeader('vary')
@@ -264,7 +271,7 @@ async function readRoutes (instance: FastifyInstance): Promise<void> {
     reply.raw.writeHead(200, reply.getHeaders() as Record<string, string>)
     reply.raw.flushHeaders()
     const hold = (bytes: number): () => void => app.responses.hold(owner, bytes)
-    const stream = { response: reply.raw, source, view, framing, since, isFinite, hold }
+    const stream = { response: reply.raw, source, view, framing, since, isFinite, hold, trial }
     if (request.method === 'HEAD') reply.raw.end()
     else feed.openStream(owner, stream, trackConsumer(request, isFinite))
     return reply
@@ -333,4 +340,4 @@ function firstOf (header: string | string[] | undefined): string | undefined {
   return Array.isArray(header) ? header[0] : header
 }
 
-export default fp(readRoutes, { name: 'api/read-changes', fastify: '5.x', encapsulate: true, dependencies: ['storage', 'raft', 'feed', 'auth', 'metrics', 'fairness', 'consumers'] })
+export default fp(readRoutes, { name: 'api/read-changes', fastify: '5.x', encapsulate: true, dependencies: ['storage', 'raft', 'feed', 'auth', 'metrics', 'fairness', 'consumers', 'trials'] })

@@ -33,7 +33,7 @@ export function newestRevisionIn ({ revision, rejected }: ReportBody): number {
  * @throws Problem INVALID_FIELD, TOO_MANY_READERS
  */
 export function acceptReport (app: FastifyInstance, request: ReportRequest, tenant: TenantNode): number {
-  const { name, instance = '', revision, collections, inherit = false, rejected, stopped, failed } = request.body
+  const { name, instance = '', revision, collections, inherit = false, trial, rejected, stopped, failed } = request.body
   if (failed === true && rejected === undefined) throw new Problem('INVALID_FIELD', { field: '/rejected', reason: 'is required with `failed`' })
   const { reports, recorder } = app.consumers
   const { identity, authored } = app.access.of(request)
@@ -42,6 +42,7 @@ export function acceptReport (app: FastifyInstance, request: ReportRequest, tena
   const intervalSeconds = request.body.intervalSeconds ?? reports.intervalSeconds
   const report: Report = { name, instance, revision, inherit, intervalSeconds, tenants: tenant.path }
   if (collections !== undefined) report.collections = collections
+  if (trial !== undefined) report.trial = trial
   if (rejected !== undefined) report.rejected = rejected
   if (identity !== null) report.identity = identity
   if (tokenId) report.tokenId = tokenId

@@ -13,6 +13,7 @@ import { checksOf } from '../../proposals/checks.ts'
 import { detailOf } from '../../proposals/problem-detail.ts'
 import { Permitted } from '../../proposals/permitted.ts'
 import { finalWrite } from '../../proposals/step-writes.ts'
+import { forecastFor } from '../../proposals/trials/forecast.ts'
 import { list } from '../consumers/index.ts'
 import { forecast, gaps, idParams } from './schemas.ts'
 
@@ -71,6 +72,7 @@ export function effectsRoute (instance: FastifyInstance): void {
     const reach = await readProposalReach(database, content)
     const checks = await runChecks(request, record, content)
     const found = await app.consumers.list(request.owner, { tenant: 0, includes: (id) => reach.collections.has(id) })
+    const planned = record.state === 'open' && record.rollout && await forecastFor(request, content, record.rollout)
     const access = app.access.of(request)
     // A tenant may have been renamed in the meantime.
     const consumers = found.consumers.filter((consumer) => access.can('read', consumer.tenant) && isReached(consumer, reach))
@@ -84,6 +86,7 @@ export function effectsRoute (instance: FastifyInstance): void {
       consumers: consumers.slice(0, listedMax),
       consumersCount: consumers.length,
       gaps: gapsOf(found),
+      ...planned && { forecast: planned },
     }
   })
 

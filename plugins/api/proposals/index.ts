@@ -1,7 +1,6 @@
 import type { FastifyInstance, FastifyRequest } from 'fastify'
 import fp from 'fastify-plugin'
 import type { TypeBoxTypeProvider } from '@fastify/type-provider-typebox'
-import { gapsOf } from '../../../model/consumer.ts'
 import { validateMessage } from '../../../model/names.ts'
 import { Problem } from '../../../model/problem.ts'
 import type { ProposalRecord } from '../../../model/proposal-record.ts'
@@ -13,10 +12,10 @@ import { sendJson } from '../../http/send-json.ts'
 import { decide, findProposal, type Decision } from '../../proposals/act.ts'
 import { authorRefusal } from '../../proposals/author.ts'
 import { renew } from '../../proposals/renew.ts'
-import { scopeOf } from '../../consumers/inquiries.ts'
 import { jsonBytesWith } from '../../../model/json/raw-json.ts'
 import { effectsRoute } from './effects.ts'
 import { listRoutes } from './lists.ts'
+import { renderProgress } from './progress.ts'
 import { acceptSubmission, renderChanges, renderEvent, renderProposal } from './render.ts'
 import { idParams, proposal, proposalDetails, reason, rolloutDetails, stageRequests, submitted } from './schemas.ts'
 
@@ -35,7 +34,7 @@ const decisions: Record<Decision, { of: 'Proposal' | 'Rollout', summary: string,
     description: 'Stops the time of the stage until a person resumes the rollout. A failure still aborts it. Requires the role `write`, `propose` or `approve`.',
   },
   resume: { of: 'Rollout', summary: 'Resume a rollout', description: 'Ends a pause that needs a person. Requires the role `write`, `propose` or `approve`.' },
-  abort: { of: 'Rollout', summary: 'Abort a rollout', description: 'Deletes all overrides in one atomic write. Requires the role `write`, `propose` or `approve`.' },
+  abort: { of: 'Rollout', summary: 'Abort a rollout', description: 'Takes the values back from all rings and picked processes in one atomic write. Requires the role `write`, `propose` or `approve`.' },
   finish: {
     of: 'Rollout',
     summary: 'Finish a rollout',
@@ -82,7 +81,7 @@ async function proposalRoutes (instance: FastifyInstance): Promise<void> {
     schema: {
       operationId: 'getRollout',
       summary: 'Get a rollout',
-      description: `Returns a rollout, or a proposal with stages, with its events and the consumers of its rings. ${notFound}`,
+      description: `Returns a rollout, or a proposal with stages, with its events and the instances that it reaches. ${notFound}`,
       tags,
       params: idParams,
       response: { 200: rolloutDetails, ...problems },
@@ -90,17 +89,8 @@ async function proposalRoutes (instance: FastifyInstance): Promise<void> {
   }, async (request) => {
     const record = await findRollout(request, request.params.id)
     const shown = renderProposal(request, record)
-    const rings = record.rollout!.stages.flatMap((stage) => stage.rings)
-    const list = await app.consumers.list(request.owner, scopeOf(database.catalog, rings.map(({ id }) => id)))
-    const stages = shown.stages!.map((stage) => {
-      const consumers = { current: 0, late: 0, rejected: 0, failed: 0, silent: 0 }
-      // The names exclude a ring that has got a hidden name since.
-      const isInRing = (tenant: string): boolean => stage.tenants.some((ring) => `${tenant}/`.startsWith(`${ring}/`))
-      for (const { tenant, state } of list.consumers) if (isInRing(tenant)) consumers[state]++
-      return { ...stage, consumers }
-    })
     const events = record.events.map((event) => renderEvent(request, record, event))
-    return { ...shown, stages, gaps: gapsOf(list), events }
+    return { ...shown, ...await renderProgress(request, record, shown.stages!), events }
   })
 
   for (const [decision, { of, summary, description }] of Object.entries(decisions) as Array<[Decision, typeof decisions['approve']]>) {
@@ -158,5 +148,5 @@ export default fp(proposalRoutes, {
   name: 'api/proposals',
   fastify: '5.x',
   encapsulate: true,
-  dependencies: ['storage', 'raft', 'auth', 'consumers', 'fairness', 'schemas', 'webhooks', 'writes', 'trace', 'problems'],
+  dependencies: ['storage', 'raft', 'auth', 'consumers', 'trials', 'fairness', 'schemas', 'webhooks', 'writes', 'trace', 'problems'],
 })

@@ -2,7 +2,7 @@ import type { FastifyReply, FastifyRequest } from 'fastify'
 import type { Static } from 'typebox'
 import { jsonWith } from '../../../model/json/raw-json.ts'
 import {
-  approvalOf, isWatched, writeOf, type NewProposal, type ProposalContent, type ProposalEvent, type ProposalRecord,
+  approvalOf, isWatched, writeOf, type ProposalContent, type ProposalEvent, type ProposalRecord,
 } from '../../../model/proposal-record.ts'
 import type { Stage } from '../../../model/rollout.ts'
 import { Slices } from '../../../lib/pacing/slices.ts'
@@ -52,16 +52,24 @@ export function renderProposal (request: FastifyRequest, record: ProposalRecord)
   })
 }
 
-export function renderStaging ({ rollout }: NewProposal, unstoredMs = 0): Pick<Shown, 'stages' | 'unstaged'> {
+export function renderStaging (
+  { rollout, forecast }: Submitted, unstoredMs = 0
+): Pick<Static<typeof submitted>, 'stages' | 'unstaged' | 'forecast'> {
   if (rollout === undefined) return {}
   const stages = rollout.stages.map((stage) => {
-    const { ring, seconds, check, state, rings } = stage
+    const { ring, seconds, check, percent, state, rings } = stage
     const tenants = rings.map(({ name }) => name)
     return {
-      ring, seconds, ...check !== undefined && { check }, tenants, state, secondsLeft: secondsLeftOf(stage, unstoredMs),
+      ring,
+      seconds,
+      ...check !== undefined && { check },
+      ...percent !== undefined && { percent },
+      tenants,
+      state,
+      secondsLeft: secondsLeftOf(stage, unstoredMs),
     }
   })
-  return { stages, unstaged: rollout.unstaged }
+  return { stages, unstaged: rollout.unstaged, ...forecast && { forecast } }
 }
 
 function secondsLeftOf ({ state, seconds, bakedMs }: Stage, unstoredMs: number): number {

@@ -7,6 +7,7 @@ import { Type } from '../../../lib/schema-type.ts'
 import { messageLimits, type Limits } from '../../http/limits.ts'
 import { attribution, changeType, data } from '../../http/route-schemas.ts'
 import { proposalActions } from '../../proposals/permitted.ts'
+import { programsListedMax } from '../../proposals/trials/forecast.ts'
 
 const time = (description: string) => Type.String({ format: 'date-time', description })
 const integer = (description: string) => Type.Integer({ minimum: 0, description })
@@ -62,7 +63,6 @@ const staging = {
 
 export const gaps = Type.Array(Type.String(), { description: 'One sentence for each reason why consumers can be missing.' })
 
-export const programsListedMax = 500
 export const instancesListedMax = 2000
 
 const program = {

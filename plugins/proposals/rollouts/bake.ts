@@ -1,15 +1,14 @@
-import type { HealthCheck, Stage } from '../../../model/rollout.ts'
+import type { HealthCheck, HealthTarget, Stage } from '../../../model/rollout.ts'
 import type { LeaderContext } from '../keeper.ts'
 import type { Health } from './health-check.ts'
 import { seenMsMax } from './patience.ts'
 
 export interface BakeContext extends Pick<LeaderContext, 'database' | 'now'> {
-  /** @param ring the full name of a ring */
-  checkHealth: (check: HealthCheck, ring: string) => Promise<Health>
+  checkHealth: (check: HealthCheck, target: HealthTarget) => Promise<Health>
 }
 
 /** The interval between two looks at a healthy stage. A rejection does not wait for it: see `RolloutAlarms`. */
-const lookMs = 5000
+export const lookMs = 5000
 
 /** The interval while the stage waits for the last reports. */
 const lastLookMs = 500
@@ -104,13 +103,13 @@ export class Bake {
   }
 
   /** Starts a call of the health check in the background, so that a slow one delays no other rollout. */
-  checkHealth (): void {
+  checkHealth (targetsFor: (check: HealthCheck) => Promise<HealthTarget[]>): void {
     const now = this.#context.now()
     const dueAt = this.#checkedAt + (this.health?.result === 'failed' ? lookMs : healthMs)
     if (this.#stage.check === undefined || this.#isChecking || now < dueAt || this.failure !== null) return
     this.#isChecking = true
     this.#checkedAt = now
-    void this.#callCheck().then((health) => {
+    void this.#callCheck(targetsFor).then((health) => {
       const isNews = health.result !== this.health?.result
       this.#isChecking = false
       this.health = health
@@ -120,15 +119,17 @@ export class Bake {
     })
   }
 
-  async #callCheck (): Promise<Health> {
+  async #callCheck (targetsFor: (check: HealthCheck) => Promise<HealthTarget[]>): Promise<Health> {
     const { database, checkHealth } = this.#context
-    const { check: name, rings } = this.#stage
+    const { check: name } = this.#stage
     const check = database.settings.healthChecks?.find((each) => each.name === name)
     if (check === undefined) return { result: 'unknown', reason: `the health check ${name} no longer exists` }
+    const targets = await targetsFor(check).catch(() => [])
+    if (targets.length === 0) return { result: 'unknown', reason: `the health check ${name} has no running instance to ask about` }
     let worst: Health = { result: 'good' }
-    for (const ring of rings) {
-      const health = await checkHealth(check, ring.name)
-      if (health.result === 'failed') return { ...health, reason: `the health check ${name} failed for ${ring.name}: ${health.reason}` }
+    for (const target of targets) {
+      const health = await checkHealth(check, target)
+      if (health.result === 'failed') return { ...health, reason: `the health check ${name} failed for ${target.tenant}: ${health.reason}` }
       if (health.result === 'unknown') worst = { ...health, reason: `the health check ${name} has no result: ${health.reason}` }
     }
     return worst

@@ -29,6 +29,11 @@ export class RolloutDriver {
     this.#context = context
   }
 
+  /** Resolves after a look at a rollout that starts from now on. Never resolves if this node loses its leadership. */
+  nextLook (id: number): Promise<void> {
+    return this.#term?.runs.get(id)?.nextLook() ?? Promise.resolve()
+  }
+
   /**
    * Call this at short intervals on every node. Calls can overlap.
    *

@@ -116,7 +116,7 @@ function patternOf (names: string[]): string {
   return `(?:${names.map((name) => name.replace(/[\\.+*?()|[\]{}^$]/g, '\\$&')).join('|')})`
 }
 
-/** The result is valid between both kinds of quotes. Prometheus refuses a literal U+FFFD, which replaces a lone surrogate. */
+/** The result fits both kinds of quotes. Prometheus refuses a literal U+FFFD, which replaces a lone surrogate. */
 function escapeString (text: string): string {
   return text.toWellFormed().replace(/["'\\\p{Cc}\ufffd]/gu, (character) => (
     character === '\\' ? '\\\\' : `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`))

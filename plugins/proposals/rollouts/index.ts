@@ -1,6 +1,9 @@
+import { setTimeout as sleep } from 'node:timers/promises'
 import type { FastifyInstance } from 'fastify'
 import fp from 'fastify-plugin'
 import { Problem } from '../../../model/problem.ts'
+import { refusedParts } from '../../../model/trial.ts'
+import { ownerOfProposal } from '../../../storage/rows/proposals.ts'
 import { redactParams } from '../../auth/visibility/redaction.ts'
 import { authorRefusal } from '../author.ts'
 import { leaderContextOf, runInBackground } from '../background.ts'
@@ -11,25 +14,37 @@ import { callHealthCheck } from './health-check.ts'
 
 /** Takes rollouts through their stages. See docs/internals/proposals.md. */
 async function rollouts (app: FastifyInstance): Promise<void> {
-  const { consumers } = app
+  const { consumers, database, raft, trials } = app
   const closing = new AbortController()
   app.addHook('onClose', async () => closing.abort())
   const context = leaderContextOf(app)
-  runInBackground(app, new RolloutDriver({
+  const driver = new RolloutDriver({
     ...context,
     listConsumers: consumers.list,
     judge: consumers.judge,
-    checkHealth: (check, ring) => callHealthCheck(check, ring, closing.signal),
+    viewTrial: (record) => trials.view(ownerOfProposal(record), record),
+    checkHealth: (check, target) => callHealthCheck(check, target, closing.signal),
     authorRefusal: (record) => authorRefusal(app.access, record),
     describe ({ code, params }, { tenants }) {
       // A caller with roles on only these tenants can see the text.
       const caller = { can: (_: unknown, name: string) => tenants.some((tenant) => `${name}/`.startsWith(`${tenant}/`)) }
       return detailOf(app, new Problem(code, redactParams(caller, code, params)))
     },
-  }))
+  })
+  runInBackground(app, driver)
+  raft.leaderQueries.handle('rollout-look', async (query) => {
+    const { rollouts, waitMs } = query as { rollouts: number[], waitMs: number }
+    await Promise.race([Promise.all(rollouts.map((id) => driver.nextLook(id))), sleep(waitMs, undefined, { ref: false })])
+    return database.revision
+  })
   const alarms = new RolloutAlarms({ ...context, judge: consumers.judge })
-  consumers.onRejection = ({ tenants }) => alarms.add(tenants)
+  consumers.onRejection = (report) => {
+    const refused = refusedParts(report)
+    if (refused.length === 0) return alarms.add(report.tenants)
+    const picked = trials.delivery.rolloutsOf(consumers.recorder.pickOf(report) ?? '')
+    if (refused.length === 1 && picked.includes(parseInt(refused[0]!))) alarms.addRefusal(refused[0]!, report)
+  }
   runInBackground(app, alarms)
 }
 
-export default fp(rollouts, { name: 'rollouts', fastify: '5.x', dependencies: ['storage', 'raft', 'proposals', 'auth', 'consumers', 'problems'] })
+export default fp(rollouts, { name: 'rollouts', fastify: '5.x', dependencies: ['storage', 'raft', 'proposals', 'auth', 'consumers', 'trials', 'problems'] })

@@ -3,16 +3,21 @@ import { count } from '../../../lib/amounts.ts'
 import { consumerName } from '../../../model/consumer.ts'
 import { isWithin } from '../../../model/names.ts'
 import type { ProposalEvent, ProposalRecord } from '../../../model/proposal-record.ts'
-import type { Stage } from '../../../model/rollout.ts'
+import { hasStarted, isTrialStage, type Stage } from '../../../model/rollout.ts'
 import type { Verdict } from '../../../model/verdict/types.ts'
 import type { Catalog } from '../../../storage/rows/catalog.ts'
 import { scopeOf, type VerdictQuery } from '../../consumers/inquiries.ts'
 
 export type Judge = (owner: string, query: VerdictQuery) => Promise<Verdict>
 
+/** Returns the stages whose overrides exist. */
+export function ringStagesOf ({ rollout }: ProposalRecord): Stage[] {
+  return rollout!.stages.filter((stage) => hasStarted(stage) && !isTrialStage(stage))
+}
+
 export function stageQuery (catalog: Catalog, { events }: ProposalRecord, stage: Stage): VerdictQuery {
   const { ring, rings, habits } = stage
-  const started = events.find((event) => event.type === 'stage-started' && event.ring === ring)!
+  const started = events.findLast((event) => event.type === 'stage-started' && event.ring === ring)!
   return { ...queryFor(catalog, rings.map(({ id }) => id), started), habits, isLeased: true, consumersMin: 1 }
 }
 
@@ -28,7 +33,9 @@ export function endsStage ({ result, cause }: Verdict): boolean {
 }
 
 /** Describes the first consumer behind a verdict. */
-export function reasonOf ({ suspects, summary }: Verdict, { tenants }: ProposalRecord): string {
+export function reasonOf (
+  { suspects, summary }: Pick<Verdict, 'suspects' | 'summary'>, { tenants }: ProposalRecord
+): string {
   const [first] = suspects.instances
   if (first === undefined) return summary
   // The readers of a rollout have rights for the names at its start.

@@ -1,27 +1,29 @@
-import { gapsOf, type ConsumerList } from '../../../model/consumer.ts'
 import { Problem, type ProblemCode } from '../../../model/problem.ts'
 import { proposalLimits, type NewEvent, type ProposalContent, type ProposalRecord } from '../../../model/proposal-record.ts'
-import { hasStarted, rolloutLimits, type PauseCause, type Rollout, type Stage } from '../../../model/rollout.ts'
+import { isTrialStage, rolloutLimits, withoutTrial, type Rollout, type Stage } from '../../../model/rollout.ts'
 import type { WriteDraft } from '../../../model/types.ts'
 import type { Verdict } from '../../../model/verdict/types.ts'
 import { findProposalConflict } from '../../../storage/plan/proposal-conflict.ts'
 import { readProposalContent } from '../../../storage/read/proposals.ts'
 import { ownerOfProposal } from '../../../storage/rows/proposals.ts'
-import { scopeOf, type ConsumerQuery } from '../../consumers/inquiries.ts'
 import { errorCodeOf, pauseCauseOf } from '../causes.ts'
 import type { LeaderContext } from '../keeper.ts'
 import {
-  abortWrite, assertApplied, conditionalWrite, conflictCodes, finalWrite, stepWrite, type Transition,
+  abortWrite, assertApplied, conflictCodes, finalWrite, stageWrite, stepWrite, type Transition,
 } from '../step-writes.ts'
-import { Bake, progressStoreMs, type BakeContext } from './bake.ts'
-import { coverageOf } from './coverage.ts'
-import { currentStageOf, finishedRollout, planOverrides, type Overrides } from '../stages.ts'
+import { currentStageOf, finishedRollout } from '../stages.ts'
+import type { Setback, TrialView } from '../trials/trial-view.ts'
+import { holdSecondsOf } from '../trials/waves.ts'
+import { Bake, lookMs, progressStoreMs, type BakeContext } from './bake.ts'
+import { healthTargetsFor } from './health-targets.ts'
+import { incomplete, nextStep, pauseFor, waveOf, type Advance, type NextStepContext, type Pause } from './next-step.ts'
+import { canBlameOther, waitsForOther } from './overlap.ts'
 import { Patience } from './patience.ts'
-import { endsStage, reasonOf, stageQuery, type Judge } from './queries.ts'
+import { endsStage, reasonOf, ringStagesOf, stageQuery, type Judge } from './queries.ts'
 
-export interface RolloutContext extends LeaderContext, BakeContext {
-  listConsumers: (owner: string, query: ConsumerQuery) => Promise<ConsumerList>
+export interface RolloutContext extends LeaderContext, BakeContext, NextStepContext {
   judge: Judge
+  viewTrial: (record: ProposalRecord) => Promise<TrialView>
   authorRefusal: (record: ProposalRecord) => string | null
   /** Returns the text of a problem for the record of a rollout. */
   describe: (problem: Problem, record: ProposalRecord) => string
@@ -41,11 +43,10 @@ const finalCodes: readonly ProblemCode[] = [
 /** After these errors, the next look shows what has happened. */
 export const uncertainCodes: readonly ProblemCode[] = ['PROPOSAL_CHANGED', 'NO_LEADER', 'DRAINING', 'WRITE_EXPIRED', 'OUTCOME_UNKNOWN']
 
-type Judged = Verdict & { stage: Stage }
+/** The verdict on a trial has a stage only while a stage with a percentage runs. */
+type Judged = Verdict & { stage: Stage | undefined, isTrial?: true }
 
-type Pause = NewEvent & { type: 'paused', pauseCause: PauseCause }
-
-/** One rollout under the leader of one term. Each look at its consumers leads to at most one step. */
+/** One rollout under the leader of one term. Each look at its consumers can lead to a step. */
 export class RolloutRun {
   readonly #context: RolloutContext
   readonly #term: number
@@ -56,16 +57,30 @@ export class RolloutRun {
   #patience: Patience
   /** Since when the rollout waits for reports. */
   #waitsSince: number | null = null
+  /** The time for which the last wave must be healthy, and since when it is. */
+  #holdMs: number
+  #healthySince: number | null = null
+  /** See `nextLook`. */
+  readonly #waiters: Array<() => void> = []
 
   constructor (context: RolloutContext, term: number, record: ProposalRecord) {
     this.#context = context
     this.#term = term
     this.#record = record
     this.#patience = new Patience(record.rollout!.waitedMs)
+    // The record does not say for how long an earlier leader has watched the last wave.
+    const { trial, stages } = record.rollout!
+    const goal = currentStageOf(record.rollout!)?.percent ?? 'rest'
+    this.#holdMs = trial === undefined ? 0 : 1000 * holdSecondsOf(stages, goal, { isFirst: true })
   }
 
   isDue (record: ProposalRecord): boolean {
-    return record.version !== this.#record.version || this.#context.now() >= this.#lookAt
+    return record.version !== this.#record.version || this.#context.now() >= this.#lookAt || this.#waiters.length > 0
+  }
+
+  /** Asks for a look, and resolves when it has filled the places of the trial. */
+  nextLook (): Promise<void> {
+    return new Promise((resolve) => this.#waiters.push(resolve))
   }
 
   /** @throws the error of a read or a write. A later call tries again. */
@@ -73,36 +88,47 @@ export class RolloutRun {
     const lookedAt = this.#context.now()
     // A person may have paused and resumed the rollout since the last look.
     if (record.version !== this.#record.version) {
-      this.#bake?.interrupt()
+      this.#interrupt()
       this.#patience = new Patience(record.rollout!.waitedMs)
     }
     this.#record = record
     this.#lookAgainIn(pausedLookMs)
+    const { database, time } = this.#context
+    const isRestored = this.#rollout.clusterId !== database.clusterId
+    const view = await this.#viewTrial(isRestored)
     const stage = currentStageOf(this.#rollout)
     const bake = stage?.state === 'baking' ? this.#bakeOf(stage) : null
-    bake?.checkHealth()
-    const verdicts = await this.#judgeStages(bake, lookedAt)
+    bake?.checkHealth((check) => healthTargetsFor(this.#context, record, stage!, view, check))
+    const verdicts = await this.#judgeStages(view, bake, lookedAt)
+    const setback = this.#setbackOf(verdicts, view)
+    if (setback !== null) return await this.#retry(setback)
     const failure = this.#failureOf(verdicts, bake)
-    if (failure !== null) return await this.#send(abortWrite(record, failure))
-    const current = verdicts.find((verdict) => verdict.stage === stage)
+    if (failure !== null) return await this.#send(abortWrite(this.#record, failure))
+    const current = stage && verdicts.find((verdict) => verdict.stage === stage)
     const delay = verdicts.find(({ cause }) => cause !== undefined && cause !== 'baking')
     const obstacle = this.#obstacleOf(delay, bake)
     const isHealthy = obstacle === null && delay === undefined && bake?.awaitsHealth !== true
-    if (!isHealthy || this.#rollout.isHeld === true) bake?.interrupt()
+    if (!isHealthy || this.#rollout.isHeld === true) this.#interrupt()
     if (this.#rollout.isHeld === true) return await this.#hold(bake)
-    if (this.#rollout.clusterId !== this.#context.database.clusterId) return await this.#holdAfterRestore()
+    if (isRestored) return await this.#holdAfterRestore()
+    if (waitsForOther(database.proposals, this.#record, time())) {
+      this.#patience.interrupt()
+      return await this.#pause(pauseFor('other-rollout', 'after an unclear failure, the rollouts for these tenants run one after the other'))
+    }
     const isBaking = isHealthy && bake !== null && bake.bakedMs < stage!.seconds * 1000
     if (isBaking) this.#patience = new Patience()
     else this.#patience.count(lookedAt, verdicts.some(({ isReturning }) => isReturning))
-    if (this.#patience.waitedMs > this.#deadlineMs(stage)) return await this.#giveUp(obstacle, current)
+    if (this.#patience.waitedMs > this.#deadlineMs(stage)) return await this.#giveUp(obstacle, current ?? delay)
     if (obstacle !== null) return await this.#pause(obstacle)
     if (delay !== undefined) return this.#awaitReports()
     if (!isHealthy) return
-    if (current === undefined) return await this.#advance()
+    if (current === undefined) return this.#isWaveHeld(lookedAt) ? undefined : await this.#advance(view)
     if (record.state === 'paused') return await this.#step({ type: 'resumed' })
     if (bake !== null) return await this.#continueBaking(bake, current, lookedAt)
-    const confirmed = this.#withStage(stage!, { state: 'baking', ...current.habits.length > 0 && { habits: current.habits } })
-    await this.#step({ type: 'stage-confirmed', ring: stage!.ring }, confirmed)
+    const wave = current.isTrial && waveOf(this.#rollout, view!, stage!.percent!)
+    if (wave) return this.#isWaveHeld(lookedAt) ? undefined : await this.#sendAdvance(wave)
+    const habits = !current.isTrial && current.habits.length > 0 && { habits: current.habits }
+    await this.#step({ type: 'stage-confirmed', ring: stage!.ring }, this.#withStage(stage!, { state: 'baking', ...habits }))
   }
 
   get #rollout (): Rollout {
@@ -114,19 +140,70 @@ export class RolloutRun {
     return this.#bake
   }
 
-  /** The earlier rings still have the values, so their consumers still count. */
-  async #judgeStages (bake: Bake | null, lookedAt: number): Promise<Judged[]> {
+  /** Returns null without a trial. New processes take its empty places first. */
+  async #viewTrial (isRestored: boolean): Promise<TrialView | null> {
+    const waiters = this.#waiters.splice(0)
+    try {
+      if (this.#rollout.trial === undefined || isRestored) return null
+      const view = await this.#context.viewTrial(this.#record)
+      const trial = view.fillPlaces()
+      const { state } = this.#record
+      if (trial !== null) await this.#send(stepWrite(this.#record, { state, rollout: { ...this.#rollout, trial }, term: this.#term }))
+      return view
+    } finally {
+      for (const resolve of waiters) resolve()
+    }
+  }
+
+  /** The consumers of earlier stages still have the values, so they still count. */
+  async #judgeStages (view: TrialView | null, bake: Bake | null, lookedAt: number): Promise<Judged[]> {
     const { database, judge } = this.#context
+    const timeOf = (stage: Stage | undefined) => stage !== undefined && bake?.ring === stage.ring
+      ? { bakeMs: stage.seconds * 1000, watchedMs: bake.watchedMs(lookedAt) }
+      : { bakeMs: 0, watchedMs: 0 }
     const verdicts: Judged[] = []
-    for (const stage of this.#rollout.stages.filter(hasStarted)) {
-      const time = bake?.ring === stage.ring && { bakeMs: stage.seconds * 1000, watchedMs: bake.watchedMs(lookedAt) }
-      const query = { ...stageQuery(database.catalog, this.#record, stage), ...time }
+    for (const stage of ringStagesOf(this.#record)) {
+      const query = { ...stageQuery(database.catalog, this.#record, stage), ...timeOf(stage) }
       const verdict = await judge(ownerOfProposal(this.#record), query)
       // The consumers of a ring may leave after its stage.
       const isEmptied = ['ended', 'too-few', 'vanished'].includes(verdict.cause ?? '')
       if (stage.state !== 'passed' || !isEmptied) verdicts.push({ ...verdict, stage })
     }
-    return verdicts
+    if (view === null) return verdicts
+    const current = currentStageOf(this.#rollout)
+    const stage = current !== undefined && isTrialStage(current) ? current : undefined
+    return [...verdicts, { ...view.judge(timeOf(stage)), stage, isTrial: true }]
+  }
+
+  /** Returns null unless the values should be withdrawn although they may be good. */
+  #setbackOf (verdicts: Judged[], view: TrialView | null): Setback | null {
+    const bad = verdicts.find(endsStage)
+    if (bad === undefined || bad.isTrial) return view?.setbackOf(verdicts.at(-1)!) ?? null
+    const isUnclear = bad.cause !== 'rejected' && bad.cause !== 'failed' && canBlameOther(this.#context.database, this.#record, bad.stage!)
+    return isUnclear ? { verdict: bad, explanation: 'another rollout can be the cause', isAlone: true } : null
+  }
+
+  /** Withdraws the values from all consumers, and starts again. There is no third attempt. */
+  async #retry ({ verdict, explanation, ...retry }: Setback): Promise<void> {
+    const reason = `${reasonOf(verdict, this.#record)}; ${explanation}`
+    if (this.#rollout.retry !== undefined) return await this.#send(abortWrite(this.#record, `in the second attempt, ${reason}`))
+    const stages = this.#rollout.stages.map(({ habits, ...stage }): Stage => ({ ...stage, state: 'pending', bakedMs: 0 }))
+    const rollout = { ...withoutTrial(this.#rollout), stages, retry }
+    await this.#step({ type: 'retried', reason }, rollout)
+    this.#bake = null
+    this.#holdMs = 0
+  }
+
+  #interrupt (): void {
+    this.#bake?.interrupt()
+    this.#healthySince = null
+  }
+
+  /** Call this for each healthy look between two waves. */
+  #isWaveHeld (lookedAt: number): boolean {
+    const leftMs = (this.#healthySince ??= lookedAt) + this.#holdMs - lookedAt
+    if (leftMs > 0) this.#lookAgainIn(Math.min(leftMs, lookMs))
+    return leftMs > 0
   }
 
   #failureOf (verdicts: Judged[], bake: Bake | null): string | null {
@@ -143,7 +220,9 @@ export class RolloutRun {
    */
   #obstacleOf (delay: Judged | undefined, bake: Bake | null): Pause | null {
     if (delay?.cause === 'incomplete') return incomplete(delay.gaps.length > 0 ? delay.gaps : [reasonOf(delay, this.#record)])
-    if (delay?.expected === 0 && delay.ignored.count === 0) return pauseFor('empty-ring', `the ring ${delay.stage.ring} no longer has a consumer`)
+    if (delay?.expected === 0 && delay.ignored.count === 0 && !delay.isTrial) {
+      return pauseFor('empty-ring', `the ring ${delay.stage!.ring} no longer has a consumer`)
+    }
     if (bake?.health?.result === 'unknown') return pauseFor('health-unknown', bake.health.reason)
     if (delay === undefined) {
       this.#waitsSince = null
@@ -185,6 +264,7 @@ export class RolloutRun {
     this.#lookAgainIn(bake.nextLookMs)
     if (!bake.isOver || verdict.result !== 'good') return await this.#storeProgress(bake, progressStoreMs)
     await this.#step({ type: 'stage-passed', ring: bake.ring }, this.#withStage(bake, { state: 'passed' }))
+    this.#holdMs = 0
   }
 
   /** A new leader continues with the stored times. */
@@ -196,18 +276,33 @@ export class RolloutRun {
     await this.#send(stepWrite(this.#record, { state: this.#record.state, rollout, term: this.#term }))
   }
 
-  /** Starts the next stage that has a consumer, or makes the last write. */
-  async #advance (): Promise<void> {
-    const { database } = this.#context
+  /** Starts the next stage or wave, or makes the last write. */
+  async #advance (known: TrialView | null): Promise<void> {
+    const { database, viewTrial } = this.#context
     const content = await readProposalContent(database.store, this.#record.id)
+    const view = known ?? (database.clusterVersion < 4 ? null : await viewTrial(this.#record))
     try {
-      const write = await this.#nextWrite(content)
-      if ('pauseCause' in write) return await this.#pause(write)
-      await this.#send(write)
+      const next = await nextStep(this.#context, this.#record, content, view)
+      if (next !== null) return await ('pauseCause' in next ? this.#pause(next) : this.#sendAdvance(next, content))
+      const rollout = finishedRollout(database, this.#rollout)
+      await this.#send(finalWrite(this.#record, content, { state: 'applied', event: { type: 'finished' }, rollout, term: this.#term }))
     } catch (error) {
       if (!(error instanceof Problem) || uncertainCodes.includes(error.code)) throw error
       await this.#stopAfter(error, content)
     }
+  }
+
+  /** @param content required with overrides */
+  async #sendAdvance (advance: Advance, content?: ProposalContent): Promise<void> {
+    const { event = this.#record.state === 'paused' ? { type: 'resumed' } : undefined, rollout, overrides } = advance
+    const transition: Transition = { state: 'running', rollout: this.#withWait(rollout, 0), term: this.#term, ...event && { event } }
+    // The outcome of the step can stay unknown.
+    this.#holdMs = 1000 * advance.holdSeconds
+    this.#healthySince = null
+    await this.#send(overrides ? stageWrite(this.#record, content!, overrides, transition) : stepWrite(this.#record, transition))
+    this.#patience = new Patience()
+    this.#waitsSince = null
+    this.#lookAgainIn(0)
   }
 
   /** Pauses or aborts the rollout after its next write has failed. */
@@ -225,41 +320,6 @@ export class RolloutRun {
     await this.#send(stepWrite(this.#record, { state: 'aborted', event: { type: 'aborted', ...why } }))
   }
 
-  async #nextWrite (content: ProposalContent): Promise<WriteDraft | Pause> {
-    const { database, listConsumers } = this.#context
-    const { stages, lease } = this.#rollout
-    for (const [at, stage] of stages.entries()) {
-      if (stage.state !== 'pending') continue
-      const overrides = await planOverrides(database, content, stage, lease)
-      const scope = scopeOf(database.catalog, stage.rings.map(({ id }) => id))
-      const list = await listConsumers(ownerOfProposal(this.#record), scope)
-      const { hasReader, gap } = coverageOf(list.consumers, overrides)
-      if (!hasReader && gapsOf(list).length > 0) return incomplete(gapsOf(list))
-      if (!hasReader) continue
-      const started: Stage = { ...stage, state: 'confirming' }
-      const earlier = stages.slice(0, at).map((each): Stage => each.state === 'pending' ? { ...each, state: 'skipped' } : each)
-      const event: NewEvent = { type: 'stage-started', ring: stage.ring, ...gap !== undefined && { reason: gap } }
-      return this.#stageWrite(content, overrides, event, [...earlier, started, ...stages.slice(at + 1)])
-    }
-    if (!stages.some(hasStarted)) {
-      return pauseFor('no-consumers', 'no ring has a consumer that would get the values, so nothing can be tested')
-    }
-    const rollout = finishedRollout(database, this.#rollout)
-    return finalWrite(this.#record, content, { state: 'applied', event: { type: 'finished' }, rollout, term: this.#term })
-  }
-
-  #stageWrite (
-    content: ProposalContent, { compare, then }: Overrides, event: NewEvent, stages: Stage[]
-  ): WriteDraft {
-    const { id, message = `Stage ${event.ring} of rollout ${id}` } = this.#record
-    const transition = this.#transition(event, { ...this.#rollout, stages })
-    const operations = then.map((operation) => ({ ...operation, message }))
-    const write = conditionalWrite(this.#record, content, transition, operations)
-    // The values fit the schemas as they are after the last write.
-    const skipsSchemas = content.skipsSchemas ?? content.changes.some(({ type }) => type === 'collection-update')
-    return { ...write, compare: [...write.compare, ...compare], ...skipsSchemas && { skipsSchemas } }
-  }
-
   async #pause (pause: Pause): Promise<void> {
     const hasSameError = errorCodeOf(this.#record.events.at(-1)!) === pause.errorCode
     // An event for each new detail would fill the record.
@@ -270,7 +330,7 @@ export class RolloutRun {
   /** The previous cluster may have aborted the rollout after the backup. */
   async #holdAfterRestore (): Promise<void> {
     const reason = 'the cluster was restored or recovered. Check the change, then resume or abort the rollout'
-    await this.#step(pauseFor('restored', reason), { ...this.#rollout, isHeld: true })
+    await this.#step(pauseFor('restored', reason), { ...withoutTrial(this.#rollout), isHeld: true })
   }
 
   #withStage ({ ring, bakedMs }: Pick<Stage, 'ring' | 'bakedMs'>, fields: Partial<Stage> = {}): Rollout {
@@ -280,7 +340,8 @@ export class RolloutRun {
 
   #transition (event: NewEvent, rollout: Rollout): Transition {
     const next = this.#withWait(rollout, isProgress(event) ? 0 : this.#patience.waitedMs)
-    return { state: event.type === 'paused' ? 'paused' : 'running', event, rollout: next, term: this.#term }
+    const isPaused = event.type === 'paused' || rollout.isHeld === true
+    return { state: isPaused ? 'paused' : 'running', event, rollout: next, term: this.#term }
   }
 
   #withWait ({ waitedMs: stored, ...rollout }: Rollout, waitedMs = this.#patience.waitedMs): Rollout {
@@ -308,12 +369,4 @@ export class RolloutRun {
 
 function isProgress ({ type }: NewEvent): boolean {
   return type !== 'paused' && type !== 'resumed'
-}
-
-function pauseFor (pauseCause: PauseCause, reason: string): Pause {
-  return { type: 'paused', pauseCause, reason }
-}
-
-function incomplete (gaps: string[]): Pause {
-  return pauseFor('incomplete-list', `the list of consumers is incomplete. ${gaps.join(' ')}`)
 }

@@ -1,6 +1,7 @@
 import { judge } from '../../../model/verdict/judge.ts'
 import type { LeaderContext } from '../../../plugins/proposals/keeper.ts'
 import type { RolloutAlarms } from '../../../plugins/proposals/rollouts/alarms.ts'
+import { TrialView } from '../../../plugins/proposals/trials/trial-view.ts'
 import type { RolloutConsumers } from '../clients/rollout-consumers.ts'
 import type { Environment } from '../environment/environment.ts'
 import type { Cluster } from './cluster.ts'
@@ -46,6 +47,9 @@ export class NodeRollouts {
         ...consumers.facts(database.catalog, query),
         ...isUnreachable() && { processes: [], gaps: ['There is no response from a node.'] },
       }, query)),
+      viewTrial: ({ id, rollout }) => delayed(new TrialView(id, rollout!.trial, {
+        now: 0, time: 0, members: [], oversized: new Set(), gaps: [],
+      })),
       checkHealth: () => delayed(isUnreachable() ? { result: 'unknown', reason: 'no response' } : { result: 'good' }),
       authorRefusal: () => null,
       describe: ({ code }) => code,

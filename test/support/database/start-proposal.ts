@@ -9,7 +9,7 @@ export async function startProposal (
   database: Database, then: Operation[], stages: StageRequest[]
 ): Promise<WriteDraft> {
   const content = await planProposalContent(database, { then })
-  const rollout = planRollout(database, content, stages)
+  const rollout = await planRollout(database, content, stages)
   const tenants = [...new Set(then.map(({ tenant }) => tenant!))]
   const lease = String(database.proposals.counters.lastId + 1).padStart(16, 'f')
   const proposal = {

@@ -1,0 +1,71 @@
+/* Describes the processes in the rosters for the choice of canaries. */
+import { Slices } from '../../lib/pacing/slices.ts'
+import { refusedParts } from '../../model/trial.ts'
+import type { Facts, Process } from '../../model/verdict/types.ts'
+import { ownerOf } from '../fairness/owner.ts'
+import type { Presence } from './attendance.ts'
+import { stuckMs } from './facts.ts'
+import { ReadBudget } from './read-budget.ts'
+import type { ReadingContext } from './reading.ts'
+import { programOf } from './sighting.ts'
+import { groupsOf } from './survey.ts'
+import { TenantSurvey } from './tenant-survey.ts'
+
+/** A process, without relation to a write. `wasUnwell` is true if it rejects committed values, or lacks them for long. */
+export interface Member extends Process, Pick<Presence, 'pick' | 'sentTrial' | 'trialAt' | 'isOpening'> {
+  tenantId: number
+  inherit: boolean
+  collections: string[] | undefined
+  /** The id of the trial that it has confirmed. */
+  trial: string | undefined
+  /** The parts of a trial that it rejects. */
+  refused: string[]
+}
+
+export interface Members extends Pick<Facts, 'now' | 'gaps' | 'isReturning'> {
+  members: Member[]
+}
+
+export async function membersOf (presences: Presence[], context: Omit<ReadingContext, 'budget'>): Promise<Member[]> {
+  const { database, tail: { lastRevision } } = context
+  const stuckBefore = Date.now() - stuckMs
+  const slices = new Slices()
+  const members: Member[] = []
+  for (const group of groupsOf(presences, ({ report }) => report, lastRevision)) {
+    const tenant = database.catalog.tenantById(group[0]!.report.tenants.at(-1)!)
+    if (tenant === null) continue
+    const survey = new TenantSurvey({ ...context, budget: new ReadBudget() }, tenant, { lastRevision })
+    for (const { report, startedAt, reportedAt, end, revoked, pick, sentTrial, trialAt, isOpening } of group) {
+      if (slices.isOver) await slices.next()
+      const { name, instance, revision, rejected, inherit, collections, trial } = report
+      const refused = refusedParts(report)
+      const canBeStuck = end === undefined && revision < lastRevision && startedAt < stuckBefore
+      const lacking = canBeStuck ? (await survey.progressOf(report))!.lag.first : undefined
+      members.push({
+        tenant: tenant.name,
+        tenantId: tenant.id,
+        name,
+        instance,
+        program: programOf(report),
+        owner: ownerOf(database, report.identity),
+        startedAt,
+        reportedAt,
+        end,
+        values: 'applied',
+        wasUnwell: (rejected !== undefined && refused.length === 0) || (lacking?.timestamp ?? Infinity) < stuckBefore,
+        revision,
+        rejected,
+        revoked,
+        inherit,
+        collections,
+        pick,
+        trial,
+        refused,
+        sentTrial,
+        trialAt,
+        isOpening,
+      })
+    }
+  }
+  return members
+}

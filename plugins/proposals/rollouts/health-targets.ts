@@ -1,0 +1,28 @@
+import { groupBy } from '../../../lib/group-by.ts'
+import { isWithin } from '../../../model/names.ts'
+import type { ProposalRecord } from '../../../model/proposal-record.ts'
+import { isTrialStage, type HealthCheck, type HealthTarget, type Stage } from '../../../model/rollout.ts'
+import type { Instance } from '../../../model/verdict/types.ts'
+import { ownerOfProposal } from '../../../storage/rows/proposals.ts'
+import { scopeOf } from '../../consumers/inquiries.ts'
+import type { TrialView } from '../trials/trial-view.ts'
+import { namesInstances } from './health-urls.ts'
+import type { NextStepContext } from './next-step.ts'
+
+/** Returns the consumers about which the health check of a stage asks: one target for each ring or tenant. */
+export async function healthTargetsFor (
+  { database, listConsumers }: NextStepContext, record: ProposalRecord, stage: Stage, view: TrialView | null,
+  check: HealthCheck
+): Promise<HealthTarget[]> {
+  const targetOf = (tenant: string, instances: Instance[]): HealthTarget => {
+    const programs = [...groupBy(instances, ({ name }) => name)]
+    return { ring: stage.ring, tenant, programs: new Map(programs.map(([name, own]) => [name, own.map(({ instance }) => instance)])) }
+  }
+  if (isTrialStage(stage)) return [...groupBy(view?.picked ?? [], ({ tenant }) => tenant)].map((each) => targetOf(...each))
+  // The monitoring knows nothing about a ring without consumers.
+  const rings = stage.rings.filter(({ isIdle }) => !isIdle)
+  if (!namesInstances(check)) return rings.map(({ name }) => targetOf(name, []))
+  const { consumers } = await listConsumers(ownerOfProposal(record), scopeOf(database.catalog, rings.map(({ id }) => id)))
+  const running = consumers.filter(({ state }) => state !== 'silent' && state !== 'failed')
+  return rings.map(({ name }) => targetOf(name, running.filter(({ tenant }) => isWithin(tenant, name))))
+}

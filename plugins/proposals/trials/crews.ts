@@ -1,0 +1,121 @@
+/* Sorts the processes that a rollout reaches into those that have its trial, can get it, and cannot. */
+import { groupBy } from '../../../lib/group-by.ts'
+import { partsOf, trialLimits, type Trial, type UntriedCause } from '../../../model/trial.ts'
+import { partiesOf } from '../../../model/verdict/parties.ts'
+import { examine } from '../../../model/verdict/program.ts'
+import type { Habit } from '../../../model/verdict/types.ts'
+import type { Member } from '../../consumers/members.ts'
+
+/** A process with its forks. They get a trial together. */
+export interface Unit {
+  pick: string
+  members: Member[]
+  /** The oldest running member, or else the one that has ended last. */
+  head: Member
+}
+
+export interface Place {
+  /** The last one has the trial. */
+  picks: string[]
+  /** Undefined if no node knows the process of the last pick. */
+  unit: Unit | undefined
+}
+
+/** The processes of one program that count together. See `partiesOf`. */
+export interface Crew {
+  program: string
+  /** Any of the processes, for the names. */
+  sample: Member
+  units: Map<string, Unit>
+  places: Place[]
+  /** Running and well, without a place. The best canary comes first. */
+  free: Unit[]
+  /** Those that could be free if they had reported. */
+  opening: Unit[]
+  untried: Array<{ member: Member, cause: UntriedCause }>
+  /** Processes are reconnecting, and none is running. */
+  isAwaited: boolean
+  /** A quarter of the processes without the trial have crashed since its start. */
+  isDisturbed: boolean
+  habit: Omit<Habit, 'program'>
+}
+
+export interface Reached {
+  now: number
+  members: Member[]
+  /** The members for which the differences are too large. */
+  oversized: ReadonlySet<Member>
+}
+
+/** @param startedAt the start of the trial on the clock of the members */
+export function crewsOf (reached: Reached, trial: Trial | undefined, startedAt: number): Crew[] {
+  const crews = partiesOf(reached.members, startedAt).map((members) => crewOf(members, reached, startedAt))
+  for (const [program, own] of groupBy(crews, (crew) => crew.program)) {
+    for (const text of trial !== undefined && Object.hasOwn(trial.places, program) ? trial.places[program]! : []) {
+      const picks = text.split(' ')
+      const crew = own.find(({ units }) => units.has(picks.at(-1)!)) ?? own[0]!
+      crew.places.push({ picks, unit: crew.units.get(picks.at(-1)!) })
+    }
+  }
+  for (const crew of crews) {
+    const picked = new Set(crew.places.map(({ picks }) => picks.at(-1)!))
+    const isUnpicked = ({ pick }: { pick?: string | undefined }): boolean => !picked.has(pick!)
+    crew.free = crew.free.filter(isUnpicked)
+    crew.opening = crew.opening.filter(isUnpicked)
+    crew.untried = crew.untried.filter(({ member }) => isUnpicked(member))
+  }
+  return crews
+}
+
+export function isRunning (unit: Unit | undefined): boolean {
+  return unit !== undefined && unit.head.end === undefined
+}
+
+function crewOf (members: Member[], { now, oversized }: Reached, startedAt: number): Crew {
+  // An end with a trial says nothing about the usual life of a program.
+  const control = members.filter(({ end, sentTrial, isOpening }) => !isOpening && (end === undefined || sentTrial === undefined))
+  const running = control.filter(({ end }) => end === undefined)
+  const facts = { now, writtenAt: now, isRepeat: false, processes: control, gaps: [] }
+  const examined = running.length === control.length ? null : examine(control, facts, { bakeMs: 0, watchedMs: 0 })
+  const unwell = new Set(examined?.standings.flatMap(({ wasUnwell, process }) => wasUnwell ? process : []))
+  const causeOf = (member: Member): UntriedCause | undefined => {
+    if (member.pick === undefined) return 'library'
+    if (oversized.has(member)) return 'too-large'
+    return examined?.isJob ? 'job' : member.wasUnwell || unwell.has(member) ? 'unwell' : undefined
+  }
+  const untried = running.flatMap((member) => causeOf(member) === undefined ? [] : { member, cause: causeOf(member)! })
+  const excluded = new Set(untried.map(({ member }) => member.pick))
+  const units = unitsOf(members)
+  const fit = [...units.values()].filter((unit) => (
+    isRunning(unit) && !excluded.has(unit.pick) && partsOf(unit.head.sentTrial).length < trialLimits.rollouts))
+  const others = control.filter(({ sentTrial }) => sentTrial === undefined)
+  const crashes = others.filter(({ end }) => (end?.how === 'lost' || end?.how === 'failed') && end.at > startedAt).length
+  const { lifeMs, saysGoodbye = false } = examined?.habit ?? {}
+  const isReconnecting = ({ end, pick }: Member): boolean => (
+    pick !== undefined && end !== undefined && (end.how === 'missing' || now < end.awaitedUntil))
+  return {
+    program: members[0]!.program,
+    sample: members[0]!,
+    units,
+    places: [],
+    free: fit.filter(({ head }) => !head.isOpening).sort(byPreference),
+    opening: fit.filter(({ head }) => head.isOpening),
+    untried,
+    isAwaited: running.length === 0 && examined?.isJob !== true && control.some((each) => isReconnecting(each) && !unwell.has(each)),
+    isDisturbed: lifeMs === undefined && crashes > 0 && 4 * crashes >= others.filter(({ end }) => end === undefined).length,
+    habit: { unwell: 0, ...lifeMs !== undefined && { lifeMs, saysGoodbye } },
+  }
+}
+
+function unitsOf (members: Member[]): Map<string, Unit> {
+  const byPick = groupBy(members.filter(({ pick }) => pick !== undefined), ({ pick }) => pick!)
+  const orderOf = ({ end, startedAt }: Member): number => end === undefined ? startedAt - Number.MAX_SAFE_INTEGER : -end.at
+  return new Map([...byPick].map(([pick, own]) => (
+    [pick, { pick, members: own, head: own.reduce((head, each) => orderOf(each) < orderOf(head) ? each : head) }])))
+}
+
+/** Rollouts share their canaries, so that the other processes stay well. A scale-down removes new processes first. */
+function byPreference ({ head: a, pick }: Unit, { head: b, pick: other }: Unit): number {
+  return Number(a.sentTrial === undefined) - Number(b.sentTrial === undefined) ||
+    a.startedAt - b.startedAt || (pick < other ? -1 : 1)
+}

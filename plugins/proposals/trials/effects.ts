@@ -1,0 +1,109 @@
+import { isRolling, type ProposalContent } from '../../../model/proposal-record.ts'
+import { trialLimits } from '../../../model/trial.ts'
+import type { Database } from '../../../storage/database/database.ts'
+import { PendingWrite, readDifferences } from '../../../storage/plan/pending-write.ts'
+import { readProposalContent } from '../../../storage/read/proposals.ts'
+import type { TenantNode } from '../../../storage/rows/catalog.ts'
+import { headOf, type StoredChange } from '../../../storage/rows/change.ts'
+
+/** The names of the collections in which a reader gets a change. Null if the changes are too large for a trial. */
+export type Reach = ReadonlySet<string> | null
+
+/** What one pending write would change for the readers of each tenant. */
+export class Effect {
+  readonly write: PendingWrite
+  /** The ids of the top-level tenants of the write. */
+  readonly tops: ReadonlySet<number>
+  readonly #database: Database
+  /** By the id of a tenant: the last revision that can have changed the effect on it and its descendants. */
+  readonly #changedAt = new Map<number, number>()
+  readonly #reaches = new Map<string, { changedAt: number, reach: Promise<Reach> }>()
+
+  constructor (database: Database, { changes }: ProposalContent) {
+    this.#database = database
+    this.write = new PendingWrite(changes)
+    this.tops = new Set([...this.write.tenants.keys()].flatMap((name) => (
+      database.catalog.tenantByName(name.split('/', 1)[0]!)?.id ?? [])))
+  }
+
+  /** Returns true if the write changes a tenant or one of its ancestors. */
+  canReach (tenant: number): boolean {
+    const { catalog } = this.#database
+    const node = catalog.tenantById(tenant)
+    if (node === null || this.write.deletedTenants.has(node.name)) return false
+    return node.path.some((id) => this.write.tenants.has(catalog.tenantById(id)!.name))
+  }
+
+  changedAt (path: readonly number[]): number {
+    return path.reduce((last, id) => Math.max(last, this.#changedAt.get(id) ?? 0), 0)
+  }
+
+  reachOf (reader: TenantNode, inherit: boolean): Promise<Reach> {
+    const [key, changedAt] = [`${reader.id} ${inherit}`, this.changedAt(reader.path)]
+    const known = this.#reaches.get(key)
+    if (known?.changedAt === changedAt) return known.reach
+    const reach = readDifferences(this.#database, [this.write], reader, inherit, trialLimits.bytes)
+      .then((differences) => differences && new Set(differences.map(({ collection }) => collection)))
+    reach.catch(() => this.#reaches.delete(key))
+    this.#reaches.set(key, { changedAt, reach })
+    return reach
+  }
+
+  /** Returns true if a committed change can alter the effect. */
+  learn ({ revision, scope: { type, tenants, key }, text }: StoredChange): boolean {
+    const { keys, reshared } = this.write
+    const matters = key === null ? type !== 'put' : keys.has(key) || (reshared.size > 0 && reshared.has(headOf(text).collection!))
+    if (matters) this.#changedAt.set(tenants.at(-1)!, revision)
+    return matters
+  }
+}
+
+/** Keeps the effects of the running rollouts up to date. */
+export class Effects {
+  /** Counts the changes that can have altered an effect. */
+  version = 0
+  readonly #database: Database
+  readonly #loading = new Map<number, Promise<Effect>>()
+  readonly #loaded = new Map<number, Effect>()
+
+  constructor (database: Database) {
+    this.#database = database
+    database.onChanges((changes) => { if (this.#loading.size > 0) this.#learn(changes) })
+    database.onRestore(() => {
+      this.#loading.clear()
+      this.#loaded.clear()
+      this.version++
+    })
+  }
+
+  /** Returns undefined unless `of` has resolved. */
+  peek (rollout: number): Effect | undefined {
+    return this.#loaded.get(rollout)
+  }
+
+  of (rollout: number): Promise<Effect> {
+    if (!this.#loading.has(rollout)) {
+      const loading = readProposalContent(this.#database.store, rollout).then((content) => {
+        const effect = new Effect(this.#database, content)
+        if (this.#loading.get(rollout) === loading) this.#loaded.set(rollout, effect)
+        return effect
+      })
+      loading.catch(() => this.#loading.delete(rollout))
+      this.#loading.set(rollout, loading)
+    }
+    return this.#loading.get(rollout)!
+  }
+
+  #learn (changes: StoredChange[]): void {
+    const tops = new Set(changes.map(({ scope }) => scope.tenants[0]))
+    for (const [rollout, effect] of this.#loaded) {
+      const record = this.#database.proposals.active.get(rollout)
+      if (record === undefined || !isRolling(record)) {
+        this.#loading.delete(rollout)
+        this.#loaded.delete(rollout)
+      } else if ([...effect.tops].some((top) => tops.has(top))) {
+        for (const change of changes) if (effect.tops.has(change.scope.tenants[0]!) && effect.learn(change)) this.version++
+      }
+    }
+  }
+}

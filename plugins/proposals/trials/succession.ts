@@ -1,0 +1,62 @@
+/* Fills the places whose processes have ended. */
+import { trialLimits } from '../../../model/trial.ts'
+import { surgeMs } from '../../../model/verdict/places.ts'
+import { absentMs, isCrash, skewMs } from '../../../model/verdict/program.ts'
+import { isRunning, type Crew, type Place, type Unit } from './crews.ts'
+
+/** Returns true if the process of a place is gone, and no new one is about to take it. */
+export function isAbandoned ({ unit }: Place, now: number): boolean {
+  const end = unit?.head.end
+  if (end === undefined) return unit === undefined
+  return end.how !== 'missing' && now >= Math.max(end.awaitedUntil, end.quietSince + absentMs)
+}
+
+/**
+ * Gives each empty place to a process that was started to replace its last one. Returns true after a change.
+ *
+ * @param startedAt the start of the trial
+ */
+export function inherit (crew: Crew, startedAt: number): boolean {
+  const vacant = crew.places.filter(({ unit }) => unit?.head.end !== undefined && unit.head.end.how !== 'missing')
+  if (vacant.length === 0) return false
+  const newcomers = new Set([...crew.opening, ...crew.free].filter(({ head }) => head.startedAt > startedAt - skewMs))
+  const count = newcomers.size
+  for (const needsName of [true, false]) {
+    for (const place of vacant.filter(({ unit }) => !isRunning(unit))) {
+      const { end, instance } = place.unit!.head
+      // After a crash, an older process would get a value that has just ended another one.
+      const earliest = end!.at - (end!.how === 'left' ? surgeMs : skewMs)
+      for (const unit of newcomers) {
+        if (unit.head.startedAt < earliest || (needsName && unit.head.instance !== instance)) continue
+        newcomers.delete(unit)
+        occupy(crew, place, unit)
+        break
+      }
+    }
+  }
+  return newcomers.size < count
+}
+
+/** Moves the trial to another process if one loss would otherwise decide the verdict. Returns true if it has. */
+export function move (crew: Crew, now: number): boolean {
+  const abandoned = crew.places.filter((place) => isAbandoned(place, now))
+  const lost = abandoned.filter(({ unit }) => unit?.head.end!.how !== 'left')
+  const place = lost[0] ?? (abandoned.length === crew.places.length ? abandoned[0] : undefined)
+  // The last healthy process must keep the committed values.
+  if (place === undefined || showsHarm(crew, now) || crew.free.length < 2) return false
+  occupy(crew, place, crew.free[0]!)
+  return true
+}
+
+/** Two losses are evidence against the values, and so is the crash of a process that has just got them at its start. */
+export function showsHarm ({ places }: Crew, now: number): boolean {
+  const lost = places.filter((place) => isAbandoned(place, now) && place.unit?.head.end!.how !== 'left')
+  return lost.length > 1 || lost.some(({ picks, unit }) => picks.length > 1 && unit !== undefined && isCrash(unit.head))
+}
+
+function occupy (crew: Crew, place: Place, unit: Unit): void {
+  place.picks = [...place.picks, unit.pick].slice(-trialLimits.picksPerPlace)
+  place.unit = unit
+  const list = unit.head.isOpening ? crew.opening : crew.free
+  list.splice(list.indexOf(unit), 1)
+}
