@@ -29,6 +29,10 @@ function failureOf (command: string, variables = {}): Promise<string | null> {
 async function start (t: Test, code: string, args = ['app.py']) {
   const node = await startNodeWithCollection(t)
   await setWorkers(node, 1)
+  return { node, ...await startProgram(t, node, code, args) }
+}
+
+async function startProgram (t: Test, node: TestNode, code: string, args: string[]) {
   const cwd = tempDir(t)
   await writeFile(join(cwd, 'app.py'), code.replace('http://localhost:9000', node.url))
   const child = spawn(python, args, { cwd, env: { ...pythonEnv, HOME: cwd }, stdio: ['pipe', 'pipe', 'inherit'] })
@@ -38,7 +42,7 @@ async function start (t: Test, code: string, args = ['app.py']) {
     await ended
   })
   const lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]()
-  return { node, child, nextLine: async () => (await lines.next()).value }
+  return { child, nextLine: async () => (await lines.next()).value }
 }
 
 async function setWorkers (node: TestNode, data: unknown): Promise<number> {
@@ -102,4 +106,50 @@ test('each worker of gunicorn --preload follows changes, and is a consumer until
   await check(3)
   child.kill()
   await waitForConsumers(node, 0, () => true)
+})
+
+/** Forks a worker for each line of its input. Each process prints its role and each value, and ends with the parent. */
+const forkingProgram = `
+import os, sys, threading
+from changewell import Consumer, Replica
+
+acme = Replica("http://localhost:9000", "acme", consumer=Consumer("café", sys.argv[1])).open()
+parent_end, parent_life = os.pipe()
+
+def follow(role):
+    for snapshot in acme.watch():
+        os.write(1, f"{role} {snapshot.get('settings', 'workers')}\\n".encode())
+
+threading.Thread(target=follow, args=[sys.argv[1]], daemon=True).start()
+for role in sys.stdin:
+    if os.fork() == 0:
+        os.close(parent_life)
+        threading.Thread(target=follow, args=[role.strip()], daemon=True).start()
+        os.read(parent_end, 1)
+        os._exit(0)
+`
+
+test('a trial picks a parent together with its forked workers, and no other instance', { skip }, async (t) => {
+  const { node, child, nextLine } = await start(t, forkingProgram, ['-Wignore', 'app.py', 'parent'])
+  const nextLines = async (count: number) => (await Promise.all(Array.from({ length: count }, nextLine))).sort()
+  child.stdin.write('a\nb\n')
+  t.strictSame(await nextLines(3), ['a 1', 'b 1', 'parent 1'])
+  await waitForConsumers(node, 3, () => true)
+  // The cluster picks the oldest process first.
+  const other = await startProgram(t, node, forkingProgram, ['app.py', 'other'])
+  t.equal(await other.nextLine(), 'other 1')
+  await waitForConsumers(node, 4, () => true)
+
+  const changes = [{ tenant: 'acme', collection: 'settings', key: 'workers', data: 2 }]
+  const { id } = (await node.post('/imports', { changes, stages: [{ ring: '5%', seconds: 3600 }] })).body
+  t.strictSame(await nextLines(3), ['a 2', 'b 2', 'parent 2'])
+  child.stdin.write('late\n')
+  t.equal(await nextLine(), 'late 2', 'a new worker starts with the trial')
+  await waitForConsumers(node, 5, ({ instance, trials }) => (instance === 'other') !== (trials?.includes(id) ?? false))
+
+  await node.post(`/rollouts/${id}/abort`, {})
+  t.strictSame(await nextLines(4), ['a 1', 'b 1', 'late 1', 'parent 1'], 'the fork has caused no snapshot')
+  await setWorkers(node, 3)
+  t.strictSame(await nextLines(4), ['a 3', 'b 3', 'late 3', 'parent 3'])
+  t.equal(await other.nextLine(), 'other 3', 'the other instance has never had the trial')
 })
