@@ -77,7 +77,7 @@ const long = {
   'test/auth': ['reloads', 'rights-changes', 'visibility'],
   'test/backup': ['cluster', 'directory', 'format'],
   'test/consul': ['blocking', 'outage'],
-  'test/delivery': ['churn', 'confirmation', 'consumers', 'run-failures', 'scripts', 'streams', 'sync-repair'],
+  'test/delivery': ['churn', 'confirmation', 'consumers', 'run-failures', 'scripts', 'streams', 'sync-repair', 'trials'],
   'test/discovery': ['broken-provider', 'joining'],
   'test/feeds': ['concurrent', 'copies', 'cut', 'deleted-tenant', 'history', 'many', 'progress', 'shutdown', 'slow'],
   'test/json': ['patch'],
