@@ -198,9 +198,9 @@ class Examination {
   }
 
   #isJob (): boolean {
-    const lives = (place: Place): number[] => place.filter(({ end }) => end !== undefined).map((each) => this.#lifeOf(each))
-    const runs = this.#places.map(lives).filter(({ length }) => length > 1).flat()
-    const longestMs = runs.reduce((longest, ms) => Math.max(longest, ms), 0)
+    const ended = this.#places.map((place) => place.filter(({ end }) => end !== undefined))
+    const runs = ended.filter(({ length }) => length > 1).flat()
+    const longestMs = runs.reduce((longest, run) => Math.max(longest, this.#lifeOf(run)), 0)
     return runs.length > 0 && !this.#isService() && this.#processes.every((each) => this.#lifeOf(each) <= 2 * longestMs)
   }
 

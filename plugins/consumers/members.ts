@@ -11,7 +11,7 @@ import { programOf } from './sighting.ts'
 import { groupsOf } from './survey.ts'
 import { TenantSurvey } from './tenant-survey.ts'
 
-/** A process, without relation to a write. `wasUnwell` is true if it rejects committed values, or lacks them for long. */
+/** A process, without relation to a write. With `wasUnwell`, it rejects committed values or lacks them for long. */
 export interface Member extends Process, Pick<Presence, 'pick' | 'sentTrial' | 'trialAt' | 'isOpening'> {
   tenantId: number
   inherit: boolean

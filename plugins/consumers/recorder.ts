@@ -79,7 +79,8 @@ export class Recorder {
 
   /** Returns undefined unless a node has seen the process announce trials. */
   pickOf (report: Report): string | undefined {
-    return [...this.#rosters.processes.get(processKeyOf(report))?.values() ?? []].find(({ pick }) => pick !== undefined)?.pick
+    const sightings = [...this.#rosters.processes.get(processKeyOf(report))?.values() ?? []]
+    return sightings.find(({ pick }) => pick !== undefined)?.pick
   }
 
   /** Notes the trial that a stream of a process has, if any. */

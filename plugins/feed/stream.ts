@@ -212,8 +212,10 @@ export class FeedStream {
     try {
       const bytes = await trial.next()
       this.#isReading = false
-      if (bytes !== null && !this.#isWritten) this.#write(bytes, false)
-      if (this.#isBlocked && (bytes?.length ?? 0) > 2 * diskChunkBytesMax) this.#release ??= this.#options.hold(bytes!.length)
+      if (bytes !== null && !this.#isWritten) {
+        this.#write(bytes, false)
+        if (this.#isBlocked && bytes.length > 2 * diskChunkBytesMax) this.#release ??= this.#options.hold(bytes.length)
+      }
       this.pump()
     } catch (error) {
       this.#handleFailedRead(error, restarts)

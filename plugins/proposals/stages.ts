@@ -110,8 +110,8 @@ class RingPuts {
     const above = [...this.byTenant].filter(([tenant]) => tenant !== parent.name && isWithin(parent.name, tenant))
     if (clusterVersion < 4 || above.length === 0) return own
     const write = this.#write ??= new PendingWrite(this.#content.changes)
-    const differences = await readDifferences(this.#database, [write], parent, true, 2 * proposalLimits.contentBytes) ?? []
-    const inherited = new Set(differences.map(({ from, collection, key }) => placeOf({ tenant: from!, collection, key })))
+    const differences = await readDifferences(this.#database, [write], parent, true, 2 * proposalLimits.contentBytes)
+    const inherited = new Set(differences?.map((each) => placeOf({ ...each, tenant: each.from! })))
     return [...own, ...above.flatMap(([, puts]) => puts.filter((put) => inherited.has(placeOf(put))))]
   }
 }
@@ -223,7 +223,7 @@ function lastPuts ({ changes }: ProposalContent): Map<string, ProposedChange[]> 
   return groupBy([...last.values()].filter(({ type }) => type === 'put'), ({ tenant }) => tenant)
 }
 
-function placeOf ({ tenant, collection, key }: { tenant: string, collection?: string | undefined, key?: string | undefined }): string {
+function placeOf ({ tenant, collection, key }: Pick<ProposedChange, 'tenant' | 'collection' | 'key'>): string {
   return JSON.stringify([tenant, collection, key])
 }
 

@@ -114,8 +114,8 @@ function executeRolloutWrite (
     return executeWrite(workspace, command)
   }
   const isAbort = step.state === 'aborted'
-  const isUnapplied = isAbort || isRetry(step)
-  const removals = [...overrideDeletions(workspace, rollout!), ...isUnapplied ? collectionDeletions(workspace, record) : []]
+  const collections = isAbort || isRetry(step) ? collectionDeletions(workspace, record) : []
+  const removals = [...overrideDeletions(workspace, rollout!), ...collections]
   // Version 3 stores the reason. `StoredChange.text` hides it from readers, and depends on this wording.
   const reason = workspace.clusterVersion < 4 ? step.event?.reason : undefined
   const note = isAbort ? `Abort rollout ${id}${reason === undefined ? '' : `: ${reason}`}` : message

@@ -128,7 +128,8 @@ function layerOf (
 
 /** Yields each key whose effective value can change, once. */
 async function * keysOf ({ store }: CachedDatabase, layers: Layer[]): AsyncGenerator<string> {
-  const seen = new Set(layers.flatMap(({ values, wasSource, isSource }) => wasSource || isSource ? [...values.keys()] : []))
+  const sources = layers.filter(({ wasSource, isSource }) => wasSource || isSource)
+  const seen = new Set(sources.flatMap(({ values }) => [...values.keys()]))
   yield * seen
   for (const { tenant, row, wasSource, isSource } of layers) {
     if (row === undefined || wasSource === isSource) continue

@@ -21,8 +21,8 @@ t.test('picks one process, then the percentage, then the rest by quarters', asyn
   const { revision } = await fleet.event(id, 'finished')
   await waitFor(() => fleet.trying.length === 0, 'the end of the trial')
   const starts = fleet.exposed.map(({ trials }) => trials[0].revision)
-  const waves = [...new Set(starts)].sort((a, b) => a - b).map((start) => starts.filter((each) => each === start).length)
-  t.strictSame(waves, [1, 1, 5, 3, 5])
+  const waves = [...new Set(starts)].sort((a, b) => a - b)
+  t.strictSame(waves.map((start) => starts.filter((each) => each === start).length), [1, 1, 5, 3, 5])
   t.ok(fleet.exposed.every(({ trials }) => trials.length === 2 && trials[1].revision >= revision), 'the last write ends each trial')
   t.equal(fleet.record(id).rollout.trial, undefined)
 })
@@ -100,7 +100,7 @@ t.test('gives the place of an ended process to a new one, in its first state', a
 
 t.test('aborts after a crash loop in one place', async (t) => {
   const fleet = await Fleet.create(t, node)
-  const harm = { onTrial: (_, id) => { setTimeout(() => fleet.trying[0]?.kill(), 300); return undefined } }
+  const harm = { onTrial: () => { setTimeout(() => fleet.trying[0]?.kill(), 300); return undefined } }
   const [, ...others] = await fleet.add(3, 'web', harm)
   const id = await fleet.start()
   await fleet.event(id, 'stage-started')
@@ -109,7 +109,7 @@ t.test('aborts after a crash loop in one place', async (t) => {
     if (programs?.[0].counts.ended === 1) await fleet.add(1, 'web', harm)
     return programs === undefined
   }, 'the end of the rollout')
-  t.match(fleet.record(id).events.at(-1), { type: 'aborted', reason: /ends again after each restart/ })
+  t.match((await fleet.event(id, 'aborted')).reason, /^web .*: ends again after each restart$/)
   t.strictSame(others.flatMap(({ trials }) => trials), [])
 })
 

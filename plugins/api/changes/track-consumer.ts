@@ -27,7 +27,8 @@ function consumerOf (request: FastifyRequest): Consumer | undefined {
   const reference = params.tenant ?? query.tenant
   const tenant = typeof consumerId !== 'string' || reference === undefined ? null : database.catalog.tenant(reference)
   if (tenant === null) return undefined
-  return { key: processKey(tenant.id, access.of(request).identity, consumerId as string), tenant, isForCopy: params.tenant !== undefined }
+  const key = processKey(tenant.id, access.of(request).identity, consumerId as string)
+  return { key, tenant, isForCopy: params.tenant !== undefined }
 }
 
 /** Records that a consumer opens a stream, and returns the function for its end. Ignores other readers. */
@@ -68,12 +69,17 @@ export async function admitToTrials (request: FastifyRequest, reply: FastifyRepl
   }
   const { owner } = request
   return delivery.open({
-    pick, path, inherit, inTurn: (read) => responses.turns.run(owner, read), onTrial: (trial) => recorder.setTrial(key, trial),
+    pick,
+    path,
+    inherit,
+    inTurn: (read) => responses.turns.run(owner, read),
+    onTrial: (trial) => recorder.setTrial(key, trial),
   })
 }
 
 function parseAnnouncement (header: string): Record<'id' | 'name' | 'instance', string> {
   const { id = '', name = '', instance = '' } = Object.fromEntries(new URLSearchParams(header))
-  if (/^[\w-]{16,64}$/.test(id) && /^\P{Cc}{1,128}$/u.test(name) && /^\P{Cc}{0,128}$/u.test(instance)) return { id, name, instance }
+  const isLabel = (text: string): boolean => /^\P{Cc}{0,128}$/u.test(text)
+  if (/^[\w-]{16,64}$/.test(id) && name !== '' && isLabel(name) && isLabel(instance)) return { id, name, instance }
   throw invalidField('changewell-trials', 'must have an `id` like the header Changewell-Consumer, and the `name` and `instance` of the reports')
 }

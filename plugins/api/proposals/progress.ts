@@ -37,7 +37,9 @@ export async function renderProgress (
   const outside = within(view === null ? [] : instancesOf(view), record.tenants)
   const stages = shown.map((stage) => {
     const hasTrial = stage.percent !== undefined && stage.state !== 'pending' && stage.state !== 'skipped'
-    const states = hasTrial ? outside.flatMap(({ state }) => statesOfPicked[state] ?? []) : inRings(stage.tenants).map(({ state }) => state)
+    const states = hasTrial
+      ? outside.flatMap(({ state }) => statesOfPicked[state] ?? [])
+      : inRings(stage.tenants).map(({ state }) => state)
     const counts = { current: 0, late: 0, rejected: 0, failed: 0, silent: 0 }
     for (const state of states) counts[state]++
     return { ...stage, consumers: counts }
@@ -47,7 +49,8 @@ export async function renderProgress (
   const staged = inRings(ringStagesOf(record).flatMap((stage) => stage.rings.map(({ name }) => name)))
     .map((consumer): Instance => ({ ...consumer, state: statesInRing[consumer.state] }))
   const stagedNames = new Set(staged.map(nameOf))
-  return { stages, gaps, programs: programsOf([...staged, ...outside.filter((each) => !stagedNames.has(nameOf(each)))]) }
+  const others = outside.filter((each) => !stagedNames.has(nameOf(each)))
+  return { stages, gaps, programs: programsOf([...staged, ...others]) }
 }
 
 function nameOf ({ tenant, name, instance }: Instance): string {
@@ -61,7 +64,8 @@ function programsOf (all: Instance[]): NonNullable<Progress['programs']> {
     const counts = { rejected: 0, ended: 0, picked: 0, trying: 0, waiting: 0, untried: 0 }
     for (const { state } of own) counts[state]++
     const instances = own.filter((each) => listed.has(each)).map(({ instance, state }) => ({ instance, state }))
-    return { tenant: own[0]!.tenant, name: own[0]!.name, counts, instances: instances.sort((a, b) => a.instance < b.instance ? -1 : 1) }
+    instances.sort((a, b) => a.instance < b.instance ? -1 : 1)
+    return { tenant: own[0]!.tenant, name: own[0]!.name, counts, instances }
   })
   return programs.sort(byName).slice(0, programsListedMax)
 }

@@ -1,7 +1,6 @@
-import type { TInteger } from 'typebox'
 import { proposalEventTypes, proposalLimits, proposalStates } from '../../../model/proposal-record.ts'
 import { pauseCauses, rolloutLimits, stageStates } from '../../../model/rollout.ts'
-import { instanceStates, untriedCauses, type InstanceState } from '../../../model/trial.ts'
+import { instanceStates, untriedCauses } from '../../../model/trial.ts'
 import { verdictResults } from '../../../model/verdict/types.ts'
 import { Type } from '../../../lib/schema-type.ts'
 import { messageLimits, type Limits } from '../../http/limits.ts'
@@ -221,9 +220,14 @@ export const rolloutDetails = Type.Object({
   stages: Type.Array(Type.Object({ ...stage.properties, consumers: consumerCounts }), { description: 'The stages with their current consumers.' }),
   programs: Type.Optional(Type.Array(Type.Object({
     ...program,
-    counts: Type.Object(Object.fromEntries(instanceStates.map((name) => [name, Type.Integer()])) as Record<InstanceState, TInteger>, {
-      description: 'Number of instances in each state.',
-    }),
+    counts: Type.Object({
+      rejected: Type.Integer(),
+      ended: Type.Integer(),
+      picked: Type.Integer(),
+      trying: Type.Integer(),
+      waiting: Type.Integer(),
+      untried: Type.Integer(),
+    }, { description: 'Number of instances in each state.' }),
     instances: Type.Array(Type.Object({
       instance: Type.String({ description: 'Name of the instance. A reader has chosen it.' }),
       state: Type.Enum([...instanceStates], {

@@ -15,14 +15,19 @@ export async function healthTargetsFor (
   check: HealthCheck
 ): Promise<HealthTarget[]> {
   const targetOf = (tenant: string, instances: Instance[]): HealthTarget => {
-    const programs = [...groupBy(instances, ({ name }) => name)]
-    return { ring: stage.ring, tenant, programs: new Map(programs.map(([name, own]) => [name, own.map(({ instance }) => instance)])) }
+    const programs = new Map<string, string[]>()
+    for (const [name, own] of groupBy(instances, (each) => each.name)) {
+      programs.set(name, own.map(({ instance }) => instance))
+    }
+    return { ring: stage.ring, tenant, programs }
   }
-  if (isTrialStage(stage)) return [...groupBy(view?.picked ?? [], ({ tenant }) => tenant)].map((each) => targetOf(...each))
+  const picked = groupBy(view?.picked ?? [], ({ tenant }) => tenant)
+  if (isTrialStage(stage)) return [...picked].map(([tenant, instances]) => targetOf(tenant, instances))
   // The monitoring knows nothing about a ring without consumers.
   const rings = stage.rings.filter(({ isIdle }) => !isIdle)
   if (!namesInstances(check)) return rings.map(({ name }) => targetOf(name, []))
-  const { consumers } = await listConsumers(ownerOfProposal(record), scopeOf(database.catalog, rings.map(({ id }) => id)))
+  const scope = scopeOf(database.catalog, rings.map(({ id }) => id))
+  const { consumers } = await listConsumers(ownerOfProposal(record), scope)
   const running = consumers.filter(({ state }) => state !== 'silent' && state !== 'failed')
   return rings.map(({ name }) => targetOf(name, running.filter(({ tenant }) => isWithin(tenant, name))))
 }

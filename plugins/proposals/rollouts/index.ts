@@ -34,7 +34,8 @@ async function rollouts (app: FastifyInstance): Promise<void> {
   runInBackground(app, driver)
   raft.leaderQueries.handle('rollout-look', async (query) => {
     const { rollouts, waitMs } = query as { rollouts: number[], waitMs: number }
-    await Promise.race([Promise.all(rollouts.map((id) => driver.nextLook(id))), sleep(waitMs, undefined, { ref: false })])
+    const looks = Promise.all(rollouts.map((id) => driver.nextLook(id)))
+    await Promise.race([looks, sleep(waitMs, undefined, { ref: false })])
     return database.revision
   })
   const alarms = new RolloutAlarms({ ...context, judge: consumers.judge })

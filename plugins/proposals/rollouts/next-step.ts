@@ -57,7 +57,9 @@ export async function nextStep (
   const { stages } = rollout
   for (const [at, stage] of stages.entries()) {
     if (stage.state !== 'pending') continue
-    const start = isTrialStage(stage) ? startTrial(rollout, stage, view!) : await startRings(context, record, content, stage)
+    const start = isTrialStage(stage)
+      ? startTrial(rollout, stage, view!)
+      : await startRings(context, record, content, stage)
     if (start === null) continue
     if ('pauseCause' in start) return start
     const { started, reason, ...advance } = start
@@ -106,7 +108,8 @@ function untestedTenant ({ tenants, rollout }: ProposalRecord, { crews }: TrialV
 function startTrial (rollout: Rollout, stage: Stage, view: TrialView): Start | null {
   const advance = waveOf(rollout, view, stage.percent!) ?? { rollout, holdSeconds: 0 }
   const { trial } = advance.rollout
-  return trial === undefined ? null : { ...advance, rollout: { ...advance.rollout, trial: { ...trial, moved: [] } }, started: stage }
+  if (trial === undefined) return null
+  return { ...advance, rollout: { ...advance.rollout, trial: { ...trial, moved: [] } }, started: stage }
 }
 
 async function startRings (

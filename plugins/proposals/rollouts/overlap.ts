@@ -21,7 +21,8 @@ export function waitsForOther ({ active }: Proposals, record: ProposalRecord, ti
   return [...active.values()].some((other) => {
     if (other.id === record.id || !isRolling(other) || !(isAlone(record) || isAlone(other))) return false
     const isNext = isAlone(other) && other.rollout!.isHeld !== true && (!isAlone(record) || other.id < record.id)
-    return (isUnderWay(other) || isNext) && other.tenants.some((a) => record.tenants.some((b) => isWithin(a, b) || isWithin(b, a)))
+    return (isUnderWay(other) || isNext) &&
+      other.tenants.some((a) => record.tenants.some((b) => isWithin(a, b) || isWithin(b, a)))
   })
 }
 

@@ -147,8 +147,9 @@ export class RolloutRun {
       if (this.#rollout.trial === undefined || isRestored) return null
       const view = await this.#context.viewTrial(this.#record)
       const trial = view.fillPlaces()
-      const { state } = this.#record
-      if (trial !== null) await this.#send(stepWrite(this.#record, { state, rollout: { ...this.#rollout, trial }, term: this.#term }))
+      if (trial === null) return view
+      const transition = { state: this.#record.state, rollout: { ...this.#rollout, trial }, term: this.#term }
+      await this.#send(stepWrite(this.#record, transition))
       return view
     } finally {
       for (const resolve of waiters) resolve()
@@ -299,7 +300,8 @@ export class RolloutRun {
     // The outcome of the step can stay unknown.
     this.#holdMs = 1000 * advance.holdSeconds
     this.#healthySince = null
-    await this.#send(overrides ? stageWrite(this.#record, content!, overrides, transition) : stepWrite(this.#record, transition))
+    const record = this.#record
+    await this.#send(overrides ? stageWrite(record, content!, overrides, transition) : stepWrite(record, transition))
     this.#patience = new Patience()
     this.#waitsSince = null
     this.#lookAgainIn(0)

@@ -73,7 +73,8 @@ export function isRunning (unit: Unit | undefined): boolean {
 
 function crewOf (members: Member[], { now, oversized }: Reached, startedAt: number): Crew {
   // An end with a trial says nothing about the usual life of a program.
-  const control = members.filter(({ end, sentTrial, isOpening }) => !isOpening && (end === undefined || sentTrial === undefined))
+  const control = members.filter(({ end, sentTrial, isOpening }) => (
+    !isOpening && (end === undefined || sentTrial === undefined)))
   const running = control.filter(({ end }) => end === undefined)
   const facts = { now, writtenAt: now, isRepeat: false, processes: control, gaps: [] }
   const examined = running.length === control.length ? null : examine(control, facts, { bakeMs: 0, watchedMs: 0 })
@@ -90,6 +91,7 @@ function crewOf (members: Member[], { now, oversized }: Reached, startedAt: numb
     isRunning(unit) && !excluded.has(unit.pick) && partsOf(unit.head.sentTrial).length < trialLimits.rollouts))
   const others = control.filter(({ sentTrial }) => sentTrial === undefined)
   const crashes = others.filter(({ end }) => (end?.how === 'lost' || end?.how === 'failed') && end.at > startedAt).length
+  const survivors = others.filter(({ end }) => end === undefined).length
   const { lifeMs, saysGoodbye = false } = examined?.habit ?? {}
   const isReconnecting = ({ end, pick }: Member): boolean => (
     pick !== undefined && end !== undefined && (end.how === 'missing' || now < end.awaitedUntil))
@@ -101,15 +103,17 @@ function crewOf (members: Member[], { now, oversized }: Reached, startedAt: numb
     free: fit.filter(({ head }) => !head.isOpening).sort(byPreference),
     opening: fit.filter(({ head }) => head.isOpening),
     untried,
-    isAwaited: running.length === 0 && examined?.isJob !== true && control.some((each) => isReconnecting(each) && !unwell.has(each)),
-    isDisturbed: lifeMs === undefined && crashes > 0 && 4 * crashes >= others.filter(({ end }) => end === undefined).length,
+    isAwaited: running.length === 0 && examined?.isJob !== true &&
+      control.some((each) => isReconnecting(each) && !unwell.has(each)),
+    isDisturbed: lifeMs === undefined && crashes > 0 && 4 * crashes >= survivors,
     habit: { unwell: 0, ...lifeMs !== undefined && { lifeMs, saysGoodbye } },
   }
 }
 
 function unitsOf (members: Member[]): Map<string, Unit> {
   const byPick = groupBy(members.filter(({ pick }) => pick !== undefined), ({ pick }) => pick!)
-  const orderOf = ({ end, startedAt }: Member): number => end === undefined ? startedAt - Number.MAX_SAFE_INTEGER : -end.at
+  const orderOf = ({ end, startedAt }: Member): number => (
+    end === undefined ? startedAt - Number.MAX_SAFE_INTEGER : -end.at)
   return new Map([...byPick].map(([pick, own]) => (
     [pick, { pick, members: own, head: own.reduce((head, each) => orderOf(each) < orderOf(head) ? each : head) }])))
 }

@@ -107,7 +107,8 @@ export class TrialDelivery {
     const reader = this.#database.catalog.tenantById(path.at(-1)!)
     if (reader === null) return noTrial
     const tenant = reader.name
-    const differences = await readDifferences(this.#database, writes, reader, inherit, trials.length * trialLimits.bytes)
+    const bytesMax = trials.length * trialLimits.bytes
+    const differences = await readDifferences(this.#database, writes, reader, inherit, bytesMax)
     if (differences === null) return noTrial
     const id = trials.map(([rollout, trial]) => trialPartOf(rollout, trial)).join()
     const [, { revision, startedAt }] = trials[0]!
@@ -125,7 +126,7 @@ export class TrialDelivery {
       const [before, after] = [this.#trials.get(id), rollout?.clusterId === clusterId ? rollout.trial : undefined]
       if (before?.revision === after?.revision && before?.steps === after?.steps) continue
       for (const pick of picksOf(before)) this.#setRollouts(pick, this.#byPick.get(pick)!.filter((each) => each !== id))
-      for (const pick of picksOf(after)) this.#setRollouts(pick, [...this.#byPick.get(pick) ?? [], id].sort((a, b) => a - b))
+      for (const pick of picksOf(after)) this.#setRollouts(pick, [...this.#byPick.get(pick) ?? [], id])
       if (after === undefined) this.#trials.delete(id)
       else this.#trials.set(id, after)
       this.#steps++
@@ -135,7 +136,7 @@ export class TrialDelivery {
 
   #setRollouts (pick: string, rollouts: number[]): void {
     if (rollouts.length === 0) this.#byPick.delete(pick)
-    else this.#byPick.set(pick, rollouts)
+    else this.#byPick.set(pick, rollouts.sort((a, b) => a - b))
   }
 
   #forgetLines (): void {

@@ -9,7 +9,7 @@ import { headOf, type StoredChange } from '../../../storage/rows/change.ts'
 /** The names of the collections in which a reader gets a change. Null if the changes are too large for a trial. */
 export type Reach = ReadonlySet<string> | null
 
-/** What one pending write would change for the readers of each tenant. */
+/** The changes that one pending write would make for the readers of each tenant. */
 export class Effect {
   readonly write: PendingWrite
   /** The ids of the top-level tenants of the write. */
@@ -102,7 +102,8 @@ export class Effects {
         this.#loading.delete(rollout)
         this.#loaded.delete(rollout)
       } else if ([...effect.tops].some((top) => tops.has(top))) {
-        for (const change of changes) if (effect.tops.has(change.scope.tenants[0]!) && effect.learn(change)) this.version++
+        const own = changes.filter(({ scope }) => effect.tops.has(scope.tenants[0]!))
+        for (const change of own) if (effect.learn(change)) this.version++
       }
     }
   }

@@ -79,14 +79,16 @@ export function forecastOf ({ crews }: TrialView, stages: readonly Stage[]): For
     const inRing = rows.filter(({ ringStage, size }) => ringStage === stage && size > 0)
     for (const row of inRing) row.picked = row.size
     if (stage.percent !== undefined) play(stage.percent)
-    if (stage.percent === undefined ? inRing.length > 0 : rows.some(({ picked }) => picked > 0)) seconds += stage.seconds
+    const hasConsumer = stage.percent === undefined ? inRing.length > 0 : rows.some(({ picked }) => picked > 0)
+    if (hasConsumer) seconds += stage.seconds
     for (const row of rows) row.stages.push(row.picked)
   }
   play('rest')
   const programs = [...groupBy(rows.filter(({ size }) => size > 0), ({ crew }) => crew.program).values()].map((own) => {
     const sum = (count: (row: typeof own[number]) => number): number => own.reduce((all, row) => all + count(row), 0)
     const hasCanary = own.some(({ size, ringStage }) => size > 1 || ringStage !== undefined)
-    return { ...namesOf(own[0]!.crew), instances: sum(({ size }) => size), stages: stages.map((_, at) => sum((row) => row.stages[at]!)), hasCanary }
+    const counts = stages.map((_, at) => sum((row) => row.stages[at]!))
+    return { ...namesOf(own[0]!.crew), instances: sum(({ size }) => size), stages: counts, hasCanary }
   })
   const excluded = rows.flatMap(({ crew, ringStage }) => ringStage === undefined ? crew.untried : [])
   const untried = [...groupBy(excluded, ({ member, cause }) => `${cause} ${member.program}`).values()].map((own) => (
@@ -96,7 +98,8 @@ export function forecastOf ({ crews }: TrialView, stages: readonly Stage[]): For
 
 /** Returns the state of each reached instance. */
 export function instancesOf ({ crews, part = '' }: TrialView): Instance[] {
-  const listed = ({ tenant, name, instance }: Member, state: InstanceState): Instance => ({ tenant, name, instance, state })
+  const listed = ({ tenant, name, instance }: Member, state: InstanceState): Instance => (
+    { tenant, name, instance, state })
   const stateOf = ({ refused, end, trial }: Member): InstanceState => (
     refused.includes(part) ? 'rejected' : end !== undefined ? 'ended' : partsOf(trial).includes(part) ? 'trying' : 'picked')
   return crews.flatMap(({ places, free, untried }) => [

@@ -27,7 +27,8 @@ export async function viewOf (
     const reach = await effect.reachOf(reader, group[0]!.inherit)
     for (const member of group) {
       if (reach === null) facts.oversized.add(member)
-      if (reach === null || (member.collections?.some((name) => reach.has(name)) ?? reach.size > 0)) facts.members.push(member)
+      const isReached = reach === null || (member.collections?.some((name) => reach.has(name)) ?? reach.size > 0)
+      if (isReached) facts.members.push(member)
     }
   }
   return new TrialView(rollout.id, rollout.trial, facts)

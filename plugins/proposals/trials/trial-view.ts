@@ -74,10 +74,12 @@ export class TrialView {
   /** Judges the processes that have, or have had, the trial. */
   judge (rules: Pick<Rules, 'bakeMs' | 'watchedMs'>): Verdict {
     const { now, gaps, isReturning = false } = this.#facts
-    const tried = this.crews.map((crew, at) => ({ crew, program: String(at) })).filter(({ crew }) => crew.places.length > 0)
-    const processes = tried.flatMap(({ crew, program }) => crew.places.flatMap((place) => this.#processesOf(crew, place, program)))
-    const habits = tried.map(({ crew, program }) => ({ ...crew.habit, program }))
-    return judge({ now, writtenAt: this.#startedAt, isRepeat: false, processes, gaps, isReturning }, { ...rules, habits })
+    const tried = this.crews.filter(({ places }) => places.length > 0)
+    const processes = tried.flatMap((crew, at) => (
+      crew.places.flatMap((place) => this.#processesOf(crew, place, String(at)))))
+    const habits = tried.map(({ habit }, at) => ({ ...habit, program: String(at) }))
+    const facts = { now, writtenAt: this.#startedAt, isRepeat: false, processes, gaps, isReturning }
+    return judge(facts, { ...rules, habits })
   }
 
   /** Returns null unless a failure can have another cause than the values, or a program has lost its canaries. */
@@ -107,7 +109,7 @@ export class TrialView {
   /** Returns a program that has fewer well processes than a retry needs, or undefined. */
   lacking (awaits: Retry['awaits'] = {}): string | undefined {
     const crews = groupBy(this.crews, ({ program }) => program)
-    const wellIn = (program: string): number => (crews.get(program) ?? []).reduce((sum, { free }) => sum + free.length, 0)
+    const wellIn = (program: string): number => crews.get(program)?.flatMap(({ free }) => free).length ?? 0
     return Object.keys(awaits).find((program) => wellIn(program) < awaits[program]!)
   }
 
@@ -137,8 +139,9 @@ export class TrialView {
       const pickedAt = Math.min(head.end?.at ?? this.#facts.now, ...members.map(({ trialAt = Infinity }) => trialAt))
       const startOf = ({ startedAt }: Member): number => (
         startedAt > pickedAt ? startedAt : at === 0 ? Math.min(startedAt, this.#startedAt) : pickedAt)
-      return members.filter(({ end }) => (end?.at ?? Infinity) >= pickedAt).map((member): Process => (
-        { ...member, program, owner: undefined, startedAt: startOf(member), wasUnwell: false, values: this.#valuesOf(member) }))
+      return members.filter(({ end }) => (end?.at ?? Infinity) >= pickedAt).map((member): Process => ({
+        ...member, program, owner: '', startedAt: startOf(member), wasUnwell: false, values: this.#valuesOf(member),
+      }))
     })
   }
 
@@ -153,7 +156,8 @@ export class TrialView {
     const members = places.flatMap(({ picks }) => picks.flatMap((pick) => units.get(pick)?.members ?? []))
     const refusing = members.filter(({ refused }) => refused.includes(this.part!))
     if (refusing.length > 0) return refusing.every(({ refused }) => refused.length > 1)
-    return members.some(({ end, sentTrial }) => end !== undefined && partsOf(sentTrial).some((part) => part !== this.part))
+    return members.some(({ end, sentTrial }) => (
+      end !== undefined && partsOf(sentTrial).some((part) => part !== this.part)))
   }
 }
 
