@@ -63,7 +63,7 @@ async function stop (command: RunningCommand, signal: NodeJS.Signals = 'SIGTERM'
 const stored = (site: Site, text: string): string[] => filesWith(join(site.folder, '.cache'), text)
 const read = (site: Site, name: string): string => readFileSync(join(site.folder, name), 'utf8')
 
-/** Returns a function that sends a request through nginx. The slow suite can lack nginx; the function then balances itself. */
+/** Returns a function that sends a request through nginx. Without nginx, the function tries the ports in turn. */
 async function startBalancer (t: Test, ports: number[]): Promise<() => Promise<Response>> {
   const addresses = ports.map((port) => `127.0.0.1:${port}`)
   if (spawnSync('which', ['nginx']).status !== 0) {
