@@ -93,7 +93,7 @@ final class LiveCopy {
      */
     Rejection offer(Copy committed, Trial trial, boolean isReload) {
         Rejection known = trialRejection;
-        if (known != null && !known.copy().trial.equals(trial)) known = null;
+        if (known != null && !known.copy().trial.id.equals(trial.id)) known = null;
         Rejection first = null;
         for (Trial candidate : candidates(committed, trial, known != null)) {
             if (isClosed()) break;
