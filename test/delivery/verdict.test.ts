@@ -40,6 +40,16 @@ const bake = { bakeMs: 60_000 }
 const rejected = { values: 'rejected', rejected: { revision: 2, reason: 'no' } } as const
 const rejectedBefore = { values: 'doubt', wasUnwell: true, rejected: { revision: 2, reason: 'old' } } as const
 
+test('counts the processes of each identity for themselves', async (t) => {
+  const invented = many(100, () => running(-day, { owner: 'inventor' }))
+  const lost = many(3, () => ended('lost', -day, 1, { owner: 'service' }))
+  matches(t, verdictAt(70, [...invented, ...lost], bake), { result: 'bad', cause: 'lost' })
+  const hosts = [running(-day, { owner: 'a' }), running(-day, { owner: 'b' }), ended('lost', -day, 1, { owner: 'c' })]
+  matches(t, verdictAt(70, hosts, bake), { result: 'good' }, 'identities with one process count together')
+  const deployed = many(3, () => [ended('left', -day, 5, { owner: 'old' }), running(6, { owner: 'new' })])
+  matches(t, verdictAt(70, deployed, bake), { result: 'good' }, 'a deployment can change the identity')
+})
+
 test('names the instances that have left, and tolerates none if strict', async (t) => {
   const lost = ['web-3', 'web-9'].map((instance) => ended('lost', -day, 1, { instance, values: 'late' }))
   const processes = [...many(38), ...lost]

@@ -1,0 +1,115 @@
+/* Trials in the company of other callers, other writes, an older cluster version and a restore. */
+import assert from 'node:assert/strict'
+import { join } from 'node:path'
+import t from 'tap'
+import { run } from '../app/command.ts'
+import { production, put, startTeam } from '../proposals/team.ts'
+import { matches } from '../support/matches.ts'
+import { startNode } from '../support/node.ts'
+import { tempDir } from '../support/temp-dir.ts'
+import { waitFor } from '../support/wait-for.ts'
+import { Fleet, Instance } from './fleet.ts'
+
+t.jobs = 4
+
+const node = await startNode(t)
+const stages = [{ ring: '5%', seconds: 3600 }]
+
+t.test('picks a canary of each identity, so invented consumers cannot pass a value', async (t) => {
+  const team = await startTeam(t)
+  const start = async (name: string, size: number, options = {}) => {
+    const token = (await team.create(name, { read: [production] })).authorization.slice('Bearer '.length)
+    const started = await Promise.all(Array.from({ length: size }, () => (
+      Instance.start(team.node, { tenant: production, token, ...options }))))
+    t.teardown(() => { for (const instance of started) instance.kill() })
+    return started
+  }
+  await start('inventor', 20)
+  const real = await start('service', 3, { onTrial: () => 'reject' })
+  const changes = [put('MODE', 'bad')]
+  const { id } = (await team.node.post('/imports', { changes, stages: [{ ring: '5%', seconds: 0 }] }, team.admin)).body
+  t.match((await team.until(id, 'aborted')).reason, /rejects the trial: invalid$/)
+  t.equal(real.filter(({ trials }) => trials.length > 0).length, 1)
+})
+
+t.test('plans a rollout for a caller who can only read, but does not start it', async (t) => {
+  const team = await startTeam(t)
+  const reader = await team.create('reader', { read: [production] })
+  const body = { changes: [put('MODE', 1)], stages }
+  matches(t, (await team.node.post('/imports', { ...body, dryRun: true }, reader)).body, {
+    staging: { stages: [{ percent: 5 }], forecast: { programs: [] } },
+    skippedChecks: ['validation hooks', 'quotas', 'schemas of ancestors that the caller cannot read'],
+  })
+  t.equal((await team.node.post('/imports', body, reader)).status, 403)
+  const hidden = { changes: [put('MODE', 1, 'acme/staging')], stages, dryRun: true }
+  t.equal((await team.node.post('/imports', hidden, reader)).status, 403)
+})
+
+t.test('refuses a percentage in cluster version 3', async (t) => {
+  const team = await startTeam(t, { clusterVersionMax: 3 })
+  const { body } = await team.node.post('/imports', { changes: [put('MODE', 1)], stages }, team.admin)
+  matches(t, body, { code: 'CLUSTER_VERSION_TOO_LOW', required: 4 })
+})
+
+t.test('ignores the rejection of a process that is not picked, and of an earlier trial', async (t) => {
+  const fleet = await Fleet.create(t, node)
+  const [canary, other] = await fleet.add(3)
+  const id = await fleet.start(undefined, [{ ring: '5%', seconds: 2 }])
+  await fleet.event(id, 'stage-confirmed')
+  const rejected = { revision: 1, reason: 'invalid' }
+  await other.report({ rejected: { ...rejected, trial: canary.trial!.id } })
+  await canary.report({ rejected: { ...rejected, trial: `${id}.1` } })
+  await fleet.event(id, 'finished')
+  t.equal(fleet.record(id).state, 'applied')
+})
+
+t.test('does not blame a direct write for the failure of a trial', async (t) => {
+  const fleet = await Fleet.create(t, node)
+  const [canary] = await fleet.add(2, 'web', { onTrial: () => 'reject' })
+  const { previous, revision } = await fleet.write([fleet.put('OTHER', 1)])
+  await fleet.event(await fleet.start(), 'aborted')
+  await waitFor(() => canary.trial === null, 'the end of the trial')
+  canary.kill()
+  await canary.report({ failed: true, rejected: { revision, reason: 'crashed', trial: canary.trials[0].id } })
+  const { body } = await node.post('/verdicts', { tenants: [fleet.tenant], since: previous, until: revision })
+  matches(t, body, { result: 'good', running: 1 })
+})
+
+t.test('gives no trial to a process whose values would change by more than 1 MiB', async (t) => {
+  const fleet = await Fleet.create(t, node)
+  await fleet.add(2)
+  const changes = ['A', 'B', 'C'].map((key) => fleet.put(key, 'x'.repeat(400_000)))
+  const { id, forecast } = await fleet.write(changes, { stages })
+  matches(t, forecast, { programs: [], untried: [{ name: 'web', instances: 2, cause: 'too-large' }] })
+  await fleet.event(id, 'finished')
+  t.strictSame(fleet.exposed, [])
+})
+
+t.test('refuses an invalid announcement, and sends no trial on a filtered stream', async (t) => {
+  const fleet = await Fleet.create(t, node)
+  const id = 'a'.repeat(16)
+  const read = (query: string, announcement: string) => node.get(`/changes?tenant=${fleet.tenant}${query}`, {
+    accept: 'application/x-ndjson', prefer: 'until-end', 'changewell-consumer': id, 'changewell-trials': announcement,
+  })
+  for (const announcement of ['name=web', `id=${id}`, `id=${id}&name=a%0Ab`, `id=${id}&name=${'x'.repeat(129)}`]) {
+    matches(t, (await read('', announcement)).body, { code: 'INVALID_FIELD', field: 'changewell-trials' })
+  }
+  t.equal((await read('&collection=env', 'invalid')).status, 200)
+})
+
+t.test('withdraws the trial in a restored cluster', async (t) => {
+  const source = await startNode(t)
+  const fleet = await Fleet.create(t, source)
+  await fleet.add(2)
+  const id = await fleet.start()
+  await fleet.event(id, 'stage-confirmed')
+  const dataDir = join(tempDir(t), 'restored')
+  for (const args of [['backup', `${dataDir}.backup`], ['restore', `${dataDir}.backup`, '--data-dir', dataDir]]) {
+    const { code, stderr } = await run(t, args, { CHANGEWELL_URL: source.url })
+    assert.equal(code, 0, stderr)
+  }
+  fleet.node = await startNode(t, { dataDir })
+  t.equal((await fleet.event(id, 'paused')).pauseCause, 'restored')
+  t.equal(fleet.record(id).rollout!.trial, undefined)
+  matches(t, fleet.record(id).rollout, { stages: [{ state: 'pending' }] })
+})
