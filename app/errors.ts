@@ -472,7 +472,7 @@ export const errors: ErrorTable = {
     title: 'Cluster settings changed',
     detail: () => 'The cluster settings no longer have the entity tag in If-Match. Nothing was changed. Read the settings again, ' +
       'then retry with their current ETag.',
-    example: {},
+    example: { expectedHash: '5f1d3a9c0b7e42d68a31c4f09e2b7d55' },
   },
   PATCH_FAILED: {
     status: 409,

@@ -36,7 +36,7 @@ export interface Problems {
   AUTH_NOT_ENABLED: { command: string }
   AUTH_ALREADY_ENABLED: { command: string }
   ACCESS_CHANGED: { epoch: number }
-  SETTINGS_CHANGED: Record<string, never>
+  SETTINGS_CHANGED: { expectedHash: string }
   ACCESS_LIMIT_REACHED: { kind: string, limit: number }
   TOKEN_EXISTS: { name: string }
   TOKEN_NOT_FOUND: { name: string }

@@ -80,7 +80,10 @@ export class Cluster {
     this.#setNodes(nodes)
   }
 
-  /** @throws Problem NODE_REMOVED, MEMBER_NOT_FOUND, LAST_VOTER, INVALID_FIELD, SETTINGS_CHANGED, and those of `accessEffects` */
+  /**
+   * @throws Problem NODE_REMOVED, MEMBER_NOT_FOUND, LAST_VOTER, INVALID_FIELD, SETTINGS_CHANGED, and those of
+   * `accessEffects`
+   */
   execute (workspace: Workspace, command: ClusterCommand): void {
     const { nodes, configuration } = this
     switch (command.kind) {
@@ -91,7 +94,9 @@ export class Cluster {
       }
       case 'settings': {
         const { expectedHash } = command
-        if (expectedHash !== undefined && expectedHash !== settingsHash(this.settings)) throw new Problem('SETTINGS_CHANGED', {})
+        if (expectedHash !== undefined && expectedHash !== settingsHash(this.settings)) {
+          throw new Problem('SETTINGS_CHANGED', { expectedHash })
+        }
         const settings = { ...this.settings, ...command.settings }
         assertTimeouts(settings)
         this.#tentative.state.settings = settings

@@ -1,4 +1,5 @@
 import t from 'tap'
+import type { Settings } from '../../presentation/responses.ts'
 import { commandsOf } from '../app/command.ts'
 import { previousBuild } from '../prepare/releases.ts'
 import { startEndpoint } from '../rollouts/endpoint.ts'
@@ -11,7 +12,9 @@ import { waitFor } from '../support/wait-for.ts'
 t.test('loses no change of simultaneous commands on different nodes', async (t) => {
   const cluster = await Cluster.start(t, 3)
   const leader = await cluster.leader()
-  for (const node of cluster.up) await waitFor(async () => (await node.get('/cluster')).body.clusterVersion >= 4, 'cluster version 4')
+  for (const node of cluster.up) {
+    await waitFor(async () => Number((await node.get('/cluster')).body.clusterVersion) >= 4, 'cluster version 4')
+  }
   const names = ['a', 'b', 'c', 'd']
   // The server answers all test calls together, so the commands read the settings at the same time.
   const held: Array<() => void> = []
@@ -33,9 +36,9 @@ t.test('loses no change of simultaneous commands on different nodes', async (t) 
   }))
   t.strictSame(results.filter(({ code }) => code !== 0), [])
   for (const node of cluster.up) {
-    const { healthChecks, defaultStages } = (await node.get('/cluster/settings?consistency=linearizable')).body
-    t.strictSame(healthChecks.map(({ name }: { name: string }) => name).sort(), names)
-    t.strictSame(defaultStages.map(({ tenant }: { tenant: string }) => tenant).sort(), names)
+    const { healthChecks, defaultStages } = (await node.get('/cluster/settings?consistency=linearizable')).body as Settings
+    t.strictSame(healthChecks!.map(({ name }) => name).sort(), names)
+    t.strictSame(defaultStages!.map(({ tenant }) => tenant).sort(), names)
   }
   t.ok(await cluster.checksum())
 })

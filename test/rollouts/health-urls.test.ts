@@ -56,7 +56,9 @@ t.test('splits a long list into short URLs that name each instance once', async 
 })
 
 t.test('takes the worst result of all requests, and names its program', async (t) => {
-  const url = await startEndpoint(t, (request, response) => response.writeHead(Number(request.url!.slice(1)) || 200).end())
+  const url = await startEndpoint(t, (request, response) => {
+    response.writeHead(Number(request.url!.slice(1)) || 200).end()
+  })
   t.strictSame(await call(`${url}/{name}`, programsOf(20)), { result: 'good' })
   t.strictSame(await call(`${url}/{name}`, { ...programsOf(20), 404: [] }), { result: 'unknown', reason: 'status 404 (program "404")' })
   t.strictSame(await call(`${url}/{name}`, { ...programsOf(20), 404: [], 503: [] }), { result: 'failed', reason: 'status 503 (program "503")' })

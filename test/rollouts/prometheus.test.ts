@@ -3,6 +3,7 @@ import { once } from 'node:events'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import t from 'tap'
+import type { HealthTarget } from '../../model/rollout.ts'
 import { callHealthCheck } from '../../plugins/proposals/rollouts/health-check.ts'
 import { healthRequests } from '../../plugins/proposals/rollouts/health-urls.ts'
 import { commandsOf } from '../app/command.ts'
@@ -14,6 +15,11 @@ import { tempDir } from '../support/temp-dir.ts'
 import { waitFor } from '../support/wait-for.ts'
 import { startEndpoint } from './endpoint.ts'
 
+interface QueryResponse {
+  data?: { result: Array<{ value: [number, string] }> }
+  error: string
+}
+
 const names = [
   'a', 'b', 'ab', 'a.b', 'axb', 'a|b', '.*', '.', '..', 'a)|(b', '(?i)A', '[ab]', 'a{1}', '^a$', 'a+', 'a?', '\\', 'a\\', '\\w', '\\Qa',
   '\\u0061', '"', "'", '`', '"} or up{job=~"', "'} or up{job=~'", '`} or up{job=~`', '\\"', '#', 'a&query=up', 'a b', '%61', '$&',
@@ -22,12 +28,14 @@ const names = [
 const fleet = Array.from({ length: 2000 }, (_, at) => `checkout-${at}`)
 
 t.test('with Prometheus', { skip: without('prometheus') }, async (t) => {
-  const labelOf = (name: string): string => name.toWellFormed().replace(/["\\]/g, '\\$&').replaceAll('\n', '\\n')
+  const labelOf = (name: string): string => name.replace(/["\\]/g, '\\$&').replaceAll('\n', '\\n')
   const series = [
     ...names.map((name, at) => `named{name="${labelOf(name)}"} ${at}\n`), 'named -1\n',
     ...fleet.map((pod) => `healthy{pod="${pod}"} ${pod === fleet.at(-1) ? 0 : 1}\n`),
   ]
-  const exporter = await startEndpoint(t, (_, response) => response.setHeader('content-type', 'text/plain; version=0.0.4').end(series.join('')))
+  const exporter = await startEndpoint(t, (_, response) => {
+    response.setHeader('content-type', 'text/plain; version=0.0.4').end(series.join(''))
+  })
   const address = `127.0.0.1:${await freePort()}`
   let stop = async (): Promise<unknown> => null
   t.teardown(() => stop())
@@ -41,10 +49,11 @@ t.test('with Prometheus', { skip: without('prometheus') }, async (t) => {
   const checkOf = (query: string) => (
     { name: 'errors', type: 'prometheus', headers: {}, timeoutMs: 60_000, url: `http://${address}/api/v1/query?${new URLSearchParams({ query })}` } as const)
   const targetOf = (program: string, instances: string[], ring = '5%') => ({ ring, tenant: 'acme', programs: new Map([[program, instances]]) })
-  const call = (query: string, instances: string[]) => callHealthCheck(checkOf(query), targetOf('web', instances), new AbortController().signal)
-  async function select (query: string, target: ReturnType<typeof targetOf>): Promise<number[] | string> {
+  const call = (query: string, instances: string[]) => (
+    callHealthCheck(checkOf(query), targetOf('web', instances), new AbortController().signal))
+  async function select (query: string, target: HealthTarget): Promise<number[] | string> {
     const response = await fetch(healthRequests(checkOf(query), target)[0]!.url)
-    const { data, error } = await response.json() as { data?: { result: Array<{ value: [number, string] }> }, error: string }
+    const { data, error } = await response.json() as QueryResponse
     return data?.result.map(({ value }) => Number(value[1])).sort((a, b) => a - b) ?? error
   }
   await waitFor(async () => (await call('up', [])).result === 'good', 'the first scrape', 60)

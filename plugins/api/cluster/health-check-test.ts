@@ -70,8 +70,8 @@ function causeOf (check: HealthCheck, { status, body, health }: Answer): NonNull
   return 'reason' in health && health.reason === noResult ? 'no-data' : 'response'
 }
 
-/** The route must not become a proxy into the network of the nodes, so it quotes only errors in the format of Prometheus. */
+/** The route must not be a proxy into the network of the nodes, so it quotes only errors from Prometheus. */
 function errorOf ({ body }: Answer): string | undefined {
   if (body?.status !== 'error' || typeof body.errorType !== 'string' || typeof body.error !== 'string') return undefined
-  return body.error.slice(0, errorLengthMax).toWellFormed().replace(/\p{Cc}/gu, ' ')
+  return body.error.slice(0, errorLengthMax).replace(/[\p{Cc}\p{Cs}]/gu, ' ')
 }

@@ -118,10 +118,14 @@ function patternOf (names: string[]): string {
 
 /** The result fits both kinds of quotes. Prometheus refuses a literal U+FFFD, which replaces a lone surrogate. */
 function escapeString (text: string): string {
-  return text.toWellFormed().replace(/["'\\\p{Cc}\ufffd]/gu, (character) => (
+  return wellFormed(text).replace(/["'\\\p{Cc}\ufffd]/gu, (character) => (
     character === '\\' ? '\\\\' : `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`))
 }
 
 function encode (text: string): string {
-  return encodeURIComponent(text.toWellFormed()).replaceAll("'", '%27')
+  return encodeURIComponent(wellFormed(text)).replaceAll("'", '%27')
+}
+
+function wellFormed (text: string): string {
+  return text.replace(/\p{Cs}/gu, '\ufffd')
 }

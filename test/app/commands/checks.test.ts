@@ -7,7 +7,8 @@ import { commandsOf } from '../command.ts'
 const node = await startNode(t)
 const changewell = commandsOf(t, node)
 const settings = async () => (await node.get('/cluster/settings')).body
-const stored = async (name: string) => (await settings()).healthChecks?.find((check: { name: string }) => check.name === name)
+const stored = async (name: string) => (
+  (await settings()).healthChecks?.find((check: { name: string }) => check.name === name))
 
 const responses: Record<string, [status: number, body: unknown]> = {
   good: [200, { status: 'success', data: { resultType: 'scalar', result: [1, '1'] } }],
@@ -26,7 +27,9 @@ const server = await startEndpoint(t, (request, response) => {
 const set = (name: string, ...options: string[]) => changewell('checks', 'set', name, `${server}/${name}`, '--query', 'up', ...options)
 
 t.test('prints the result of a test call, and stores the check', async (t) => {
-  const cases = { good: /test call: healthy/, bad: /test call: unhealthy \(the query returns 0\)/, empty: /no result. This is normal/ }
+  const cases = {
+    good: /test call: healthy/, bad: /test call: unhealthy \(the query returns 0\)/, empty: /no result. This is normal/,
+  }
   for (const [name, stderr] of Object.entries(cases)) {
     matches(t, await set(name, '--strict'), { code: 0, stderr })
     t.ok(await stored(name), name)
@@ -35,7 +38,11 @@ t.test('prints the result of a test call, and stores the check', async (t) => {
 })
 
 t.test('warns about a server that is not ready, and fails with --strict', async (t) => {
-  const cases = { down: /ECONNRESET.*each node can reach/, locked: /status 401\..*--headers-file/, other: /status 400\..*Check the URL/ }
+  const cases = {
+    down: /ECONNRESET.*each node can reach/,
+    locked: /status 401\..*--headers-file/,
+    other: /status 400\..*Check the URL/,
+  }
   for (const [name, stderr] of Object.entries(cases)) {
     matches(t, await set(name, '--strict'), { code: 1, stderr })
     t.equal(await stored(name), undefined)

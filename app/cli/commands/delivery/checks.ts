@@ -87,7 +87,8 @@ async function set (name: string, target: string, options: SetOptions): Promise<
     ...isPlain && { allowHttp: true },
   }
   await testCheck(url, check, strict === true)
-  await updateSettings(url, ({ healthChecks = [] }) => ({ healthChecks: [...healthChecks.filter((each) => each.name !== name), check] }))
+  await updateSettings(url, ({ healthChecks = [] }) => (
+    { healthChecks: [...healthChecks.filter((each) => each.name !== name), check] }))
   print([check], json)
 }
 

@@ -40,9 +40,9 @@ async function defaults (
 
   for (const { ring } of stages) await assertUsable(call, tenant!, ring)
   await updateSettings(url, ({ defaultStages = [], healthChecks = [] }) => {
-    const missing = stages.find(({ check }) => check !== undefined && !healthChecks.some(({ name }) => name === check))?.check
-    if (missing !== undefined) {
-      throw new ExplainedError(`there is no health check ${missing}. Register it with: changewell checks set ${missing} URL`)
+    for (const { check } of stages) {
+      if (check === undefined || healthChecks.some(({ name }) => name === check)) continue
+      throw new ExplainedError(`there is no health check ${check}. Register it with: changewell checks set ${check} URL`)
     }
     return { defaultStages: [...defaultStages.filter((entry) => !isOwn(entry)), ...added] }
   })
