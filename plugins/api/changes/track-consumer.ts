@@ -15,7 +15,7 @@ interface Consumer {
 }
 
 /** A new process waits this long for the leader. The libraries open with their copy on disk after two seconds. */
-const admissionMs = 1500
+const admissionMs = { withCopy: 1500, withoutCopy: 4000 }
 
 /** A stream with one of these parameters has only a part of the tenant. */
 const filters = ['descendants', 'collection', 'key', 'tag', 'author', 'deleted']
@@ -64,8 +64,9 @@ export async function admitToTrials (request: FastifyRequest, reply: FastifyRepl
   const rollouts = isNew && consumer.isForCopy ? delivery.rolloutsIn(programOf(announced)) : []
   if (rollouts.length > delivery.rolloutsOf(pick).length) {
     // Without an answer in time, the process gets the trial a moment after its start.
-    const revision = await raft.leaderQueries.ask('rollout-look', { rollouts, waitMs: admissionMs }, 1.2 * admissionMs).catch(() => 0)
-    await feed.reach(revision as number, admissionMs / 1000, reply)
+    const waitMs = query.since === '0' ? admissionMs.withoutCopy : admissionMs.withCopy
+    const revision = await raft.leaderQueries.ask('rollout-look', { rollouts, waitMs }, 1.2 * waitMs).catch(() => 0)
+    await feed.reach(revision as number, 1, reply)
   }
   const { owner } = request
   return delivery.open({

@@ -10,6 +10,8 @@ interface Term {
   rounds: Rounds
   /** For blocked rollouts. Each of their attempts can wait for a hook, which must not delay the other rollouts. */
   retries: Rounds
+  /** For the looks that new processes wait for. */
+  admissions: Rounds
   /** The ids of the rollouts with a look in progress. */
   busy: Set<number>
   /** By the id of the rollout. */
@@ -48,10 +50,11 @@ export class RolloutDriver {
       return
     }
     if (this.#term?.term !== term) {
-      const [rounds, retries] = [new Rounds(this.#context), new Rounds(this.#context)]
-      this.#term = { term, rounds, retries, busy: new Set(), runs: new Map(), watches: new Map() }
+      const share = (): Rounds => new Rounds(this.#context)
+      const shares = { rounds: share(), retries: share(), admissions: share() }
+      this.#term = { term, ...shares, busy: new Set(), runs: new Map(), watches: new Map() }
     }
-    const { rounds, retries, busy, runs, watches } = this.#term
+    const { rounds, retries, admissions, busy, runs, watches } = this.#term
     for (const id of watches.keys()) if (!watched.has(id)) watches.delete(id)
     for (const id of runs.keys()) if (!active.has(id)) runs.delete(id)
     const due = [...active.values()].filter((record) => (
@@ -67,7 +70,9 @@ export class RolloutDriver {
       await (isRolling(record) ? runs : watches).get(id)!.look(record).finally(() => busy.delete(id))
     }
     await Promise.all([
-      rounds.run(due.filter((record) => !isBlocked(record)), look), retries.run(due.filter(isBlocked), look),
+      rounds.run(due.filter((record) => !isBlocked(record)), look),
+      retries.run(due.filter(isBlocked), look),
+      admissions.run([...active.values()].filter(({ id }) => runs.get(id)?.isAwaited && !busy.has(id)), look),
     ])
   }
 }

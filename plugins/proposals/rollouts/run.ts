@@ -75,7 +75,12 @@ export class RolloutRun {
   }
 
   isDue (record: ProposalRecord): boolean {
-    return record.version !== this.#record.version || this.#context.now() >= this.#lookAt || this.#waiters.length > 0
+    return record.version !== this.#record.version || this.#context.now() >= this.#lookAt
+  }
+
+  /** True while new processes wait for a look. */
+  get isAwaited (): boolean {
+    return this.#waiters.length > 0
   }
 
   /** Asks for a look, and resolves when it has filled the places of the trial. */

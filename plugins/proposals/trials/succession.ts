@@ -4,6 +4,9 @@ import { surgeMs } from '../../../model/verdict/places.ts'
 import { absentMs, isCrash, skewMs } from '../../../model/verdict/program.ts'
 import { isRunning, type Crew, type Place, type Unit } from './crews.ts'
 
+/** A proxy can pass on the end of a connection this much later than the start of the next one. */
+const noticeMs = 2000
+
 /** Returns true if the process of a place is gone, and no new one is about to take it. */
 export function isAbandoned ({ unit }: Place, now: number): boolean {
   const end = unit?.head.end
@@ -25,7 +28,7 @@ export function inherit (crew: Crew, startedAt: number): boolean {
     for (const place of vacant.filter(({ unit }) => !isRunning(unit))) {
       const { end, instance } = place.unit!.head
       // After a crash, an older process would get a value that has just ended another one.
-      const earliest = end!.at - (end!.how === 'left' ? surgeMs : skewMs)
+      const earliest = end!.at - (end!.how === 'left' ? surgeMs : noticeMs)
       for (const unit of newcomers) {
         if (unit.head.startedAt < earliest || (needsName && unit.head.instance !== instance)) continue
         newcomers.delete(unit)
