@@ -1,3 +1,4 @@
+import { randomUUID } from 'node:crypto'
 import { EventEmitter, once } from 'node:events'
 import type { Socket } from 'node:net'
 import { connect } from '../load-generator/connect.ts'
@@ -8,11 +9,15 @@ import { ReportConnection } from './report-connection.ts'
 interface Consumer {
   tenant: string
   instance: string
+  id: string
   connection: ReportConnection
   revision: number
   /** The revision before the last value. */
   previous: number
-  rejected?: { revision: number, reason: string } | undefined
+  /** The id of its trial, and the number of lines of this trial that have not arrived yet. */
+  trial?: string | undefined
+  trialLines: number
+  rejected?: { revision: number, reason: string, trial?: string | undefined } | undefined
   timer?: NodeJS.Timeout
 }
 
@@ -33,6 +38,7 @@ export class Fleet {
   readonly #connections: ReportConnection[] = []
   /** The number of consumers that have received each value since `delivered` was called. */
   readonly #arrivals = new Map<unknown, number>()
+  readonly #picked = new Set<Consumer>()
   #isClosed = false
 
   /** @param ports of the nodes that share the consumers */
@@ -42,6 +48,11 @@ export class Fleet {
 
   get size (): number {
     return this.#consumers.length
+  }
+
+  /** The number of consumers that have a trial. */
+  get picked (): number {
+    return this.#picked.size
   }
 
   /** Adds consumers that have the given revision. */
@@ -70,6 +81,17 @@ export class Fleet {
     void this.#report(consumer)
   }
 
+  /** Lets one consumer reject its trial, and resolves when no consumer has a trial. */
+  async rejectTrial (): Promise<void> {
+    const [consumer] = this.#picked
+    // A real rejection would not wait for other consumers.
+    const connection = new ReportConnection(this.#ports[0]!)
+    const rejected = { revision: consumer!.revision, reason: 'bad value', trial: consumer!.trial }
+    Object.assign(consumer!, { trial: undefined, rejected })
+    void connection.send(() => reportOf(consumer!))
+    await once(this.#events, 'no trial', { signal: AbortSignal.timeout(deliveryMsMax) }).finally(() => connection.close())
+  }
+
   async reported (): Promise<void> {
     await Promise.all(this.#connections.map(({ idle }) => idle))
   }
@@ -86,14 +108,19 @@ export class Fleet {
     // The first consumer has its own connection, because a real rejection would not wait for other consumers.
     const place = this.size === 0 ? 0 : 1 + (this.size - 1) % (connectionsPerNode * this.#ports.length)
     const connection = this.#connections[place] ??= new ReportConnection(port)
-    const consumer = { tenant, instance: `web-${this.size}`, connection, revision, previous: revision }
+    const [id, instance] = [randomUUID(), `web-${this.size}`]
+    const consumer = { tenant, instance, id, connection, revision, previous: revision, trialLines: 0 }
     this.#consumers.push(consumer)
     let rest = ''
     const reader = new ResponseReader({
       onBody: (part) => {
         const lines = (rest + part.toString()).split('\n')
         rest = lines.pop()!
-        for (const line of lines) if (line.includes('"data":')) this.#receive(consumer, JSON.parse(line))
+        for (const line of lines) {
+          if (consumer.trialLines > 0) consumer.trialLines--
+          else if (line.startsWith('{"trial":')) this.#receiveTrial(consumer, JSON.parse(line).trial)
+          else if (line.includes('"data":')) this.#receive(consumer, JSON.parse(line))
+        }
       },
       // `delivered` fails if a stream has ended.
       onEnd: () => {},
@@ -102,7 +129,8 @@ export class Fleet {
     this.#streams.push(stream)
     const path = `/changes?since=${revision}&inherit=true&tenant=${encodeURIComponent(tenant)}`
     stream.on('data', (bytes: Buffer) => reader.push(bytes))
-    stream.write(requestBytes('GET', path, { headers: { accept: 'application/x-ndjson' } }))
+    const headers = { 'changewell-consumer': id, 'changewell-trials': `id=${id}&name=web&instance=${instance}` }
+    stream.write(requestBytes('GET', path, { headers: { ...headers, accept: 'application/x-ndjson' } }))
     await once(stream, 'data')
     await this.#report(consumer)
   }
@@ -118,6 +146,14 @@ export class Fleet {
     if (arrivals === this.size) this.#events.emit(`all ${data}`)
   }
 
+  #receiveTrial (consumer: Consumer, { id, changes }: { id: string | null, changes: number }): void {
+    Object.assign(consumer, { trial: id ?? undefined, trialLines: changes, rejected: undefined })
+    if (id === null) this.#picked.delete(consumer)
+    else this.#picked.add(consumer)
+    if (this.#picked.size === 0) this.#events.emit('no trial')
+    void this.#report(consumer)
+  }
+
   async #report (consumer: Consumer): Promise<void> {
     clearTimeout(consumer.timer)
     // An overloaded node refuses reports. A replica then retries after a second.
@@ -127,7 +163,8 @@ export class Fleet {
   }
 }
 
-function reportOf ({ tenant, instance, revision, rejected }: Consumer): Buffer {
-  const body = JSON.stringify({ name: 'web', instance, revision, rejected, inherit: true })
-  return requestBytes('POST', `/tenants/${encodeURIComponent(tenant)}/consumers`, { body })
+function reportOf ({ tenant, instance, id, revision, trial, rejected }: Consumer): Buffer {
+  const body = JSON.stringify({ name: 'web', instance, revision, trial, rejected, inherit: true })
+  const headers = { 'changewell-consumer': id }
+  return requestBytes('POST', `/tenants/${encodeURIComponent(tenant)}/consumers`, { body, headers })
 }

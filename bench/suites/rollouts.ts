@@ -22,22 +22,29 @@ interface Cluster {
 
 const rolloutCount = 100
 const consumersPerRing = 10
+const serviceCount = 300
 
-/** Measures how fast a rejected value leaves its ring, and what baking rollouts cost the leader. */
+/** Measures how fast a rejected value is gone, and what baking rollouts cost the leader. */
 export function rollouts (options: SuiteOptions): Promise<void> {
   // The leader stores the time of each stage once in 30 seconds.
-  const [consumers, trials, seconds] = options.quick ? [1000, 1, 10] : [10_000, 5, 30]
+  const [consumers, runs, seconds] = options.quick ? [1000, 1, 10] : [10_000, 5, 30]
   return withDataFolder(async (folder) => {
-    const aborts = await withCluster(options, join(folder, 'abort'), (cluster) => measureAborts(cluster, consumers, trials))
+    const picked = await withCluster(options, join(folder, 'trials'), (cluster) => measureTrials(cluster, consumers, options))
+    const aborts = await withCluster(options, join(folder, 'abort'), (cluster) => measureAborts(cluster, consumers, runs))
     const baking = await withCluster(options, join(folder, 'bake'), (cluster) => measureBaking(cluster, seconds))
     await publish('rollouts', [
       '# Rollouts', '',
       'Measured with `npm run bench -- rollouts`. Three nodes without TLS and the consumers share the cores. The consumers are ' +
         'simulated: each has its own stream and reports like a replica, but those of a ring share 100 connections to each node for reports.', '',
-      '## From a rejection to the restored value', '',
+      '## A shared default with a percentage', '',
+      `${shown(consumers)} consumers in ${serviceCount} services inherit the value. The CPU time is that of a stage that bakes. Then one picked ` +
+        'consumer sends a rejection to a follower, and the time ends when no consumer has the trial.', '',
+      '| stage | consumers with the trial | CPU of the leader, % of a core | added by the rollout | trial gone, ms |',
+      '| :-- | --: | --: | --: | --: |', ...picked, '',
+      '## From a rejection in a ring to the restored value', '',
       `The cluster has ${shown(consumers)} consumers. The time starts when one of them sends a rejection to a follower, and ends when ` +
         'the last consumer of its ring has received the old value.', '',
-      '| consumers in the ring | moment of the rejection | trials | median, ms | slowest, ms |', '| --: | :-- | --: | --: | --: |', ...aborts, '',
+      '| consumers in the ring | moment of the rejection | runs | median, ms | slowest, ms |', '| --: | :-- | --: | --: | --: |', ...aborts, '',
       '## Rollouts that bake', '',
       `Each of ${rolloutCount} tenants has a ring with ${consumersPerRing} consumers. They report to the followers, from which the leader gets the reports.`, '',
       '| rollouts | CPU of the leader, % of a core | added by the rollouts |', '| :-- | --: | --: |', ...baking, '',
@@ -59,7 +66,44 @@ async function withCluster (
   return rows
 }
 
-async function measureAborts ({ leader, followers }: Cluster, consumers: number, trials: number): Promise<string[]> {
+async function measureTrials (
+  { leader, followers }: Cluster, consumers: number, { quick }: SuiteOptions
+): Promise<string[]> {
+  const [seconds, stages] = quick ? [5, ['5%']] : [60, ['5%', '25%']]
+  const services = Array.from({ length: serviceCount }, (_, at) => `company/service-${at}`)
+  await createTenants(leader, ['company'], [])
+  const changes = [
+    { type: 'collection-update', tenant: 'company', collection: 'env', shared: true },
+    ...services.map((tenant) => ({ type: 'tenant-create', tenant })),
+  ]
+  const { revision } = await call<{ revision: number }>(leader, 'POST', '/imports', { changes })
+  const fleet = new Fleet([...followers, leader.port])
+  try {
+    for (const [at, service] of services.entries()) {
+      await fleet.add(service, Math.round((at + 1) * consumers / serviceCount) - fleet.size, revision)
+    }
+    // The nodes exchange and store the new rosters.
+    await sleep(seconds * 250)
+    const idle = await percentOfCore(leader, seconds)
+    const rows = [`| none | 0 | ${shown(idle)} | | |`]
+    for (const ring of stages) {
+      const id = await startRollout(leader, 'company', { ring })
+      await untilBaking(leader, id)
+      const percent = await percentOfCore(leader, seconds)
+      await untilBaking(leader, id)
+      const [picked, rejectedAt] = [fleet.picked, performance.now()]
+      await fleet.rejectTrial()
+      const goneMs = performance.now() - rejectedAt
+      rows.push(`| ${ring} | ${shown(picked)} | ${shown(percent)} | ${shown(percent - idle)} | ${shown(goneMs)} |`)
+      await fleet.reported()
+    }
+    return rows
+  } finally {
+    fleet.close()
+  }
+}
+
+async function measureAborts ({ leader, followers }: Cluster, consumers: number, runs: number): Promise<string[]> {
   const ports = [...followers, leader.port]
   const fleets = { canary: new Fleet(ports), rest: new Fleet(ports) }
   const revision = await createTenants(leader, ['shop'], Object.keys(fleets))
@@ -68,8 +112,8 @@ async function measureAborts ({ leader, followers }: Cluster, consumers: number,
     await fleets.canary.add('shop/canary', consumers * 0.05, revision)
     await fleets.rest.add('shop/rest', consumers * 0.95, revision)
     for (const [ring, fleet] of Object.entries(fleets)) {
-      // A trial in the large ring causes two reports from each consumer, and takes many seconds.
-      const count = fleet === fleets.canary ? trials : 1
+      // A run in the large ring causes two reports from each consumer, and takes many seconds.
+      const count = fleet === fleets.canary ? runs : 1
       for (const moment of ['while the stage bakes', 'while the others confirm'] as const) {
         const times: number[] = []
         while (times.length < count) times.push(await abortMs(leader, fleet, { ring, bakes: moment === 'while the stage bakes' }))
