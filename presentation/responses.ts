@@ -14,6 +14,7 @@ import type {
 import type { created, revokedTokens, tokenPage } from '../plugins/api/access/tokens.ts'
 import type { reply } from '../plugins/api/changes/body.ts'
 import type { clusterHealth } from '../plugins/api/cluster/health.ts'
+import type { healthCheckTest } from '../plugins/api/cluster/health-check-test.ts'
 import type { cluster, updatedSettings } from '../plugins/api/cluster/schemas.ts'
 import type { slowWrites } from '../plugins/api/cluster/slow-writes.ts'
 import type { list as collections } from '../plugins/api/collections.ts'
@@ -91,12 +92,16 @@ export type ProposalEffects = Static<typeof proposalEffects>
 export type ProposalEventPage = Static<typeof eventPage>
 export type RolloutPage = Static<typeof rolloutPage>
 export type RolloutDetails = Static<typeof rolloutDetails>
+export type RolloutProgram = NonNullable<RolloutDetails['programs']>[number]
+export type Staging = NonNullable<Import['staging']>
+export type Forecast = NonNullable<Staging['forecast']>
 
 type CurrentCluster = Static<typeof cluster>
 export type Member = Newer<CurrentCluster['members'][number], 'name'>
 export type Cluster = Newer<Omit<CurrentCluster, 'members'>, 'clusterVersion' | 'clusterVersionSupported'> & { members: Member[] }
 export type Health = Newer<Static<typeof health>, 'clusterVersionMax' | 'databaseBytes' | 'diskFreeBytes'>
 export type ClusterHealth = Static<typeof clusterHealth>
+export type HealthCheckTest = Static<typeof healthCheckTest>
 export type Settings = Static<typeof updatedSettings>
 export type SlowWrites = Static<typeof slowWrites>
 export type WriteLocks = Static<typeof locksReply>

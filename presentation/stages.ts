@@ -1,11 +1,11 @@
-/* The notation of stages for people: `canary:10m,early:30m:errors`. The command line and the console use it. */
+/* The notation of stages for people: `5%:10m,25%:30m:errors`. The command line and the console use it. */
 import { rolloutLimits, type StageRequest } from '../model/rollout.ts'
 
 /** The largest unit comes first. */
 const unitSeconds = { d: 86_400, h: 3600, m: 60, s: 1 }
 
 /**
- * Parses a list of `RING:DURATION[:CHECK]`, or `none`.
+ * Parses a list of `PERCENTAGE:DURATION[:CHECK]`, or `none`. The name of a ring can replace a percentage.
  *
  * @throws SyntaxError with a message for people
  */
@@ -14,7 +14,7 @@ export function parseStages (text: string): StageRequest[] {
   const stages = text.split(',').map((part) => parseStage(part.trim()))
   if (stages.length > rolloutLimits.stages) throw new SyntaxError(`A rollout can have at most ${rolloutLimits.stages} stages.`)
   const repeated = stages.find(({ ring }, index) => stages.findIndex((other) => other.ring === ring) < index)
-  if (repeated !== undefined) throw new SyntaxError(`The ring ${repeated.ring} has two stages. Name each ring once.`)
+  if (repeated !== undefined) throw new SyntaxError(`The stage ${repeated.ring} appears twice. Name each percentage or ring once.`)
   return stages
 }
 
@@ -22,7 +22,8 @@ function parseStage (text: string): StageRequest {
   // The name of a ring can contain a colon.
   const [, ring, number, unit = 's', check] = /^(.+?):(\d+(?=[smhd])|0)([smhd])?(?::([a-z0-9][a-z0-9-]{0,62}))?$/.exec(text) ?? []
   if (ring === undefined) {
-    throw new SyntaxError('Write each stage as RING:DURATION or RING:DURATION:CHECK, such as canary:10m,early:1h:errors. For no stages, write none.')
+    throw new SyntaxError('Write each stage as PERCENTAGE:DURATION or PERCENTAGE:DURATION:CHECK, such as 5%:10m,25%:1h:errors. ' +
+      'The name of a ring can replace a percentage. For no stages, write none.')
   }
   if (ring.includes('/')) throw new SyntaxError('Name a ring only by its last segment, such as canary for acme/production/canary.')
   const seconds = Number(number) * unitSeconds[unit as keyof typeof unitSeconds]

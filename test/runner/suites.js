@@ -74,7 +74,7 @@ const long = {
   'clients/node/test': ['backoff', 'outages', 'writes'],
   'test/api': ['crowds', 'list-cache', 'retry-receipts', 'stalls'],
   'test/app': ['call', 'loaded-modules', 'plugins'],
-  'test/app/commands': ['lock', 'outages', 'status', 'watch-gaps', 'watch-signals', 'watch-trimmed'],
+  'test/app/commands': ['lock', 'outages', 'status', 'trials', 'watch-gaps', 'watch-signals', 'watch-trimmed'],
   'test/auth': ['reloads', 'rights-changes', 'visibility'],
   'test/backup': ['cluster', 'directory', 'format'],
   'test/consul': ['blocking', 'outage'],

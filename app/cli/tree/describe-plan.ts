@@ -20,10 +20,14 @@ export function planText (plan: Plan, reach: Reach): string {
   return `${changes.join('')}${describeReach(reach)}${notes.join('')}${summaryOf(plan)}\n`
 }
 
-/** Describes a plan for a comment on a pull request. All names and values are in one code block, so they stay text. */
-export function planMarkdown (plan: Plan, reach: Reach): string {
+/**
+ * Describes a plan for a comment on a pull request. All names and values are in one code block, so they stay text.
+ *
+ * @param staging lines about the stages
+ */
+export function planMarkdown (plan: Plan, reach: Reach, staging: string[] = []): string {
   const changes = plan.changes.flatMap((change) => linesOf(differenceOf(change)))
-  const notes = [...describeReach(reach).split('\n').slice(0, -1), ...notesOf(plan)].map((note) => `# ${note}`)
+  const notes = [...staging, ...describeReach(reach).split('\n').slice(0, -1), ...notesOf(plan)].map((note) => `# ${note}`)
   // Each line starts with a sign or with four spaces, so no line can end the block.
   const shownNotes = firstLines(notes.map(escapeLine), markdownLengthMax / 4)
   const lines = [...firstLines(changes.map(escapeLine), markdownLengthMax * 3 / 4), ...shownNotes]

@@ -12,7 +12,7 @@ import { eventText } from '../terminal/rollout-text.ts'
 import { table } from '../terminal/table.ts'
 import { timeText } from '../terminal/time.ts'
 import { describePromotion } from './listed-changes.ts'
-import { stagingText } from '../terminal/staging.ts'
+import { forecastLines, stagingText } from '../terminal/staging.ts'
 
 type Proposal = ProposalDetails<RawJson>
 type Change = Proposal['changes'][number]
@@ -20,12 +20,14 @@ type Row = [name: string, text: string | undefined]
 
 /** @param effects absent unless the proposal is open */
 export function describeProposal (proposal: Proposal, effects?: ProposalEffects): string {
+  const forecast = effects?.forecast && proposal.stages && forecastLines(effects.forecast, proposal.stages)
   return [
     tableOf(factsOf(proposal)),
     proposal.changes.map(describeChange).join(''),
     effects === undefined
       ? tableOf(proposal.events.map((event) => [timeText(event.timestamp), eventText(event)]))
       : tableOf(effectsOf(effects)),
+    ...forecast === undefined ? [] : [`${forecast.join('\n')}\n`],
   ].join('\n')
 }
 
@@ -83,13 +85,15 @@ function notesOf (change: Change): string[] {
 function effectsOf (effects: ProposalEffects): Row[] {
   const { checks, reaches, reachesCount, overriddenBy, overriddenByCount, consumers, consumersCount, gaps } = effects
   const tenants = (names: string[], total: number): string => `${count(total, 'tenant')}: ${shortList(names, total)}`
-  const omitted = consumersCount - consumers.length
+  // A forecast has the programs, so only the consumers with problems remain of interest.
+  const listed = effects.forecast === undefined ? consumers : consumers.filter(({ state }) => state !== 'current')
+  const omitted = listed.length === 0 ? 0 : consumersCount - listed.length
   return [
     ...checks.map((check): Row => [check.type, checkText(check)]),
     ['reaches', reachesCount === 0 ? 'no other tenant' : tenants(reaches, reachesCount)],
     ['overridden', overriddenByCount === 0 ? undefined : `in ${tenants(overriddenBy, overriddenByCount)}`],
     ['consumers', consumersCount === 0 ? 'none' : String(consumersCount)],
-    ...consumers.map(({ name, instance, tenant, state }): Row => ['', `${name} ${instance} in ${tenant}: ${state}`]),
+    ...listed.map(({ name, instance, tenant, state }): Row => ['', `${name} ${instance} in ${tenant}: ${state}`]),
     ['', omitted === 0 ? undefined : `and ${omitted} more`],
     ['incomplete', effects.truncated ? 'The proposal is too large to find all tenants and consumers.' : undefined],
     ...gaps.map((gap): Row => ['incomplete', gap]),

@@ -123,7 +123,7 @@ export async function submitChanges (changes: Change[], options: WriteOptions): 
   await finishSubmission(await postChanges<Submitted>(changes, options), options)
 }
 
-async function postChanges<Body> (changes: Change[], options: WriteOptions): Promise<Body> {
+export async function postChanges<Body> (changes: Change[], options: WriteOptions): Promise<Body> {
   const { url, dryRun, tag, message } = options
   const fields = { dryRun: dryRun ?? false, tags: tag, message }
   const content = jsonWith(fields, { changes: `[${changes.map(renderChange).join()}]` })
@@ -143,7 +143,7 @@ export function assertCanSubmitEdit (stored: EffectiveValue, options: WriteOptio
 export async function previewChanges (changes: Change[], options: WriteOptions): Promise<void> {
   const { url, json } = options
   const send = await openStreamCall(url)
-  printStaging(await postChanges<Import>(changes, options).catch(explainOldNode('dry runs')))
+  const checked = await postChanges<Import>(changes, options).catch(explainOldNode('dry runs'))
   const listed: ListedChange[] = []
   for (const { ifRevision, keepPrevious, data, ...change } of changes) {
     const { tenant, collection, key } = change
@@ -160,6 +160,7 @@ export async function previewChanges (changes: Change[], options: WriteOptions):
   const reach = await readReach(url, changes)
   if (json) stdout.write(`${withReach(`{"changes":[${listed.map(toJsonText).join()}]}`, reach)}\n`)
   else stdout.write(`${listed.map((change) => describeChange(change)).join('')}${describeReach(reach)}Nothing was written.\n`)
+  printStaging(checked)
 }
 
 function currentFields (current: EffectiveValue | null, type: Change['type']): Partial<ListedChange> {

@@ -24,8 +24,8 @@ const directOptions = {
 export function addSubmitOptions (command: Command): Command {
   return command
     .option('--propose', 'Store the write for the approval of a second person, and print the id of the proposal')
-    .addOption(stagesOption('Write to these rings first, such as canary:10m,early:30m, and print the id of the rollout. ' +
-      'With --propose, none omits the default stages.'))
+    .addOption(stagesOption('Try the change on a part of each program first, such as 5%:10m,25%:30m, and print the id of the rollout. ' +
+      'A stage can also name a ring. With --propose, none omits the default stages.'))
     .hook('preAction', () => checkOptions(command))
 }
 

@@ -1,6 +1,7 @@
 import { stderr } from 'node:process'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { RolloutDetails } from '../../../presentation/responses.ts'
+import { countsOf, countsText, isInWaves } from '../../../presentation/rollout-progress.ts'
 import { escapeLine } from '../../../lib/escape-controls.ts'
 import { ExplainedError } from '../../../lib/explained-error.ts'
 import { openCall, RejectedError } from '../api/call.ts'
@@ -27,6 +28,9 @@ const requestMs = 10_000
 
 /** If no node has ever responded within this time, the URL is probably wrong. */
 const firstResponseMs = 15_000
+
+/** The result of the wait has the reason of these events. */
+const finalEvents = ['aborted', 'undone', 'unconfirmed', 'rejected', 'withdrawn', 'outdated', 'expired']
 
 const waitingStates = ['open', 'running', 'paused', 'applied']
 
@@ -78,7 +82,6 @@ function reportWatch (rollout: RolloutDetails): RolloutDetails {
   }
   if (isWatched) printWarning('the cluster still watches the last write, and undoes it if it is bad.')
   if (verdict?.result === 'unknown') printWarning(`the last write is applied, but not confirmed: ${summary}.`)
-  if (verdict?.result === 'good') stderr.write(`${summary}.\n`)
   return rollout
 }
 
@@ -100,17 +103,26 @@ class Progress {
   #status = ''
   #isFailing = false
 
-  show ({ state, events, stages, isWatched }: RolloutDetails): void {
+  show (rollout: RolloutDetails): void {
+    const { state, events, stages, isWatched, programs = [] } = rollout
     this.#isFailing = false
-    for (const event of events.slice(this.#eventCount)) stderr.write(`${eventText(event)}\n`)
+    for (const { reason, ...event } of events.slice(this.#eventCount)) {
+      stderr.write(`${eventText({ ...event, ...reason !== undefined && !finalEvents.includes(event.type) && { reason } })}\n`)
+    }
     this.#eventCount = events.length
-    for (const { ring } of stages.filter((stage) => stage.state === 'skipped')) this.#showSkipped(ring)
+    for (const stage of stages) if (stage.state === 'skipped') this.#showSkipped(stage)
     if (state === 'open') return this.#showStatus(state, 'waiting for an approval')
     if (isWatched) return this.#showStatus(state, 'watching the last write')
+    if (state !== 'running') return
+    const instances = programs.length === 0 ? '' : `, instances: ${countsText(countsOf(programs))}`
+    if (isInWaves(rollout)) return this.#showStatus(`waves${instances}`, `the rest follows in waves${instances}`)
     const stage = currentStage(stages)
-    if (state !== 'running' || stage === undefined) return
-    const status = `${escapeLine(stage.ring)}: ${stage.state}, consumers: ${consumersText(stage)}`
-    this.#showStatus(`${status} ${Math.ceil(stage.secondsLeft / 60)}`, `${status}, ${durationText(stage.secondsLeft)} left`)
+    if (stage === undefined) return
+    const phase = `${escapeLine(stage.ring)}: ${stage.state}`
+    const counts = stage.percent === undefined ? `, consumers: ${consumersText(stage)}` : instances
+    // In a large fleet, the counts change all the time.
+    const status = stage.state === 'baking' ? `${phase} ${Math.ceil(stage.secondsLeft / 60)}` : phase + counts
+    this.#showStatus(status, `${phase}${counts}, ${durationText(stage.secondsLeft)} left`)
   }
 
   showFailure ({ message }: Error): void {
@@ -118,10 +130,11 @@ class Progress {
     this.#isFailing = true
   }
 
-  #showSkipped (ring: string): void {
+  #showSkipped ({ ring, percent }: RolloutDetails['stages'][number]): void {
     if (this.#skipped.has(ring)) return
     this.#skipped.add(ring)
-    printWarning(`the stage ${escapeLine(ring)} was skipped: no consumer there would get the values, or a person has finished the rollout.`)
+    const cause = percent === undefined ? 'no consumer there would get the values' : 'no running program could try the values'
+    printWarning(`the stage ${escapeLine(ring)} was skipped: ${cause}, or a person has finished the rollout.`)
   }
 
   /** @param status the line is omitted while this text stays the same */

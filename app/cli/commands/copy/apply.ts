@@ -27,7 +27,7 @@ import { undoHint } from '../../writes/listed-changes.ts'
 import type { ListedValue } from '../../writes/other-values.ts'
 import { addWaitOptions, assertCanWait, waitForConsumers, type WaitOptions } from '../../writes/wait.ts'
 import { isSubmitted, type SubmitOptions } from '../../api/post-write.ts'
-import { printStaging } from '../../terminal/staging.ts'
+import { printStaging, stagingLines } from '../../terminal/staging.ts'
 import { addSubmitOptions, finishSubmission, outputOf } from '../../writes/submission.ts'
 
 interface Options extends WaitOptions, SubmitOptions {
@@ -74,6 +74,7 @@ Examples:
   changewell apply config acme --check
   changewell apply config acme --delete --dry-run --format markdown
   changewell apply config acme --delete --yes -m 'Release 42' --wait 60s
+  changewell apply config acme --stages 5%:10m,25%:30m --dry-run
   changewell apply config/staging acme/staging`)
 }
 
@@ -92,8 +93,8 @@ async function run (path: string, tenant: string, options: Options): Promise<voi
     plan.changes.length === 0 ? null : await sendPlan(send, plan.changes, { ...options, folder, dryRun, message }))
   if (options.check ?? options.dryRun) {
     const checked = await post(true) as Import | null
-    printStaging(checked)
     stdout.write(report(prepared, checked, options))
+    if (options.format !== 'markdown') printStaging(checked)
     if (options.check && differs(plan)) process.exitCode = 1
     return
   }
@@ -101,8 +102,9 @@ async function run (path: string, tenant: string, options: Options): Promise<voi
   const removals = plan.changes.filter(isRemoval).length
   const asks = removals > 0 && !options.yes && !options.propose && options.plan === undefined
   if (asks) {
-    await post(true)
+    const checked = await post(true) as Import
     stderr.write(planText(plan, reachOf(plan.changes, prepared.current)))
+    printStaging(checked)
     await confirm(`Make ${count(plan.changes.length, 'change')} with ${count(removals, 'deletion')} in ${folder.top}?`, 'the deletions')
   }
   const written = await post(false)
@@ -169,7 +171,7 @@ function report ({ folder, current, plan }: Prepared, result: Import | null, opt
   const reach = reachOf(plan.changes, current)
   const dryRun = options.check ?? options.dryRun ?? false
   if (options.json) return planJson(plan, reach, { tenant: folder.top, dryRun, ...result })
-  const description = options.format === 'markdown' ? planMarkdown(plan, reach) : planText(plan, reach)
+  const description = options.format === 'markdown' ? planMarkdown(plan, reach, stagingLines(result?.staging)) : planText(plan, reach)
   const skipped = result?.skippedChecks ?? []
   const note = skipped.length === 0 ? '' : `Not checked, because you cannot make this write: ${skipped.join(', ')}.\n`
   return `${description}${note}${outcomeOf(plan, result, options)}\n`

@@ -1,7 +1,7 @@
 import { stdout } from 'node:process'
 import { json as jsonOf } from 'node:stream/consumers'
 import type { Command } from 'commander'
-import type { Collection, Key, KeyPage, Usage, WrittenKey } from '../../../../presentation/responses.ts'
+import type { Collection, Import, Key, KeyPage, Usage, WrittenKey } from '../../../../presentation/responses.ts'
 import { ExplainedError } from '../../../../lib/explained-error.ts'
 import { validateMessage } from '../../../../model/names.ts'
 import { count } from '../../../../lib/amounts.ts'
@@ -22,8 +22,13 @@ import { collectionArgument, messageOption } from '../../options/arguments.ts'
 import { callOnce, nullIfRefused, openCall, openStreamCall } from '../../api/call.ts'
 import { addNodeCommand } from '../../options/node-options.ts'
 import { collectionPath, tenantPath } from '../../api/paths.ts'
+import type { Change } from '../../api/change.ts'
+import { isSubmission, type SubmitOptions } from '../../api/post-write.ts'
+import { printStaging } from '../../terminal/staging.ts'
+import { postChanges, submitChanges } from '../../writes/key-writes.ts'
+import { addSubmitOptions } from '../../writes/submission.ts'
 
-interface Options {
+interface Options extends SubmitOptions {
   url: string
   own?: true
   message?: string
@@ -40,6 +45,7 @@ Examples:
   changewell collections acme/web
   changewell collections create acme/web/config
   changewell collections share acme/config
+  changewell collections unshare acme/config --stages 5%:10m
   changewell collections delete acme/web/config --yes`)
 
   addNodeCommand(command, 'list', 'List the own and the inherited collections of a tenant', true).argument('<tenant>', 'Name or id of the tenant')
@@ -50,13 +56,16 @@ Examples:
       await warnIfTenant(await openCall(url), { tenant, collection: name })
       printRevision(await callOnce<Collection>(url, 'POST', `${tenantPath(tenant)}/collections`, { name }), json)
     })
-  addNodeCommand(command, 'share', 'Let all descendants of the tenant read and inherit the keys of a collection')
+  addSubmitOptions(addNodeCommand(command, 'share', 'Let all descendants of the tenant read and inherit the keys of a collection'))
     .addArgument(collectionArgument()).addOption(messageOption())
-    .action((target: Target, options: Options) => setSharing('PUT', target, options))
-  addNodeCommand(command, 'unshare', 'Stop sharing a collection. Prints the keys that the descendants lose.')
+    .option('-n, --dry-run', 'Only check that the cluster would accept the change')
+    .action((target: Target, options: Options) => (
+      options.dryRun ? previewShare(target, options) : setSharing(true, target, options)))
+  addSubmitOptions(addNodeCommand(command, 'unshare', 'Stop sharing a collection. Prints the keys that the descendants lose.'))
     .addArgument(collectionArgument()).addOption(messageOption())
     .option('-n, --dry-run', 'Only print the tenants that would lose each key')
-    .action((target: Target, options: Options) => options.dryRun ? previewUnshare(target, options) : setSharing('DELETE', target, options))
+    .action((target: Target, options: Options) => (
+      options.dryRun ? previewUnshare(target, options) : setSharing(false, target, options)))
   addNodeCommand(command, 'delete', 'Delete a collection with all its keys').addArgument(collectionArgument())
     .option('--yes', 'Do not ask for confirmation')
     .action(remove)
@@ -77,16 +86,31 @@ function printTable (all: Collection[]): void {
   printRows(['COLLECTION', 'ID', 'SHARING'].slice(0, columns), rows.map((row) => row.slice(0, columns)))
 }
 
-async function setSharing (method: 'PUT' | 'DELETE', target: Target, { url, message, json }: Options): Promise<void> {
+async function setSharing (shared: boolean, target: Target, options: Options): Promise<void> {
+  const { url, message, json } = options
   const fault = message === undefined ? null : validateMessage(message)
   if (fault !== null) throw new ExplainedError(`--message ${fault}`, 2)
   // Node.js sends headers as Latin-1, and the node reads their bytes as UTF-8.
   const headers = message === undefined ? {} : { 'changewell-message': Buffer.from(message).toString('latin1') }
   const send = await openStreamCall(url)
-  const losses = method === 'DELETE' ? await readLosses(target, url) : []
-  const { body } = await send(method, `${collectionPath(target)}/sharing`, headers).catch(explainOldNode('shared collections'))
-  printRevision(await jsonOf(body) as WrittenKey, json)
+  const losses = shared ? [] : await readLosses(target, url)
+  if (isSubmission(options)) await submitChanges([sharingChange(shared, target)], options)
+  else {
+    const { body } = await send(shared ? 'PUT' : 'DELETE', `${collectionPath(target)}/sharing`, headers).catch(explainOldNode('shared collections'))
+    printRevision(await jsonOf(body) as WrittenKey, json)
+  }
   for (const sentence of losses) printWarning(inLine(sentence))
+}
+
+function sharingChange (shared: boolean, target: Target): Change {
+  return { type: 'collection-update', ...target, shared }
+}
+
+async function previewShare (target: Target, options: Options): Promise<void> {
+  const checked = await postChanges<Import>([sharingChange(true, target)], options).catch(explainOldNode('dry runs'))
+  if (options.json) printJson(checked)
+  else stdout.write('Nothing was written.\n')
+  printStaging(checked)
 }
 
 /** Returns no sentences if the caller cannot read the collection. */
@@ -98,12 +122,15 @@ async function readLosses (target: Target, url: string): Promise<string[]> {
   return keys.length === 0 ? [] : describeLostKeys(keys, page.next !== null || omitted > 0)
 }
 
-async function previewUnshare (target: Target, { url, json }: Options): Promise<void> {
+async function previewUnshare (target: Target, options: Options): Promise<void> {
+  const { url, json } = options
+  const checked = isSubmission(options) ? await postChanges<Import>([sharingChange(false, target)], options) : null
   const keys: Array<Target & { key: string }> = []
   const listed = readList<Key>(await openStreamCall(url), `${collectionPath(target)}/keys`)
   for await (const { key } of listed) keys.push({ ...target, key })
   const reach = withoutRings(await readReach(url, keys))
   stdout.write(json ? `${JSON.stringify({ reach: reach.keys })}\n` : `${describeReach(reach)}Nothing was written.\n`)
+  printStaging(checked)
 }
 
 async function remove (target: Target, { url, json, yes }: Options & { yes?: true }): Promise<void> {

@@ -98,6 +98,7 @@ async function run (sourceName: string, targetName: string, keys: string[], opti
   if (dryRun) printStaging(promotion)
   else if (hasPreview && promotion.changes.length > 0) {
     if (json) stderr.write(summary)
+    printStaging(promotion)
     if (asks) await confirm(`Make ${total} in ${target.tenant}?`, 'the promotion')
     const planned = { ...request, plan: promotion.plan }
     if (isSubmission(options)) return await submitPlan('/promotions', planned, options)

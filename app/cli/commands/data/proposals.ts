@@ -79,7 +79,7 @@ Examples:
   }
   add('renew', 'Propose the same values again, such as those of an outdated proposal, and print the new id. Nothing is merged.')
     .addOption(messageOption())
-    .addOption(stagesOption('Use other stages, such as canary:10m,early:30m, or none'))
+    .addOption(stagesOption('Use other stages, such as 5%:10m,25%:30m, or none'))
     .action(async (id: number, options: DecisionOptions & SubmitOptions) => {
       const { url, message, stages } = options
       await finishSubmission(await request<Submitted>(url, 'POST', `/proposals/${id}/renew`, { message, stages }), options)

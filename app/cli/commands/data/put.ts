@@ -55,7 +55,7 @@ Examples:
   changewell put acme/web/config banner --text 'Back soon' --ttl 1h
   changewell put acme/config http '{"timeoutMs":300}' --dry-run
   changewell put acme/web/env DB_PASSWORD --seal
-  changewell put acme/web/env WORKERS 8 --propose --stages canary:10m
+  changewell put acme/web/env WORKERS 8 --stages 5%:10m,25%:30m
   jq .http settings.json | changewell put acme/web/config http -`)
 }
 

@@ -99,6 +99,7 @@ async function submit ({ place, answer }: Result, request: object, options: Opti
   const { changes, from, plan } = answer
   printChanges(answer, await readReach(options.url, changes), options)
   const asks = stdin.isTTY && !options.yes && !options.propose && changes.some(isDeletion)
+  printStaging(answer)
   if (asks) await confirm(`This deletes ${deletionsText(changes)}. Continue?`, 'the revert')
   const planned = { ...request, collection: place.collection, at: undefined, revision: from, plan }
   await submitPlan(`${tenantPath(place.tenant)}/revert`, planned, options)
@@ -111,9 +112,9 @@ async function print (
   const { text, answer, isShown } = result
   const { changes, from, notes = [] } = answer
   const reach = await readReach(url, dryRun ? changes : [])
-  if (json) return void stdout.write(`${withReach(text.toString(), reach)}\n`)
-  if (!isShown) printChanges(answer, reach, options)
+  if (!json && !isShown) printChanges(answer, reach, options)
   printStaging(answer)
+  if (json) return void stdout.write(`${withReach(text.toString(), reach)}\n`)
   const output = outputOf(options)
   const total = count(changes.length, 'change')
   if (changes.length === 0 && notes.length > 0) output.write(`Nothing was written, but the data may still differ from revision ${from}.\n`)

@@ -31,6 +31,7 @@ export default function rm (command: Command): void {
     .addHelpText('after', `
 Examples:
   changewell rm acme/web/config http
+  changewell rm acme/web/env OLD_HOST --stages 5%:10m
   changewell ls acme/web/config --own --prefix old/ | xargs -d '\\n' changewell rm acme/web/config`)
 }
 

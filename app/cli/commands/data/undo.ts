@@ -66,7 +66,7 @@ async function run (revision: number, options: Options): Promise<void> {
     for (const warning of warningsOf(result)) printWarning(warning)
   }
   if (asks || !json) print(json ? stderr : output)
-  if (dryRun) printStaging(result)
+  if (dryRun || asks) printStaging(result)
   if (hasPreview && !dryRun && result.changes.length > 0) {
     for (const tenant of result.undone.tenants) await assertCanWait(options, tenant)
     if (asks) await confirm(`Undo the write with ${count(result.changes.length, 'change')}?`, 'the undo')

@@ -3,6 +3,7 @@ import type { Command } from 'commander'
 import { count } from '../../../../lib/amounts.ts'
 import type { ProposalSummary, RolloutDetails, RolloutPage } from '../../../../presentation/responses.ts'
 import { authorText } from '../../../../presentation/author-text.ts'
+import { isInWaves } from '../../../../presentation/rollout-progress.ts'
 import { escapeLine } from '../../../../lib/escape-controls.ts'
 import { isRolling } from '../../../../model/proposal-record.ts'
 import { callOnce } from '../../api/call.ts'
@@ -13,7 +14,7 @@ import { addNodeCommand, type NodeOptions } from '../../options/node-options.ts'
 import { printJson } from '../../terminal/print-json.ts'
 import { printRows } from '../../terminal/print-rows.ts'
 import { printWarning } from '../../terminal/print-warning.ts'
-import { consumersText, currentStage, eventText } from '../../terminal/rollout-text.ts'
+import { consumersText, currentStage, eventText, programsTable } from '../../terminal/rollout-text.ts'
 import { table } from '../../terminal/table.ts'
 import { durationText, timeText } from '../../terminal/time.ts'
 import { rolloutExitCodes, waitForRollout } from '../../writes/wait-for-rollout.ts'
@@ -23,7 +24,7 @@ import { stateText } from '../../writes/describe-proposal.ts'
 const decisions = {
   pause: 'Stop the time of a rollout until you resume it. A failure still aborts it.',
   resume: 'Continue a rollout that a person or a restore has paused',
-  abort: 'End a rollout, and remove its values from all rings',
+  abort: 'End a rollout, and take its values back from all consumers',
   finish: 'Apply a rollout to all consumers now, without its remaining stages',
 }
 
@@ -32,17 +33,17 @@ export default function rollouts (command: Command): void {
     .description('Shows and controls rollouts. To start one, add --stages to a command that writes.')
     .addHelpText('afterAll', `
 Examples:
-  id=$(changewell put acme/production/env WORKERS 8 --stages canary:10m,early:30m)
+  id=$(changewell put acme/production/env WORKERS 8 --stages 5%:10m,25%:30m)
   changewell rollouts acme
   changewell rollouts wait "$id" --timeout 1h
   changewell rollouts abort "$id" -m 'Latency has doubled'
-  changewell rollouts defaults acme/production canary:10m,early:30m`)
+  changewell rollouts defaults acme/production 5%:10m,25%:30m`)
 
   addNodeCommand(command, 'list', 'List the rollouts that have not ended, with their stage, its consumers and the time left', true)
     .argument('[tenant]', 'Name of a tenant. Includes its child tenants.')
     .option('--all', 'Also list the rollouts that have ended')
     .action(list)
-  addNodeCommand(command, 'show', 'Show the stages and the events of a rollout').addArgument(idArgument('rollout')).action(show)
+  addNodeCommand(command, 'show', 'Show the stages, the instances and the events of a rollout').addArgument(idArgument('rollout')).action(show)
   addNodeCommand(command, 'wait', 'Wait until a rollout has ended, and print its revision. Also waits for the approval of a proposal with stages.')
     .addArgument(idArgument('rollout'))
     .addOption(durationOption('--timeout <duration>', 'Stop waiting after this time. The rollout continues.', [0, 100]))
@@ -53,6 +54,7 @@ Exit codes:
   ${rolloutExitCodes.unknown}  The result is unknown, for example after --timeout.`)
     .action(async (id: number, { url, json, timeout }: NodeOptions & { timeout?: number }) => {
       const rollout = await waitForRollout({ url, id, seconds: timeout })
+      if (rollout.verdict?.result === 'good') stderr.write(`${escapeLine(rollout.verdict.summary)}.\n`)
       if (json) printJson(rollout)
       else stdout.write(`revision ${rollout.revision}\n`)
     })
@@ -87,7 +89,8 @@ async function list (tenant: string | undefined, { url, json, all }: NodeOptions
 function rowOf (rollout: ProposalSummary | RolloutDetails): string[] {
   const { id, state, tenants, stages = [], reason, message } = rollout
   const stage = currentStage(stages)
-  const position = stage === undefined ? '' : `${stage.ring} (${stages.findIndex((each) => each === stage) + 1}/${stages.length})`
+  const waves = isInWaves(rollout) ? 'waves' : ''
+  const position = stage === undefined ? waves : `${stage.ring} (${stages.findIndex((each) => each === stage) + 1}/${stages.length})`
   const counted = 'events' in rollout ? currentStage(rollout.stages) : undefined
   const secondsLeft = stages.reduce((sum, each) => sum + each.secondsLeft, 0)
   const left = isRolling(rollout) ? durationText(secondsLeft) : ''
@@ -99,9 +102,10 @@ async function show (id: number, { url, json }: NodeOptions): Promise<void> {
   const rollout = await request<RolloutDetails>(url, 'GET', `/rollouts/${id}`)
   if (json) return printJson(rollout)
   const { changeCount, unstaged = 0, tenants, author, approver, message, stages, events, gaps } = rollout
-  const { isWatched, verdict } = rollout
+  const { isWatched, verdict, programs = [] } = rollout
   const facts = {
     state: stateText(rollout),
+    progress: isInWaves(rollout) ? 'the stages are over, and the other instances follow in waves' : undefined,
     'last write': isWatched ? 'being watched' : rollout.state === 'applied' ? verdict && `${verdict.result}: ${verdict.summary}` : undefined,
     changes: `${changeCount} in ${tenants.join(', ')}`,
     'not staged': unstaged === 0 ? undefined : `${count(unstaged, 'change')}, only in the last write`,
@@ -118,7 +122,8 @@ async function show (id: number, { url, json }: NodeOptions): Promise<void> {
   })
   stdout.write([
     table(factRows),
-    table([['RING', 'STATE', 'TIME', 'LEFT', 'CHECK', 'CONSUMERS'], ...stageRows]),
+    table([['STAGE', 'STATE', 'TIME', 'LEFT', 'CHECK', 'CONSUMERS'], ...stageRows]),
+    ...programs.length === 0 ? [] : [programsTable(programs)],
     table(events.map((event) => [timeText(event.timestamp), eventText(event)])),
   ].join('\n'))
   if (gaps.length > 0) printWarning(`consumers can be missing. ${gaps.join(' ')}`)

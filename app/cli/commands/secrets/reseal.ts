@@ -15,6 +15,7 @@ import { unsealOption } from '../../sealing/opener.ts'
 import { hasRecipients, recipientsFor, recipientsOption, type RecipientOptions } from '../../sealing/recipients.ts'
 import { isTemporary } from '../../terminal/expiry.ts'
 import { inLine } from '../../terminal/guard.ts'
+import { printStaging } from '../../terminal/staging.ts'
 import { NotAtomicError, writeAtomically } from '../../transfer/atomic-write.ts'
 import { FaultList } from '../../transfer/fault-list.ts'
 import { undoHint } from '../../writes/listed-changes.ts'
@@ -65,6 +66,7 @@ async function run (name: string, options: Options): Promise<void> {
   for (const { tenant, collection, key, data } of changes) {
     output.write(`~ ${inLine(nameOf(tenant, collection, key))}: ${shownValue(data!.toString())}\n`)
   }
+  if (!isSubmitted(written)) printStaging(written)
   if (isSubmitted(written)) await finishSubmission(written, options)
   else if (written === null) output.write(`Nothing was written. ${count(unchanged, 'sealed value')} had the current recipients.\n`)
   else if (options.dryRun) output.write('Nothing was written.\n')

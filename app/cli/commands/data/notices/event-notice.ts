@@ -8,11 +8,12 @@ export type ProposalEvent = ProposalEventPage['events'][number]
 
 const rolloutVerbs: Record<string, string> = {
   started: 'was started',
-  'stage-started': 'has reached the ring',
-  'stage-confirmed': 'is confirmed in the ring',
-  'stage-passed': 'has passed the ring',
+  'stage-started': 'has reached the stage',
+  'stage-confirmed': 'is confirmed in the stage',
+  'stage-passed': 'has passed the stage',
   paused: 'was paused',
   resumed: 'was resumed',
+  retried: 'was taken back for a second attempt',
   aborted: 'was aborted',
   finished: 'was finished',
   unconfirmed: 'is applied, but not confirmed',

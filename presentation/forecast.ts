@@ -1,0 +1,79 @@
+/* Says how a rollout would run. Readers choose the names of programs, so callers must show all texts as plain text. */
+import { countText, numberText } from '../lib/amounts.ts'
+import type { StageRequest } from '../model/rollout.ts'
+import type { UntriedCause } from '../model/trial.ts'
+import type { Forecast } from './responses.ts'
+import { programText } from './rollout-progress.ts'
+
+export interface ForecastText {
+  summary: string
+  /** The headings, then the largest programs with their instances in each stage. Empty without programs. */
+  table: string[][]
+  warnings: string[]
+}
+
+const rowsMax = 8
+const namesMax = 3
+
+const untriedReasons: Record<UntriedCause, string> = {
+  library: 'no support for trials',
+  job: 'running only at intervals',
+  unwell: 'already rejecting values or restarting',
+  'too-large': 'change too large for a trial',
+}
+
+/** @param durationText formats seconds */
+export function describeForecast (
+  forecast: Forecast, stages: readonly StageRequest[], durationText: (seconds: number) => string
+): ForecastText {
+  const { programs, programCount, seconds } = forecast
+  const instances = `${programs.length < programCount ? 'at least ' : ''}${countText(instancesOf(programs), 'instance')}`
+  const extent = programCount === 0 ? '' : `updates ${instances} of ${countText(programCount, 'program')} step by step, and `
+  return {
+    summary: `The rollout ${extent}takes about ${durationText(seconds)}.`,
+    table: programs.length === 0 ? [] : [['Program', 'Instances', ...stages.map(({ ring }) => ring)], ...rowsOf(forecast, stages)],
+    warnings: warningsOf(forecast),
+  }
+}
+
+function rowsOf ({ programs, programCount }: Forecast, stages: readonly StageRequest[]): string[][] {
+  const rowOf = (label: string, group: Forecast['programs'], suffix = ''): string[] => {
+    const tried = stages.map((_, at) => group.reduce((sum, program) => sum + program.stages[at]!, 0))
+    return [label, ...[instancesOf(group), ...tried].map((number) => numberText(number) + suffix)]
+  }
+  const sorted = programs.toSorted((a, b) => b.instances - a.instances)
+  const rest = programCount > rowsMax ? sorted.splice(rowsMax - 1) : []
+  const rows = sorted.map((program) => rowOf(programText(program), [program]))
+  if (rest.length === 0) return rows
+  return [...rows, rowOf(`${numberText(programCount - rows.length)} more programs`, rest, programs.length < programCount ? '+' : '')]
+}
+
+function warningsOf ({ programs, untried, untriedCount, gaps }: Forecast): string[] {
+  const warnings: string[] = []
+  if (!programs.some(({ stages }) => stages.some((number) => number > 0))) {
+    warnings.push('No running program can try the change in a stage.')
+  }
+  const single = programs.filter(({ hasCanary }) => !hasCanary)
+  if (single.length > 0) {
+    warnings.push(`No canary for ${countText(single.length, 'program')} with only one instance: ${namesOf(single)}.`)
+  }
+  for (const [cause, reason] of Object.entries(untriedReasons)) {
+    const groups = untried.filter((group) => group.cause === cause)
+    if (groups.length === 0) continue
+    warnings.push(`Only the last write reaches ${countText(instancesOf(groups), 'instance')} (${reason}): ${namesOf(groups)}.`)
+  }
+  if (untriedCount > untried.length) {
+    warnings.push(`Only the last write reaches ${countText(untriedCount - untried.length, 'more group')} of instances.`)
+  }
+  if (gaps.length > 0) warnings.push(`Consumers can be missing. ${gaps.join(' ')}`)
+  return warnings
+}
+
+function instancesOf (groups: Array<{ instances: number }>): number {
+  return groups.reduce((sum, { instances }) => sum + instances, 0)
+}
+
+function namesOf (programs: Array<{ name: string, tenant: string }>): string {
+  const more = programs.length > namesMax ? ` and ${numberText(programs.length - namesMax)} more` : ''
+  return programs.slice(0, namesMax).map(programText).join(', ') + more
+}

@@ -1,0 +1,60 @@
+import t from 'tap'
+import { programsTable } from '../../app/cli/terminal/rollout-text.ts'
+import { stagingLines } from '../../app/cli/terminal/staging.ts'
+import type { Forecast, RolloutProgram, Staging } from '../../presentation/responses.ts'
+
+const stages: Staging['stages'] = [5, 25].map((percent) => (
+  { ring: `${percent}%`, percent, seconds: 600, secondsLeft: 600, tenants: [], state: 'pending' }))
+
+function linesOf (fields: Partial<Forecast>): string[] {
+  const { programs = [], untried = [] } = fields
+  const counts = { programCount: programs.length, untriedCount: untried.length }
+  return stagingLines({ stages, forecast: { programs, untried, ...counts, seconds: 1260, gaps: [], ...fields } })
+}
+
+const program = (name: string, instances: number, stages: number[]) => (
+  { tenant: 'acme', name, instances, stages, hasCanary: instances > 1 })
+
+t.test('prints only the stages for a node that sends no forecast', async (t) => {
+  t.strictSame(stagingLines({ stages }), ['Stages: 5%:10m,25%:10m'])
+  t.strictSame(stagingLines(), [])
+})
+
+t.test('lists the programs, and those that have no canary or get no trial', async (t) => {
+  const untried = [{ tenant: 'acme', name: 'old\u001b[2J', instances: 2, cause: 'library' as const }]
+  t.strictSame(linesOf({ programs: [program('a\nb', 1, [0, 0]), program('web', 40, [2, 10])], untried }), [
+    'Stages: 5%:10m,25%:10m',
+    'The rollout updates 41 instances of 2 programs step by step, and takes about 21m.',
+    '  Program       Instances  5%  25%',
+    '  web in acme   40         2   10',
+    '  a\\nb in acme  1          0   0',
+    'Warning: No canary for 1 program with only one instance: a\\nb in acme.',
+    'Warning: Only the last write reaches 2 instances (no support for trials): old\\u001b[2J in acme.',
+  ])
+})
+
+t.test('warns if no program can try the change', async (t) => {
+  t.strictSame(linesOf({}).slice(1), ['The rollout takes about 21m.', 'Warning: No running program can try the change in a stage.'])
+})
+
+t.test('sums up the smaller programs of a large fleet', async (t) => {
+  const programs = Array.from({ length: 300 }, (_, at) => program(`p${at}`, at < 200 ? 4 : 1, at < 200 ? [1, 1] : [0, 0]))
+  t.strictSame(linesOf({ programs }).slice(9), [
+    '  p6 in acme         4          1    1',
+    '  293 more programs  872        193  193',
+    'Warning: No canary for 100 programs with only one instance: p200 in acme, p201 in acme, p202 in acme and 97 more.',
+  ])
+  t.match(linesOf({ programs, programCount: 700 }).join('\n'), /at least 900 instances of 700 programs.*693 more programs +872\+/s)
+})
+
+t.test('keeps a rejection in the shortened table of a running rollout', async (t) => {
+  const programs = Array.from({ length: 300 }, (_, at): RolloutProgram => {
+    const state = at === 299 ? 'rejected' : 'trying'
+    const counts = { rejected: 0, ended: 0, picked: 0, trying: 0, waiting: 2, untried: 0, [state]: 1 }
+    return { tenant: 'acme', name: `p${at}`, counts, instances: [{ instance: 'a\tb', state }] }
+  })
+  const lines = programsTable(programs).trimEnd().split('\n')
+  t.equal(lines.length, 41)
+  t.match(lines[1], /^p299 in acme +1 rejected, 2 waiting +a\\tb \(rejected\)$/)
+  t.match(lines[40], /^261 more programs +261 trying, 522 waiting /)
+})
