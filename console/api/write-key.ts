@@ -1,7 +1,7 @@
 import type { Submitted, WrittenKey } from '../../presentation/responses.ts'
 import { ApiError, call, url } from './call.ts'
 import { callInCollection, type Place, type StoredKey } from './keys.ts'
-import { isDirect, submitChanges, withMember, type Submission } from './submission.ts'
+import { isDirect, messageHeaders, submitInCollection, withMember, type Submission } from './submission.ts'
 
 export interface KeyWrite extends Place {
   key: string
@@ -24,9 +24,9 @@ export function isConflict (error: unknown): boolean {
   return error instanceof ApiError && ['PRECONDITION_FAILED', 'KEY_NOT_FOUND'].includes(error.code)
 }
 
-function sendKey ({ key, replaced, data, expiry, ...place }: KeyWrite, { message }: Submission): Promise<Response> {
+function sendKey ({ key, replaced, data, expiry, ...place }: KeyWrite, submission: Submission): Promise<Response> {
   const condition = replaced === null ? { 'if-none-match': '*' } : { 'if-match': `"${replaced.revision}"` }
-  const headers = { ...condition, ...message !== undefined && { 'changewell-message': headerText(message) } }
+  const headers = { ...condition, ...messageHeaders(submission) }
   const path = url`keys/${key}`
   if (data === undefined) {
     return call(url`tenants/${place.tenant}/collections/${place.collection}/` + path, { method: 'DELETE', headers })
@@ -40,20 +40,10 @@ function sendKey ({ key, replaced, data, expiry, ...place }: KeyWrite, { message
   })
 }
 
-/** A header has one byte for each character, and the node reads these bytes as UTF-8. */
-function headerText (text: string): string {
-  return Array.from(new TextEncoder().encode(text), (byte) => String.fromCharCode(byte)).join('')
-}
-
 async function submitKey (write: KeyWrite, submission: Submission): Promise<Submitted> {
   const { tenant, collection, key, replaced, data, expiry } = write
   if (expiry === 'same') throw new Error('A proposal or a rollout cannot keep the TTL or the lease of a key. Choose when the value expires.')
   const ifRevision = replaced?.from === tenant ? replaced.revision : 0
   const change = { type: data === undefined ? 'delete' : 'put', tenant, collection, key, ifRevision, data, ...expiry }
-  try {
-    return await submitChanges([change], submission)
-  } catch (error) {
-    if ((error as ApiError).code !== 'COLLECTION_NOT_FOUND' || data === undefined) throw error
-    return await submitChanges([{ type: 'collection-create', tenant, collection }, change], submission)
-  }
+  return await submitInCollection(change, submission)
 }

@@ -118,7 +118,11 @@ function SettingsSection () {
       const loaded = membersOf(json!)
       const changed = [...membersOf(edited)].filter(([name, value]) => loaded.get(name) !== value)
       const members = changed.map(([name, value]) => `${JSON.stringify(name)}:${value}`)
-      await call('cluster/settings', { method: 'PUT', body: `{${members.join()}}` })
+      const response = await call('cluster/settings')
+      const [current, etag] = [membersOf(await response.text()), response.headers.get('etag')]
+      const [conflict] = changed.find(([name]) => current.get(name) !== loaded.get(name)) ?? []
+      if (conflict !== undefined) throw new Error(`Another caller has changed "${conflict}". Copy your text, then reload the page.`)
+      await call('cluster/settings', { method: 'PUT', body: `{${members.join()}}`, headers: etag === null ? {} : { 'if-match': etag } })
       close()
       reload()
     } catch (reason) {

@@ -11,6 +11,7 @@ import { Decision } from './proposal/decision.tsx'
 import { Deliveries } from './proposal/deliveries.tsx'
 import { Differences } from './proposal/differences.tsx'
 import { Effects } from './proposal/effects.tsx'
+import { Programs } from './proposal/programs.tsx'
 import { Stages } from './proposal/stages.tsx'
 import { Timeline } from './proposal/timeline.tsx'
 
@@ -31,7 +32,8 @@ export function ProposalPage ({ kind, id }: { kind: ProposalKind, id: string }) 
   const { label, tone } = badgeOf(proposal)
   // A reviewer needs the differences first. Afterwards, the progress matters most.
   const hasStarted = !needsApproval || approver !== undefined
-  const stages = proposal.stages !== undefined && <Stages proposal={proposal} />
+  const stages = proposal.stages !== undefined && <Stages proposal={proposal} forecast={effects?.forecast} />
+  const programs = proposal.rollout?.programs ?? []
   return (
     <div class='review'>
       {path}
@@ -45,6 +47,7 @@ export function ProposalPage ({ kind, id }: { kind: ProposalKind, id: string }) 
       <Decision proposal={proposal} effects={effects} onChange={reload} />
       {state === 'applied' && <Deliveries proposal={proposal} />}
       {hasStarted && stages}
+      {programs.length > 0 && <Programs programs={programs} />}
       <div class='columns'>
         <div>
           <Differences proposal={proposal} />

@@ -8,7 +8,7 @@ const updateSeconds = 5
 
 const texts = {
   proposals: { title: 'Proposals', purpose: 'A proposal is a change that waits for a second person. To make one, edit a value and select Propose.' },
-  rollouts: { title: 'Rollouts', purpose: 'A rollout gives a change to one ring after the other, and takes it back after a failure. To start one, add stages to a change.' },
+  rollouts: { title: 'Rollouts', purpose: 'A rollout tries a change on a few instances of each program first, and takes it back after a failure. To start one, add stages to a change.' },
 }
 
 /** The proposals or the rollouts that the caller can see, newest first. */

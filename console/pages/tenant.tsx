@@ -92,7 +92,7 @@ export function TenantPage ({ tenant, all, onCreated }: Props) {
               <h2>Rings</h2>
               {role !== 'read' && <NameForm label='New ring' action={action} onCreate={createRing} />}
             </div>
-            <p class='muted'>A ring sees all values of this tenant, and gets a staged change first.</p>
+            <p class='muted'>A ring sees all values of this tenant, and a stage can name it instead of a percentage.</p>
             <div class='actions'>
               {rings.map((ring) => <a key={ring} class='button' href={link(['data', `${tenant}/${ring}`])}>{ring}</a>)}
             </div>

@@ -8,7 +8,7 @@ import type { Role } from '../api/caller.ts'
 import { placeOf, updateText } from '../api/change.ts'
 import { countText, numberText } from '../../lib/amounts.ts'
 import { parseExact } from '../api/exact.ts'
-import type { Submission } from '../api/submission.ts'
+import type { Send, Submission } from '../api/submission.ts'
 import { Details } from './details.tsx'
 import { DiffView } from './diff-view.tsx'
 import { Failure, Notice } from './notice.tsx'
@@ -96,7 +96,7 @@ interface Props {
   refusal?: Error | undefined
   /** The checks that the preview lacks, because the caller may not make the changes */
   skippedChecks?: readonly string[] | undefined
-  onConfirm: (submission: Submission) => Promise<void>
+  onConfirm: Send
   onCancel: () => void
 }
 
@@ -112,9 +112,8 @@ const reachesMax = 20
 /** Shows changes before they are made or proposed. */
 export function ChangePlan (props: Props) {
   const { changes, warnings = [], label, role, message, refusal, skippedChecks, onConfirm, onCancel } = props
-  const { onSubmit, isBusy, error } = useSubmit(onConfirm)
+  const { onSubmit, isBusy, error, planned } = useSubmit(onConfirm)
   const isPossible = changes.length > 0 && role !== 'read' && (refusal === undefined || isFromHook(refusal))
-  const stagedTenant = changes.find(({ type }) => type === 'put')?.tenant
   const deletions = changes.filter(isDeletion)
   // The list is limited, and must not hide the deletions.
   const shown = [...deletions, ...changes.filter((change) => !isDeletion(change))].slice(0, shownMax)
@@ -137,7 +136,7 @@ export function ChangePlan (props: Props) {
       {keysByCollection(changes).slice(0, reachesMax).map((place) => <Reach key={placeOf(place)} {...place} />)}
       <Failure error={isPossible ? error ?? refusal : refusal ?? error} />
       {isPossible
-        ? <Submit label={label} mayWrite={role === 'write'} stagedTenant={stagedTenant} message={message} isDisabled={isBusy} onCancel={onCancel} />
+        ? <Submit label={label} mayWrite={role === 'write'} tenant={changes[0]!.tenant} planned={planned} message={message} isDisabled={isBusy} onCancel={onCancel} />
         : <div class='actions'><button type='button' onClick={onCancel}>Cancel</button></div>}
     </form>
   )

@@ -54,10 +54,11 @@ export function Name ({ consumer: { name, instance } }: { consumer: Consumer }) 
   return <span>{name} <span class='muted'>{instance}</span></span>
 }
 
-export function Status ({ consumer: { state, rejected, revoked, replaced } }: { consumer: Consumer }) {
+export function Status ({ consumer: { state, rejected, revoked, replaced, trials = [] } }: { consumer: Consumer }) {
   return (
     <span>
       <span class={`state ${replaced ? 'late' : state}`}>{replaced ? 'replaced' : state}</span>
+      {trials.map((id) => <a key={id} class='badge trial' href={link(['rollouts', String(id)])}>trial #{id}</a>)}
       {revoked && <span class='reason'>Its credentials can no longer read the tenant.</span>}
       {replaced && <span class='reason'>A later write has replaced the value.</span>}
       {rejected !== undefined && state !== 'current' && (

@@ -1,6 +1,6 @@
 import { useState } from 'preact/hooks'
 import { countText } from '../../lib/amounts.ts'
-import { isSubmitted, type Submission } from '../api/submission.ts'
+import { isSubmitted, type DryRun, type Send } from '../api/submission.ts'
 import type { Written } from '../api/written.ts'
 import { ChangePlan, OutdatedPlanError } from './change-plan.tsx'
 import { planImport, sendImport, tryImport, type ImportPlan, type ImportRequest } from './import-plan.ts'
@@ -23,9 +23,10 @@ export function ImportPreview ({ request, firstPlan, onSeal, onDone, onCancel }:
   const checkAll = async (): Promise<void> => {
     setPlan({ changes, suspects, uncheckedCount: 0, ...await tryImport(changes, role) })
   }
-  const confirm = async (submission: Submission): Promise<void> => {
+  const confirm: Send = async (submission) => {
     try {
       const result = await sendImport(changes, submission)
+      if (submission.dryRun) return result as DryRun
       if (isSubmitted(result)) return openSubmitted(result)
       onDone({ text: `Imported ${countText(changes.length, 'key')}`, tenant, previous: result.previous, revision: result.revision })
     } catch (reason) {

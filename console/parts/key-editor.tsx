@@ -1,7 +1,7 @@
 import { useState } from 'preact/hooks'
 import { ApiError } from '../api/call.ts'
 import type { Place, StoredKey } from '../api/keys.ts'
-import type { Submission } from '../api/submission.ts'
+import type { DryRun, Submission } from '../api/submission.ts'
 import type { KeyWrite } from '../api/write-key.ts'
 import type { Check } from './checked-text.tsx'
 import { isTemporary, LifetimeChoice, ReturnChoice, type Lifetime } from './expiry.tsx'
@@ -15,7 +15,7 @@ interface Props extends Place {
   name: string
   /** Null for a new key */
   replaced: StoredKey | null
-  onSave: (value: Pick<KeyWrite, 'data' | 'expiry'>, submission: Submission) => Promise<void>
+  onSave: (value: Pick<KeyWrite, 'data' | 'expiry'>, submission: Submission) => Promise<DryRun | void>
   onCancel: () => void
 }
 
@@ -34,10 +34,10 @@ export function KeyEditor ({ tenant, collection, name, replaced, onSave, onCance
   const hasPermanentValue = replacesOwn && (!offersSame || replaced.previousJson !== undefined)
   const offersReturn = hasPermanentValue && lifetime !== 'never' && lifetime !== 'same'
 
-  const save = async (json: string, submission: Submission): Promise<void> => {
+  const save = async (json: string, submission: Submission): Promise<DryRun | void> => {
     const data = await sealing.prepare(json)
     try {
-      await onSave({ data, expiry: expiryOf(lifetime, offersReturn && returns) }, submission)
+      return await onSave({ data, expiry: expiryOf(lifetime, offersReturn && returns) }, submission)
     } catch (error) {
       if (error instanceof ApiError && error.code === 'SCHEMA_VIOLATED') setRejected(data)
       throw error

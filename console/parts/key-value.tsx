@@ -3,7 +3,7 @@ import { useState } from 'preact/hooks'
 import { canPropose, canRead, canWrite, useCaller } from '../api/caller.ts'
 import { readKey, type Place, type StoredKey } from '../api/keys.ts'
 import { useLoaded } from '../api/load.ts'
-import { isSubmitted, type Submission } from '../api/submission.ts'
+import { isSubmitted, type DryRun, type Send, type Submission } from '../api/submission.ts'
 import { isConflict, writeKey, type KeyWrite } from '../api/write-key.ts'
 import type { Written } from '../api/written.ts'
 import { DiffView } from './diff-view.tsx'
@@ -44,9 +44,10 @@ export function KeyValue ({ tenant, collection, name, title, onWritten, actions,
   const isEditing = edited !== undefined
   const replaced = isEditing && !isRejected ? edited : current
   /** @param verb describes the write after it has succeeded */
-  const write = async (verb: string, value: Pick<KeyWrite, 'data' | 'expiry'>, submission: Submission): Promise<void> => {
+  const write = async (verb: string, value: Pick<KeyWrite, 'data' | 'expiry'>, submission: Submission): Promise<DryRun | void> => {
     try {
       const result = await writeKey({ ...place, key: name, replaced, ...value }, submission)
+      if (submission.dryRun) return result as DryRun
       close()
       if (isSubmitted(result)) return openSubmitted(result)
       onWritten({ text: `${verb} ${name} in ${tenant}`, tenant, previous: result.revision - 1, revision: result.revision })
@@ -132,7 +133,7 @@ function Facts ({ tenant, collection, value }: Place & { value: StoredKey }) {
 
 interface RemovalProps extends Place {
   value: StoredKey
-  onConfirm: (submission: Submission) => Promise<void>
+  onConfirm: Send
   onCancel: () => void
 }
 
@@ -144,14 +145,17 @@ function Removal ({ tenant, collection, value, onConfirm, onCancel }: RemovalPro
   const inherited = useLoaded(async (signal) => (
     isOverride && canRead(caller, ancestor) ? readKey({ tenant: ancestor, collection }, value.key, signal) : null
   ), [ancestor])
-  const { onSubmit, isBusy, error } = useSubmit(onConfirm)
+  const { onSubmit, isBusy, error, planned } = useSubmit(onConfirm)
   return (
     <form class='panel plan' aria-label={isOverride ? 'Reset to default' : 'Delete'} onSubmit={onSubmit}>
       <p>This deletes {value.key} in {tenant}{isOverride && `, which then inherits the value of ${ancestor}`}.</p>
       {inherited.value != null && <DiffView before={value.data} after={inherited.value.data} />}
       <Reach tenant={tenant} collection={collection} keys={[value.key]} />
       <Failure error={error ?? inherited.error} />
-      <Submit label={isOverride ? 'Reset' : 'Delete'} mayWrite={canWrite(caller, tenant)} isDisabled={isBusy} hasFocus onCancel={onCancel} />
+      <Submit
+        label={isOverride ? 'Reset' : 'Delete'} mayWrite={canWrite(caller, tenant)} tenant={tenant} planned={planned}
+        isDisabled={isBusy} hasFocus onCancel={onCancel}
+      />
     </form>
   )
 }

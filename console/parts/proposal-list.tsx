@@ -80,7 +80,7 @@ export function extentText ({ changeCount, tenants }: ProposalSummary): string {
 /** Says how far a running rollout is. */
 export function progressText ({ stages = [] }: ProposalSummary): string {
   const at = stages.findIndex(({ state }) => state !== 'passed' && state !== 'skipped')
-  if (at === -1) return 'The stages are over. The last write is next.'
+  if (at === -1) return 'The stages are over. The other instances follow in waves.'
   const seconds = stages.reduce((sum, { secondsLeft }) => sum + secondsLeft, 0)
   return `Stage ${at + 1} of ${stages.length}: ${stages[at]!.ring}.${seconds > 0 ? ` At least ${durationText(seconds)} until the end.` : ''}`
 }

@@ -3,7 +3,7 @@ import type { Revert as Plan } from '../../presentation/responses.ts'
 import { instantsOf } from '../../lib/local-time.ts'
 import { url } from '../api/call.ts'
 import { roleOf, useCaller } from '../api/caller.ts'
-import { dryRunOf, isSubmitted, type Submission } from '../api/submission.ts'
+import { dryRunOf, isSubmitted, type DryRun, type Send, type Submission } from '../api/submission.ts'
 import type { Written } from '../api/written.ts'
 import { ChangePlan, confirmPlan, PreviewFailure, readPlan, warningsOf } from './change-plan.tsx'
 import { openSubmitted } from './submit.tsx'
@@ -36,9 +36,10 @@ export function Revert ({ tenant, collection, name, revision, onDone, onCancel }
 
   if (plan !== undefined) {
     const target = { revision: plan.from }
-    const confirm = async (submission: Submission): Promise<void> => {
+    const confirm: Send = async (submission) => {
       const request = { ...scope, ...target, plan: plan.plan, ...submission }
       const result = await confirmPlan<Plan>(address, request, () => preview(target))
+      if (submission.dryRun) return result as DryRun
       if (isSubmitted(result)) return openSubmitted(result)
       onDone({ text: `Reverted ${name ?? collection ?? tenant}`, tenant, previous: result.previous, revision: result.revision })
     }

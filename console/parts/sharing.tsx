@@ -1,11 +1,11 @@
-import { useState } from 'preact/hooks'
 import { checkedKeysMax, describeLostKeys, withoutRingsOf } from '../../presentation/lost-keys.ts'
 import { call, url } from '../api/call.ts'
-import { takeFocus } from './focus.ts'
 import { callInCollection, readKeys, type Place } from '../api/keys.ts'
 import { useLoaded } from '../api/load.ts'
+import { isDirect, messageHeaders, submitInCollection, type DryRun } from '../api/submission.ts'
 import { Failure } from './notice.tsx'
 import { readReach } from './reach.tsx'
+import { openSubmitted, Submit, useSubmit } from './submit.tsx'
 
 interface Props extends Place {
   isShared: boolean
@@ -15,14 +15,16 @@ interface Props extends Place {
 
 /** Starts or stops sharing a collection, after it has said what follows from that. */
 export function Sharing ({ tenant, collection, isShared, onDone, onCancel }: Props) {
-  const [error, setError] = useState<Error>()
-  const onSubmit = (event: SubmitEvent): void => {
-    event.preventDefault()
-    const response = isShared
-      ? call(url`tenants/${tenant}/collections/${collection}/sharing`, { method: 'DELETE' })
-      : callInCollection({ tenant, collection }, 'sharing', { method: 'PUT' })
-    response.then(onDone, setError)
-  }
+  const { onSubmit, isBusy, error, planned } = useSubmit(async (submission) => {
+    if (!isDirect(submission)) {
+      const result = await submitInCollection({ type: 'collection-update', tenant, collection, shared: !isShared }, submission)
+      return submission.dryRun ? result as DryRun : openSubmitted(result)
+    }
+    const headers = messageHeaders(submission)
+    if (isShared) await call(url`tenants/${tenant}/collections/${collection}/sharing`, { method: 'DELETE', headers })
+    else await callInCollection({ tenant, collection }, 'sharing', { method: 'PUT', headers })
+    onDone()
+  })
   return (
     <form class='panel plan' aria-label='Sharing' onSubmit={onSubmit}>
       <p>
@@ -31,10 +33,10 @@ export function Sharing ({ tenant, collection, isShared, onDone, onCancel }: Pro
       </p>
       {isShared && <LostKeys tenant={tenant} collection={collection} />}
       <Failure error={error} />
-      <div class='actions'>
-        <button class='primary' ref={takeFocus}>{isShared ? 'Stop sharing' : 'Start sharing'}</button>
-        <button type='button' onClick={onCancel}>Cancel</button>
-      </div>
+      <Submit
+        label={isShared ? 'Stop sharing' : 'Start sharing'} mayWrite tenant={tenant} planned={planned}
+        isDisabled={isBusy} hasFocus onCancel={onCancel}
+      />
     </form>
   )
 }

@@ -9,11 +9,10 @@ interface Props {
   onChange?: (text: string) => void
 }
 
-/** A field for the stages of a rollout. Shows nothing unless the tenant has rings. */
+/** A field for the stages of a rollout. */
 export function StagesField ({ tenant, onChange }: Props) {
   const { value: rings = [] } = useLoaded((signal) => readRings(tenant, signal), [tenant])
-  if (rings.length === 0) return null
-  const example = rings.slice(0, 3).map((ring) => `${ring}:10m`).join()
+  const ringExample = rings.slice(0, 3).map((ring) => `${ring}:10m`).join()
   return (
     <label class='stages-field'>
       Stages (optional)
@@ -21,7 +20,7 @@ export function StagesField ({ tenant, onChange }: Props) {
         name='stages' spellcheck={false} autocapitalize='off' autocomplete='off'
         onInput={({ currentTarget }) => onChange?.(currentTarget.value)}
       />
-      <small>Such as {example}. If empty, a proposal gets the tenant's default.</small>
+      <small>Such as 5%:10m,25%:30m{rings.length > 0 && `, or ${ringExample} for rings`}. If empty, a proposal gets the tenant's default.</small>
     </label>
   )
 }

@@ -2,7 +2,7 @@ import { useEffect, useState } from 'preact/hooks'
 import type { Undo as Plan } from '../../presentation/responses.ts'
 import { url, type ApiError } from '../api/call.ts'
 import type { Role } from '../api/caller.ts'
-import { dryRunOf, isSubmitted, type Submission } from '../api/submission.ts'
+import { dryRunOf, isSubmitted, type DryRun, type Send, type Submission } from '../api/submission.ts'
 import { ChangePlan, confirmPlan, PreviewFailure, readPlan, warningsOf } from './change-plan.tsx'
 import { openSubmitted } from './submit.tsx'
 
@@ -37,10 +37,11 @@ export function Undo ({ revision, onDone, onCancel }: Props) {
       </div>
     )
   }
-  const confirm = async (submission: Submission): Promise<void> => {
+  const confirm: Send = async (submission) => {
     const result = await confirmPlan<Plan>(address, { plan: plan.plan, ...submission }, preview)
-    if (isSubmitted(result)) openSubmitted(result)
-    else onDone(result.revision)
+    if (submission.dryRun) return result as DryRun
+    if (isSubmitted(result)) return openSubmitted(result)
+    onDone(result.revision)
   }
   return (
     <ChangePlan

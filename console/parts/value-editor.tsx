@@ -3,7 +3,7 @@ import { useState } from 'preact/hooks'
 import { compactJson, indentJson } from '../../model/json/json-text.ts'
 import { canWrite, useCaller } from '../api/caller.ts'
 import { useLoaded } from '../api/load.ts'
-import type { Submission } from '../api/submission.ts'
+import type { Send, Submission } from '../api/submission.ts'
 import { fromMarkers, toMarkers } from './text/invisible.ts'
 import { layoutOf, layoutText, textOf, withLayout, withoutLayout, type Layout } from './text/text-value.ts'
 import { CheckedText, useViolations, type Check } from './checked-text.tsx'
@@ -20,7 +20,7 @@ interface Props {
   /** The value of a key can also be a text, and can be checked, sealed and proposed. */
   ofKey?: { tenant: string, sealing: Sealing, check: Check }
   /** Receives compact JSON text. The editor shows a rejection. */
-  onSave: (json: string, submission: Submission) => Promise<void> | void
+  onSave: (json: string, submission: Submission) => ReturnType<Send>
   onCancel: () => void
   /** More fields, between the differences and the buttons */
   children?: ComponentChildren
@@ -56,7 +56,7 @@ export function ValueEditor ({ label, json, ofKey, onSave, onCancel, children }:
   // No page could show that an empty text has replaced a secret.
   const isEmptySecret = isSealing && content === ''
   const isInvalid = fault !== null || isEmptySecret || (isCurrent && violations.length > 0)
-  const { onSubmit, isBusy, error } = useSubmit((submission) => onSave(jsonOf(draft), submission))
+  const { onSubmit, isBusy, error, planned } = useSubmit((submission) => onSave(jsonOf(draft), submission))
   const isPreviewed = previewed === draft
   const preview = (event: Event): void => {
     event.preventDefault()
@@ -94,7 +94,7 @@ export function ValueEditor ({ label, json, ofKey, onSave, onCancel, children }:
       <Failure error={error} />
       {ofKey !== undefined && (
         <Submit
-          label='Save' mayWrite={canWrite(caller, ofKey.tenant)} stagedTenant={ofKey.tenant}
+          label='Save' mayWrite={canWrite(caller, ofKey.tenant)} tenant={ofKey.tenant} planned={planned}
           needsPreview={!isPreviewed} isDisabled={isInvalid || isBusy} onCancel={onCancel}
         />
       )}

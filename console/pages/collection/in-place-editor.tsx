@@ -1,7 +1,7 @@
 import { useLayoutEffect, useState } from 'preact/hooks'
 import { canWrite, useCaller } from '../../api/caller.ts'
 import type { Place, StoredKey } from '../../api/keys.ts'
-import { isSubmitted } from '../../api/submission.ts'
+import { isSubmitted, type DryRun } from '../../api/submission.ts'
 import { isConflict, writeKey } from '../../api/write-key.ts'
 import type { Written } from '../../api/written.ts'
 import { useLeaveWarning } from '../../parts/leave-warning.ts'
@@ -38,10 +38,11 @@ export function InPlaceEditor ({ tenant, collection, name, replaced, onConflict,
   const [opener] = useState(document.activeElement as HTMLElement | null)
   useLayoutEffect(() => () => opener?.focus({ preventScroll: true }), [])
 
-  const { onSubmit, isBusy, error } = useSubmit(async (submission) => {
+  const { onSubmit, isBusy, error, planned } = useSubmit(async (submission) => {
     if (type === 'number' && !jsonNumber.test(json)) throw new Error('Enter a number. To change the type of the value, open the key.')
     try {
       const result = await writeKey({ ...place, key: name, replaced, data: await sealing.prepare(json) }, submission)
+      if (submission.dryRun) return result as DryRun
       if (isSubmitted(result)) {
         onClose()
         return openSubmitted(result)
@@ -67,7 +68,7 @@ export function InPlaceEditor ({ tenant, collection, name, replaced, onConflict,
       {(type === 'text' || sealing.isOn) && <SealChoice sealing={sealing} json={json} />}
       <Reach {...place} keys={[name]} />
       <Failure error={error} />
-      <Submit label='Save' mayWrite={mayWrite} stagedTenant={tenant} isDisabled={isBusy} hasFocus={type === 'boolean'} onCancel={onClose} />
+      <Submit label='Save' mayWrite={mayWrite} tenant={tenant} planned={planned} isDisabled={isBusy} hasFocus={type === 'boolean'} onCancel={onClose} />
     </form>
   )
 }

@@ -2,7 +2,7 @@ import { useLayoutEffect, useState } from 'preact/hooks'
 import type { Promotion } from '../../../presentation/responses.ts'
 import { countText, shortList } from '../../../lib/amounts.ts'
 import { roleOf, useCaller } from '../../api/caller.ts'
-import { dryRunOf, isSubmitted, type Submission } from '../../api/submission.ts'
+import { dryRunOf, isSubmitted, type DryRun, type Send, type Submission } from '../../api/submission.ts'
 import { ChangePlan, confirmPlan, PreviewFailure, readPlan } from '../../parts/change-plan.tsx'
 import { openSubmitted } from '../../parts/submit.tsx'
 import type { Written } from '../../api/written.ts'
@@ -46,9 +46,10 @@ export function Promote ({ comparison, source, keys, onDone, onCancel }: Props) 
     return () => { isCurrent = false }
   }, [JSON.stringify(request), retry])
 
-  const confirm = async (submission: Submission): Promise<void> => {
+  const confirm: Send = async (submission) => {
     const refresh = async (): Promise<void> => setPreview({ plan: await dryRun() })
     const result = await confirmPlan<Promotion>('promotions', { ...request, plan: plan!.plan, ...submission }, refresh)
+    if (submission.dryRun) return result as DryRun
     if (isSubmitted(result)) return openSubmitted(result)
     const { previous, revision, changes } = result
     const count = countText(changes.filter(({ key }) => key !== undefined).length, 'key')

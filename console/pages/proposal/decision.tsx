@@ -24,7 +24,7 @@ const choices: Record<Action, { label: string, of: ProposalKind, style?: string,
   resume: { label: 'Resume', of: 'rollouts', style: 'primary', effect: 'The rollout continues with its current stage.' },
   pause: { label: 'Pause', of: 'rollouts', effect: 'The rollout waits until a person resumes it. A failure still aborts it.' },
   finish: { label: 'Finish', of: 'rollouts', effect: 'All consumers get the changes now, without the remaining stages and health checks.' },
-  abort: { label: 'Abort', of: 'rollouts', style: 'danger', effect: 'This removes the staged values from all rings at once.' },
+  abort: { label: 'Abort', of: 'rollouts', style: 'danger', effect: 'All consumers return to the old values at once.' },
 }
 
 interface Props {

@@ -1,19 +1,22 @@
 import { useState } from 'preact/hooks'
 import { countText } from '../../../lib/amounts.ts'
-import type { RolloutDetails } from '../../../presentation/responses.ts'
+import type { Forecast as Facts, RolloutDetails } from '../../../presentation/responses.ts'
+import { isInWaves } from '../../../presentation/rollout-progress.ts'
 import { isRolling, type Proposal } from '../../api/proposals.ts'
 import { ConsumerCounts, Consumers, GapNotice } from '../../parts/consumers.tsx'
 import { Dialog } from '../../parts/dialog.tsx'
+import { Forecast } from '../../parts/forecast.tsx'
 import { badgeOf } from '../../parts/proposal-list.tsx'
 import { durationText } from '../../parts/text/format.ts'
 
 type Stage = NonNullable<Proposal['stages']>[number]
 
-/** The rings of a rollout in their order, and the last write. */
-export function Stages ({ proposal }: { proposal: Proposal }) {
+/** The stages of a rollout in their order, and the last write. */
+export function Stages ({ proposal, forecast }: { proposal: Proposal, forecast: Facts | undefined }) {
   const { stages = [], unstaged = 0, rollout, state, revision } = proposal
   // The node counts the consumers of now, which say nothing about a rollout that has ended.
   const live = state === 'open' || isRolling(proposal) ? rollout : undefined
+  const hasWaves = isInWaves(proposal) || stages.some(({ percent }) => percent !== undefined)
   const [lastLabel, lastTone] = lastWriteStatusOf(proposal)
   return (
     <section aria-label='Stages'>
@@ -21,29 +24,30 @@ export function Stages ({ proposal }: { proposal: Proposal }) {
       {isRolling(proposal) && <GapNotice gaps={live?.gaps ?? []} />}
       <ol class='rings'>
         {stages.map((stage, at) => (
-          <Ring key={stage.ring} stage={stage} proposal={proposal} counts={live?.stages[at]!.consumers} />
+          <StageCard key={stage.ring} stage={stage} proposal={proposal} counts={live?.stages[at]!.consumers} />
         ))}
         <li class={lastTone}>
           <div class='ring-head'><h3>All others</h3> <span class='pill'>{lastLabel}</span></div>
           <progress aria-label='Last write' value={revision === undefined ? 0 : 1} />
           <p class='muted'>
-            One write after the stages.
-            {unstaged > 0 && ` It includes ${countText(unstaged, 'change')} that no ring tests.`}
+            {hasWaves ? 'In waves, then one write.' : 'One write after the stages.'}
+            {unstaged > 0 && ` It includes ${countText(unstaged, 'change')} that no stage tries.`}
           </p>
         </li>
       </ol>
+      {forecast !== undefined && <Forecast forecast={forecast} stages={stages} />}
     </section>
   )
 }
 
-interface RingProps {
+interface StageProps {
   stage: Stage
   proposal: Proposal
   counts: RolloutDetails['stages'][number]['consumers'] | undefined
 }
 
-function Ring ({ stage, proposal, counts }: RingProps) {
-  const { ring, state, seconds, secondsLeft, check } = stage
+function StageCard ({ stage, proposal, counts }: StageProps) {
+  const { ring, percent, state, seconds, secondsLeft, check } = stage
   const [isListed, setListed] = useState(false)
   const [label, tone] = statusOf(stage, proposal)
   const total = Object.values(counts ?? {}).reduce((sum, count) => sum + count, 0)
@@ -57,7 +61,8 @@ function Ring ({ stage, proposal, counts }: RingProps) {
         {isRolling(proposal) && state === 'baking' && <><b>{durationText(secondsLeft)} left</b> of </>}
         {durationText(seconds)}{check !== undefined && ` · health check ${check}`}
       </p>
-      {counts !== undefined && (
+      {percent !== undefined && state === 'skipped' && <p class='muted'>No program could try the values, or a person has finished the rollout.</p>}
+      {counts !== undefined && percent === undefined && (
         <p class='ring-consumers'>
           {total === 0
             ? <span class='badge rename'>no consumers</span>
@@ -95,6 +100,7 @@ function statusOf ({ state }: Stage, proposal: Proposal): [label: string, tone: 
 }
 
 function lastWriteStatusOf (proposal: Proposal): [label: string, toneClass: string] {
+  if (isInWaves(proposal)) return proposal.state === 'paused' ? ['paused', 'tone-warning'] : ['in waves', 'tone-active']
   if (proposal.revision === undefined) return [waitingText(proposal), 'tone-neutral']
   const { label, tone } = badgeOf(proposal)
   return [label === 'applied' ? 'written' : label, tone]

@@ -1,3 +1,4 @@
+import { percentOf } from '../../../model/trial.ts'
 import { authorText } from '../../../presentation/author-text.ts'
 import type { Proposal } from '../../api/proposals.ts'
 import { link } from '../../parts/route.ts'
@@ -9,6 +10,7 @@ const tones: Record<string, string> = {
   finished: 'good',
   outdated: 'warning',
   paused: 'warning',
+  retried: 'warning',
   unconfirmed: 'warning',
   rejected: 'bad',
   aborted: 'bad',
@@ -24,7 +26,7 @@ export function Timeline ({ events }: Pick<Proposal, 'events'>) {
           const { type, sequence, ring, identity, reason, timestamp, previous, revision } = event
           return (
             <li key={sequence} class={`tone-${tones[type] ?? 'neutral'}`}>
-              <p><b>{type.replace('-', ' ')}</b>{ring !== undefined && ` in ${ring}`}{identity !== undefined && ` by ${authorText(identity, event)}`}</p>
+              <p><b>{type.replace('-', ' ')}</b>{ring !== undefined && ` ${percentOf(ring) === undefined ? 'in' : 'at'} ${ring}`}{identity !== undefined && ` by ${authorText(identity, event)}`}</p>
               {reason !== undefined && <blockquote>{reason}</blockquote>}
               <small>
                 <time dateTime={timestamp}>{timeText(timestamp)}</time>

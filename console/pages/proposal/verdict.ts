@@ -26,7 +26,7 @@ export function verdictOf (proposal: Proposal, effects: ProposalEffects | undefi
     case 'running': return { headline: 'Rolling out', advice: `${progressText(proposal)} A failure takes the change back.` }
     case 'paused': return { headline: `Paused${by}`, reason, advice: pauseAdvice(proposal) }
     case 'applied': return appliedVerdict(proposal)
-    case 'aborted': return { headline: `Aborted${by}`, reason, advice: 'The rings no longer have the staged values.' }
+    case 'aborted': return { headline: `Aborted${by}`, reason, advice: 'The staged values are taken back.' }
     case 'undone': return { headline: `Undone${by}`, reason, advice: 'The changes were applied, and then taken back.' }
     case 'rejected': return { headline: `Rejected${by}`, reason, advice: unchanged }
     case 'withdrawn': return { headline: `Withdrawn${by}`, reason, advice: unchanged }
@@ -57,7 +57,9 @@ function appliedVerdict (proposal: Proposal): Verdict {
 
 /** Says what an approval causes. */
 export function approvalText ({ stages }: Proposal): string {
-  return stages === undefined ? 'Your approval applies these changes at once.' : `Your approval starts the rollout in the ring ${stages[0]!.ring}.`
+  if (stages === undefined) return 'Your approval applies these changes at once.'
+  const { ring, percent } = stages[0]!
+  return `Your approval starts the rollout ${percent === undefined ? `in the ring ${ring}` : `with ${ring} of each program`}.`
 }
 
 /** Explains why the node does not offer the approval. */
@@ -74,8 +76,10 @@ function canApprove ({ admin, write, approve = [] }: Caller, tenant: string): bo
   return [...approve, ...admin ? write : []].some((pattern) => patternCovers(pattern, tenant))
 }
 
-function pauseAdvice ({ actions }: Proposal): string {
-  const kept = 'The reached rings keep the staged values, and the time does not count.'
+function pauseAdvice ({ actions, pauseCause }: Proposal): string {
+  if (pauseCause === 'other-rollout') return 'It continues when the other rollout has ended.'
+  if (pauseCause === 'recovering') return 'It tries the values again when the programs have recovered.'
+  const kept = 'The reached consumers keep the staged values, and the time does not count.'
   // The node offers a pause during a pause only if no person holds the rollout.
   return actions.includes('pause') ? `${kept} It continues when the cause ends.` : kept
 }

@@ -1,0 +1,112 @@
+import { before, test } from 'tap'
+import { openReplica, type Replica } from '../../clients/node/src/index.ts'
+import { tokenOf } from '../auth/files.ts'
+import { without } from '../support/requirements.ts'
+import { waitFor } from '../support/wait-for.ts'
+import { addConsole, checkAccessibility } from './page.ts'
+import { dev, openServices, production, tenantPath } from './services.ts'
+
+before(addConsole)
+
+test('rollouts with percentages', { skip: without('chromium') }, async (t) => {
+  const { url, page, request, click, open, field, chooseFile } = await openServices(t)
+  const name = '<b>web</b>'
+  const replicas: Replica[] = []
+  t.teardown(() => Promise.all(replicas.map((replica) => replica.close())))
+  /** The listeners of the replicas wait for this promise, so that the test decides when they confirm. */
+  let gate = Promise.resolve()
+  const holdReplicas = (): (() => void) => {
+    let release = (): void => {}
+    gate = new Promise((resolve) => { release = resolve })
+    return release
+  }
+  const consumers = [...['a', 'b', 'c', 'd'].map((instance) => ({ tenant: dev, name, instance })), { tenant: production, name: 'mail', instance: 'a' }]
+  for (const { tenant, ...consumer } of consumers) {
+    const replica = await openReplica({ url, token: tokenOf('ann'), tenant, inherit: true, consumer })
+    replicas.push(replica.on('change', () => gate))
+  }
+  await waitFor(async () => (await request('GET', `${tenantPath('acme')}/consumers?descendants=true`)).counts.current === 5, 'the reports')
+  const plan = page.getByRole('group', { name: 'Plan of the rollout' })
+  const instances = page.getByRole('region', { name: 'Instances', exact: true })
+
+  await t.test('shows the plan before an approval', async (t) => {
+    const changes = [{ tenant: 'acme/shop', collection: 'env', key: 'REGION', data: 'us' }]
+    const { id } = await request('POST', 'imports', { changes, propose: true, stages: [{ ring: '25%', seconds: 600 }] })
+    await page.goto(`${url}/#/proposals/${id}`)
+    await plan.getByText(`No canary for 1 program with only one instance: mail in ${production}.`).waitFor()
+    t.strictSame(await plan.getByRole('row').nth(1).getByRole('cell').allTextContents(), [`${name} in ${dev}`, '4', '1'])
+    await checkAccessibility(t, page, 'plan')
+  })
+
+  await t.test('plans an edit, an import and the start of sharing without a write', async (t) => {
+    const { revision } = await request('GET', 'cluster')
+    const planRollout = async (text: string): Promise<void> => {
+      await page.getByLabel('Stages').fill('25%:1h')
+      await click('Plan rollout')
+      await plan.getByText(text).waitFor()
+      await click('Cancel')
+    }
+    await open(dev, 'env', 'WORKERS')
+    await click('Edit')
+    await field.fill('5')
+    await click('Preview')
+    await planRollout('updates 4 instances')
+    await open(dev, 'env')
+    await click('Import')
+    await chooseFile('WORKERS=5')
+    await planRollout('updates 4 instances')
+    await click('Share')
+    await planRollout('No running program can try the change')
+    t.equal((await request('GET', 'cluster')).revision, revision)
+  })
+
+  await t.test('plans a deletion, and shows each instance as it moves', async (t) => {
+    await open(dev, 'env', 'DEBUG')
+    await click('Delete')
+    await page.getByLabel('Stages').fill('25%:1h')
+    await click('Plan rollout')
+    await plan.getByText('updates 4 instances of 1 program').waitFor()
+    await page.getByLabel('Stages').fill('25%:2h')
+    await plan.waitFor({ state: 'detached' })
+    await click('Plan rollout')
+    await plan.waitFor()
+    t.strictSame((await request('GET', 'rollouts')).rollouts, [])
+
+    const release = holdReplicas()
+    await click('Start rollout')
+    await instances.getByRole('img', { name: '1 picked, 3 waiting' }).waitFor()
+    release()
+    await instances.getByRole('img', { name: '1 trying, 3 waiting' }).waitFor()
+    await checkAccessibility(t, page, 'rollout')
+    await page.setViewportSize({ width: 360, height: 800 })
+    t.ok(await page.evaluate(() => document.documentElement.scrollWidth <= innerWidth), 'fits a phone')
+    await page.setViewportSize({ width: 1280, height: 800 })
+    await instances.getByRole('button', { name }).click()
+    const picked = consumers[replicas.findIndex((replica) => replica.collection('env').get('DEBUG') === undefined)]!.instance
+    t.strictSame(await page.getByRole('dialog').getByRole('row').nth(1).getByRole('cell').allTextContents(), [picked, ' trying'])
+    await click('Close')
+
+    const [{ id }] = (await request('GET', 'rollouts')).rollouts
+    await open(dev)
+    await page.getByRole('link', { name: `trial #${id}` }).click()
+    await request('POST', `rollouts/${id}/abort`, {})
+    await page.getByText('The staged values are taken back.').waitFor()
+    t.equal(await instances.count(), 0)
+  })
+
+  await t.test('says that the rest follows in waves, and plans the undo', async () => {
+    const changes = [{ tenant: dev, collection: 'env', key: 'WORKERS', data: 3 }]
+    const { id } = await request('POST', 'imports', { changes, stages: [{ ring: '25%', seconds: 3 }] })
+    await waitFor(async () => (await request('GET', `rollouts/${id}`)).stages[0].state === 'baking', 'the stage')
+    const release = holdReplicas()
+    await page.goto(`${url}/#/rollouts/${id}`)
+    await page.getByText('The other instances follow in waves.').waitFor()
+    await instances.getByRole('img', { name: '1 picked, 1 trying, 2 waiting' }).waitFor()
+    release()
+    await page.getByText('Applied', { exact: true }).waitFor()
+    await click('Undo')
+    await page.getByLabel('Stages').fill('25%:1h')
+    await click('Plan rollout')
+    await plan.getByText('updates 4 instances').waitFor()
+  })
+})
