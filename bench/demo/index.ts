@@ -24,8 +24,8 @@ With \`replica\`, the demo starts a cluster, and two services that use the clien
 the leader, cuts the network, and kills everything. The services must answer all requests, and end with the data of the
 server. This takes about a minute and needs a JDK.
 
-With \`rollout\`, 40 instances of a service run behind a balancer. The demo proposes and approves a value that crashes them
-after ten seconds, with and without stages, and then a good value. This takes about three minutes and 3 GB of memory.
+With \`rollout\`, four services of two or three instances run behind a balancer. The demo sets a shared default to a value
+that crashes them after ten seconds, with and without stages, and then to a good value. This takes about two minutes.
 
   --limit N   load only the first N records
   --dist DIR  run this build instead of building the project

@@ -28,6 +28,12 @@ export class Instance {
     return this.port !== undefined && this.values.at(-1) === value
   }
 
+  /** Forgets all crashes, and all starts but the last one. */
+  clearHistory (): void {
+    this.values.splice(0, this.values.length - 1)
+    this.crashes.length = 0
+  }
+
   async stop (): Promise<void> {
     clearTimeout(this.#restart)
     await endChild(this.#child)

@@ -1,4 +1,4 @@
-/* A service that knows nothing of Changewell. It is plain JavaScript, because the demo starts it about 200 times. */
+/* A service that knows nothing of Changewell. It is plain JavaScript, so that it starts quickly. */
 import { createServer } from 'node:http'
 
 const timeZone = process.env.TIME_ZONE

@@ -7,8 +7,8 @@ import type { ConsumerList } from '../../../model/consumer.ts'
 import { startChild } from '../../children.ts'
 import { Instance } from './instance.ts'
 
-export const collection = 'shop/production/env'
-export const rings = 'canary=5,early=25'
+/** The shared collection that all services inherit. */
+export const defaults = 'shop/production/env'
 
 export interface SiteOptions {
   /** The main file of the command line. */
@@ -21,45 +21,51 @@ export interface SiteOptions {
   folder: string
 }
 
-type Caller = 'admin' | 'ann' | 'bob' | 'web'
-
 const waitMsMax = 180_000
 
-/** A production tenant with two rings, its instances, and two people who can change it only together. */
+/** Services in the layout of docs/start/many-services.md, and two people who can change them only together. */
 export class Site {
-  readonly instances: Instance[] = []
+  /** The instances of each service. */
+  readonly services = new Map<string, Instance[]>()
   readonly #options: SiteOptions
-  readonly #tokens = new Map<Caller, string>()
+  readonly #tokens = new Map<string, string>()
 
   constructor (options: SiteOptions) {
     this.#options = options
   }
 
-  async start (hosts: string[], timeZone: string): Promise<void> {
+  get instances (): Instance[] {
+    return [...this.services.values()].flat()
+  }
+
+  /** @param sizes the number of instances of each service */
+  async start (sizes: Record<string, number>, timeZone: string): Promise<void> {
     this.#tokens.set('admin', await this.run('admin', 'auth enable'))
-    for (const tenant of ['shop', 'shop/production', 'shop/production/canary --ring', 'shop/production/early --ring']) {
-      await this.run('admin', `tenants create ${tenant}`)
-    }
-    await this.run('admin', `collections create ${collection}`)
-    await this.run('admin', `put ${collection} TIME_ZONE "${timeZone}"`)
-    for (const [name, rights] of [['ann', ' --propose shop'], ['bob', ' --approve shop'], ['web', '']] as const) {
-      this.#tokens.set(name, await this.run('admin', `tokens create ${name} --expires 1d --read shop${rights}`))
-    }
-    const { folder, service } = this.#options
-    for (const host of hosts) {
-      const options = ['--rings', rings, '--name', 'web', '--instance', host, '--cache', join(folder, host)]
-      this.instances.push(new Instance(() => this.#spawn('web', ['run', collection, ...options, '--', process.execPath, service])))
-    }
+    for (const line of [
+      'tenants create shop',
+      'tenants create shop/production',
+      `collections create ${defaults}`,
+      `collections share ${defaults}`,
+      `put ${defaults} TIME_ZONE --text ${timeZone}`,
+    ]) await this.run('admin', line)
+    await this.#createToken('ann', '--read shop --propose shop')
+    await this.#createToken('bob', '--read shop --approve shop')
+    for (const [name, size] of Object.entries(sizes)) await this.#startService(name, size)
     await this.untilAllRun(timeZone)
+  }
+
+  async storedValue (): Promise<string> {
+    return JSON.parse(await this.run('ann', `get ${defaults} TIME_ZONE`)) as string
   }
 
   /**
    * Runs a command, and returns its standard output.
    *
+   * @param caller the name of a token
    * @param line the arguments, with spaces between them
    * @throws Error if the command has another exit code
    */
-  async run (caller: Caller, line: string, expectedCode = 0): Promise<string> {
+  async run (caller: string, line: string, expectedCode = 0): Promise<string> {
     const child = this.#spawn(caller, line.split(' '))
     const [output, errors, [code]] = await Promise.all([text(child.stdout!), text(child.stderr!), once(child, 'close')])
     if (code !== expectedCode) throw new Error(`changewell ${line} exited with ${code}:\n${errors}`)
@@ -69,7 +75,7 @@ export class Site {
   /** Waits until all instances serve a value, and the node lists them in the given state. */
   async untilAllRun (value: string, state: 'current' | 'rejected' = 'current'): Promise<void> {
     const deadline = performance.now() + waitMsMax
-    const headers = { authorization: `Bearer ${this.#tokens.get('web')}` }
+    const headers = { authorization: `Bearer ${this.#tokens.get('ann')}` }
     for (;;) {
       const response = await fetch(`${this.#options.url}/tenants/shop/consumers?descendants=true`, { headers })
       const { counts } = await response.json() as Partial<ConsumerList>
@@ -86,7 +92,24 @@ export class Site {
     await Promise.all(this.instances.map((instance) => instance.stop()))
   }
 
-  #spawn (caller: Caller, args: string[]): ChildProcess {
+  async #startService (name: string, size: number): Promise<void> {
+    const { folder, service } = this.#options
+    const tenant = `shop/production/${name}`
+    await this.run('admin', `tenants create ${tenant}`)
+    await this.#createToken(name, `--read ${tenant}`)
+    this.services.set(name, Array.from({ length: size }, (_, at) => {
+      const host = `${name}-${at + 1}`
+      // All instances share this machine, so each needs its own name and copy.
+      const options = ['--instance', host, '--cache', join(folder, host)]
+      return new Instance(() => this.#spawn(name, ['run', `${tenant}/env`, ...options, '--', process.execPath, service]))
+    }))
+  }
+
+  async #createToken (name: string, rights: string): Promise<void> {
+    this.#tokens.set(name, await this.run('admin', `tokens create ${name} --expires 1d ${rights}`))
+  }
+
+  #spawn (caller: string, args: string[]): ChildProcess {
     const { program, url, folder } = this.#options
     const token = this.#tokens.get(caller)
     const env = { CHANGEWELL_URL: url, HOME: folder, ...token !== undefined && { CHANGEWELL_TOKEN: token } }

@@ -12,29 +12,36 @@ export interface Traffic {
   stop: () => void
 }
 
-/** Starts a round-robin balancer, and sends requests to it. A request fails only if no instance answers it. */
-export async function startTraffic (instances: Instance[]): Promise<Traffic> {
-  let turn = 0
-  async function forward (): Promise<string | null> {
+/**
+ * Starts a round-robin balancer with a path for each service, and sends requests to the services in turn.
+ * A request fails only if no instance of its service answers it.
+ */
+export async function startTraffic (services: Map<string, Instance[]>): Promise<Traffic> {
+  const pools = new Map([...services].map(([name, instances]) => [`/${name}`, { instances, turn: 0 }]))
+  async function forward (path: string): Promise<string | null> {
+    const pool = pools.get(path)
+    if (pool === undefined) return null
     for (;;) {
-      const running = instances.filter(({ port }) => port !== undefined)
+      const running = pool.instances.filter(({ port }) => port !== undefined)
       if (running.length === 0) return null
-      const instance = running[turn++ % running.length]!
+      const instance = running[pool.turn++ % running.length]!
       const { port } = instance
-      const answer = await ask(port!)
+      const answer = await ask(port!, path)
       if (answer !== null) return answer
       if (instance.port === port) instance.port = undefined
     }
   }
-  const balancer = createServer((_, response) => {
-    void forward().then((answer) => response.writeHead(answer === null ? 503 : 200).end(answer))
+  const balancer = createServer((request, response) => {
+    void forward(request.url!).then((answer) => response.writeHead(answer === null ? 503 : 200).end(answer))
   })
   // A server that closes an idle connection could make a request fail.
   balancer.keepAliveTimeout = 0
   await once(balancer.listen(0, '127.0.0.1'), 'listening')
   const { port } = balancer.address() as AddressInfo
   const answers: Traffic['answers'] = []
-  const timer = setInterval(() => answers.push(ask(port)), 1000 / requestsPerSecond)
+  const paths = [...pools.keys()]
+  const nextPath = (): string => paths[answers.length % paths.length]!
+  const timer = setInterval(() => answers.push(ask(port, nextPath())), 1000 / requestsPerSecond)
   return {
     answers,
     stop () {
@@ -44,10 +51,10 @@ export async function startTraffic (instances: Instance[]): Promise<Traffic> {
   }
 }
 
-async function ask (port: number): Promise<string | null> {
+async function ask (port: number, path: string): Promise<string | null> {
   try {
     const response = await new Promise<IncomingMessage>((resolve, reject) => {
-      get({ host: '127.0.0.1', port }, resolve).on('error', reject)
+      get({ host: '127.0.0.1', port, path }, resolve).on('error', reject)
     })
     const body = await text(response)
     return response.statusCode === 200 ? body : null
