@@ -2,6 +2,7 @@ import { generateKeyPairSync } from 'node:crypto'
 import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import t from 'tap'
+import type { Consumer } from '../../../model/consumer.ts'
 import { keyIdOf, seal } from '../../../model/sealed/cipher.ts'
 import type { PrivateKey } from '../../../model/sealed/recipient.ts'
 import { start, type RunningCommand } from '../../../test/app/command.ts'
@@ -159,6 +160,43 @@ t.test('a Spring Boot application', { skip: without('mvn') || mavenRepository.mi
     shop = launch()
     t.equal(await get(), '[PT7S, 9, [CHF], 30, hi]')
     t.equal((await site.settled(revision)).state, 'current')
+    await stop()
+  })
+
+  await t.test('refreshes once for a trial, and keeps or restores its values if the trial fails', async (t) => {
+    shop = launch()
+    await get()
+    await site.settled(await site.node.revision())
+    /** Returns the path of the rollout. */
+    async function rollOut (timeout: string): Promise<string> {
+      const changes = [{ tenant: 'acme/production', collection: 'config', key: 'checkout.timeout', data: timeout }]
+      const { status, text, body } = await site.node.post('/imports', { changes, stages: [{ ring: '5%', seconds: 3600 }] })
+      if (status >= 300) throw new Error(text)
+      return `/rollouts/${body.id}`
+    }
+    const waitForTrial = (isInUse: boolean): Promise<void> => waitFor(async () => {
+      const [{ trials, rejected, state }] = await site.consumers() as [Consumer]
+      return (trials !== undefined) === isInUse && rejected === undefined && state === 'current'
+    }, isInUse ? 'a confirmed trial' : 'the end of the trial')
+
+    const invalid = await rollOut('soon')
+    await waitFor(async () => (await site.node.get(invalid)).body.state === 'aborted', 'the abort')
+    t.match((await site.node.get(invalid)).text, `Cannot bind ${placeholder('checkout.timeout')} in Checkout`)
+    await waitForTrial(false)
+    t.strictSame([await get(), await get('timeouts')], ['[PT7S, 9, [CHF], 30, hi]', '[]'], 'a rejected trial')
+
+    const aborted = await rollOut('8s')
+    await waitForTrial(true)
+    t.equal(await get(), '[PT8S, 9, [CHF], 30, hi]')
+    await site.node.post(`${aborted}/abort`, {})
+    await waitForTrial(false)
+    t.strictSame([await get(), await get('timeouts')], ['[PT7S, 9, [CHF], 30, hi]', '[8s, 7s]'], 'an aborted trial')
+
+    const finished = await rollOut('9s')
+    await waitForTrial(true)
+    await site.node.post(`${finished}/finish`, {})
+    await waitForTrial(false)
+    t.strictSame([await get(), await get('timeouts')], ['[PT9S, 9, [CHF], 30, hi]', '[8s, 7s, 9s]'], 'the last write')
     await stop()
   })
 
