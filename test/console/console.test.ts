@@ -302,6 +302,14 @@ test('saves only the cluster settings that the user has edited', { skip }, async
   await page.getByRole('button', { name: 'Save' }).click()
   await page.getByRole('button', { name: 'Edit' }).waitFor()
   matches(t, await (await fetch(`${url}/cluster/settings`)).json(), { historyDays: 9, historyChanges: 5000 })
+  await page.getByText('5000').waitFor()
+  await page.getByRole('button', { name: 'Edit' }).click()
+  await send(url, 'PUT', 'cluster/settings', { historyDays: 10 })
+  await editor.fill((await editor.inputValue()).replace(/(?<="historyDays": )[^,]+/, '11'))
+  await page.getByRole('button', { name: 'Preview' }).click()
+  await page.getByRole('button', { name: 'Save' }).click()
+  await page.getByText('Another caller has changed "historyDays"').waitFor()
+  matches(t, await (await fetch(`${url}/cluster/settings`)).json(), { historyDays: 10 })
 })
 
 test('shows the changes of a restored backup, and why the feed cannot connect', { skip }, async (t) => {
