@@ -73,6 +73,7 @@ export class Recorder {
     const key = announced.streamKey!
     const isNew = ![...this.#rosters.processes.get(key)?.values() ?? []].some(({ report }) => report !== undefined)
     const sighting = this.#sightingOf(key, announced.tenants, owner, this.#now())
+    sighting.streamAt ||= this.#now()
     if (sighting.pick !== pick) this.#publish(Object.assign(sighting, { pick }, isNew && { announced }))
     return isNew
   }

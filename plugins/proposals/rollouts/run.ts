@@ -100,8 +100,10 @@ export class RolloutRun {
     this.#lookAgainIn(pausedLookMs)
     const { database, time } = this.#context
     const isRestored = this.#rollout.clusterId !== database.clusterId
-    const view = await this.#viewTrial(isRestored)
     const stage = currentStageOf(this.#rollout)
+    // A second attempt must not continue the time of the first.
+    if (stage?.state !== 'baking') this.#bake = null
+    const view = await this.#viewTrial(isRestored)
     const bake = stage?.state === 'baking' ? this.#bakeOf(stage) : null
     bake?.checkHealth((check) => healthTargetsFor(this.#context, record, stage!, view, check))
     const verdicts = await this.#judgeStages(view, bake, lookedAt)
@@ -109,7 +111,7 @@ export class RolloutRun {
     if (setback !== null) return await this.#retry(setback)
     const failure = this.#failureOf(verdicts, bake)
     if (failure !== null) return await this.#send(abortWrite(this.#record, failure))
-    const current = stage && verdicts.find((verdict) => verdict.stage === stage)
+    const current = stage && verdicts.find((verdict) => verdict.stage?.ring === stage.ring)
     const delay = verdicts.find(({ cause }) => cause !== undefined && cause !== 'baking')
     const obstacle = this.#obstacleOf(delay, bake)
     const isHealthy = obstacle === null && delay === undefined && bake?.awaitsHealth !== true
@@ -153,8 +155,8 @@ export class RolloutRun {
       const view = await this.#context.viewTrial(this.#record)
       const trial = view.fillPlaces()
       if (trial === null) return view
-      const transition = { state: this.#record.state, rollout: { ...this.#rollout, trial }, term: this.#term }
-      await this.#send(stepWrite(this.#record, transition))
+      const rollout = { ...this.#bake === null ? this.#rollout : this.#withStage(this.#bake), trial }
+      await this.#send(stepWrite(this.#record, { state: this.#record.state, rollout, term: this.#term }))
       return view
     } finally {
       for (const resolve of waiters) resolve()
@@ -194,9 +196,7 @@ export class RolloutRun {
     const reason = `${reasonOf(verdict, this.#record)}; ${explanation}`
     if (this.#rollout.retry !== undefined) return await this.#send(abortWrite(this.#record, `in the second attempt, ${reason}`))
     const stages = this.#rollout.stages.map(({ habits, ...stage }): Stage => ({ ...stage, state: 'pending', bakedMs: 0 }))
-    const rollout = { ...withoutTrial(this.#rollout), stages, retry }
-    await this.#step({ type: 'retried', reason }, rollout)
-    this.#bake = null
+    await this.#step({ type: 'retried', reason }, { ...withoutTrial(this.#rollout), stages, retry })
     this.#holdMs = 0
   }
 

@@ -15,12 +15,14 @@ export class Effect {
   /** The ids of the top-level tenants of the write. */
   readonly tops: ReadonlySet<number>
   readonly #database: Database
+  readonly #createdAt: number
   /** By the id of a tenant: the last revision that can have changed the effect on it and its descendants. */
   readonly #changedAt = new Map<number, number>()
   readonly #reaches = new Map<string, { changedAt: number, reach: Promise<Reach> }>()
 
   constructor (database: Database, { changes }: ProposalContent) {
     this.#database = database
+    this.#createdAt = database.revision
     this.write = new PendingWrite(changes)
     this.tops = new Set([...this.write.tenants.keys()].flatMap((name) => (
       database.catalog.tenantByName(name.split('/', 1)[0]!)?.id ?? [])))
@@ -35,7 +37,7 @@ export class Effect {
   }
 
   changedAt (path: readonly number[]): number {
-    return path.reduce((last, id) => Math.max(last, this.#changedAt.get(id) ?? 0), 0)
+    return path.reduce((last, id) => Math.max(last, this.#changedAt.get(id) ?? 0), this.#createdAt)
   }
 
   reachOf (reader: TenantNode, inherit: boolean): Promise<Reach> {
