@@ -3,7 +3,7 @@ import type { Consumer, ConsumerReport } from '../../model/consumer.ts'
 import type { TestNode } from '../../test/support/node.ts'
 import { waitFor } from '../../test/support/wait-for.ts'
 import type { Adapter } from './adapter.ts'
-import { FaultProxy } from './fault-proxy.ts'
+import { FaultProxy, type Exchange } from './fault-proxy.ts'
 import type { OpenOptions, Replica } from './replica.ts'
 import type { Tenant } from './tenant.ts'
 
@@ -35,12 +35,28 @@ export class Instance {
     }
   }
 
-  /** Returns the text of each `COLLECTION/KEY`. */
-  async texts (): Promise<Record<string, string>> {
-    return Object.fromEntries((await this.replica.dump()).map(({ collection, key, text }) => [`${collection}/${key}`, text]))
+  /**
+   * Holds the first feed back until the node has a trial for it. The node itself waits only briefly for the place of an
+   * ended process, which is too short on a busy machine.
+   */
+  awaitTrial (): void {
+    const forward = this.proxy.fault!
+    this.proxy.fault = async (exchange) => {
+      if (exchange.request.url!.includes('/changes?')) {
+        await waitFor(() => hasTrial(exchange), 'a trial for the new replica', 60)
+        this.connect()
+      }
+      forward(exchange)
+    }
   }
 
-  /** Waits for a step, and returns the changes of all steps since the last call, such as `settings/first: 2`. */
+  /** Returns the text of each `COLLECTION/KEY`. */
+  async texts (): Promise<Record<string, string>> {
+    const entries = await this.replica.dump()
+    return Object.fromEntries(entries.map(({ collection, key, text }) => [`${collection}/${key}`, text]))
+  }
+
+  /** Waits for this number of changes, and returns all since the last call, such as `settings/first: 2`. */
   async changes (count = 1): Promise<string[]> {
     const found: string[] = []
     await waitFor(async () => {
@@ -60,6 +76,14 @@ export class Instance {
   }
 }
 
+/** Sends a copy of a request for the feed of a tenant. */
+async function hasTrial ({ request: { url, headers }, target }: Exchange): Promise<boolean> {
+  const names = ['accept', 'changewell-consumer', 'changewell-trials']
+  const copied = Object.fromEntries(names.map((name) => [name, String(headers[name])]))
+  const response = await fetch(new URL(url!, target), { headers: { ...copied, prefer: 'until-end' } })
+  return (await response.text()).includes('{"trial":')
+}
+
 /** The replicas of one program. The cluster picks the oldest one first. */
 export class Service {
   readonly tenant: Tenant
@@ -73,11 +97,16 @@ export class Service {
     this.#options = options
   }
 
-  /** Opens a replica, and waits until the node lists it as `current`. */
-  async add (adapter: Adapter, more: Partial<OpenOptions> = {}): Promise<Instance> {
+  /**
+   * Opens a replica, and waits until the node lists it as `current`.
+   *
+   * @param isSuccessor true if the replica takes the place of a picked one that has ended
+   */
+  async add (adapter: Adapter, { isSuccessor = false } = {}): Promise<Instance> {
     const { node, name } = this.tenant
-    const options = { ...this.#options, ...more }
+    const options = this.#options
     const instance = new Instance(adapter.replica(this.#t), await FaultProxy.open(this.#t, node.url))
+    if (isSuccessor) instance.awaitTrial()
     // The names need escapes in the header.
     const identity = { name: 'café & bar', instance: `web+${++this.#count}=🙂` }
     const consumer = { ...identity, ...options.consumer }
@@ -102,12 +131,14 @@ export class Rollout {
   }
 
   /** @param changes changes of an import, by default in the collection `settings` */
-  static async start ({ node, name }: Tenant, changes: object[], seconds = 3600): Promise<Rollout> {
+  static async start (t: Test, { node, name }: Tenant, changes: object[], seconds = 3600): Promise<Rollout> {
     const response = await node.post('/imports', {
       changes: changes.map((change) => ({ tenant: name, collection: 'settings', ...change })),
       stages: [{ ring: '5%', seconds }],
     })
     if (response.status >= 300) throw new Error(response.text)
+    // The leader would keep looking at the rollout, which slows down the other cases.
+    t.teardown(() => node.post(`/rollouts/${response.body.id}/abort`, {}))
     return new Rollout(node, response.body.id)
   }
 

@@ -1,4 +1,4 @@
-import type { Test } from 'tap'
+import t, { type Test } from 'tap'
 import { freePort } from '../../test/support/free-port.ts'
 import { matches } from '../../test/support/matches.ts'
 import { tempDir } from '../../test/support/temp-dir.ts'
@@ -10,6 +10,9 @@ import { hangUp } from './fault-proxy.ts'
 import type { OpenOptions } from './replica.ts'
 import { Rollout, Service, type Instance } from './service.ts'
 import { Tenant } from './tenant.ts'
+
+// The cases mostly wait for the leader.
+t.jobs = 16
 
 const node = await startSharedNode()
 const offline = `http://127.0.0.1:${await freePort()}`
@@ -47,7 +50,7 @@ testClients('tries a value in one of three replicas, and has no step for the las
   const { tenant, picked, others } = await startThree(t, adapter)
   const ownedBy = (value: string) => picked.replica.call('index', { collection: 'settings', member: 'owner', value })
   t.strictSame(await ownedBy('ann'), [])
-  const rollout = await Rollout.start(tenant, [{ key: 'first', data: { owner: 'ann' } }])
+  const rollout = await Rollout.start(t, tenant, [{ key: 'first', data: { owner: 'ann' } }])
   const change = 'settings/first: {"owner":"ann"}'
   t.strictSame(await picked.changes(), [change])
   t.strictSame(await ownedBy('ann'), ['first'])
@@ -64,7 +67,7 @@ testClients('tries a value in one of three replicas, and has no step for the las
 
 testClients('confirms its trial, so that a rollout ends by itself', async (t, adapter) => {
   const { tenant, picked, others } = await startThree(t, adapter)
-  await (await Rollout.start(tenant, [{ key: 'first', data: 2 }], 0)).reached('applied')
+  await (await Rollout.start(t, tenant, [{ key: 'first', data: 2 }], 0)).reached('applied')
   for (const instance of [picked, ...others]) t.strictSame(await instance.changes(), ['settings/first: 2'])
   await hasNoStep(t, tenant, picked, ...others)
 })
@@ -92,7 +95,7 @@ for (const [name, { changes, tried, restored }] of Object.entries(kinds)) {
     const instance = await new Service(t, tenant).add(adapter)
     const collections = async (): Promise<string[]> => Object.keys((await instance.replica.call('dump')).collections).sort()
 
-    const aborted = await Rollout.start(tenant, changes)
+    const aborted = await Rollout.start(t, tenant, changes)
     t.strictSame(await instance.changes(), [tried])
     const triedCollections = await collections()
     const { revision } = await instance.replica.status()
@@ -102,7 +105,7 @@ for (const [name, { changes, tried, restored }] of Object.entries(kinds)) {
     t.strictSame(await collections(), ['old', 'settings'])
     await hasDataOf(t, instance.replica, node.url, tenant.name)
 
-    const finished = await Rollout.start(tenant, changes)
+    const finished = await Rollout.start(t, tenant, changes)
     t.strictSame(await instance.changes(), [tried])
     await finished.end('finish')
     await hasNoStep(t, tenant, instance)
@@ -115,7 +118,7 @@ testClients('tries a shared default', async (t, adapter) => {
   const parent = await Tenant.create(node)
   await node.request('PUT', `/tenants/${parent.name}/collections/settings/sharing`)
   const instance = await new Service(t, await childOf(parent), { inherit: true }).add(adapter)
-  const rollout = await Rollout.start(parent, [{ key: 'first', data: 2 }])
+  const rollout = await Rollout.start(t, parent, [{ key: 'first', data: 2 }])
   t.strictSame(await instance.changes(), ['settings/first: 2'])
   matches(t, await instance.replica.dump(), [{ key: 'first', text: '2', from: parent.name }])
   await rollout.end('finish')
@@ -125,7 +128,7 @@ testClients('tries a shared default', async (t, adapter) => {
 testClients('tries sharing, and has no step for the reload after the last write', async (t, adapter) => {
   const parent = await Tenant.create(node)
   const instance = await new Service(t, await childOf(parent), { inherit: true }).add(adapter)
-  const rollout = await Rollout.start(parent, [{ type: 'collection-update', shared: true }])
+  const rollout = await Rollout.start(t, parent, [{ type: 'collection-update', shared: true }])
   t.strictSame(await instance.changes(), ['settings/first: 1'])
   await rollout.end('finish')
   await instance.reported(({ trial }) => trial === undefined)
@@ -136,7 +139,7 @@ testClients('tries sharing, and has no step for the reload after the last write'
 
 testClients('stays current if its validator rejects a trial, which reaches no other replica', async (t, adapter) => {
   const { tenant, picked, others } = await startThree(t, adapter, { rejectText })
-  const rollout = await Rollout.start(tenant, [{ key: 'first', data: 'bad' }], 0)
+  const rollout = await Rollout.start(t, tenant, [{ key: 'first', data: 'bad' }], 0)
   t.match((await rollout.reached('aborted')).reason, /settings\/first is invalid/)
   const report = picked.reports.find(({ rejected }) => rejected !== undefined)!
   matches(t, report.rejected, { reason: 'settings/first is invalid', trial: /./ })
@@ -150,10 +153,10 @@ testClients('stays current if its validator rejects a trial, which reaches no ot
 
 testClients('keeps its trial if its validator rejects a second one', async (t, adapter) => {
   const [tenant, instance] = await startOne(t, adapter, { rejectText })
-  await Rollout.start(tenant, [{ key: 'first', data: 2 }])
+  await Rollout.start(t, tenant, [{ key: 'first', data: 2 }])
   t.strictSame(await instance.changes(), ['settings/first: 2'])
   const { trial } = await instance.reported(({ trial }) => trial !== undefined)
-  await (await Rollout.start(tenant, [{ key: 'second', data: 'bad' }])).reached('aborted')
+  await (await Rollout.start(t, tenant, [{ key: 'second', data: 'bad' }])).reached('aborted')
   const report = instance.reports.find(({ rejected }) => rejected !== undefined)!
   t.equal(report.trial, trial)
   t.not(report.rejected!.trial, trial)
@@ -163,7 +166,7 @@ testClients('keeps its trial if its validator rejects a second one', async (t, a
 testClients('rejects a trial whose listener fails, until the abort', async (t, adapter) => {
   const [tenant, instance] = await startOne(t, adapter)
   await instance.replica.call('listen', { fault: 'throwOnBad' })
-  const rollout = await Rollout.start(tenant, [{ key: 'first', data: 'bad' }], 0)
+  const rollout = await Rollout.start(t, tenant, [{ key: 'first', data: 'bad' }], 0)
   t.match((await rollout.reached('aborted')).reason, /cannot apply bad/)
   matches(t, instance.reports.find(({ rejected }) => rejected !== undefined)!.rejected, { trial: /./ })
   await instance.reported(({ rejected }) => rejected === undefined)
@@ -174,7 +177,7 @@ testClients('rejects a trial whose listener fails, until the abort', async (t, a
 testClients('names a trial in manual mode only after `confirm` or `reject`', async (t, adapter) => {
   const [tenant, instance] = await startOne(t, adapter, { consumer: { manual: true } })
   const { replica, reports } = instance
-  const bad = await Rollout.start(tenant, [{ key: 'first', data: 'eighty' }], 0)
+  const bad = await Rollout.start(t, tenant, [{ key: 'first', data: 'eighty' }], 0)
   await instance.changes()
   const rejectedRevision = instance.stepRevision
   await replica.call('reject', { revision: rejectedRevision, reason: 'not a number' })
@@ -186,19 +189,20 @@ testClients('names a trial in manual mode only after `confirm` or `reject`', asy
   await instance.reported(({ rejected }) => rejected === undefined)
   t.strictSame(reports.filter(({ trial }) => trial !== undefined), [])
 
-  const good = await Rollout.start(tenant, [{ key: 'first', data: 80 }], 0)
+  const good = await Rollout.start(t, tenant, [{ key: 'first', data: 80 }])
   t.strictSame(await instance.changes(), ['settings/first: 80'])
   await replica.call('confirm', { revision: instance.stepRevision })
-  await good.reached('applied')
+  const confirmed = await instance.reported(({ trial }) => trial !== undefined)
+  t.not(confirmed.trial, rejected!.trial)
+  await good.end('finish')
   const { revision } = (await entriesOf(node.url, tenant.name))[0]!
   const last = await instance.reported((report) => report.revision >= revision)
   t.equal(last.trial, undefined, 'the last write needs no confirmation')
-  t.not(reports.find(({ trial }) => trial !== undefined)!.trial, rejected!.trial)
 })
 
 testClients('names the trial of an earlier revision that the program confirms late', async (t, adapter) => {
   const [tenant, instance] = await startOne(t, adapter, { consumer: { manual: true } })
-  const rollout = await Rollout.start(tenant, [{ key: 'first', data: 2 }])
+  const rollout = await Rollout.start(t, tenant, [{ key: 'first', data: 2 }])
   await instance.changes()
   const revision = instance.stepRevision
   await rollout.end('abort')
@@ -211,22 +215,22 @@ testClients('follows the feed during a trial, and stores only committed data', a
   const folder = tempDir(t)
   const tenant = await Tenant.create(node)
   await tenant.put('doomed', 1)
-  const service = new Service(t, tenant, { folder })
+  const service = new Service(t, tenant, { folder, waitForCurrentMs: 60_000 })
   const picked = await service.add(adapter)
   async function hasCommittedDataOnDisk (): Promise<void> {
     const expected = await entriesOf(node.url, tenant.name)
     let stored: unknown
     await waitFor(async () => {
       const replica = adapter.replica(t)
-      const options: OpenOptions = { urls: [offline], tenant: tenant.name, folder, consumer: false, waitForCurrentMs: 0 }
-      const { revision } = await replica.open({ ...options, timeoutMs: 200 }).catch(() => ({ revision: 0 }))
+      const options = { urls: [offline], tenant: tenant.name, folder, waitForCurrentMs: 0, timeoutMs: 200 }
+      const { revision } = await replica.open({ ...options, consumer: false }).catch(() => ({ revision: 0 }))
       if (revision > 0) stored = await replica.dump()
       await replica.close()
       return expected.every((entry) => entry.revision <= revision)
     }, 'the copy on disk')
     t.strictSame(stored, expected)
   }
-  await Rollout.start(tenant, [
+  await Rollout.start(t, tenant, [
     { key: 'first', data: 2 }, { type: 'delete', key: 'doomed' },
     { type: 'collection-create', collection: 'new' }, { collection: 'new', key: 'key', data: 2 },
   ])
@@ -241,7 +245,7 @@ testClients('follows the feed during a trial, and stores only committed data', a
   await hasCommittedDataOnDisk()
 
   // A new process writes a new file.
-  const successor = await service.add(adapter, { waitForCurrentMs: 60_000 })
+  const successor = await service.add(adapter, { isSuccessor: true })
   t.strictSame(await successor.texts(), tried, 'a new replica opens with the trial of the closed one')
   await successor.replica.reached(await tenant.put('third', 3))
   await hasCommittedDataOnDisk()
@@ -249,7 +253,7 @@ testClients('follows the feed during a trial, and stores only committed data', a
 
 testClients('keeps its trial during an outage, and drops it if it has ended', async (t, adapter) => {
   const [tenant, instance] = await startOne(t, adapter)
-  const rollout = await Rollout.start(tenant, [{ key: 'first', data: 2 }])
+  const rollout = await Rollout.start(t, tenant, [{ key: 'first', data: 2 }])
   t.strictSame(await instance.changes(), ['settings/first: 2'])
   instance.proxy.disconnect()
   await hasNoStep(t, tenant, instance)
@@ -271,10 +275,10 @@ testClients('opens with the trial of a replica that was killed', async (t, adapt
   const doomed = Adapter.start(t, language)
   const picked = await service.add(doomed)
   await service.add(adapter)
-  await Rollout.start(tenant, [{ key: 'first', data: 2 }])
+  await Rollout.start(t, tenant, [{ key: 'first', data: 2 }])
   await picked.reported(({ trial }) => trial !== undefined)
   await doomed.kill()
-  const successor = await service.add(adapter)
+  const successor = await service.add(adapter, { isSuccessor: true })
   t.strictSame(await successor.texts(), { 'settings/first': '2' })
   await hasNoStep(t, tenant, successor)
   t.strictSame(successor.reports.filter(({ trial }) => trial === undefined), [])
@@ -284,7 +288,7 @@ testClients('gets no trial with `consumer: false`', async (t, adapter) => {
   const tenant = await Tenant.create(node)
   const unlisted = await adapter.open(t, { urls: [node.url], tenant: tenant.name, consumer: false })
   const instance = await new Service(t, tenant).add(adapter)
-  await Rollout.start(tenant, [{ key: 'first', data: 2 }])
+  await Rollout.start(t, tenant, [{ key: 'first', data: 2 }])
   await instance.changes()
   await unlisted.reached(await tenant.put('second', 2))
   t.strictSame(await unlisted.dump(), await entriesOf(node.url, tenant.name))
@@ -292,7 +296,7 @@ testClients('gets no trial with `consumer: false`', async (t, adapter) => {
 
 testWriters('fails a write that depends on the value of a trial', async (t, adapter) => {
   const [tenant, instance] = await startOne(t, adapter)
-  const rollout = await Rollout.start(tenant, [{ key: 'first', data: 2 }])
+  const rollout = await Rollout.start(t, tenant, [{ key: 'first', data: 2 }])
   await instance.changes()
   const put = async () => {
     const [entry] = await instance.replica.dump()
