@@ -27,5 +27,5 @@ export const badKinds = {
   deletion: { name: 'that deletes a required key', isDeletion: true, web: { harm: 'crash', harmAfterMs: 300 } },
   failingCheck: { name: 'that only the health check notices', isChecked: true },
   failingListener: { name: 'that makes a listener throw', sizes: [1, 2, 3], web: { harm: 'throw' } },
-  rejection: { name: 'that the validator rejects', web: { harm: 'reject' }, exposedMax: () => 1 },
+  rejection: { name: 'after a rejection by the validator', web: { harm: 'reject' }, exposedMax: () => 1 },
 } satisfies Record<string, BadKind>

@@ -71,7 +71,7 @@ async function testGood (t: Test, teams: Team[], kind: GoodKind): Promise<void> 
   const ids = await Promise.all(teams.map((team) => roll(team, kind, { data: 'new' })))
   await Promise.all(teams.map(async (team, at) => {
     await team.follow(ids[at]!, ({ stages }) => ['baking', 'passed'].includes(stages[0]!.state))
-    await waitFor(() => team.canary !== undefined, 'a canary')
+    await waitFor(() => team.slots.some(({ lines }) => lines.includes('new')), 'a canary')
     await kind.disturb?.(team, ids[at]!)
   }))
   await kind.disturbSite?.(teams[0]!.site)

@@ -24,7 +24,8 @@ export interface Settings extends Behaviour {
 export type Line = 'old' | 'new' | 'bad' | 'missing' | 'rejects' | 'hangs'
 
 const settings: Settings = JSON.parse(process.argv[2]!)
-const { url, tenant, tokenFile, folder, name, instance, harm, harmAfterMs = 0, harmAtStartMs = harmAfterMs, life } = settings
+const { url, tenant, tokenFile, folder, name, instance } = settings
+const { harm, harmAfterMs = 0, harmAtStartMs = harmAfterMs, life } = settings
 
 let replica: Replica | undefined
 let harmTimer: NodeJS.Timeout | undefined
@@ -68,7 +69,8 @@ const validate: Validate = (view) => {
 // Standard input keeps the process alive, and ends with the test.
 process.stdin.resume().on('end', actions.crash)
 process.once('SIGTERM', actions.exit)
-const opened = replica = await openReplica({ url, tenant, tokenFile, folder, validate, inherit: true, consumer: { name, instance } })
+const consumer = { name, instance }
+const opened = replica = await openReplica({ url, tenant, tokenFile, folder, validate, inherit: true, consumer })
 opened.on('change', ({ changes }) => {
   if (changes.some((change) => 'key' in change && change.key === 'MODE')) apply(modeOf(opened), harmAfterMs)
 })

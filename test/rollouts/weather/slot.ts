@@ -87,9 +87,8 @@ export class Slot {
 
   #spawn (): Run {
     const instance = this.#settings.hasStableName === true ? this.name : `${this.name}-${this.runs.length + 1}`
-    const child = spawn(process.execPath, [...nodeOptions, program(), JSON.stringify({ ...this.#settings, instance })], {
-      env: { UV_THREADPOOL_SIZE: '1' },
-    })
+    const args = [...nodeOptions, program(), JSON.stringify({ ...this.#settings, instance })]
+    const child = spawn(process.execPath, args, { env: { UV_THREADPOOL_SIZE: '1' } })
     const run: Run = { instance, lines: [], child, hasEnded: false }
     this.runs.push(run)
     createInterface(child.stdout).on('line', (line) => {

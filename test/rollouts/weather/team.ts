@@ -37,7 +37,7 @@ export class Team {
   /** Instances of `web` that got a harmful value while no other one ran with the old value. */
   readonly lastHealthy: string[] = []
   readonly #folder: string
-  readonly #rollouts = new Map<number, RolloutView | undefined>()
+  readonly #rollouts = new Map<number, RolloutView['events']>()
   readonly #log: Array<{ at: number, text: string }> = []
   #isClosed = false
 
@@ -56,14 +56,14 @@ export class Team {
     return [...this.services.values()].flat()
   }
 
-  /** The first instance that has got the new value. */
+  /** The oldest instance of `web` that has got the new value. */
   get canary (): Slot {
     return this.web.find(({ lines }) => lines.includes('new'))!
   }
 
   /** The events of the rollouts and the lines of the instances, for a failure. */
   get timeline (): string {
-    const events = [...this.#rollouts].flatMap(([id, view]) => (view?.events ?? []).map(({ type, timestamp, reason }) => (
+    const events = [...this.#rollouts].flatMap(([id, events]) => events.map(({ type, timestamp, reason }) => (
       { at: Date.parse(timestamp), text: `rollout ${id} ${type} ${reason ?? ''}` })))
     const start = events[0]?.at ?? this.#log[0]?.at ?? 0
     return [...this.#log.filter(({ at }) => at >= start), ...events].sort((a, b) => a.at - b.at)
@@ -124,7 +124,7 @@ export class Team {
   async roll (change: object, check?: string): Promise<number> {
     const stages = [{ ring: '5%', seconds: stageSeconds, check }]
     const { id } = await this.site.write('POST', '/imports', { changes: [{ collection: 'env', ...change }], stages })
-    this.#rollouts.set(id, undefined)
+    this.#rollouts.set(id, [])
     return id
   }
 
@@ -134,7 +134,7 @@ export class Team {
     await waitFor(async () => {
       // Unlike `/rollouts/ID`, this route does not ask all nodes for the instances.
       view = await this.site.read(`/proposals/${id}`)
-      this.#rollouts.set(id, view)
+      this.#rollouts.set(id, view.events)
       if (condition(view) || (!['running', 'paused'].includes(view.state) && view.isWatched !== true)) return true
       return await sleep(500, false)
     }, `rollout ${id}`, resultSeconds)
