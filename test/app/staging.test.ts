@@ -3,7 +3,7 @@ import { programsTable } from '../../app/cli/terminal/rollout-text.ts'
 import { stagingLines } from '../../app/cli/terminal/staging.ts'
 import type { Forecast, RolloutProgram, Staging } from '../../presentation/responses.ts'
 
-const stages: Staging['stages'] = [5, 25].map((percent) => (
+const stages: NonNullable<Staging['stages']> = [5, 25].map((percent) => (
   { ring: `${percent}%`, percent, seconds: 600, secondsLeft: 600, tenants: [], state: 'pending' }))
 
 function linesOf (fields: Partial<Forecast>): string[] {

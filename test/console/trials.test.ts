@@ -1,6 +1,7 @@
 import { before, test } from 'tap'
 import { openReplica, type Replica } from '../../clients/node/src/index.ts'
 import { tokenOf } from '../auth/files.ts'
+import { Gate } from '../rollouts/gate.ts'
 import { without } from '../support/requirements.ts'
 import { waitFor } from '../support/wait-for.ts'
 import { addConsole, checkAccessibility } from './page.ts'
@@ -13,17 +14,11 @@ test('rollouts with percentages', { skip: without('chromium') }, async (t) => {
   const name = '<b>web</b>'
   const replicas: Replica[] = []
   t.teardown(() => Promise.all(replicas.map((replica) => replica.close())))
-  /** The listeners of the replicas wait for this promise, so that the test decides when they confirm. */
-  let gate = Promise.resolve()
-  const holdReplicas = (): (() => void) => {
-    let release = (): void => {}
-    gate = new Promise((resolve) => { release = resolve })
-    return release
-  }
+  const gate = new Gate()
   const consumers = [...['a', 'b', 'c', 'd'].map((instance) => ({ tenant: dev, name, instance })), { tenant: production, name: 'mail', instance: 'a' }]
   for (const { tenant, ...consumer } of consumers) {
     const replica = await openReplica({ url, token: tokenOf('ann'), tenant, inherit: true, consumer })
-    replicas.push(replica.on('change', () => gate))
+    replicas.push(replica.on('change', gate.listener))
   }
   await waitFor(async () => (await request('GET', `${tenantPath('acme')}/consumers?descendants=true`)).counts.current === 5, 'the reports')
   const plan = page.getByRole('group', { name: 'Plan of the rollout' })
@@ -72,7 +67,7 @@ test('rollouts with percentages', { skip: without('chromium') }, async (t) => {
     await plan.waitFor()
     t.strictSame((await request('GET', 'rollouts')).rollouts, [])
 
-    const release = holdReplicas()
+    const release = gate.close()
     await click('Start rollout')
     await instances.getByRole('img', { name: '1 picked, 3 waiting' }).waitFor()
     release()
@@ -92,20 +87,20 @@ test('rollouts with percentages', { skip: without('chromium') }, async (t) => {
     await request('POST', `rollouts/${id}/abort`, {})
     await page.getByText('The staged values are taken back.').waitFor()
     t.equal(await instances.count(), 0)
+    await waitFor(() => replicas.every((replica) => replica.collection('env').has('DEBUG')), 'the old value')
   })
 
   await t.test('says that the rest follows in waves, and plans the undo', async () => {
+    const release = gate.close(1)
     const changes = [{ tenant: dev, collection: 'env', key: 'WORKERS', data: 3 }]
-    const { id } = await request('POST', 'imports', { changes, stages: [{ ring: '25%', seconds: 3 }] })
-    await waitFor(async () => (await request('GET', `rollouts/${id}`)).stages[0].state === 'baking', 'the stage')
-    const release = holdReplicas()
+    const { id } = await request('POST', 'imports', { changes, stages: [{ ring: '25%', seconds: 0 }] })
     await page.goto(`${url}/#/rollouts/${id}`)
     await page.getByText('The other instances follow in waves.').waitFor()
     await instances.getByRole('img', { name: '1 picked, 1 trying, 2 waiting' }).waitFor()
     release()
     await page.getByText('Applied', { exact: true }).waitFor()
     await click('Undo')
-    await page.getByLabel('Stages').fill('25%:1h')
+    await page.getByRole('textbox', { name: 'Stages' }).fill('25%:1h')
     await click('Plan rollout')
     await plan.getByText('updates 4 instances').waitFor()
   })

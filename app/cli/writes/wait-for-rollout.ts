@@ -121,7 +121,7 @@ class Progress {
     const phase = `${escapeLine(stage.ring)}: ${stage.state}`
     const counts = stage.percent === undefined ? `, consumers: ${consumersText(stage)}` : instances
     // In a large fleet, the counts change all the time.
-    const status = stage.state === 'baking' ? `${phase} ${Math.ceil(stage.secondsLeft / 60)}` : phase + counts
+    const status = stage.state === 'baking' ? `${phase} ${Math.max(1, Math.ceil(stage.secondsLeft / 60))}` : phase + counts
     this.#showStatus(status, `${phase}${counts}, ${durationText(stage.secondsLeft)} left`)
   }
 

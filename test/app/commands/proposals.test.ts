@@ -126,7 +126,11 @@ test('a second person reviews and decides', async (t) => {
     t.strictSame([await team.valueOf(`${production}/canary`, 'k'), await team.valueOf(production, 'k')], [3, 2])
 
     matches(t, await admin(`rollouts defaults ${production} canary:2h`), { code: 0 })
-    matches(t, await ann(`put ${env} other 4 --propose --dry-run`), { code: 0, stderr: 'Stages: canary:2h\n' })
+    const stderr = 'Stages: canary:2h\n' +
+      'The rollout updates 1 instance of 1 program step by step, and takes about 2h 1m.\n' +
+      '  Program                        Instances  canary\n' +
+      '  web in acme/production/canary  1          1\n'
+    matches(t, await ann(`put ${env} other 4 --propose --dry-run`), { code: 0, stderr })
     const id = idOf(await ann(`put ${env} other 4 --propose --stages canary:1h`))
     const approval = bob(`proposals approve ${id} --yes --wait 5m`)
     await team.until(id, ({ stages }) => stages[0].state === 'confirming')

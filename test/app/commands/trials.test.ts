@@ -4,6 +4,7 @@ import t from 'tap'
 import { openReplica, type Replica } from '../../../clients/node/src/index.ts'
 import type { Credentials } from '../../auth/secured.ts'
 import { production, put, startTeam } from '../../proposals/team.ts'
+import { Gate } from '../../rollouts/gate.ts'
 import { matches } from '../../support/matches.ts'
 import { tempDir } from '../../support/temp-dir.ts'
 import { waitFor } from '../../support/wait-for.ts'
@@ -33,20 +34,19 @@ async function run (line: string, caller = admin) {
 /** This name would end a block of Markdown, and mention a team. */
 const name = '``` @all'
 const replicas: Replica[] = []
-/** The listeners of the replicas wait for this promise, so that the test decides when they confirm. */
-let gate = Promise.resolve()
+const gate = new Gate()
 for (const instance of ['a', 'b', 'c', 'd']) {
   const replica = await openReplica({
     url: node.url, token: tokenOf(admin), tenant: production, inherit: true, consumer: { name, instance },
   })
-  replica.on('change', () => gate)
+  replica.on('change', gate.listener)
   replicas.push(replica)
 }
 t.teardown(() => Promise.all(replicas.map((replica) => replica.close())))
 const consumers = async () => (await node.get('/tenants/acme/consumers?descendants=true', admin)).body
 await waitFor(async () => (await consumers()).counts.current === 4, 'the reports')
 
-const plan = /updates 4 instances of 1 program .*\n.* Program +Instances +25% +50%\n.* ``` @all in acme\/production +4 +1 +2\n/
+const plan = /4 instances of 1 program .*\n.*Program +Instances +25% +50%\n.* ``` @all in acme\/production +4 +1 +2\n/
 const stages = '--stages 25%:1h,50%:1h'
 
 t.test('each command prints the plan of a dry run on standard error', async (t) => {
@@ -97,14 +97,12 @@ t.test('shows which instance tries a deletion', async (t) => {
   const ended = await waiting.ended
   matches(t, ended, { code: 4, stdout: '' })
   t.equal(ended.stderr.match(/Enough/g)?.length, 1)
+  await waitFor(() => replicas.every((replica) => replica.collection('env').has('MODE')), 'the old value')
 })
 
 t.test('rolls out the start of sharing in waves, and repeats no line', async (t) => {
-  const command = startAs(admin, 'collections share acme/defaults --stages 25%:3s')
-  const id = Number((await command.ended).stdout)
-  await until(id, ({ stages }) => stages[0].state === 'baking')
-  let open = (): void => {}
-  gate = new Promise((resolve) => { open = resolve })
+  const open = gate.close(1)
+  const id = Number((await run('collections share acme/defaults --stages 25%:0s')).stdout)
   const waiting = startAs(admin, `rollouts wait ${id}`)
   await waitFor(() => waiting.output.stderr.includes('the rest follows in waves, instances: 1 picked, 1 trying, 2 waiting'), 'the first wave')
   t.match((await run(`rollouts show ${id}`)).stdout, /^progress +the stages are over, and the other instances follow in waves$/m)
