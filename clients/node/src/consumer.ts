@@ -107,7 +107,9 @@ export class Consumer {
     const { collections } = this.#identity
     const changes = step.changes.filter(({ collection }) => collections?.includes(collection) ?? true)
     if (changes.length === 0) return null
-    const applied = Math.max(0, Math.min(before < revision ? before : 0, (this.#rejected?.revision ?? Infinity) - 1))
+    // A loop can still be busy after this step has ended a rejection. It must not confirm the rejected state.
+    const limit = Math.min((this.#rejected?.revision ?? Infinity) - 1, this.listeners.failure?.applied ?? Infinity)
+    const applied = Math.max(0, Math.min(before < revision ? before : 0, limit))
     this.start(revision)
     if (this.#isManual) return null
     const call = { revision, applied, changes }

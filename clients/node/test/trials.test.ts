@@ -154,6 +154,17 @@ t.test('holds back committed changes and the trial if no state is valid', async 
   t.strictSame(contentOf(node.replica.view()), { trial: 'b', first: 3, port: 80 })
 })
 
+t.test('never confirms a trial whose listener has failed, while a loop is busy', async (t) => {
+  const node = await ScriptedNode.open(t)
+  node.replica.on('change', ({ changes }) => { if (changes[0]!.value === 'bad') throw new Error('cannot apply bad') })
+  await node.apply([], 'a', [put('first', 'bad')])
+  await node.reported(({ rejected }) => rejected !== undefined)
+  // This loop never finishes its step.
+  node.replica.changes()[Symbol.asyncIterator]()
+  await node.apply([], null)
+  t.equal((await node.reported(({ rejected }) => rejected === undefined)).trial, undefined)
+})
+
 t.test('ends the trial when it clears the copy', async (t) => {
   const node = await ScriptedNode.open(t, { onForbidden: 'clear' })
   await node.apply([], 'a', [put('tried', 1)])
