@@ -109,7 +109,7 @@ class RingPuts {
     const own = this.byTenant.get(parent.name) ?? []
     const above = [...this.byTenant].filter(([tenant]) => tenant !== parent.name && isWithin(parent.name, tenant))
     if (clusterVersion < 4 || above.length === 0) return own
-    const write = this.#write ??= new PendingWrite(this.#content.changes)
+    const write = this.#write ??= new PendingWrite(this.#content)
     const differences = await readDifferences(this.#database, [write], parent, true, 2 * proposalLimits.contentBytes)
     const inherited = new Set(differences?.map((each) => placeOf({ ...each, tenant: each.from! })))
     return [...own, ...above.flatMap(([, puts]) => puts.filter((put) => inherited.has(placeOf(put))))]

@@ -1,7 +1,7 @@
 /* Computes what writes that are not made yet would change for the readers of one tenant. */
 import { groupBy } from '../../lib/group-by.ts'
 import { Slices } from '../../lib/pacing/slices.ts'
-import type { ProposedChange } from '../../model/proposal-record.ts'
+import type { ProposalContent, ProposedChange } from '../../model/proposal-record.ts'
 import type { CachedDatabase } from '../read/inheritance.ts'
 import { currentValues, readValue } from '../read/values.ts'
 import type { CollectionRow, TenantNode } from '../rows/catalog.ts'
@@ -22,8 +22,8 @@ export interface Difference {
 interface PendingCollection {
   exists?: boolean
   shared?: boolean
-  /** Null for a deleted key. */
-  values: Map<string, string | null>
+  /** `data` is absent for a deletion. `revision` is that of the own value which the change replaces, or 0. */
+  values: Map<string, { data?: string, revision: number }>
 }
 
 /** One collection of the reader or of an ancestor. */
@@ -51,15 +51,19 @@ export class PendingWrite {
   readonly deletedTenants = new Set<string>()
   readonly tenants = new Map<string, Map<string, PendingCollection>>()
 
-  constructor (changes: readonly ProposedChange[]) {
+  constructor ({ changes, compare }: ProposalContent) {
+    // Each change of a key has one condition, in the same order.
+    const conditions = compare.values()
     for (const change of changes) {
-      const { type, tenant, collection, key, data = 'null' } = change
+      const { type, tenant, collection, key, before, data = 'null' } = change
       const shared = sharingOf(change)
       if (type === 'tenant-delete') this.deletedTenants.add(tenant)
       if (collection === undefined) continue
       if (key !== undefined) {
         this.keys.add(key)
-        this.#collection(tenant, collection).values.set(key, type === 'put' ? data : null)
+        const seen = conditions.next().value!.revision as number
+        const revision = before === undefined ? 0 : seen
+        this.#collection(tenant, collection).values.set(key, type === 'put' ? { data, revision } : { revision })
       } else if (shared !== undefined) {
         this.reshared.add(collection)
         this.#collection(tenant, collection).shared = shared
@@ -149,10 +153,12 @@ async function differenceOf (
   for (const { tenant, row, values, wasSource, isSource } of layers) {
     if (!wasSource && !isSource) continue
     const from = tenant.name
-    const stored = row && (await readValue(cache, tenant.id, row.id, key))?.data.toString()
-    const data = values.has(key) ? values.get(key) : stored
+    const own = row && await readValue(cache, tenant.id, row.id, key)
+    const [stored, pending] = [own?.data.toString(), values.get(key)]
+    // A later write of the key makes the pending one fail, and must not be hidden until then.
+    const data = pending?.revision === (own?.revision ?? 0) ? pending.data : stored
     if (wasSource) before ??= stored
-    if (isSource && data != null) after ??= { from, data }
+    if (isSource && data !== undefined) after ??= { from, data }
     if (before !== undefined && after !== undefined) break
   }
   if (before === after?.data) return null

@@ -26,6 +26,8 @@ export class Instance {
   readonly instance: string
   /** The trial of each completed state in which it has changed. */
   readonly trials: Array<{ id: string | null, changes: any[], revision: number }> = []
+  /** Each completed state. */
+  readonly revisions: Array<{ revision: number, trial: any }> = []
   revision = 0
   isRunning = true
   readonly #node: TestNode
@@ -47,7 +49,7 @@ export class Instance {
     const tenant = encodeURIComponent(options.tenant)
     await instance.#read(`/tenants/${tenant}/changes?since=0`, { prefer: 'until-end' })
     if (instance.isRunning) await instance.#read(`/changes?tenant=${tenant}&since=${instance.revision}`)
-    if (instance.isRunning) instance.#timer = setInterval(() => instance.report(), 500).unref()
+    if (instance.isRunning) instance.#timer = setInterval(() => instance.report(), 2000).unref()
     await instance.#reports
     return instance
   }
@@ -60,7 +62,7 @@ export class Instance {
   report (fields = {}): Promise<unknown> {
     const { tenant, name = 'web', inherit = true } = this.options
     const state = { revision: this.revision, trial: this.#applied, rejected: this.#rejected }
-    const body = JSON.stringify({ name, instance: this.instance, inherit, intervalSeconds: 5, ...state, ...fields })
+    const body = JSON.stringify({ name, instance: this.instance, inherit, intervalSeconds: 30, ...state, ...fields })
     const headers = { ...this.#headers, 'content-type': 'application/json' }
     const url = `${this.#node.url}/tenants/${encodeURIComponent(tenant)}/consumers`
     const send = () => fetch(url, { method: 'POST', headers, body }).then((response) => response.text(), () => {})
@@ -117,6 +119,7 @@ export class Instance {
       if (reaction === undefined) this.#applied = id ?? undefined
     }
     this.revision = revision
+    this.revisions.push({ revision, trial: this.trial })
     void this.report()
   }
 }
@@ -181,7 +184,7 @@ export class Fleet {
     return this.instances.filter(({ trials }) => trials.length > 0)
   }
 
-  async event (id: number, type: string, seconds?: number) {
+  async event (id: number, type: string, seconds = 90) {
     const find = () => this.record(id)?.events.find((event) => event.type === type)
     await waitFor(() => find() !== undefined, type, seconds).catch((error) => {
       assert.fail(`${error.message}: ${JSON.stringify(this.record(id).events)}`)

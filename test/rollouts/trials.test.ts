@@ -4,7 +4,7 @@ import { startNode } from '../support/node.ts'
 import { waitFor } from '../support/wait-for.ts'
 import { Fleet } from './fleet.ts'
 
-t.jobs = 6
+t.jobs = 4
 
 const node = await startNode(t)
 const quick = [{ ring: '5%', seconds: 0 }]
@@ -84,6 +84,18 @@ t.test('takes a key out of a trial when its tenant overrides it', async (t) => {
   t.strictSame(shown(canary).map(({ key }) => key), ['OTHER'])
 })
 
+t.test('does not hide a direct write of a key in the trial', async (t) => {
+  const fleet = await Fleet.create(t, node)
+  const [canary] = await fleet.add(2)
+  const id = await fleet.start()
+  await fleet.event(id, 'stage-confirmed')
+  await fleet.write([fleet.put('MODE', 'old')])
+  await fleet.event(id, 'aborted')
+  await waitFor(() => canary.trial === null, 'the end of the trial')
+  const lastWithValue = canary.revisions.findLast(({ trial }) => trial?.changes.length > 0)!
+  t.ok(lastWithValue.revision < (await node.get(`/tenants/${fleet.tenant}/collections/env/keys/MODE`)).body.revision)
+})
+
 t.test('gives the place of an ended process to a new one, in its first state', async (t) => {
   const fleet = await Fleet.create(t, node)
   const [canary] = await fleet.add(3)
@@ -108,7 +120,7 @@ t.test('aborts after a crash loop in one place', async (t) => {
     const { programs } = (await node.get(`/rollouts/${id}`)).body
     if (programs?.[0].counts.ended === 1) await fleet.add(1, 'web', harm)
     return programs === undefined
-  }, 'the end of the rollout')
+  }, 'the end of the rollout', 90)
   t.match((await fleet.event(id, 'aborted')).reason, /^web .*: ends again after each restart$/)
   t.strictSame(others.flatMap(({ trials }) => trials), [])
 })

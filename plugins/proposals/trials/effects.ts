@@ -20,10 +20,10 @@ export class Effect {
   readonly #changedAt = new Map<number, number>()
   readonly #reaches = new Map<string, { changedAt: number, reach: Promise<Reach> }>()
 
-  constructor (database: Database, { changes }: ProposalContent) {
+  constructor (database: Database, content: ProposalContent) {
     this.#database = database
     this.#createdAt = database.revision
-    this.write = new PendingWrite(changes)
+    this.write = new PendingWrite(content)
     this.tops = new Set([...this.write.tenants.keys()].flatMap((name) => (
       database.catalog.tenantByName(name.split('/', 1)[0]!)?.id ?? [])))
   }
