@@ -102,13 +102,15 @@ final class ConsumerState {
     }
 
     private String instance() {
-        return instance != null ? instance : Host.NAME + ":" + ProcessHandle.current().pid() + ":" + number;
+        if (instance != null) return instance;
+        return String.join(":", Host.NAME, Long.toString(ProcessHandle.current().pid()), Integer.toString(number));
     }
 
     /** Returns the value of {@link #TRIALS_HEADER}. */
     String announcement() {
-        return "id=" + id + "&name=" + URLEncoder.encode(name, StandardCharsets.UTF_8)
-            + "&instance=" + URLEncoder.encode(instance(), StandardCharsets.UTF_8);
+        // The first stream waits for this text, and the first use of each `+` takes the JVM several milliseconds.
+        return String.join("", "id=", id, "&name=", URLEncoder.encode(name, StandardCharsets.UTF_8),
+            "&instance=", URLEncoder.encode(instance(), StandardCharsets.UTF_8));
     }
 
     /**
