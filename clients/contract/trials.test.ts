@@ -7,12 +7,16 @@ import { Adapter } from './adapter.ts'
 import { hasDataOf, startSharedNode, testClients, testWriters } from './case.ts'
 import { entriesOf } from './entries.ts'
 import { hangUp } from './fault-proxy.ts'
+import { languages } from './languages.ts'
 import type { OpenOptions } from './replica.ts'
 import { Rollout, Service, type Instance } from './service.ts'
 import { Tenant } from './tenant.ts'
 
 // The cases mostly wait for the leader.
 t.jobs = 16
+
+/** The processes that a case kills. Their start blocks this process, and the leader would then rest for long. */
+const doomedAdapters = new Map(languages.flatMap((each) => each.missing ? [] : [[each, Adapter.start(t, each)]]))
 
 const node = await startSharedNode()
 const offline = `http://127.0.0.1:${await freePort()}`
@@ -272,7 +276,7 @@ testClients('keeps its trial during an outage, and drops it if it has ended', as
 testClients('opens with the trial of a replica that was killed', async (t, adapter, language) => {
   const tenant = await Tenant.create(node)
   const service = new Service(t, tenant)
-  const doomed = Adapter.start(t, language)
+  const doomed = doomedAdapters.get(language)!
   const picked = await service.add(doomed)
   await service.add(adapter)
   await Rollout.start(t, tenant, [{ key: 'first', data: 2 }])
