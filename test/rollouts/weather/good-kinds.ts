@@ -12,7 +12,7 @@ async function redeploy (team: Team, signal: NodeJS.Signals, order: 'start first
     if (order === 'start first') {
       await team.add(batch.length)
       // The time of a readiness probe.
-      await sleep(1000)
+      await sleep(3000)
     }
     await Promise.all(batch.map((slot) => slot.remove(signal)))
     if (order === 'stop first') await team.add(batch.length)

@@ -1,17 +1,24 @@
 import assert from 'node:assert/strict'
+import { randomUUID } from 'node:crypto'
 import type { Test } from 'tap'
-import { Cluster, ClusterNode, type ApiResponse } from '../../support/cluster/cluster.ts'
+import { Cluster, ClusterNode, type ApiResponse, type ClusterView } from '../../support/cluster/cluster.ts'
 import { Proxy } from '../../support/cluster/proxy.ts'
 import { waitFor } from '../../support/wait-for.ts'
 import { startEndpoint } from '../endpoint.ts'
 import { Balancer } from './balancer.ts'
 
-/** Sends each request as the administrator. */
+/** Sends requests as the administrator by default. */
 class SecuredNode extends ClusterNode {
   credentials: Record<string, string> = {}
 
   override call (method: string, path: string, body?: unknown, headers = {}): Promise<ApiResponse> {
     return super.call(method, path, body, { ...this.credentials, ...headers })
+  }
+
+  /** A node that has just started cannot check credentials before it hears from the leader. */
+  override async view (): Promise<ClusterView> {
+    await waitFor(async () => (await this.get('/cluster')).status !== 503, `${this.name} to check credentials`, 60)
+    return await super.view()
   }
 }
 
@@ -52,27 +59,32 @@ export class Site {
     await this.#admit(node)
   }
 
-  /** Tries again while nodes fail, and returns the body. */
-  async read (path: string): Promise<any> {
-    let response: ApiResponse | undefined
-    await waitFor(async () => {
-      response = await this.cluster.up[0]!.get(path).catch(() => undefined)
-      return response?.status === 200
-    }, `GET ${path}`, 60)
-    return response!.body
+  read (path: string): Promise<any> {
+    return this.#send('GET', path, undefined, {})
   }
 
-  async write (method: string, path: string, body: object): Promise<any> {
-    const response = await this.cluster.up[0]!.write(method, path, body)
-    assert.ok(response.status < 300, JSON.stringify(response.body))
-    return response.body
+  write (method: string, path: string, body: object, token?: string): Promise<any> {
+    const headers = { 'idempotency-key': randomUUID(), ...token !== undefined && { authorization: `Bearer ${token}` } }
+    return this.#send(method, path, body, headers)
+  }
+
+  /** Retries while nodes fail, and returns the body of the response. */
+  async #send (method: string, path: string, body: unknown, headers: Record<string, string>): Promise<unknown> {
+    let response: ApiResponse | undefined
+    await waitFor(async () => {
+      response = await this.cluster.up[0]!.call(method, path, body, headers).catch(() => undefined)
+      return response !== undefined && response.status < 500
+    }, `${method} ${path}`, 60)
+    assert.ok(response!.status < 300, JSON.stringify(response!.body))
+    return response!.body
   }
 
   async #addNode (t: Test, number: number, environment: Record<string, string>): Promise<SecuredNode> {
     const proxy = await Proxy.open(t)
     // The library would otherwise learn the addresses of the nodes, and avoid the balancer.
     const advertised = `${proxy.address},${this.balancer.address}`
-    const node = new SecuredNode(t, `node-${number}`, proxy, { ...environment, CHANGEWELL_ADVERTISE: advertised })
+    const settings = { ...environment, CHANGEWELL_ADVERTISE: advertised, CHANGEWELL_WRITE_TIMEOUT_SECONDS: '30' }
+    const node = new SecuredNode(t, `node-${number}`, proxy, settings)
     this.cluster.nodes.push(node)
     await node.start()
     return node

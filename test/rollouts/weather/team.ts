@@ -39,6 +39,8 @@ export class Team {
   readonly #folder: string
   readonly #rollouts = new Map<number, RolloutView['events']>()
   readonly #log: Array<{ at: number, text: string }> = []
+  /** Each team has its own author, because the rollouts of one author share a fifth of the time of the leader. */
+  #authorToken = ''
   #isClosed = false
 
   constructor (site: Site, size: number, folder: string) {
@@ -84,6 +86,8 @@ export class Team {
       ],
     })
     this.storeToken((await site.write('POST', '/tokens', { name: tenant, read: [tenant] })).secret)
+    const author = { name: `${tenant}-pipeline`, read: [tenant], write: [tenant] }
+    this.#authorToken = (await site.write('POST', '/tokens', author)).secret
     site.monitors.set(`${tenant}/web`, (instances) => (
       !this.web.some(({ current, value }) => value === 'bad' && instances.test(current!.instance))))
   }
@@ -110,7 +114,7 @@ export class Team {
     }))
   }
 
-  /** Waits until the cluster knows each instance that does not end by itself. */
+  /** Waits until each running process has reported or ended. */
   async awaitReports (): Promise<void> {
     const runs = this.slots.flatMap(({ current }) => current ?? [])
     await waitFor(async () => {
@@ -123,7 +127,8 @@ export class Team {
   /** Starts a rollout, and returns its id. */
   async roll (change: object, check?: string): Promise<number> {
     const stages = [{ ring: '5%', seconds: stageSeconds, check }]
-    const { id } = await this.site.write('POST', '/imports', { changes: [{ collection: 'env', ...change }], stages })
+    const changes = [{ collection: 'env', ...change }]
+    const { id } = await this.site.write('POST', '/imports', { changes, stages }, this.#authorToken)
     this.#rollouts.set(id, [])
     return id
   }
@@ -136,7 +141,7 @@ export class Team {
       view = await this.site.read(`/proposals/${id}`)
       this.#rollouts.set(id, view.events)
       if (condition(view) || (!['running', 'paused'].includes(view.state) && view.isWatched !== true)) return true
-      return await sleep(500, false)
+      return await sleep(750, false)
     }, `rollout ${id}`, resultSeconds)
     return view
   }
