@@ -83,6 +83,10 @@ func (c *consumerState) startStep(before, revision int64) {
 	if c.rejected != nil {
 		before = max(0, min(before, c.rejected.Revision-1))
 	}
+	// A loop can still be busy after this step has ended a failure.
+	if c.failure != nil {
+		before = min(before, c.failure.applied)
+	}
 	c.holdLoops(before)
 	// After a restore, earlier revisions belong to another history.
 	if revision < c.step {

@@ -91,6 +91,9 @@ class ConsumerState:
         applied = before if before < revision else 0
         if self._rejected is not None:
             applied = max(0, min(applied, self._rejected.revision - 1))
+        # A loop can still be busy after this step has ended a failure.
+        if self.loops.failure is not None:
+            applied = min(applied, self.loops.failure.applied)
         if not self._options.manual:
             self.loops.hold(applied)
         # After a restore, earlier revisions belong to another history.

@@ -152,6 +152,10 @@ final class ConsumerState {
         if (next.changes().stream().noneMatch(this::uses)) return;
         long applied = before < next.revision() ? before : 0;
         if (reason != null) applied = Math.max(0, Math.min(applied, rejected - 1));
+        // A listener can still be busy after this step has ended the failure of another one.
+        for (Listener listener : listeners.values()) {
+            if (listener.failure != null) applied = Math.min(applied, listener.failure.applied());
+        }
         for (Listener listener : listeners.values()) {
             if (listener.hasEnded) continue;
             listener.busyAfter = Math.min(listener.busyAfter, applied);
