@@ -203,18 +203,15 @@ t.test('opens the sealed value of a trial', async (t) => {
   t.strictSame([stored(site, 'hunter2'), stored(site, '$sealed')], [[], []])
 })
 
-t.test('signals for a trial and for the last write, and starts with the committed variables', async (t) => {
+t.test('gets only the last write with a signal, because the program would fetch the committed values', async (t) => {
   const words = ['run', config, '--instance', 'web-1', '--signal', 'HUP', '--confirm-signal', '--',
     'sh', '-c', 'trap "echo HUP" HUP; echo $A; while :; do sleep 600 & wait; done']
   const { site, command } = await start(t, () => words)
-  const id = await roll(site, 'tried')
-  await confirmed(site, id)
+  const id = await roll(site, 'new', { stages: '5%:1s' })
+  const { code, stderr } = await site.run(['rollouts', 'wait', String(id), '--timeout', '60s'])
+  t.equal(code, 0)
+  t.match(stderr, /the stage 5% was skipped/)
   t.equal(await stop(command), 'old\nHUP\n')
-  await waitFor(async () => (await site.consumers()).length === 0, 'the last report')
-  const heir = site.start(words)
-  await confirmed(site, id)
-  await decide(site, id, 'finish')
-  t.equal(await heir.waitForOutput(/HUP\nHUP\n/), 'old\nHUP\nHUP\n')
 })
 
 /** The check refuses `bad`, and each reload appends the file to `log`. */

@@ -20,6 +20,8 @@ export interface ConsumerOptions {
   collections?: readonly string[] | undefined
   /** If true, a step counts as applied only after `replica.confirm`. Default: when all listeners have finished it. */
   manual?: boolean | undefined
+  /** False for a program that does not use the values of the replica while it runs. It gets only the last write. */
+  trials?: false | undefined
 }
 
 /** The body of `POST /tenants/{tenant}/consumers`. */
@@ -80,7 +82,7 @@ export class Consumer {
     // The header must have the same names as the reports, but UTF-8 cannot encode unpaired surrogates.
     const names = { name: Buffer.from(name).toString(), instance: Buffer.from(instance).toString() }
     const announcement = new URLSearchParams({ id: this.headers['changewell-consumer'], ...names })
-    this.streamHeaders = { ...this.headers, 'changewell-trials': String(announcement) }
+    this.streamHeaders = { ...this.headers, ...options.trials !== false && { 'changewell-trials': String(announcement) } }
     this.#identity = { ...names, collections, inherit: inherit || undefined }
     this.#isManual = options.manual === true
   }

@@ -84,7 +84,9 @@ async function supervise (target: Target, words: string[], options: Options & { 
   const instance = await failedInstances.take()
   let subscription: Subscription
   try {
-    const consumer = { name: options.name, ...instance && { instance } }
+    // After a signal, a program would fetch the committed values.
+    const trials = options.signal && { trials: false as const }
+    const consumer = { name: options.name, ...instance && { instance }, ...trials }
     subscription = await exitOnSignal(Subscription.open(target, options, consumer))
   } catch (error) {
     if (instance !== undefined) await failedInstances.add(instance)

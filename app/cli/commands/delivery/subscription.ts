@@ -113,10 +113,11 @@ export class Subscription {
 
   /** @throws ExplainedError if there is neither a usable node nor a copy, or no such collection */
   static async open (
-    target: Target, options: SubscriptionOptions, consumer: { name: string, instance?: string }
+    target: Target, options: SubscriptionOptions, consumer: { name: string, instance?: string, trials?: false }
   ): Promise<Subscription> {
     const folder = folderOf(options)
     const instance = options.instance ?? consumer.instance ?? newInstance()
+    const name = options.name ?? consumer.name
     const rings = ringChoiceOf(target, options)
     if (rings !== undefined) stderr.write(`changewell: ${inLine(rings.description)}\n`)
     // Node.js would print the warnings of the client library with its process id and a hint for programmers.
@@ -130,7 +131,7 @@ export class Subscription {
       // A command that ignores later changes must not delay writers that wait for consumers.
       consumer: options.once
         ? false
-        : { instance, name: options.name ?? consumer.name, collections: [target.collection], manual: true },
+        : { ...consumer, instance, name, collections: [target.collection], manual: true },
     }, rings)
     const subscription = new Subscription(replica, target, folder, instance)
     if (subscription.#currentState().committed === null) {

@@ -82,8 +82,6 @@ export class Supervisor {
     })
     let state = this.#subscription.read()
     try {
-      // With a signal, the variables of the start stay after an abort.
-      if (state.trial !== null && this.#options.signal !== undefined) await this.#leaveTrial(state)
       await this.#update(state)
       while (await this.#waitForChange()) {
         const before = state
@@ -127,17 +125,13 @@ export class Supervisor {
     } catch (error) {
       if (!(error instanceof ExplainedError)) throw error
       const { lastGood } = this.#fallback
-      const needsValues = this.#program === undefined || this.#hasTrialVariables
+      const needsValues = this.#program === undefined || this.#attempt!.trial !== null
       if (needsValues && state.trial === null) await this.#startLastGood(error)
       // The node then knows which writes the rejected state adds.
       if (needsValues && lastGood !== undefined) this.#subscription.confirm(lastGood.revision)
       this.#subscription.reject(error instanceof Blame ? error.revision : state.revision, error.message)
       if (needsValues && state.trial !== null) await this.#leaveTrial(state)
     }
-  }
-
-  get #hasTrialVariables (): boolean {
-    return this.#options.signal === undefined && this.#attempt?.trial != null
   }
 
   /**
@@ -207,7 +201,7 @@ export class Supervisor {
   }
 
   #announce (attempt: Attempt, signal: NodeJS.Signals): void {
-    if (!needsSignal(this.#announced ?? this.#attempt!, attempt)) return
+    if (isDeepStrictEqual(attempt.opened, (this.#announced ?? this.#attempt!).opened)) return
     stderr.write(`changewell: the values have changed, sending ${signal} to ${this.#words[0]}. ` +
       'Its variables stay the same, so the change is not confirmed. If it fetches its values itself, add --confirm-signal.\n')
     this.#announced = attempt
@@ -218,7 +212,7 @@ export class Supervisor {
   /** From the signal on, a failure counts against the new values. So does a program that dies of the signal. */
   async #reload (attempt: Attempt, signal: NodeJS.Signals): Promise<void> {
     const program = this.#program!
-    if (!program.isRunning || this.#isStopping || !needsSignal(this.#attempt!, attempt)) return
+    if (!program.isRunning || this.#isStopping || isDeepStrictEqual(attempt.opened, this.#attempt!.opened)) return
     stderr.write(`changewell: the values have changed, sending ${signal} to ${this.#words[0]}\n`)
     await this.#fallback.left()
     this.#attempt = attempt
@@ -282,9 +276,4 @@ export class Supervisor {
     else if (attempt.trial === null) await this.#fallback.failed(attempt, reason)
     return { exit, failure: { revision: attempt.revision, reason } }
   }
-}
-
-/** A program can fetch the values of a trial only after the last write, so it then needs a second signal. */
-function needsSignal (before: Attempt, next: Attempt): boolean {
-  return !isDeepStrictEqual(before.opened, next.opened) || (before.trial !== null && next.trial === null)
 }
