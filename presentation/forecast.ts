@@ -24,13 +24,16 @@ const untriedReasons: Record<UntriedCause, string> = {
 
 /** @param durationText formats seconds */
 export function describeForecast (
-  forecast: Forecast, stages: readonly StageRequest[], durationText: (seconds: number) => string
+  forecast: Forecast, stages: ReadonlyArray<StageRequest & { percent?: number }>,
+  durationText: (seconds: number) => string
 ): ForecastText {
   const { programs, programCount, seconds } = forecast
   const instances = `${programs.length < programCount ? 'at least ' : ''}${countText(instancesOf(programs), 'instance')}`
   const extent = programCount === 0 ? '' : `updates ${instances} of ${countText(programCount, 'program')} step by step, and `
+  const wouldPause = !stages.some(({ percent }, at) => (
+    percent !== undefined || programs.some((each) => each.stages[at]! > 0)))
   return {
-    summary: `The rollout ${extent}takes about ${durationText(seconds)}.`,
+    summary: wouldPause ? 'The rollout would pause, because no ring has a consumer.' : `The rollout ${extent}takes about ${durationText(seconds)}.`,
     table: programs.length === 0 ? [] : [['Program', 'Instances', ...stages.map(({ ring }) => ring)], ...rowsOf(forecast, stages)],
     warnings: warningsOf(forecast),
   }

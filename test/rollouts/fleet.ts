@@ -159,11 +159,11 @@ export class Fleet {
   }
 
   /** Starts instances of a service, one after the other. */
-  async add (size: number, service = 'web', options: Partial<InstanceOptions> = {}, node = this.node): Promise<Instance[]> {
+  async add (size: number, service = 'web', options: Partial<InstanceOptions> = {}): Promise<[Instance, ...Instance[]]> {
     const added = []
-    while (added.length < size) added.push(await Instance.start(node, { tenant: `${this.tenant}/${service}`, name: service, ...options }))
+    while (added.length < size) added.push(await Instance.start(this.node, { tenant: `${this.tenant}/${service}`, name: service, ...options }))
     this.instances.push(...added)
-    return added
+    return added as [Instance, ...Instance[]]
   }
 
   /** Returns the id. By default, the only stage lasts longer than any test. */

@@ -57,7 +57,7 @@ t.test('ignores the rejection of a process that is not picked, and of an earlier
   const id = await fleet.start(undefined, [{ ring: '5%', seconds: 2 }])
   await fleet.event(id, 'stage-confirmed')
   const rejected = { revision: 1, reason: 'invalid' }
-  await other.report({ rejected: { ...rejected, trial: canary.trial!.id } })
+  await other!.report({ rejected: { ...rejected, trial: canary.trial!.id } })
   await canary.report({ rejected: { ...rejected, trial: `${id}.1` } })
   await fleet.event(id, 'finished')
   t.equal(fleet.record(id).state, 'applied')
@@ -70,7 +70,7 @@ t.test('does not blame a direct write for the failure of a trial', async (t) => 
   await fleet.event(await fleet.start(), 'aborted')
   await waitFor(() => canary.trial === null, 'the end of the trial')
   canary.kill()
-  await canary.report({ failed: true, rejected: { revision, reason: 'crashed', trial: canary.trials[0].id } })
+  await canary.report({ failed: true, rejected: { revision, reason: 'crashed', trial: canary.trials[0]!.id } })
   const { body } = await node.post('/verdicts', { tenants: [fleet.tenant], since: previous, until: revision })
   matches(t, body, { result: 'good', running: 1 })
 })

@@ -2,7 +2,7 @@ import t from 'tap'
 import { matches } from '../support/matches.ts'
 import { startNode } from '../support/node.ts'
 import { waitFor } from '../support/wait-for.ts'
-import { Fleet } from './fleet.ts'
+import { Fleet, type Instance } from './fleet.ts'
 
 t.jobs = 4
 
@@ -10,8 +10,8 @@ const node = await startNode(t)
 const quick = [{ ring: '5%', seconds: 0 }]
 
 /** Returns the changes of a trial without their revision and time. */
-function shown (instance) {
-  return instance.trial.changes.map(({ revision, timestamp, tenant, ...change }) => change)
+function shown (instance: Instance) {
+  return instance.trial!.changes.map(({ revision, timestamp, tenant, ...change }) => change)
 }
 
 t.test('picks one process, then the percentage, then the rest by quarters', async (t) => {
@@ -20,11 +20,11 @@ t.test('picks one process, then the percentage, then the rest by quarters', asyn
   const id = await fleet.start(undefined, [{ ring: '10%', seconds: 0 }, { ring: '50%', seconds: 0 }])
   const { revision } = await fleet.event(id, 'finished')
   await waitFor(() => fleet.trying.length === 0, 'the end of the trial')
-  const starts = fleet.exposed.map(({ trials }) => trials[0].revision)
+  const starts = fleet.exposed.map(({ trials }) => trials[0]!.revision)
   const waves = [...new Set(starts)].sort((a, b) => a - b)
   t.strictSame(waves.map((start) => starts.filter((each) => each === start).length), [1, 1, 5, 3, 5])
-  t.ok(fleet.exposed.every(({ trials }) => trials.length === 2 && trials[1].revision >= revision), 'the last write ends each trial')
-  t.equal(fleet.record(id).rollout.trial, undefined)
+  t.ok(fleet.exposed.every(({ trials }) => trials.length === 2 && trials[1]!.revision >= revision), 'the last write ends each trial')
+  t.equal(fleet.record(id).rollout!.trial, undefined)
 })
 
 t.test('gives a rejected shared default to one process of 30 services', async (t) => {
@@ -43,7 +43,7 @@ t.test('tries a program with one process last, and does not pass it on the evide
   const [billing] = await fleet.add(1, 'billing', { onTrial: () => 'reject' })
   const id = await fleet.start(undefined, quick)
   t.match((await fleet.event(id, 'aborted')).reason, /^billing /)
-  const earlier = web.filter(({ trials }) => trials[0]?.revision < billing.trials[0].revision)
+  const earlier = web.filter(({ trials }) => (trials[0]?.revision ?? Infinity) < billing.trials[0]!.revision)
   t.equal(earlier.length, 2)
 })
 
@@ -167,7 +167,7 @@ t.test('shows the state of each instance, and the trials in the list of consumer
     programs: [{ name: 'web', instances: [{ instance: 'a', state: 'trying' }, { instance: 'b', state: 'waiting' }, { instance: 'c', state: 'untried' }] }],
   })
   const { consumers } = (await node.get(`/tenants/${fleet.tenant}/consumers?descendants=true`)).body
-  t.strictSame(consumers.map(({ trials }) => trials), [[id], undefined, undefined])
+  t.strictSame(consumers.map(({ trials }: any) => trials), [[id], undefined, undefined])
 })
 
 t.test('shares the canary between rollouts, and blames the one that it rejects', async (t) => {
@@ -186,7 +186,7 @@ t.test('shares the canary between rollouts, and blames the one that it rejects',
 t.test('runs two rollouts one after the other if a crash loop can come from both', async (t) => {
   const fleet = await Fleet.create(t, node)
   const harm = {
-    onTrial (changes) {
+    onTrial (changes: any[]) {
       if (changes.some(({ data }) => data === 'bad')) setTimeout(() => fleet.trying[0]?.kill(), 300)
       return undefined
     },

@@ -122,7 +122,7 @@ async function show (id: number, { url, json }: NodeOptions): Promise<void> {
   })
   stdout.write([
     table(factRows),
-    table([['STAGE', 'STATE', 'TIME', 'LEFT', 'CHECK', 'CONSUMERS'], ...stageRows]),
+    table([[stages.some(({ percent }) => percent !== undefined) ? 'STAGE' : 'RING', 'STATE', 'TIME', 'LEFT', 'CHECK', 'CONSUMERS'], ...stageRows]),
     ...programs.length === 0 ? [] : [programsTable(programs)],
     table(events.map((event) => [timeText(event.timestamp), eventText(event)])),
   ].join('\n'))
