@@ -25,7 +25,7 @@ the leader, cuts the network, and kills everything. The services must answer all
 server. This takes about a minute and needs a JDK.
 
 With \`rollout\`, four services of two or three instances run behind a balancer. The demo sets a shared default to a value
-that crashes them after ten seconds, with and without stages, and then to a good value. This takes about two minutes.
+that crashes them after ten seconds, with and without stages, and then to a good value. This takes under three minutes.
 
   --limit N   load only the first N records
   --dist DIR  run this build instead of building the project
