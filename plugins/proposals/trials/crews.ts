@@ -2,8 +2,8 @@
 import { groupBy } from '../../../lib/group-by.ts'
 import { partsOf, trialLimits, type Trial, type UntriedCause } from '../../../model/trial.ts'
 import { partiesOf } from '../../../model/verdict/parties.ts'
-import { examine } from '../../../model/verdict/program.ts'
-import type { Habit } from '../../../model/verdict/types.ts'
+import { examine, type Program } from '../../../model/verdict/program.ts'
+import type { Habit, Process } from '../../../model/verdict/types.ts'
 import type { Member } from '../../consumers/members.ts'
 
 /** A process with its forks. They get a trial together. */
@@ -76,8 +76,7 @@ function crewOf (members: Member[], { now, oversized }: Reached, startedAt: numb
   const control = members.filter(({ end, sentTrial, isOpening }) => (
     !isOpening && (end === undefined || sentTrial === undefined)))
   const running = control.filter(({ end }) => end === undefined)
-  const facts = { now, writtenAt: now, isRepeat: false, processes: control, gaps: [] }
-  const examined = running.length === control.length ? null : examine(control, facts, { bakeMs: 0, watchedMs: 0 })
+  const examined = examineAt(control, now, now)
   const unwell = new Set(examined?.standings.flatMap(({ wasUnwell, process }) => wasUnwell ? process : []))
   const causeOf = (member: Member): UntriedCause | undefined => {
     if (member.pick === undefined) return 'library'
@@ -92,8 +91,12 @@ function crewOf (members: Member[], { now, oversized }: Reached, startedAt: numb
   const others = control.filter(({ sentTrial }) => sentTrial === undefined)
   const crashes = others.filter(({ end }) => (end?.how === 'lost' || end?.how === 'failed') && end.at > startedAt).length
   const survivors = others.filter(({ end }) => end === undefined).length
-  const { lifeMs, saysGoodbye = false } = examined?.habit ?? {}
-  const isReconnecting = ({ end, pick }: Member): boolean => (
+  // Since the start, the control lacks the processes of the picked places. The rosters forget the earlier ends.
+  const earlier = members.filter(({ end, sentTrial, isOpening, startedAt: since }) => (
+    !isOpening && since <= startedAt && (sentTrial === undefined || (end?.at ?? Infinity) > startedAt)))
+  const usual = examineAt(earlier, startedAt, now)?.habit
+  const { lifeMs, saysGoodbye = false } = (usual?.lifeMs === undefined ? examined?.habit : usual) ?? {}
+  const isReconnecting = ({ end, pick }: Process & Partial<Member>): boolean => (
     pick !== undefined && end !== undefined && (end.how === 'missing' || now < end.awaitedUntil))
   return {
     program: members[0]!.program,
@@ -103,11 +106,17 @@ function crewOf (members: Member[], { now, oversized }: Reached, startedAt: numb
     free: fit.filter(({ head }) => !head.isOpening).sort(byPreference),
     opening: fit.filter(({ head }) => head.isOpening),
     untried,
-    isAwaited: running.length === 0 && examined?.isJob !== true &&
-      control.some((each) => isReconnecting(each) && !unwell.has(each)),
+    isAwaited: running.length === 0 && examined?.isJob === false &&
+      examined.standings.some(({ process, wasUnwell }) => !wasUnwell && isReconnecting(process)),
     isDisturbed: lifeMs === undefined && crashes > 0 && 4 * crashes >= survivors,
     habit: { unwell: 0, ...lifeMs !== undefined && { lifeMs, saysGoodbye } },
   }
+}
+
+/** Returns null if no process had ended at that time. */
+function examineAt (processes: Member[], writtenAt: number, now: number): Program | null {
+  if (!processes.some(({ end }) => end !== undefined && Math.min(end.at, now) <= writtenAt)) return null
+  return examine(processes, { now, writtenAt, isRepeat: false, processes, gaps: [] }, { bakeMs: 0, watchedMs: 0 })
 }
 
 function unitsOf (members: Member[]): Map<string, Unit> {

@@ -1,14 +1,16 @@
 /* Fills the places whose processes have ended. */
 import { trialLimits } from '../../../model/trial.ts'
-import { surgeMs } from '../../../model/verdict/places.ts'
+import { placesOf, surgeMs } from '../../../model/verdict/places.ts'
 import { absentMs, isCrash, skewMs } from '../../../model/verdict/program.ts'
+import type { Process } from '../../../model/verdict/types.ts'
+import type { Member } from '../../consumers/members.ts'
 import { isRunning, type Crew, type Place, type Unit } from './crews.ts'
 
 /** A proxy can pass on the end of a connection this much later than the start of the next one. */
 const noticeMs = 2000
 
 /** Returns true if the process of a place is gone, and no new one is about to take it. */
-export function isAbandoned ({ unit }: Place, now: number): boolean {
+export function isAbandoned ({ unit }: Pick<Place, 'unit'>, now: number): boolean {
   const end = unit?.head.end
   if (end === undefined) return unit === undefined
   return end.how !== 'missing' && now >= Math.max(end.awaitedUntil, end.quietSince + absentMs)
@@ -24,17 +26,19 @@ export function inherit (crew: Crew, startedAt: number): boolean {
   if (vacant.length === 0) return false
   const newcomers = new Set([...crew.opening, ...crew.free].filter(({ head }) => head.startedAt > startedAt - skewMs))
   const count = newcomers.size
-  for (const needsName of [true, false]) {
+  if (count === 0) return false
+  const successors = successorsIn(crew, startedAt)
+  const isSuccessor = (ended: Member, { head }: Unit): boolean => (
+    successors.get(ended) === head && head.startedAt >= ended.end!.at - surgeMs)
+  // In a large program, the order of starts says little. An older process or the last healthy one must stay as it is.
+  const canStandIn = (ended: Member, unit: Unit): boolean => (
+    unit.head.startedAt >= ended.end!.at - noticeMs && crew.free.some((other) => other !== unit))
+  for (const fits of [isSuccessor, canStandIn]) {
     for (const place of vacant.filter(({ unit }) => !isRunning(unit))) {
-      const { end, instance } = place.unit!.head
-      // After a crash, an older process would get a value that has just ended another one.
-      const earliest = end!.at - (end!.how === 'left' ? surgeMs : noticeMs)
-      for (const unit of newcomers) {
-        if (unit.head.startedAt < earliest || (needsName && unit.head.instance !== instance)) continue
-        newcomers.delete(unit)
-        occupy(crew, place, unit)
-        break
-      }
+      const heir = [...newcomers].find((unit) => fits(place.unit!.head, unit))
+      if (heir === undefined) continue
+      newcomers.delete(heir)
+      occupy(crew, place, heir)
     }
   }
   return newcomers.size < count
@@ -55,6 +59,12 @@ export function move (crew: Crew, now: number): boolean {
 export function showsHarm ({ places }: Crew, now: number): boolean {
   const lost = places.filter((place) => isAbandoned(place, now) && place.unit?.head.end!.how !== 'left')
   return lost.length > 1 || lost.some(({ picks, unit }) => picks.length > 1 && unit !== undefined && isCrash(unit.head))
+}
+
+/** Returns the last process in the place of each one, as the verdict sees it. It can have started before that end. */
+function successorsIn ({ units }: Crew, startedAt: number): Map<Process, Process> {
+  const { places } = placesOf([...units.values()].map(({ head }) => head), startedAt)
+  return new Map(places.flatMap((place) => place.map((process) => [process, place.at(-1)!] as const)))
 }
 
 function occupy (crew: Crew, place: Place, unit: Unit): void {

@@ -91,11 +91,11 @@ export class TrialView {
     const suspects = this.crews.filter(({ sample, places }) => places.length > 0 &&
       verdict.suspects.instances.some(({ tenant, name }) => tenant === sample.tenant && name === sample.name))
     if (verdict.result === 'bad' && suspects.every((crew) => this.#sharesBlame(crew))) {
-      return { verdict, explanation: 'another rollout can be the cause', isAlone: true, awaits: awaitsOf(suspects) }
+      return { verdict, explanation: 'another rollout can be the cause', isAlone: true, awaits: awaitsOf(suspects, now) }
     }
     if (verdict.cause === 'rejected' || verdict.cause === 'failed') return null
     if (verdict.result === 'bad' && suspects.every(({ isDisturbed }) => isDisturbed)) {
-      return { verdict, explanation: 'instances without the values have ended too', awaits: awaitsOf(suspects) }
+      return { verdict, explanation: 'instances without the values have ended too', awaits: awaitsOf(suspects, now) }
     }
     const canRetry = (crew: Crew): boolean => (
       emptied.includes(crew) && !showsHarm(crew, now) && !this.#trial!.moved.includes(crew.program))
@@ -103,7 +103,7 @@ export class TrialView {
     if (isProven || emptied.length === 0) return null
     const { tenant, name, instance } = emptied[0]!.places[0]!.unit?.head ?? { ...emptied[0]!.sample, instance: '' }
     const ended = { count: 1, instances: [{ tenant, name, instance, problem: 'has ended with the values' }] }
-    return { verdict: { ...verdict, suspects: ended }, explanation: 'no other instance can take its place', awaits: awaitsOf(emptied) }
+    return { verdict: { ...verdict, suspects: ended }, explanation: 'no other instance can take its place', awaits: awaitsOf(emptied, now) }
   }
 
   /** Returns a program that has fewer well processes than a retry needs, or undefined. */
@@ -162,13 +162,16 @@ export class TrialView {
 }
 
 /** A retry must not take the last healthy process of a program that has had more. */
-function awaitsOf (crews: Crew[]): Record<string, number> {
-  return Object.fromEntries(crews.map(({ program, places, free }) => {
+function awaitsOf (crews: Crew[], now: number): Record<string, number> {
+  return Object.fromEntries(crews.map(({ program, places, units }) => {
+    const picks = new Set(places.flatMap((place) => place.picks))
+    // The others may be reconnecting or restarting at this moment.
+    const others = [...units.values()].filter((unit) => !picks.has(unit.pick) && !isAbandoned({ unit }, now))
     const hasLeft = places.every(({ unit }) => unit?.head.end?.how === 'left')
-    if (!hasLeft) return [program, Math.min(2, places.length + free.length)]
+    if (!hasLeft) return [program, Math.min(2, places.length + others.length)]
     const { startedAt, end, trial } = places[0]!.unit!.head
     // The first run of a job looks like a service.
-    const isJob = places.length === 1 && free.length === 0 && trial !== undefined && end!.at - startedAt < jobMsMax
+    const isJob = places.length === 1 && others.length === 0 && trial !== undefined && end!.at - startedAt < jobMsMax
     return [program, isJob ? 0 : 1]
   }))
 }
