@@ -1,8 +1,9 @@
 import { harms } from '../../test/delivery/weather/fleet.ts'
-import { runTrial, type Trial } from '../../test/delivery/weather/trial.ts'
+import { runRingStage, type RingResult } from '../../test/delivery/weather/ring-stage.ts'
 import { median } from '../measure/quantile.ts'
 import { publish } from '../report/publish.ts'
 import type { SuiteOptions } from './setup.ts'
+import { percentages } from './verdict-percentages.ts'
 
 /** The number of processes, and of the good and the bad changes each. */
 const sizes = [[1, 300], [2, 300], [3, 300], [10, 200], [40, 100], [1000, 10], [10_000, 4]] as const
@@ -10,21 +11,21 @@ const sizes = [[1, 300], [2, 300], [3, 300], [10, 200], [40, 100], [1000, 10], [
 /** Counts the results of the verdict in a simulation. The numbers do not depend on the machine. */
 export async function verdict (options: SuiteOptions): Promise<void> {
   const rows: string[] = []
-  const allBad: Trial[] = []
+  const allBad: RingResult[] = []
   for (const [size, count] of options.quick ? [[3, 10]] as const : sizes) {
-    const [good, bad]: [Trial[], Trial[]] = [[], []]
+    const [good, bad]: [RingResult[], RingResult[]] = [[], []]
     for (let seed = 1; seed <= count; seed++) {
-      good.push(await runTrial(seed, size, false))
-      bad.push(await runTrial(seed, size, true))
+      good.push(await runRingStage(seed, size, false))
+      bad.push(await runRingStage(seed, size, true))
     }
-    const wrong = [...good.filter((trial) => !isCompleted(trial)), ...bad.filter((trial) => !isTakenBack(trial))]
+    const wrong = [...good.filter((run) => !isCompleted(run)), ...bad.filter((run) => !isTakenBack(run))]
     for (const { text } of wrong) options.print(text)
     const undecided = [...good, ...bad].filter(({ result }) => result === 'undecided').length
     rows.push(`| ${size.toLocaleString('en')} | ${share(good, isCompleted)} | ${share(bad, isTakenBack)} | ${undecided} |`)
     allBad.push(...bad)
   }
   const times = harms.flatMap((harm) => {
-    const seconds = allBad.filter((trial) => trial.harm === harm && isTakenBack(trial)).map((trial) => trial.seconds)
+    const seconds = allBad.filter((run) => run.harm === harm && isTakenBack(run)).map((run) => run.seconds)
     return seconds.length === 0 ? [] : `| ${harm} | ${Math.round(median(seconds))} | ${Math.round(Math.max(...seconds))} |`
   })
   await publish('verdict', [
@@ -39,16 +40,17 @@ export async function verdict (options: SuiteOptions): Promise<void> {
     'Seconds from the write until it is taken back. A later crash, a goodbye and a freeze come within the first quarter of the stage.', '',
     '| a harmed process | median | longest |', '| :-- | --: | --: |', ...times, '',
   ].join('\n'), options)
+  await percentages(options)
 }
 
-function isCompleted ({ result }: Trial): boolean {
+function isCompleted ({ result }: RingResult): boolean {
   return result === 'completed'
 }
 
-function isTakenBack ({ result }: Trial): boolean {
+function isTakenBack ({ result }: RingResult): boolean {
   return result === 'taken back' || result === 'overdue'
 }
 
-function share (trials: Trial[], test: (trial: Trial) => boolean): string {
-  return `${trials.filter(test).length} of ${trials.length}`
+function share (runs: RingResult[], test: (run: RingResult) => boolean): string {
+  return `${runs.filter(test).length} of ${runs.length}`
 }

@@ -1,7 +1,7 @@
 import { judge } from '../../../model/verdict/judge.ts'
 import type { Process, Rules, Verdict } from '../../../model/verdict/types.ts'
 import { Exchange, type Query } from '../../../plugins/consumers/exchange.ts'
-import { Reports } from '../../../plugins/consumers/reports.ts'
+import { Reports, type Report } from '../../../plugins/consumers/reports.ts'
 import { Rosters, type Delta } from '../../../plugins/consumers/rosters.ts'
 import { programOf } from '../../../plugins/consumers/sighting.ts'
 import { Events, type Action } from '../../simulation/environment/events.ts'
@@ -9,12 +9,38 @@ import { Events, type Action } from '../../simulation/environment/events.ts'
 const consumersMax = 20_000
 
 /** The revision of the write. All earlier reports have the one before it. */
-export const written = 2
+const written = 2
+
+/** The values that a process gets from its stream. */
+export interface State {
+  revision: number
+  trial?: string | undefined
+  hasChange: boolean
+}
+
+export interface Stream {
+  /** Null before the first state. */
+  state: () => State | null
+  close: () => void
+}
+
+export interface Reader {
+  report: Report
+  /** Called when the stream can have a new state. */
+  receive: () => void
+}
+
+/** Delivers the change to the processes. */
+export interface Feed {
+  open: (node: Node, reader: Reader) => Stream
+  onRejection?: (report: Report) => void
+}
 
 export class Clock {
   readonly #events = new Events()
 
-  readonly now = (): number => 1e12 + this.#events.now / 1000
+  /** Ahead of the real time, with which the nodes compare the age of a write. */
+  readonly now = (): number => 4e12 + this.#events.now / 1000
 
   after (ms: number, action: Action): void {
     this.#events.after(1000 * ms, action)
@@ -85,6 +111,19 @@ export class Cluster {
   isBalancerUp = true
   /** The time of the write, once it is made. */
   writtenAt = Infinity
+  /** The default has one write, which reaches a process when it connects or calls `receive`. */
+  feed: Feed = {
+    open: () => ({
+      state: () => {
+        const hasChange = this.clock.now() >= this.writtenAt
+        return { revision: hasChange ? written : written - 1, hasChange }
+      },
+      close () {},
+    }),
+  }
+
+  /** Each election starts a term. */
+  term = 1
   #leader = this.nodes[0]!
   #electedAt = 0
   #ticks = 0
@@ -107,6 +146,7 @@ export class Cluster {
   elect (): void {
     this.#leader = this.up.find((node) => node !== this.#leader)!
     this.#electedAt = this.clock.now() + 2000
+    this.term++
   }
 
   async judge (node: Node, rules: Rules): Promise<Verdict> {

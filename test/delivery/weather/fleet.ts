@@ -1,7 +1,7 @@
 import type { Report } from '../../../plugins/consumers/reports.ts'
 import { processKey } from '../../../plugins/consumers/sighting.ts'
 import type { Random } from '../../support/random.ts'
-import { written, type Cluster, type Node } from './cluster.ts'
+import type { Cluster, Node, Stream } from './cluster.ts'
 
 export const harms = ['rejects', 'crashes', 'crashes later', 'leaves', 'freezes', 'never confirms'] as const
 
@@ -25,6 +25,8 @@ export interface Slot {
   number: number
   crashes: number
   harm?: { kind: Harm, afterMs: number }
+  /** The change has ended or frozen one of its processes. */
+  isHarmed?: true
   process?: Process | undefined
 }
 
@@ -35,6 +37,10 @@ export class Fleet {
   readonly style: Style
   readonly slots: Slot[] = []
   started = 0
+  /** The number of processes that have got the change. */
+  exposed = 0
+  /** The last healthy process has got the change after it had ended all others. */
+  hasLostLast = false
 
   constructor (cluster: Cluster, random: Random, style: Style) {
     this.cluster = cluster
@@ -67,6 +73,14 @@ export class Fleet {
     this.slots.splice(this.slots.indexOf(slot), 1)
     slot.process?.end(saysGoodbye)
   }
+
+  /** @param isNew the process gets the change at its start, like the restart of an ended one */
+  expose (slot: Slot, isNew: boolean): void {
+    const others = this.slots.filter((other) => other !== slot)
+    const isDown = ({ isHarmed, process }: Slot): boolean => isHarmed === true && process?.isSafe !== true
+    this.exposed++
+    this.hasLostLast ||= !isNew && slot.isHarmed !== true && others.length > 0 && others.every(isDown)
+  }
 }
 
 /** Connects, reports and retries like a client library. */
@@ -74,12 +88,17 @@ class Process {
   readonly #fleet: Fleet
   readonly #slot: Slot
   readonly #report: Report
-  #connection: { node: Node, close: () => void } | null = null
+  #connection: { node: Node, stream: Stream, close: () => void } | null = null
   #failures = 0
   #reports = 0
   #hasEnded = false
   #isFrozen = false
-  #hasWrite = false
+  #hasChange = false
+  /** The trial on its stream. */
+  #trial: string | undefined
+  #isOpen = false
+  /** Counts the starts and ends of the change in this process. */
+  #switches = 0
 
   constructor (fleet: Fleet, slot: Slot) {
     const { name, size, hasStableNames, lifeMs, saysGoodbye } = fleet.style
@@ -92,7 +111,7 @@ class Process {
       streamKey: processKey(1, null, id),
       tenants: [1],
       inherit: false,
-      revision: written - 1,
+      revision: 0,
       intervalSeconds: Math.max(5, Math.ceil(size / 3 / 200)),
     }
     if (lifeMs !== undefined) this.#after(lifeMs * (0.8 + 0.4 * fleet.random.number()), () => this.#exit(saysGoodbye))
@@ -103,18 +122,22 @@ class Process {
     return this.#connection !== null
   }
 
-  /** Takes the write, if it is made. */
+  get hasChange (): boolean {
+    return this.#hasChange
+  }
+
+  /** The process reads a stream that has a state. */
+  get isUpToDate (): boolean {
+    return !this.#isFrozen && this.#connection?.stream.state() != null
+  }
+
+  /** The process runs without the change. */
+  get isSafe (): boolean {
+    return !this.#isFrozen && !this.#hasChange
+  }
+
   receive (): void {
-    const { clock, writtenAt } = this.#fleet.cluster
-    if (this.#connection === null || this.#hasWrite || clock.now() < writtenAt) return
-    this.#hasWrite = true
-    const { kind, afterMs = 0 } = this.#slot.harm ?? {}
-    if (kind === 'crashes') return this.#crash(false)
-    if (kind === 'rejects') this.#report.rejected = { revision: written, reason: 'invalid' }
-    else if (kind !== 'never confirms') this.#report.revision = written
-    if (kind === 'crashes later' || kind === 'leaves') this.#after(afterMs, () => this.#crash(kind === 'leaves'))
-    if (kind === 'freezes') this.#after(afterMs, () => { this.#isFrozen = true })
-    this.#send()
+    if (this.#take()) this.#send()
   }
 
   end (saysGoodbye: boolean): void {
@@ -125,6 +148,42 @@ class Process {
     if (this.#slot.process === this) this.#slot.process = undefined
   }
 
+  /** Takes the state of the stream. Returns true if it is new. */
+  #take (): boolean {
+    const state = this.#isFrozen ? null : this.#connection?.stream.state()
+    if (state == null) return false
+    const { revision, trial, hasChange } = state
+    const [isNew, isSwitch] = [!this.#isOpen, hasChange !== this.#hasChange]
+    const isNews = isNew || isSwitch || trial !== this.#trial
+    const { kind } = hasChange ? this.#slot.harm ?? {} : {}
+    if (isSwitch) this.#switches++
+    if (isSwitch && hasChange) this.#fleet.expose(this.#slot, isNew)
+    this.#isOpen = true
+    this.#hasChange = hasChange
+    this.#trial = trial
+    // A library that rejects a trial goes on with the committed data.
+    const isAccepted = kind !== 'rejects' && kind !== 'crashes' && kind !== 'never confirms'
+    if (isAccepted || (kind === 'rejects' && trial !== undefined)) this.#report.revision = revision
+    else this.#report.revision ||= revision - 1
+    if (!isNews) return false
+    delete this.#report.rejected
+    delete this.#report.trial
+    if (isAccepted && trial !== undefined) this.#report.trial = trial
+    if (kind === 'rejects') this.#report.rejected = { revision, reason: 'invalid', ...trial !== undefined && { trial } }
+    if (isSwitch && kind !== undefined) this.#startHarm(this.#slot.harm!)
+    return true
+  }
+
+  #startHarm ({ kind, afterMs }: NonNullable<Slot['harm']>): void {
+    const switches = this.#switches
+    const later = (action: () => void): void => {
+      this.#after(afterMs, () => { if (switches === this.#switches) action() })
+    }
+    if (kind === 'crashes') this.#crash(false)
+    if (kind === 'crashes later' || kind === 'leaves') later(() => this.#crash(kind === 'leaves'))
+    if (kind === 'freezes') later(() => { this.#isFrozen = this.#slot.isHarmed = true })
+  }
+
   #exit (saysGoodbye: boolean, pauseMs = this.#fleet.style.restartMs): void {
     this.end(saysGoodbye)
     this.#fleet.fill(this.#slot, pauseMs)
@@ -133,6 +192,7 @@ class Process {
   #crash (saysGoodbye: boolean): void {
     const { restartMs, backsOff } = this.#fleet.style
     const crashes = this.#slot.crashes++
+    this.#slot.isHarmed = true
     this.#exit(saysGoodbye, backsOff && crashes > 0 ? Math.min(300_000, 5000 * 2 ** crashes) : restartMs)
   }
 
@@ -142,7 +202,9 @@ class Process {
     const node = random.pick(cluster.up)
     const { exchange } = node
     const endStream = exchange!.recorder.openStream(this.#report.streamKey!, [1], '')
+    const stream = cluster.feed.open(node, { report: this.#report, receive: () => this.receive() })
     const close = (): void => {
+      stream.close()
       node.connections.delete(lose)
       if (node.exchange === exchange) endStream(true)
       this.#connection = null
@@ -152,9 +214,9 @@ class Process {
       this.#retry()
     }
     node.connections.add(lose)
-    this.#connection = { node, close }
+    this.#connection = { node, stream, close }
     this.#failures = 0
-    this.receive()
+    this.#take()
     this.#send()
   }
 
@@ -164,8 +226,9 @@ class Process {
   }
 
   #send (fields: Partial<Report> = {}): void {
-    if (this.#connection === null || this.#hasEnded) return
+    if (this.#connection === null || this.#hasEnded || !this.#isOpen) return
     this.#connection.node.exchange!.recorder.report({ ...this.#report, ...fields }, '', () => true)
+    if (this.#report.rejected !== undefined) this.#fleet.cluster.feed.onRejection?.(this.#report)
     const number = ++this.#reports
     this.#after(this.#report.intervalSeconds * 1000, () => { if (number === this.#reports) this.#send() })
   }

@@ -1,21 +1,17 @@
-/* One change to one program, in random weather, with a virtual clock. */
-import { rolloutLimits } from '../../../model/rollout.ts'
-import type { Habit } from '../../../model/verdict/types.ts'
-import { Patience } from '../../../plugins/proposals/rollouts/patience.ts'
-import { Random } from '../../support/random.ts'
-import { Cluster } from './cluster.ts'
+/* One program in random weather, with a virtual clock. */
+import type { Random } from '../../support/random.ts'
+import type { Cluster } from './cluster.ts'
 import { Fleet, harms, type Harm, type Style } from './fleet.ts'
 
-export interface Trial {
-  /** `overdue`: the deadline has taken the change back. */
-  result: 'completed' | 'taken back' | 'overdue' | 'undecided'
-  seconds: number
+export interface Scene {
+  /** The first one is the program that the change can harm. */
+  fleets: [Fleet, ...Fleet[]]
+  bakeMs: number
   harm: Harm | undefined
-  /** Describes the trial, for a failure. */
-  text: string
+  harmsAll: boolean
+  /** Describes the scene, for a failure. */
+  facts: object
 }
-
-const lookMs = 5000
 
 /** Each kind starts now. */
 const weathers: Record<string, (fleet: Fleet) => void> = {
@@ -57,14 +53,16 @@ const weathers: Record<string, (fleet: Fleet) => void> = {
   'leader change': ({ cluster }) => cluster.elect(),
 }
 
-/** @param isBad the change harms half of the processes, or all */
-export async function runTrial (seed: number, size: number, isBad: boolean): Promise<Trial> {
-  const random = new Random(seed * 7919 + size)
-  const cluster = new Cluster()
+/**
+ * Starts the programs and the weather, and resolves at the time for the change.
+ *
+ * @param isBad the change harms half of the processes, or all
+ */
+export async function startScene (cluster: Cluster, random: Random, size: number, isBad: boolean): Promise<Scene> {
   const { clock } = cluster
   const style = styleOf(random, size)
   const fleet = new Fleet(cluster, random, style)
-  const fleets = [fleet]
+  const fleets: Scene['fleets'] = [fleet]
   const side = { ...style, name: random.pick(['job', 'broken program', 'none', 'none', 'none']), size: 1, backsOff: false }
   if (side.name === 'job') fleets.push(new Fleet(cluster, random, { ...side, lifeMs: 5000, restartMs: 25_000 }))
   if (side.name === 'broken program') fleets.push(new Fleet(cluster, random, { ...side, lifeMs: 4000, saysGoodbye: false }))
@@ -82,14 +80,8 @@ export async function runTrial (seed: number, size: number, isBad: boolean): Pro
   await clock.pass(random.below(20_000))
   // A stage starts only in a ring with a consumer.
   while (fleet.slots.every(({ process }) => process?.isConnected !== true)) await clock.pass(1000)
-  cluster.writtenAt = clock.now()
-  for (const slot of fleets.flatMap(({ slots }) => slots)) {
-    clock.after(random.between(1, 50), () => slot.process?.receive())
-  }
-
-  const { result, summary } = await watch(cluster, bakeMs)
-  const facts = JSON.stringify({ seed, ...style, side: side.name, bakeMs, kinds, harm, harmed: harmed.length, afterMs })
-  return { result, seconds: (clock.now() - cluster.writtenAt) / 1000, harm, text: `${result}: ${summary} ${facts}` }
+  const facts = { ...style, side: side.name, bakeMs, kinds, harm, harmed: harmed.length, afterMs }
+  return { fleets, bakeMs, harm, harmsAll: harmed.length === size, facts }
 }
 
 function styleOf (random: Random, size: number): Style {
@@ -98,30 +90,4 @@ function styleOf (random: Random, size: number): Style {
   const lifeMs = random.chance(0.3) ? 1000 * random.between(saysGoodbye ? 30 : 90, size > 1000 ? 120 : 600) : undefined
   const restartMs = random.between(300, lifeMs === undefined ? 8000 : 2000)
   return { name: 'web', size, saysGoodbye, hasStableNames: random.chance(0.5), restartMs, backsOff: random.chance(0.3), lifeMs }
-}
-
-/** Counts the time and the deadline as the leader does for a stage. */
-async function watch (cluster: Cluster, bakeMs: number): Promise<Pick<Trial, 'result'> & { summary: string }> {
-  const { clock } = cluster
-  const deadlineMs = Math.max(1000 * rolloutLimits.waitSeconds, 2 * bakeMs)
-  let patience = new Patience()
-  let habits: Habit[] | undefined
-  let watchedMs: number | null = null
-  let summary = ''
-  const end = clock.now() + 4 * 3_600_000
-  for (; clock.now() < end; await clock.pass(watchedMs === null ? 1000 : lookMs)) {
-    if (cluster.leader === null) continue
-    const rules = { habits, consumersMin: 1, bakeMs: watchedMs === null ? 0 : bakeMs, watchedMs: watchedMs ?? 0 }
-    const verdict = await cluster.judge(cluster.leader, rules)
-    summary = `${verdict.cause} ${verdict.summary}`
-    if (verdict.result === 'bad') return { result: 'taken back', summary }
-    if (verdict.result === 'good' && watchedMs !== null) return { result: 'completed', summary }
-    if (verdict.result === 'good') [watchedMs, habits] = [0, verdict.habits]
-    const isBaking = verdict.cause === 'baking'
-    if (isBaking && watchedMs! < bakeMs) patience = new Patience()
-    else patience.count(clock.now(), verdict.isReturning)
-    if (isBaking) watchedMs! += lookMs
-    if (patience.waitedMs > deadlineMs) return { result: 'overdue', summary }
-  }
-  return { result: 'undecided', summary }
 }

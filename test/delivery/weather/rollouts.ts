@@ -1,0 +1,161 @@
+import type { ProposalRecord } from '../../../model/proposal-record.ts'
+import type { StageRequest } from '../../../model/rollout.ts'
+import { refusedParts } from '../../../model/trial.ts'
+import type { Command, CommandDraft, Operation, Outcome } from '../../../model/types.ts'
+import { Inquiries, type VerdictQuery } from '../../../plugins/consumers/inquiries.ts'
+import type { Report } from '../../../plugins/consumers/reports.ts'
+import { pickOf, programOf } from '../../../plugins/consumers/sighting.ts'
+import { Tail } from '../../../plugins/feed/tail.ts'
+import { RolloutAlarms } from '../../../plugins/proposals/rollouts/alarms.ts'
+import { RolloutDriver } from '../../../plugins/proposals/rollouts/driver.ts'
+import { TrialDelivery } from '../../../plugins/proposals/trials/delivery.ts'
+import { Effects } from '../../../plugins/proposals/trials/effects.ts'
+import { viewOf, type ViewContext } from '../../../plugins/proposals/trials/reached.ts'
+import { Database } from '../../../storage/database/database.ts'
+import { startProposal } from '../../support/database/start-proposal.ts'
+import type { Random } from '../../support/random.ts'
+import { MemoryStore } from '../../support/store/memory-store.ts'
+import type { Cluster, Feed, Node, Reader, State, Stream } from './cluster.ts'
+
+const tickMs = 250
+
+/** The time for which a new process with a copy waits for the leader. See `admitToTrials`. */
+const admissionMs = 1500
+
+const place = { tenant: 'acme', collection: 'env' }
+
+/** The real driver, alarms, verdict and delivery of trials. All nodes share one database, and a write takes no time. */
+export class Rollouts implements Feed {
+  readonly #cluster: Cluster
+  readonly #random: Random
+  readonly #database: Database
+  readonly #tail: Tail
+  readonly #delivery: TrialDelivery
+  readonly #driver: RolloutDriver
+  readonly #alarms: RolloutAlarms
+  /** Each function updates one stream. */
+  readonly #streams = new Set<(isWrite: boolean) => void>()
+
+  private constructor (cluster: Cluster, random: Random, database: Database) {
+    const { now } = cluster.clock
+    const effects = new Effects(database)
+    this.#cluster = cluster
+    this.#random = random
+    this.#database = database
+    this.#tail = new Tail(0, 1e7)
+    this.#delivery = new TrialDelivery(database, effects)
+    const context = {
+      database,
+      now,
+      time: now,
+      busyMs: () => 0,
+      leaderTerm: () => cluster.leader && cluster.term,
+      propose: (write: CommandDraft) => this.#apply(write),
+      judge: (_: string, query: VerdictQuery) => this.#inquiries().judge(query),
+    }
+    const viewContext: ViewContext = { database, time: now, members: (_, scope) => this.#inquiries().members(scope) }
+    this.#alarms = new RolloutAlarms(context)
+    this.#driver = new RolloutDriver({
+      ...context,
+      listConsumers: (_, query) => this.#inquiries().list(query),
+      viewTrial: async ({ id, rollout }) => viewOf(viewContext, '', await effects.of(id), { id, trial: rollout!.trial }),
+      checkHealth: async () => ({ result: 'good' }),
+      authorRefusal: () => null,
+      describe: ({ code }) => code,
+    })
+    database.onChanges((changes) => {
+      this.#tail.push(changes)
+      for (const update of this.#streams) update(changes.some(({ scope }) => scope.tenants.length > 0))
+    })
+  }
+
+  /** Becomes the feed of the cluster. */
+  static async open (cluster: Cluster, random: Random): Promise<Rollouts> {
+    const rollouts = cluster.feed = new Rollouts(cluster, random, await Database.open(new MemoryStore()))
+    const then: Operation[] = [{ type: 'tenant-create', tenant: place.tenant }, { type: 'collection-create', ...place }, put('old')]
+    // The tenant gets the id 1, which the processes report.
+    await rollouts.#apply({ kind: 'bootstrap', clusterId: 'weather' })
+    await rollouts.#apply({ kind: 'cluster-version', version: 4 })
+    await rollouts.#apply({ kind: 'write', compare: [], then })
+    return rollouts
+  }
+
+  get record (): ProposalRecord {
+    return this.#database.proposals.byId.get(1)!
+  }
+
+  async start (stages: StageRequest[]): Promise<void> {
+    await this.#apply(await startProposal(this.#database, [put('new')], stages))
+    await this.#tick()
+  }
+
+  open (node: Node, { report, receive }: Reader): Stream {
+    const { clock } = this.#cluster
+    const { recorder } = node.exchange!
+    const key = report.streamKey!
+    const pick = pickOf(1, key)
+    const isNew = recorder.announce({ ...report, intervalSeconds: 1 }, '', pick)
+    let [state, trial, isClosed]: [State | null, string | undefined, boolean] = [null, undefined, false]
+    let lines: ReturnType<TrialDelivery['open']> | undefined
+    const onTrial = (id: string | undefined): void => {
+      trial = id
+      recorder.setTrial(key, id)
+    }
+    const read = async (): Promise<void> => {
+      if (isClosed) return
+      lines ??= this.#delivery.open({ pick, path: [1], inherit: false, inTurn: (action) => action(), onTrial })
+      while (lines.isDue()) await lines.next()
+      state = { revision: this.#database.revision, trial, hasChange: trial !== undefined || this.record?.state === 'applied' }
+      receive()
+    }
+    const update = (isWrite: boolean): void => {
+      if (lines !== undefined && (isWrite || lines.isDue())) clock.after(this.#random.between(1, 50), read)
+    }
+    const admit = (afterMs: number): void => clock.after(afterMs, () => lines === undefined ? read() : undefined)
+    const waits = isNew && this.#delivery.rolloutsIn(programOf(report)).length > 0
+    if (waits && this.#cluster.leader !== null) void this.#driver.nextLook(1).then(() => admit(5))
+    admit(waits ? admissionMs : 1)
+    this.#streams.add(update)
+    return {
+      state: () => state,
+      close: () => {
+        isClosed = true
+        this.#streams.delete(update)
+      },
+    }
+  }
+
+  onRejection (report: Report): void {
+    const [part] = refusedParts(report)
+    if (part !== undefined) this.#alarms.addRefusal(part, { ...report })
+  }
+
+  async #tick (): Promise<void> {
+    this.#cluster.clock.after(tickMs, () => this.#tick())
+    if (this.#cluster.leader !== null) await this.#alarms.tick()
+    await this.#driver.tick()
+  }
+
+  #inquiries (): Inquiries {
+    const { leader, nodes, clock: { now } } = this.#cluster
+    return new Inquiries({
+      exchange: leader!.exchange!,
+      reading: { database: this.#database, tail: this.#tail, limits: { pageBytesMax: 1e6, pageScanMax: 1e4 } },
+      nodeId: leader!.id,
+      members: () => new Map(nodes.map(({ id }) => [id, id])),
+      now,
+      timeOf: ({ writtenAt }) => writtenAt,
+    })
+  }
+
+  async #apply (draft: CommandDraft): Promise<Outcome> {
+    const { clock, term } = this.#cluster
+    const command = { ...draft, timestamp: Math.floor(clock.now()) } as Command
+    const [outcome] = await this.#database.apply([{ index: this.#database.applied.index + 1, term, command }])
+    return outcome!
+  }
+}
+
+function put (value: string): Operation {
+  return { type: 'put', ...place, key: 'MODE', data: Buffer.from(JSON.stringify(value)) }
+}
