@@ -18,6 +18,7 @@ t.test('keeps all invariants under faults and recovers afterwards', async (t) =>
   t.ok(counts.all['access changes']! > 0, 'some runs changed tokens')
   for (const name of ['expired keys', 'ended leases', 'renewals']) t.ok(counts.all[name]! > 0, `some runs had ${name}`)
   for (const type of ['paused', 'aborted', 'finished']) t.ok(counts.all[`rollout steps: ${type}`]! > 0, `some rollouts ${type}`)
+  for (const name of ['waves', 'trials', 'ended processes']) t.ok(counts.all[name]! > 0, `some runs had ${name}`)
   t.strictSame(faultKinds.filter((kind) => counts.all[kind] === undefined), [], 'every kind of fault occurred')
 })
 
@@ -28,6 +29,12 @@ t.test('keeps a good last write of a rollout, and undoes a harmful one', async (
     t.equal(violation, null)
     t.ok(counts[`last writes: ${end}`]! > 0, `seed ${seed} has a last write that is ${end}`)
   }
+})
+
+t.test('withdraws a trial and the overrides of a ring for a second attempt', async (t) => {
+  const { violation, counts } = await simulate(431, { code: currentCode })
+  t.equal(violation, null)
+  t.ok(counts['rollout steps: retried']! > 0, 'seed 431 has a retry')
 })
 
 t.test('runs a seed identically each time, with or without a trace', async (t) => {
@@ -48,4 +55,7 @@ t.test('runs a seed identically each time, with or without a trace', async (t) =
   // Seed 10 has rollouts.
   const rolling = await simulate(10, { code: currentCode })
   t.equal((await simulate(10, { code: currentCode })).fingerprint, rolling.fingerprint)
+  // Seed 17 has trials.
+  const trying = await simulate(17, { code: currentCode })
+  t.equal((await simulate(17, { code: currentCode })).fingerprint, trying.fingerprint)
 })

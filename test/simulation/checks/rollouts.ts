@@ -1,5 +1,6 @@
 import { decodeCommand } from '../../../model/command.ts'
 import type { Update } from '../../../model/proposal-record.ts'
+import type { Rollout } from '../../../model/rollout.ts'
 import type { Outcome } from '../../../model/types.ts'
 import { entryTypes, type Entry } from '../../../plugins/raft/core/index.ts'
 import type { ApplyRequest } from '../../../plugins/raft/runtime/driver.ts'
@@ -15,7 +16,7 @@ export const parent = 'production'
 export const rings = ['canary', 'early']
 export const collection = 'env'
 
-/** The consumers of the rings reject this value. */
+/** The consumers of the rings and the processes with trials reject this value. */
 export const badValue = 'bad value'
 
 /** Returns a value that only the consumer of the parent rejects, after it has run with it for `delayMs`. */
@@ -28,7 +29,7 @@ export function harmDelayMsOf (value: unknown): number | undefined {
   return (value as { delayMs?: number } | undefined)?.delayMs
 }
 
-const stepOrder = [...rings.flatMap((ring) => ['started', 'confirmed', 'passed'].map((step) => `stage-${step} ${ring}`)), 'finished']
+const orderedTypes = ['stage-started', 'stage-confirmed', 'stage-passed', 'finished']
 
 export interface Change {
   revision: number
@@ -44,8 +45,10 @@ export interface Change {
 export class RolloutCheck implements Check {
   readonly #env: Environment
   readonly #cluster: Cluster
-  /** The steps that have happened, by the id of the rollout. Omits pauses. */
+  /** The steps of the current attempt, by the id of the rollout. Omits pauses. */
   readonly #steps = new Map<number, string[]>()
+  /** The steps of the first attempt, for the rollouts that have a second one. */
+  readonly #firstSteps = new Map<number, string[]>()
   /** For each key in a ring, the rollout that has written it, or undefined for another caller. */
   readonly #writers = new Map<string, number | undefined>()
   /** By rollout and ring: the time for which any leader had the stage as baking and not paused. */
@@ -93,14 +96,23 @@ export class RolloutCheck implements Check {
     }
     const endsWatch = rollout?.outcome !== undefined
     const hasEnded = earlier.includes('aborted') || earlier.includes('finished')
-    if ((endsWatch ? earlier.at(-1) !== 'finished' : hasEnded) || (stepOrder.includes(name) && name !== stepOrder[earlier.length])) {
+    const isOrdered = orderedTypes.includes(type)
+    const isMisplaced = isOrdered ? name !== stepOrderOf(rollout!)[earlier.length] : type === 'retried' && this.#firstSteps.has(id)
+    if ((endsWatch ? earlier.at(-1) !== 'finished' : hasEnded) || isMisplaced) {
       throw new Violation('order of steps', `rollout ${id} has "${name}" after "${earlier.at(-1)}"`)
     }
-    if (stepOrder.includes(name) || type === 'aborted' || endsWatch) this.#steps.set(id, [...earlier, name])
+    if (type === 'retried') this.#restart(id, rollout!)
+    if (isOrdered || type === 'aborted' || endsWatch) this.#steps.set(id, [...earlier, name])
     if (type !== 'stage-passed') return
     const { seconds } = rollout!.stages.find((stage) => stage.ring === ring)!
     const bakedMs = Math.ceil(this.#bakedMs.get(`${id} ${ring}`) ?? 0)
     if (bakedMs < seconds * 1000) throw new Violation('full baking time', `rollout ${id} passes ${ring} after ${bakedMs} ms of ${seconds} s`)
+  }
+
+  #restart (id: number, { stages }: Rollout): void {
+    this.#firstSteps.set(id, this.#steps.get(id) ?? [])
+    this.#steps.delete(id)
+    for (const { ring } of stages) this.#bakedMs.delete(`${id} ${ring}`)
   }
 
   #checkChange (change: Change): void {
@@ -109,7 +121,8 @@ export class RolloutCheck implements Check {
     const [, ring] = tenant.split('/')
     const place = `${key} in ${tenant}`
     const step = ring === undefined ? 'finished' : `stage-started ${ring}`
-    const isEarly = rollout !== undefined && this.#steps.get(rollout)?.includes(step) !== true
+    const attempts = [this.#steps, this.#firstSteps]
+    const isEarly = rollout !== undefined && !attempts.some((steps) => steps.get(rollout)?.includes(step))
     if (isEarly || (data === badValue && ring !== rings[0])) throw new Violation('only reached rings', `rollout ${rollout} writes ${place}`)
     if (ring === undefined) return
     if (rollout !== undefined && this.#writers.has(place) && this.#writers.get(place) !== rollout) {
@@ -121,9 +134,15 @@ export class RolloutCheck implements Check {
 
   #checkOverrides ({ proposals }: Database): void {
     for (const [place, id] of this.#writers) {
-      if (id !== undefined && !proposals.active.has(id)) throw new Violation('no override left', `rollout ${id} has left ${place}`)
+      if (id === undefined) continue
+      const isStarted = this.#steps.get(id)?.includes(`stage-started ${place.split('/')[1]}`) === true
+      if (!proposals.active.has(id) || !isStarted) throw new Violation('no override left', `rollout ${id} has left ${place}`)
     }
   }
+}
+
+function stepOrderOf ({ stages }: Rollout): string[] {
+  return [...stages.flatMap(({ ring }) => orderedTypes.slice(0, -1).map((type) => `${type} ${ring}`)), 'finished']
 }
 
 /** Returns the steps of an entry that have changed a record. */

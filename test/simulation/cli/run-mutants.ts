@@ -1,7 +1,7 @@
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { usesExpiry, usesRollouts } from '../environment/plan.ts'
+import { usesExpiry, usesRollouts, usesTrials } from '../environment/plan.ts'
 import { plant, type Mutant } from '../mutants/mutant.ts'
 import { detectsMutant, type Result } from '../simulation.ts'
 import type { SeedsOptions } from './options.ts'
@@ -53,8 +53,8 @@ async function detect (
 ): Promise<Result | null> {
   await plant(mutant.edits, codeDir)
   const detects = (result: Result): boolean => detectsMutant(result, mutant)
-  // Few seeds use expiry or rollouts, and the others cannot detect a bug there.
-  const features = [usesExpiry, usesRollouts].filter((uses) => uses(mutant.seed))
+  // Few seeds use expiry, rollouts or trials, and the others cannot detect a bug there.
+  const features = [usesExpiry, usesRollouts, usesTrials].filter((uses) => uses(mutant.seed))
   const includes = (seed: number): boolean => features.every((uses) => uses(seed))
   return await workers.run({ from: mutant.seed, count: 1, codeDir }, detects) ??
     await workers.run({ from, count: seeds, codeDir, includes }, detects)

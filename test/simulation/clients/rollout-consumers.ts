@@ -1,6 +1,7 @@
 import type { Consumer } from '../../../model/consumer.ts'
 import type { Facts, Process } from '../../../model/verdict/types.ts'
 import type { Scope, VerdictQuery } from '../../../plugins/consumers/inquiries.ts'
+import type { Member } from '../../../plugins/consumers/members.ts'
 import type { Catalog, TenantNode } from '../../../storage/rows/catalog.ts'
 import type { CommittedLog } from '../../support/consistency/committed-log.ts'
 import { badValue, harmDelayMsOf, parent, rings, type Change } from '../checks/rollouts.ts'
@@ -35,6 +36,14 @@ export class RolloutConsumers {
   list (catalog: Catalog, scope: Scope): Consumer[] {
     const fields = { name: 'web', instance: '', inherit: true, reportedAt: '', ageSeconds: 0, lag: 0, lagSeconds: 0 }
     return tenantsIn(catalog, scope).map(({ name }) => ({ ...fields, tenant: name, state: 'current', revision: this.#revision }))
+  }
+
+  /** They do not accept trials. */
+  members (catalog: Catalog, scope: Scope): Member[] {
+    const fields = { name: 'web', instance: '', inherit: true, collections: undefined, trial: undefined, refused: [] }
+    const progress = { startedAt: 0, reportedAt: rolloutMillis(this.#env), revision: this.#revision, wasUnwell: false }
+    return tenantsIn(catalog, scope).map(({ id, name }) => (
+      { ...fields, ...progress, tenant: name, tenantId: id, program: `${id} web`, values: 'applied' }))
   }
 
   /** Returns the input of the real verdict. */

@@ -5,6 +5,9 @@ import * as expiryClock from '../../../plugins/raft/runtime/expiry-clock.ts'
 import * as keeper from '../../../plugins/proposals/keeper.ts'
 import * as alarms from '../../../plugins/proposals/rollouts/alarms.ts'
 import * as rolloutDriver from '../../../plugins/proposals/rollouts/driver.ts'
+import * as delivery from '../../../plugins/proposals/trials/delivery.ts'
+import * as effects from '../../../plugins/proposals/trials/effects.ts'
+import * as reached from '../../../plugins/proposals/trials/reached.ts'
 import * as database from '../../../storage/database/database.ts'
 import * as receipts from '../../../storage/read/receipts.ts'
 
@@ -19,6 +22,9 @@ export interface CodeUnderTest {
   ProposalKeeper: typeof keeper.ProposalKeeper
   RolloutAlarms: typeof alarms.RolloutAlarms
   RolloutDriver: typeof rolloutDriver.RolloutDriver
+  TrialDelivery: typeof delivery.TrialDelivery
+  Effects: typeof effects.Effects
+  viewOf: typeof reached.viewOf
 }
 
 export const currentCode: CodeUnderTest = {
@@ -31,4 +37,7 @@ export const currentCode: CodeUnderTest = {
   ProposalKeeper: keeper.ProposalKeeper,
   RolloutAlarms: alarms.RolloutAlarms,
   RolloutDriver: rolloutDriver.RolloutDriver,
+  TrialDelivery: delivery.TrialDelivery,
+  Effects: effects.Effects,
+  viewOf: reached.viewOf,
 }

@@ -8,6 +8,8 @@ export interface Plan {
   expires: boolean
   /** True if a client starts rollouts. */
   rollsOut: boolean
+  /** True if these rollouts have percentages, and processes accept their trials. */
+  hasTrials: boolean
   voters: number
   learners: number
   clients: number
@@ -91,6 +93,10 @@ export function usesRollouts (seed: number): boolean {
   return seed % 18 === 10
 }
 
+export function usesTrials (seed: number): boolean {
+  return seed % 18 === 17
+}
+
 /** A quarter of the seeds batch the appends for learners. */
 function learnerAppendsMaxOf (seed: number): number {
   const limits: Record<number, number> = { 9: 0, 11: 3, 12: 32, 15: 0 }
@@ -105,8 +111,11 @@ export function planOf (random: Random, seed: number): Plan {
     learnerAppendsMax: learnerAppendsMaxOf(seed),
     changesAccess: seed % 20 === 7,
     expires: usesExpiry(seed),
-    rollsOut: usesRollouts(seed),
+    rollsOut: usesRollouts(seed) || usesTrials(seed),
+    hasTrials: usesTrials(seed),
   }
+  // A second attempt follows only after a long wait.
+  if (plan.hasTrials) plan.faultsEndMicros += 1_500_000
   return random.chance(0.25) ? leaderAttackPlan(plan, random) : plan
 }
 
@@ -128,7 +137,7 @@ function leaderAttackPlan (plan: Plan, random: Random): Plan {
   }
 }
 
-function anyPlan (random: Random): Omit<Plan, 'receipts' | 'pendingValuesMax' | 'learnerAppendsMax' | 'changesAccess' | 'expires' | 'rollsOut'> {
+function anyPlan (random: Random): Omit<Plan, 'receipts' | 'pendingValuesMax' | 'learnerAppendsMax' | 'changesAccess' | 'expires' | 'rollsOut' | 'hasTrials'> {
   const limit = (small: number): number => random.weighted([[2, 1_000_000], [1, small], [1, 1]])
   const weight = (): number => random.weighted([[1, 0], [2, 1], [1, 4]])
   const electionTicks = random.between(4, 10)

@@ -49,14 +49,14 @@ export const rolloutMutants: readonly Mutant[] = [
     name: 'the pause of a rollout counts as baking',
     mistake: 27,
     edits: [{ file: 'plugins/proposals/rollouts/bake.ts', find: 'this.#healthyAt = null', replace: '' }],
-    seed: 334,
+    seed: 244,
     invariant: 'full baking time',
   },
   {
     name: 'the undo of a last write overwrites a later write',
     mistake: 27,
     edits: [{ file: watch, find: 'compare: undo.compare,', replace: '' }],
-    seed: 64,
+    seed: 604,
     invariant: 'later writes stay',
   },
   {
@@ -70,7 +70,7 @@ export const rolloutMutants: readonly Mutant[] = [
     name: 'a node that does not respond causes the undo of a last write',
     mistake: 27,
     edits: [{ file: watch, find: "verdict.result === 'bad'", replace: "verdict.result === 'bad' || verdict.gaps.length > 0" }],
-    seed: 334,
+    seed: 694,
     invariant: 'result of the watch',
   },
 ]

@@ -1,26 +1,37 @@
+import type { ProposalRecord } from '../../../model/proposal-record.ts'
 import { judge } from '../../../model/verdict/judge.ts'
+import type { Scope } from '../../../plugins/consumers/inquiries.ts'
+import type { Members } from '../../../plugins/consumers/members.ts'
 import type { LeaderContext } from '../../../plugins/proposals/keeper.ts'
 import type { RolloutAlarms } from '../../../plugins/proposals/rollouts/alarms.ts'
-import { TrialView } from '../../../plugins/proposals/trials/trial-view.ts'
+import type { TrialDelivery } from '../../../plugins/proposals/trials/delivery.ts'
+import type { TrialView } from '../../../plugins/proposals/trials/trial-view.ts'
 import type { RolloutConsumers } from '../clients/rollout-consumers.ts'
+import type { TrialProcesses } from '../clients/trial-processes.ts'
 import type { Environment } from '../environment/environment.ts'
 import type { Cluster } from './cluster.ts'
 import { startMillis } from './initial-state.ts'
 import type { SimNode } from './node.ts'
 import { NodeTasks } from './tasks.ts'
 
+const gaps = ['There is no response from a node.']
+
 /** The clock of rollouts is 50 times as fast as virtual time, so that a run has several of them. */
 export function rolloutMillis ({ events }: Environment): number {
   return events.now / 20
 }
 
-/** Runs the real keeper, driver, alarms and verdict on a node, until a crash or a snapshot replaces its database. */
+/** Runs the real keeper, driver, alarms, verdict and trials on a node, until its database is replaced. */
 export class NodeRollouts {
   readonly alarms: RolloutAlarms
+  readonly delivery: TrialDelivery
   readonly #tasks: NodeTasks
   readonly #workers: Array<{ tick: () => Promise<void> }>
 
-  constructor (env: Environment, cluster: Cluster, node: SimNode, consumers: RolloutConsumers) {
+  /** @param processes null if no consumer accepts trials */
+  constructor (
+    env: Environment, cluster: Cluster, node: SimNode, consumers: RolloutConsumers, processes: TrialProcesses | null
+  ) {
     const { code, events, random } = env
     const { database } = node.machine
     const tasks = new NodeTasks(env, cluster, node, () => node.isUp && node.machine.database === database)
@@ -36,6 +47,20 @@ export class NodeRollouts {
     const delayed = <Result>(result: Result): Promise<Result> => new Promise((resolve) => {
       events.after(cluster.network.delay(), () => tasks.run(() => resolve(result)))
     })
+    const effects = new code.Effects(database)
+    const members = async (_: string, scope: Scope): Promise<Members> => {
+      const found = { now: rolloutMillis(env), members: consumers.members(database.catalog, scope), gaps: [] }
+      if (processes === null) return found
+      found.members.push(...processes.members(database.catalog, scope))
+      if (!isUnreachable()) return await delayed(found)
+      return await delayed({ ...found, members: found.members.filter(() => random.chance(0.5)), gaps })
+    }
+    const viewTrial = async ({ id, rollout }: ProposalRecord): Promise<TrialView> => {
+      const { trial } = rollout!
+      // The timestamps of writes are on the slow clock.
+      const time = (): number => trial === undefined ? 0 : trial.startedAt + processes!.ageMsOf(trial.revision)
+      return code.viewOf({ database, members, time }, '', await effects.of(id), { id, trial })
+    }
     const driver = new code.RolloutDriver({
       ...context,
       listConsumers: (_, query) => delayed({
@@ -45,11 +70,9 @@ export class NodeRollouts {
       }),
       judge: (_, query) => delayed(judge({
         ...consumers.facts(database.catalog, query),
-        ...isUnreachable() && { processes: [], gaps: ['There is no response from a node.'] },
+        ...isUnreachable() && { processes: [], gaps },
       }, query)),
-      viewTrial: ({ id, rollout }) => delayed(new TrialView(id, rollout!.trial, {
-        now: 0, time: 0, members: [], oversized: new Set(), gaps: [],
-      })),
+      viewTrial,
       checkHealth: () => delayed(isUnreachable() ? { result: 'unknown', reason: 'no response' } : { result: 'good' }),
       authorRefusal: () => null,
       describe: ({ code }) => code,
@@ -57,6 +80,7 @@ export class NodeRollouts {
     this.alarms = new code.RolloutAlarms({
       ...context, judge: async (_, query) => judge(consumers.facts(database.catalog, query), query),
     })
+    this.delivery = new code.TrialDelivery(database, effects)
     this.#tasks = tasks
     this.#workers = [new code.ProposalKeeper(context), driver, this.alarms]
   }
