@@ -1,16 +1,17 @@
 import { Problem } from '../../../model/problem.ts'
-import type { Command, Operation, WriteDraft } from '../../../model/types.ts'
-import { abortWrite, conditionalWrite, finalWrite } from '../../../plugins/proposals/step-writes.ts'
+import { withoutTrial } from '../../../model/rollout.ts'
+import type { Command, CommandDraft, Operation, WriteDraft } from '../../../model/types.ts'
+import { abortWrite, conditionalWrite, finalWrite, stepWrite } from '../../../plugins/proposals/step-writes.ts'
 import { planOverrides } from '../../../plugins/proposals/stages.ts'
 import type { Database } from '../../../storage/database/database.ts'
 import { readProposalContent } from '../../../storage/read/proposals.ts'
 import fc from '../fast-check.ts'
 import { startProposal } from './start-proposal.ts'
 
-type Plan = (database: Database) => Promise<WriteDraft>
+type Plan = (database: Database) => Promise<CommandDraft>
 
 const ring = 'canary'
-const createRing: WriteDraft = { kind: 'write', compare: [], then: [{ type: 'tenant-create', tenant: `b/${ring}`, ring: true }] }
+export const createRing: WriteDraft = { kind: 'write', compare: [], then: [{ type: 'tenant-create', tenant: `b/${ring}`, ring: true }] }
 
 const start = fc.record({ key: fc.constantFrom('k', 'l', 'm'), data: fc.nat(), isStaged: fc.boolean() })
   .map(({ key, data, isStaged }): Plan => (database) => {
@@ -30,8 +31,45 @@ const advance = fc.boolean().map((aborts): Plan => async (database) => {
   return conditionalWrite(record, content, { state: 'running', event: { type: 'stage-started', ring } }, then)
 })
 
+export const trialAction = fc.constantFrom('ring', 'wave', 'wave', 'wave', 'progress', 'retry', 'abort', 'finish')
+
+export type TrialAction = typeof trialAction extends fc.Arbitrary<infer Action> ? Action : never
+
+export const version4: CommandDraft = { kind: 'cluster-version', version: 4 }
+
+/** Starts a rollout of `b/c/tried` with a ring and a percentage. */
+export function startTrial (database: Database): Promise<WriteDraft> {
+  const put: Operation = { type: 'put', tenant: 'b', collection: 'c', key: 'tried', data: Buffer.from(String(database.revision)) }
+  return startProposal(database, [put], [{ ring, seconds: 0 }, { ring: '5%', seconds: 0 }])
+}
+
+/** Returns a step of the newest rollout from `startTrial`, or starts one if none is active. */
+export async function trialStep (database: Database, action: TrialAction): Promise<WriteDraft> {
+  const record = [...database.proposals.active.values()].findLast(({ rollout }) => rollout?.stages.length === 2)
+  if (record === undefined) return await startTrial(database)
+  const rollout = record.rollout!
+  const content = await readProposalContent(database.store, record.id)
+  if (action === 'abort') return abortWrite(record, 'rejected')
+  if (action === 'finish') return finalWrite(record, content, { state: 'applied', event: { type: 'finished' } })
+  if (action === 'progress' || (action === 'ring' && rollout.overrides > 0)) {
+    return stepWrite(record, { state: 'running', rollout: { ...rollout, waitedMs: record.version } })
+  }
+  if (action === 'retry') return stepWrite(record, { state: 'running', event: { type: 'retried' }, rollout: { ...withoutTrial(rollout), retry: {} } })
+  if (action === 'ring') {
+    const { then } = await planOverrides(database, content, rollout.stages[0]!, rollout.lease)
+    return conditionalWrite(record, content, { state: 'running', event: { type: 'stage-started', ring } }, then)
+  }
+  const { revision = 0, startedAt = 0, steps = 0, places = {} } = rollout.trial ?? {}
+  const picks = { '1 web': [...places['1 web'] ?? [], `pick-${steps}`] }
+  const trial = { revision, startedAt, steps: steps + 1, waves: steps + 1, places: picks, moved: [] }
+  return stepWrite(record, { state: 'running', rollout: { ...rollout, trial } })
+}
+
+const trialPlans = fc.array(trialAction, { minLength: 2, maxLength: 5 }).map((actions): Plan[] => (
+  [async () => version4, ...actions.map((action): Plan => (database) => trialStep(database, action))]))
+
 /** Steps of proposals and rollouts for the collection `c` of the tenant `b`. Each command depends on the data. */
-export const proposalSteps = fc.oneof(fc.tuple(start), fc.tuple(start, advance), fc.tuple(advance))
+export const proposalSteps = fc.oneof(fc.tuple(start), fc.tuple(start, advance), fc.tuple(advance), trialPlans)
   .map((plans) => [async () => createRing, ...plans].map((plan) => async (database: Database): Promise<Command> => {
     const write = await plan(database).catch((error) => {
       if (error instanceof Problem) return createRing
