@@ -11,7 +11,7 @@ export interface Trial {
   waves: number
   /** By program. A place has the picks of its last processes, separated by spaces. The last pick has the trial. */
   places: Record<string, string[]>
-  /** The programs in which a place has moved during the current stage. */
+  /** The program of each move of a place during the current stage. */
   moved: string[]
 }
 
@@ -29,6 +29,10 @@ export const trialLimits = {
 /** Returns the percentage in a name such as `5%`. */
 export function percentOf (name: string): number | undefined {
   return /^\d+(\.\d+)?%$/.test(name) ? parseFloat(name) : undefined
+}
+
+export function isMistypedPercent (name: string): boolean {
+  return percentOf(name) === undefined && /^[\d.,]+$|%/.test(name)
 }
 
 export function currentPickOf (place: string): string {

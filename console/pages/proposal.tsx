@@ -45,7 +45,7 @@ export function ProposalPage ({ kind, id }: { kind: ProposalKind, id: string }) 
       </p>
       <Failure error={error} />
       <Decision proposal={proposal} effects={effects} onChange={reload} />
-      {state === 'applied' && <Deliveries proposal={proposal} />}
+      {state === 'applied' && proposal.verdict?.result !== 'good' && <Deliveries proposal={proposal} />}
       {hasStarted && stages}
       {programs.length > 0 && <Programs programs={programs} />}
       <div class='columns'>

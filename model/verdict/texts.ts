@@ -55,7 +55,8 @@ export function findingsOf (standings: Standing[]): Findings {
 }
 
 export function rejectionText ({ revision, reason, trial }: NonNullable<Process['rejected']>, hasFailed: boolean): string {
-  return `${hasFailed ? 'failed with' : 'rejects'} ${trial === undefined ? `revision ${revision}` : 'the trial'}: ${reason}`
+  if (trial !== undefined) return `${hasFailed ? 'has ended with' : 'rejects'} the trial: ${reason}`
+  return `${hasFailed ? 'failed with' : 'rejects'} revision ${revision}: ${reason}`
 }
 
 function problemOf ({ state, process: { end, rejected, revision, revoked, values } }: Standing): string {

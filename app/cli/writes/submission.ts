@@ -8,6 +8,8 @@ import { parseStages } from '../../../presentation/stages.ts'
 import { openStreamCall } from '../api/call.ts'
 import { isSubmission, isSubmitted, postWrite, type SubmitOptions } from '../api/post-write.ts'
 import { printJson } from '../terminal/print-json.ts'
+import { printWarning } from '../terminal/print-warning.ts'
+import { durationText } from '../terminal/time.ts'
 import { printStaging } from '../terminal/staging.ts'
 import { waitForRollout } from './wait-for-rollout.ts'
 import { waitForConsumers, type WaitOptions } from './wait.ts'
@@ -80,6 +82,10 @@ export async function finishSubmission (submitted: Submitted, options: WaitOptio
   if (options.json) printJson(submitted)
   else stdout.write(`${id}\n`)
   printStaging({ staging: submitted })
+  const seconds = submitted.forecast?.seconds ?? 0
+  if (options.wait !== undefined && options.wait < seconds) {
+    printWarning(`--wait also limits the wait for the rollout, which takes about ${durationText(seconds)}. It continues after this command.`)
+  }
   if (needsApproval) stderr.write(`Nothing is applied yet. Ask a second person to run: changewell proposals approve ${id}\n`)
   else await followRollout(id, options)
 }

@@ -110,7 +110,9 @@ class Progress {
       stderr.write(`${eventText({ ...event, ...reason !== undefined && !finalEvents.includes(event.type) && { reason } })}\n`)
     }
     this.#eventCount = events.length
-    for (const stage of stages) if (stage.state === 'skipped') this.#showSkipped(stage)
+    const isCutShort = events.some(({ type, identity }) => type === 'finished' && identity !== undefined) ||
+      stages.some((stage) => stage.state === 'skipped' && events.some(({ ring }) => ring === stage.ring))
+    for (const stage of stages) if (stage.state === 'skipped') this.#showSkipped(stage, isCutShort && state === 'applied')
     if (state === 'open') return this.#showStatus(state, 'waiting for an approval')
     if (isWatched) return this.#showStatus(state, 'watching the last write')
     if (state !== 'running') return
@@ -130,11 +132,11 @@ class Progress {
     this.#isFailing = true
   }
 
-  #showSkipped ({ ring, percent }: RolloutDetails['stages'][number]): void {
+  #showSkipped ({ ring, percent }: RolloutDetails['stages'][number], isCutShort: boolean): void {
     if (this.#skipped.has(ring)) return
     this.#skipped.add(ring)
     const cause = percent === undefined ? 'no consumer there would get the values' : 'no running program could try the values'
-    printWarning(`the stage ${escapeLine(ring)} was skipped: ${cause}, or a person has finished the rollout.`)
+    printWarning(`the stage ${escapeLine(ring)} was skipped: ${isCutShort ? 'a person has finished the rollout' : cause}.`)
   }
 
   /** @param status the line is omitted while this text stays the same */

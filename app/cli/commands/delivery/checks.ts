@@ -13,6 +13,7 @@ import { printJson } from '../../terminal/print-json.ts'
 import { printRows } from '../../terminal/print-rows.ts'
 import { readInput } from '../../files/value-input.ts'
 import { testCheck } from './test-check.ts'
+import { printWarning } from '../../terminal/print-warning.ts'
 
 interface SetOptions extends NodeOptions {
   query?: string
@@ -86,6 +87,8 @@ async function set (name: string, target: string, options: SetOptions): Promise<
     timeoutMs: timeout * 1000,
     ...isPlain && { allowHttp: true },
   }
+  const [misspelt] = /(?<!\$)\{(?:host|instance|names|programs?|rings|tenants)\}/.exec(`${target} ${query}`) ?? []
+  if (misspelt !== undefined) printWarning(`${misspelt} stays as it is. The placeholders are {ring}, {tenant}, {name}, {instances} and {hosts}.`)
   await testCheck(url, check, strict === true)
   await updateSettings(url, ({ healthChecks = [] }) => (
     { healthChecks: [...healthChecks.filter((each) => each.name !== name), check] }))

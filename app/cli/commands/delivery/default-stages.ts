@@ -2,7 +2,7 @@ import type { Command } from 'commander'
 import type { Settings, Tenant } from '../../../../presentation/responses.ts'
 import { ExplainedError } from '../../../../lib/explained-error.ts'
 import type { DefaultStages, StageRequest } from '../../../../model/rollout.ts'
-import { percentOf } from '../../../../model/trial.ts'
+import { isMistypedPercent, percentOf } from '../../../../model/trial.ts'
 import { stagesText } from '../../../../presentation/stages.ts'
 import { openCall, type Call } from '../../api/call.ts'
 import { tenantPath } from '../../api/paths.ts'
@@ -53,6 +53,9 @@ async function defaults (
 async function assertUsable (call: Call, tenant: Tenant, stage: string): Promise<void> {
   const ring = `${tenant.name}/${stage}`
   if ((await findTenant(call, ring))?.ring === true) return
+  if (isMistypedPercent(stage)) {
+    throw new ExplainedError(`the stage ${shellWord(stage)} is neither a ring nor a percentage. Write a percentage as in 5%:10m.`, 2)
+  }
   if (percentOf(stage) === undefined) {
     throw new ExplainedError(`there is no ring ${ring}. Create it with: changewell tenants create ${shellWord(ring)} --ring`)
   }

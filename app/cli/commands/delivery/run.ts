@@ -100,7 +100,8 @@ async function supervise (target: Target, words: string[], options: Options & { 
       await failedInstances.add(subscription.instance)
     }
     if (exit instanceof Error) throw exit
-    if (failure !== undefined) stderr.write(`changewell: ${failure.reason} with the values of revision ${failure.revision}\n`)
+    if (failure === undefined) return exit
+    stderr.write(`changewell: ${failure.reason} with the values of ${failure.trial ? 'a trial' : `revision ${failure.revision}`}\n`)
     return exit
   } finally {
     await subscription.close()

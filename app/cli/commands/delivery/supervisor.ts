@@ -27,7 +27,7 @@ export interface Outcome {
   /** An error if the program could not start. */
   exit: Exit | ExplainedError
   /** Undefined if the program has ended normally. */
-  failure?: Failure
+  failure?: Failure & { trial?: string | null }
 }
 
 /** The values for one start or reload of the program. */
@@ -274,6 +274,6 @@ export class Supervisor {
     const wasStopped = stopSignals.some((signal) => signal === exit.signal)
     if (wasStopped) await this.#fallback.stopped()
     else if (attempt.trial === null) await this.#fallback.failed(attempt, reason)
-    return { exit, failure: { revision: attempt.revision, reason } }
+    return { exit, failure: { revision: attempt.revision, reason, trial: attempt.trial } }
   }
 }
