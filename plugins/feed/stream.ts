@@ -14,6 +14,8 @@ export interface StreamTrial {
   isDue: () => boolean
   /** Returns null if there is nothing to send. */
   next: () => Promise<Buffer | null>
+  /** Called with each progress message that completes a state. */
+  onComplete: () => void
 }
 
 export interface StreamOptions extends Reader {
@@ -108,6 +110,7 @@ export class FeedStream {
     const problem = this.#aheadProblem() ?? source.deletedProblem()
     if (problem !== null) this.end('problem', problem)
     else if (!this.#isEndReported) this.#sendProgress()
+    if (this.#isReady() && trial?.isDue() === true) void this.#sendTrial(trial)
   }
 
   /**
@@ -237,6 +240,7 @@ export class FeedStream {
   #write (bytes: Buffer, reportsEnd: boolean): void {
     const { response, bufferBytesMax, isFinite } = this.#options
     this.#isEndReported = reportsEnd
+    if (reportsEnd) this.#options.trial?.onComplete()
     if (isFinite && reportsEnd) {
       this.#isWritten = true
       return void response.end(bytes)

@@ -7,7 +7,7 @@ import { Problem } from '../../model/problem.ts'
 import { isRolling, proposalLimits, type ProposalContent, type ProposedChange } from '../../model/proposal-record.ts'
 import { isTrialStage, rolloutLimits, watchSecondsOf, type Rollout, type Stage, type StageRequest } from '../../model/rollout.ts'
 import { Slices } from '../../lib/pacing/slices.ts'
-import { percentOf } from '../../model/trial.ts'
+import { isMistypedPercent, percentOf } from '../../model/trial.ts'
 import type { Compare, Operation } from '../../model/types.ts'
 import type { Database } from '../../storage/database/database.ts'
 import { PendingWrite, readDifferences, sharingOf } from '../../storage/plan/pending-write.ts'
@@ -44,7 +44,7 @@ async function planStage (database: Database, puts: RingPuts, requests: StageReq
   const stage: Stage = { ...requests[at]!, rings: [], state: 'pending', bakedMs: 0 }
   if (requests.findIndex((other) => other.ring === ring) < at) throw invalid(`/${at}/ring`, 'is already the ring of an earlier stage')
   if (check !== undefined && database.settings.healthChecks?.some(({ name }) => name === check) !== true) {
-    throw invalid(`/${at}/check`, `names no health check. An administrator can register it with: changewell checks set ${check} URL`)
+    throw invalid(`/${at}/check`, `names a health check that does not exist. An administrator can register it with: changewell checks set ${check} URL`)
   }
   const children = puts.childrenNamed(ring)
   for (const child of children) {
@@ -57,6 +57,7 @@ async function planStage (database: Database, puts: RingPuts, requests: StageReq
     assertClusterVersion(database, 4)
     return { ...stage, percent }
   }
+  if (isMistypedPercent(ring)) throw invalid(`/${at}/ring`, 'is neither a ring nor a percentage. Write a percentage as 5%, and separate stages with commas')
   const [tenant] = puts.byTenant.keys()
   if (tenant === undefined) throw invalid('', 'must have percentages such as 5% for a write that puts no key: a ring cannot test a deletion')
   const plain = children.find((child) => child.ring !== true && puts.byTenant.has(parentOf(child.name)))
@@ -194,14 +195,38 @@ export async function assertNoOtherRollout (
   database: Database, content: ProposalContent, { stages, lease }: Rollout
 ): Promise<void> {
   for (const stage of stages) await planOverrides(database, content, stage, lease)
-  const keys = new Set(content.compare.map(placeOf))
-  const tenants = new Set(content.changes.map(({ tenant }) => tenant))
+  const tenants = [...new Set(content.changes.map(({ tenant }) => tenant))]
+  const byKey = groupBy(content.changes.filter(({ key }) => key !== undefined), ({ collection, key }) => `${collection}/${key}`)
+  const slices = new Slices()
   for (const other of [...database.proposals.active.values()].filter(isRolling)) {
+    if (slices.isOver) await slices.next()
     const hasTrials = [...stages, ...other.rollout!.stages].some(isTrialStage)
-    if (!hasTrials || other.rollout!.lease === lease || !other.tenants.some((tenant) => tenants.has(tenant))) continue
-    const common = (await readProposalContent(database.store, other.id)).compare.find((each) => keys.has(placeOf(each)))
-    if (common !== undefined) throw new Problem('ROLLOUT_CONFLICT', { id: other.id, tenant: common.tenant, collection: common.collection, key: common.key })
+    if (!hasTrials || other.rollout!.lease === lease || !areRelated(tenants, other.tenants)) continue
+    for (const theirs of (await readProposalContent(database.store, other.id)).changes) {
+      if (slices.isOver) await slices.next()
+      const own = theirs.key === undefined ? [] : byKey.get(`${theirs.collection}/${theirs.key}`) ?? []
+      const common = own.find((change) => dependsOn(database, change, theirs) || dependsOn(database, theirs, change))
+      if (common === undefined) continue
+      throw new Problem('ROLLOUT_CONFLICT', { id: other.id, tenant: common.tenant, collection: common.collection!, key: common.key! })
+    }
   }
+}
+
+/** Returns true if a tenant of one list is a tenant of the other, or its descendant. */
+export function areRelated (some: readonly string[], others: readonly string[]): boolean {
+  const isBelow = (names: readonly string[], tops: Set<string>): boolean => names.some((name) => {
+    while (name !== '' && !tops.has(name)) name = parentOf(name)
+    return name !== ''
+  })
+  return isBelow(some, new Set(others)) || isBelow(others, new Set(some))
+}
+
+/** Returns true if another change of a key would make this one outdated. One trial would hide the other. */
+function dependsOn ({ catalog }: Database, change: ProposedChange, other: ProposedChange): boolean {
+  if (change.tenant === other.tenant) return true
+  const tenant = change.before === undefined || change.type === 'delete' ? catalog.tenantByName(change.tenant) : null
+  const sources = tenant === null ? [] : sourcesOf(catalog, tenant, change.collection!)
+  return sources.some((each) => each.tenant.name === other.tenant)
 }
 
 /** Returns undefined before, between and after the stages. */

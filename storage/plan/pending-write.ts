@@ -36,7 +36,7 @@ interface Layer {
 }
 
 /** The names in a difference count for its size with about this many further bytes. */
-const overheadBytes = 150
+export const overheadBytes = 150
 
 export function sharingOf ({ type, data, before }: ProposedChange): boolean | undefined {
   const isSwitch = type === 'collection-update' && data!.startsWith('{"shared":') && data !== before
@@ -45,6 +45,8 @@ export function sharingOf ({ type, data, before }: ProposedChange): boolean | un
 
 /** The result of the changes of a proposal, by the names of tenants and collections. */
 export class PendingWrite {
+  /** Estimates the size of the differences, without those of sharing. */
+  bytes = 0
   readonly keys = new Set<string>()
   /** The names of the collections whose sharing changes, which affects all their keys. */
   readonly reshared = new Set<string>()
@@ -61,6 +63,7 @@ export class PendingWrite {
       if (collection === undefined) continue
       if (key !== undefined) {
         this.keys.add(key)
+        this.bytes += overheadBytes + Buffer.byteLength(tenant + collection + key + (change.data ?? change.inherited))
         const seen = conditions.next().value!.revision as number
         const revision = before === undefined ? 0 : seen
         this.#collection(tenant, collection).values.set(key, type === 'put' ? { data, revision } : { revision })
@@ -86,9 +89,11 @@ export class PendingWrite {
  * have more than `bytesMax`. The reads are not from one revision, so repeat them after a change of these keys.
  *
  * @param inherit false for a reader that sees only the own values of its tenant
+ * @param isSample returns only the first difference of each collection
  */
 export async function readDifferences (
-  database: CachedDatabase, writes: readonly PendingWrite[], reader: TenantNode, inherit: boolean, bytesMax: number
+  database: CachedDatabase, writes: readonly PendingWrite[], reader: TenantNode, inherit: boolean, bytesMax: number,
+  isSample = false
 ): Promise<Difference[] | null> {
   const line = inherit ? reader.path.flatMap((id) => database.catalog.tenantById(id) ?? []).reverse() : [reader]
   const pending = line.flatMap((tenant) => writes.flatMap((write) => (
@@ -112,6 +117,7 @@ export async function readDifferences (
       differences.push({ ...difference, collection, key })
       bytes += overheadBytes + Buffer.byteLength(reader.name + collection + key) + Buffer.byteLength(difference.data ?? '')
       if (bytes > bytesMax) return null
+      if (isSample) break
     }
   }
   return differences
@@ -133,8 +139,13 @@ function layerOf (
 /** Yields each key whose effective value can change, once. */
 async function * keysOf ({ store }: CachedDatabase, layers: Layer[]): AsyncGenerator<string> {
   const sources = layers.filter(({ wasSource, isSource }) => wasSource || isSource)
-  const seen = new Set(sources.flatMap(({ values }) => [...values.keys()]))
-  yield * seen
+  const seen = new Set<string>()
+  for (const { values } of sources) {
+    for (const key of values.keys()) {
+      if (!seen.has(key)) yield key
+      seen.add(key)
+    }
+  }
   for (const { tenant, row, wasSource, isSource } of layers) {
     if (row === undefined || wasSource === isSource) continue
     for await (const { key } of currentValues(store, { tenant: tenant.id, collection: row.id })) {

@@ -111,7 +111,7 @@ export class Instance {
   #complete (revision: number, { id, changes }: { id: string | null, changes: any[] }): void {
     const last = this.trials.at(-1) ?? { id: null, changes: [] }
     if (JSON.stringify([id, changes]) !== JSON.stringify([last.id, last.changes])) {
-      assert.ok(revision > this.revision, `a trial has changed at the unchanged revision ${revision}`)
+      assert.ok(revision > this.revision || id === last.id, `a trial has changed at the unchanged revision ${revision}`)
       this.trials.push({ id, changes, revision })
       const reaction = id === null ? undefined : this.options.onTrial?.(changes, id)
       if (reaction === 'crash') return this.kill()

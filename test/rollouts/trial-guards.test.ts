@@ -8,6 +8,7 @@ import { matches } from '../support/matches.ts'
 import { startNode } from '../support/node.ts'
 import { tempDir } from '../support/temp-dir.ts'
 import { waitFor } from '../support/wait-for.ts'
+import { startEndpoint } from './endpoint.ts'
 import { Fleet, Instance } from './fleet.ts'
 
 t.jobs = 4
@@ -112,4 +113,52 @@ t.test('withdraws the trial in a restored cluster', async (t) => {
   t.equal((await fleet.event(id, 'paused')).pauseCause, 'restored')
   t.equal(fleet.record(id).rollout!.trial, undefined)
   matches(t, fleet.record(id).rollout, { stages: [{ state: 'pending' }] })
+})
+
+t.test('calls the health check for a program that gets its trial after the stages', async (t) => {
+  const fleet = await Fleet.create(t, await startNode(t), ['web', 'billing'])
+  const url = await startEndpoint(t, (request, response) => response.writeHead(request.url === '/billing' ? 503 : 200).end())
+  await fleet.node.put('/cluster/settings', { healthChecks: [{ name: 'errors', url: `${url}/{name}` }] })
+  await Promise.all([fleet.add(2), fleet.add(1, 'billing')])
+  const id = await fleet.start(undefined, [{ ring: '5%', seconds: 0, check: 'errors' }])
+  t.match((await fleet.event(id, 'aborted')).reason, /^the health check errors failed for company-\d+\/billing/)
+  t.ok(await fleet.event(id, 'stage-passed'))
+})
+
+t.test('picks again if an override takes the values from all canaries', async (t) => {
+  const fleet = await Fleet.create(t, node, ['web', 'billing'])
+  await fleet.add(2)
+  const [billing] = await fleet.add(1, 'billing')
+  const id = await fleet.start()
+  await fleet.event(id, 'stage-confirmed')
+  await fleet.write([fleet.put('MODE', 'own', 'web')])
+  await waitFor(() => billing.trial !== null, 'the second canary')
+  t.equal(fleet.record(id).state, 'running')
+})
+
+t.test('waits for a process that has the trials of 20 rollouts', async (t) => {
+  const fleet = await Fleet.create(t, await startNode(t))
+  const [only] = await fleet.add(1, 'web', { onTrial: (changes) => changes.some(({ data }) => data === 'bad') ? 'reject' : undefined })
+  const ids = await Promise.all(Array.from({ length: 20 }, (_, at) => fleet.start([fleet.put(`KEY_${at}`, 1)])))
+  await waitFor(() => only.trial?.changes.length === 20, '20 trials', 90)
+  const last = await fleet.start([fleet.put('MODE', 'bad')])
+  await fleet.event(last, 'stage-started')
+  await fleet.node.post(`/rollouts/${ids[0]}/abort`, {})
+  t.match((await fleet.event(last, 'aborted')).reason, /rejects the trial/)
+})
+
+t.test('delivers other changes while constant writes outdate a trial', async (t) => {
+  const fleet = await Fleet.create(t, await startNode(t))
+  const { tenant } = fleet
+  const entry = (key: string, data: number) => ({ tenant, collection: 'later', key, data })
+  const entries = Array.from({ length: 2000 }, (_, at) => entry(`key-${at}`, 0))
+  await fleet.write([{ type: 'collection-create', tenant, collection: 'later' }, ...entries])
+  const [canary] = await fleet.add(2)
+  await fleet.event(await fleet.start([{ type: 'collection-update', tenant, collection: 'later', shared: true }]), 'stage-confirmed')
+  let count = 0
+  const revision = await fleet.node.revision() + 20
+  while (canary.revision <= revision && count < 20_000) await fleet.write([entry('key-0', ++count)])
+  t.ok(canary.revision > revision)
+  await waitFor(() => canary.trial!.changes[0].data === count, 'the last value')
+  t.equal(canary.trial!.changes.length, 2000)
 })

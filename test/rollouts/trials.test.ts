@@ -44,7 +44,7 @@ t.test('tries a program with one process last, and does not pass it on the evide
   const id = await fleet.start(undefined, quick)
   t.match((await fleet.event(id, 'aborted')).reason, /^billing /)
   const earlier = web.filter(({ trials }) => (trials[0]?.revision ?? Infinity) < billing.trials[0]!.revision)
-  t.equal(earlier.length, 2)
+  t.equal(earlier.length, 3)
 })
 
 t.test('sends only differences of the values that a process can read', async (t) => {
@@ -149,8 +149,8 @@ t.test('forecasts the instances of each stage, and those that cannot be tried', 
     programCount: 2,
     untried: [{ ...names('legacy'), instances: 2, cause: 'library' }],
     untriedCount: 1,
-    // The stages, three waves of web, the wave of cron, and the watch.
-    seconds: 2400 + 30 + 60 + 60,
+    // The stages, four waves of web, the wave of cron, the watch, and the last reports.
+    seconds: 2400 + 40 + 60 + 60 + 15,
     gaps: [],
   })
   t.strictSame(fleet.exposed, [])
@@ -211,6 +211,9 @@ t.test('refuses a second rollout of the same key, and percentages that cannot wo
   const refusal = async (key: string, ...rings: string[]) => (
     await node.post('/imports', { changes: [fleet.put(key, 'other')], stages: rings.map((ring) => ({ ring, seconds: 1 })) })).body
   matches(t, await refusal('MODE', '5%'), { code: 'ROLLOUT_CONFLICT', id })
+  const override = await node.post('/imports', { changes: [fleet.put('MODE', 1, 'web')], stages: quick })
+  matches(t, override.body, { code: 'ROLLOUT_CONFLICT', id }, 'its trial would hide the first one')
+  t.match((await refusal('OTHER', '5')).detail, /is neither a ring nor a percentage/)
   t.match((await refusal('OTHER', '0%')).detail, /above 0% and up to 100%/)
   t.match((await refusal('OTHER', '101%')).detail, /above 0% and up to 100%/)
   t.match((await refusal('OTHER', '25%', '5%')).detail, /must be above the earlier percentages/)

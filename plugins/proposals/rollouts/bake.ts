@@ -8,7 +8,7 @@ export interface BakeContext extends Pick<LeaderContext, 'database' | 'now'> {
 }
 
 /** The interval between two looks at a healthy stage. A rejection does not wait for it: see `RolloutAlarms`. */
-export const lookMs = 5000
+const lookMs = 5000
 
 /** The interval while the stage waits for the last reports. */
 const lastLookMs = 500
@@ -23,17 +23,17 @@ const failuresMax = 2
 export const progressStoreMs = 30_000
 
 /**
- * The time and the health of a stage whose consumers have confirmed. Only the time between two healthy looks counts,
- * so neither a pause nor a time without a leader does (docs/decisions/0157).
+ * The time and the health of a stage or a wave whose consumers have confirmed. Only the time between two healthy
+ * looks counts, so neither a pause nor a time without a leader does (docs/decisions/0157).
  */
 export class Bake {
+  readonly stage: Stage
   readonly ring: string
   /** The last result of the health check. */
   health: Health | null = null
   /** The failures of the check since its last good result. */
   #failures = 0
   readonly #context: BakeContext
-  readonly #stage: Stage
   readonly #onNews: () => void
   #bakedMs: number
   #healthyAt: number | null = null
@@ -47,7 +47,7 @@ export class Bake {
   constructor (context: BakeContext, stage: Stage, onNews: () => void) {
     this.ring = stage.ring
     this.#context = context
-    this.#stage = stage
+    this.stage = stage
     this.#onNews = onNews
     this.#bakedMs = stage.bakedMs
   }
@@ -58,7 +58,7 @@ export class Bake {
 
   /** True until the health check has its first result, and while a failure waits for the second call. */
   get awaitsHealth (): boolean {
-    return this.#stage.check !== undefined && (this.health === null || this.health.result === 'failed')
+    return this.stage.check !== undefined && (this.health === null || this.health.result === 'failed')
   }
 
   /** Describes the failure of the health check, once it is final. */
@@ -73,7 +73,7 @@ export class Bake {
 
   /** True if the time has ended, and the health check was good once more after that. */
   get isOver (): boolean {
-    return this.#endedAt !== null && (this.#stage.check === undefined || this.#goodAt >= this.#endedAt)
+    return this.#endedAt !== null && (this.stage.check === undefined || this.#goodAt >= this.#endedAt)
   }
 
   get nextLookMs (): number {
@@ -81,7 +81,7 @@ export class Bake {
   }
 
   get #leftMs (): number {
-    return this.#stage.seconds * 1000 - this.#bakedMs
+    return this.stage.seconds * 1000 - this.#bakedMs
   }
 
   /**
@@ -106,7 +106,7 @@ export class Bake {
   checkHealth (targetsFor: (check: HealthCheck) => Promise<HealthTarget[]>): void {
     const now = this.#context.now()
     const dueAt = this.#checkedAt + (this.health?.result === 'failed' ? lookMs : healthMs)
-    if (this.#stage.check === undefined || this.#isChecking || now < dueAt || this.failure !== null) return
+    if (this.stage.check === undefined || this.#isChecking || now < dueAt || this.failure !== null) return
     this.#isChecking = true
     this.#checkedAt = now
     void this.#callCheck(targetsFor).then((health) => {
@@ -121,7 +121,7 @@ export class Bake {
 
   async #callCheck (targetsFor: (check: HealthCheck) => Promise<HealthTarget[]>): Promise<Health> {
     const { database, checkHealth } = this.#context
-    const { check: name } = this.#stage
+    const { check: name } = this.stage
     const check = database.settings.healthChecks?.find((each) => each.name === name)
     if (check === undefined) return { result: 'unknown', reason: `the health check ${name} no longer exists` }
     const targets = await targetsFor(check).catch(() => [])

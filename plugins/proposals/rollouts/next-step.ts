@@ -8,7 +8,7 @@ import { scopeOf, type ConsumerQuery } from '../../consumers/inquiries.ts'
 import type { LeaderContext } from '../keeper.ts'
 import { planOverrides, type Overrides } from '../stages.ts'
 import type { TrialView } from '../trials/trial-view.ts'
-import { holdSecondsOf, type Goal } from '../trials/waves.ts'
+import type { Goal, Wave } from '../trials/waves.ts'
 import { coverageOf } from './coverage.ts'
 import { isUnderWay } from './overlap.ts'
 
@@ -19,8 +19,7 @@ export interface Advance {
   rollout: Rollout
   /** The operations of a stage with rings. */
   overrides?: Overrides
-  /** The time for which the new processes must be healthy before the next wave. */
-  holdSeconds: number
+  wave?: Wave
 }
 
 export interface NextStepContext extends Pick<LeaderContext, 'database'> {
@@ -38,7 +37,7 @@ export function incomplete (gaps: string[]): Pause {
 /** Returns the next wave of a trial, or null if the goal is reached. */
 export function waveOf (rollout: Rollout, view: TrialView, goal: Goal): Advance | null {
   const wave = view.nextWave(goal)
-  return wave && { rollout: { ...rollout, trial: wave.trial }, holdSeconds: holdSecondsOf(rollout.stages, goal, wave) }
+  return wave && { rollout: { ...rollout, trial: wave.trial }, wave }
 }
 
 /**
@@ -106,7 +105,7 @@ function untestedTenant ({ tenants, rollout }: ProposalRecord, { crews }: TrialV
 }
 
 function startTrial (rollout: Rollout, stage: Stage, view: TrialView): Start | null {
-  const advance = waveOf(rollout, view, stage.percent!) ?? { rollout, holdSeconds: 0 }
+  const advance = waveOf(rollout, view, stage.percent!) ?? { rollout }
   const { trial } = advance.rollout
   if (trial === undefined) return null
   return { ...advance, rollout: { ...advance.rollout, trial: { ...trial, moved: [] } }, started: stage }
@@ -122,5 +121,5 @@ async function startRings (
   if (!hasReader) return gapsOf(list).length > 0 ? incomplete(gapsOf(list)) : null
   const read = new Set(list.consumers.flatMap(({ tenant }) => database.catalog.tenantByName(tenant)?.path ?? []))
   const rings = stage.rings.map(({ id, name }) => ({ id, name, ...!read.has(id) && { isIdle: true as const } }))
-  return { rollout, overrides, holdSeconds: 0, started: { ...stage, rings }, reason: gap }
+  return { rollout, overrides, started: { ...stage, rings }, reason: gap }
 }

@@ -1,9 +1,9 @@
 /* Relates a rollout to the others that run at the same time. */
-import { isWithin } from '../../../model/names.ts'
 import { isRolling, type ProposalRecord } from '../../../model/proposal-record.ts'
 import { hasStarted, type Stage } from '../../../model/rollout.ts'
 import type { Database } from '../../../storage/database/database.ts'
 import type { Proposals } from '../../../storage/rows/proposals.ts'
+import { areRelated } from '../stages.ts'
 
 /** A rollout waits at most this long for another one, which can belong to another team. */
 const waitMsMax = 3_600_000
@@ -21,8 +21,7 @@ export function waitsForOther ({ active }: Proposals, record: ProposalRecord, ti
   return [...active.values()].some((other) => {
     if (other.id === record.id || !isRolling(other) || !(isAlone(record) || isAlone(other))) return false
     const isNext = isAlone(other) && other.rollout!.isHeld !== true && (!isAlone(record) || other.id < record.id)
-    return (isUnderWay(other) || isNext) &&
-      other.tenants.some((a) => record.tenants.some((b) => isWithin(a, b) || isWithin(b, a)))
+    return (isUnderWay(other) || isNext) && areRelated(other.tenants, record.tenants)
   })
 }
 

@@ -13,8 +13,8 @@ import {
 } from '../step-writes.ts'
 import { currentStageOf, finishedRollout } from '../stages.ts'
 import type { Setback, TrialView } from '../trials/trial-view.ts'
-import { holdSecondsOf } from '../trials/waves.ts'
-import { Bake, lookMs, progressStoreMs, type BakeContext } from './bake.ts'
+import { holdSecondsOf, type Wave } from '../trials/waves.ts'
+import { Bake, progressStoreMs, type BakeContext } from './bake.ts'
 import { healthTargetsFor } from './health-targets.ts'
 import { incomplete, nextStep, pauseFor, waveOf, type Advance, type NextStepContext, type Pause } from './next-step.ts'
 import { canBlameOther, waitsForOther } from './overlap.ts'
@@ -57,9 +57,8 @@ export class RolloutRun {
   #patience: Patience
   /** Since when the rollout waits for reports. */
   #waitsSince: number | null = null
-  /** The time for which the last wave must be healthy, and since when it is. */
-  #holdMs: number
-  #healthySince: number | null = null
+  /** The time and the health of the last wave. Null if the next step need not wait for it. */
+  #wave: Bake | null = null
   /** See `nextLook`. */
   readonly #waiters: Array<() => void> = []
 
@@ -69,9 +68,7 @@ export class RolloutRun {
     this.#record = record
     this.#patience = new Patience(record.rollout!.waitedMs)
     // The record does not say for how long an earlier leader has watched the last wave.
-    const { trial, stages } = record.rollout!
-    const goal = currentStageOf(record.rollout!)?.percent ?? 'rest'
-    this.#holdMs = trial === undefined ? 0 : 1000 * holdSecondsOf(stages, goal, { isFirst: true })
+    if (record.rollout!.trial !== undefined) this.#holdWave(record.rollout!, { isFirst: true })
   }
 
   isDue (record: ProposalRecord): boolean {
@@ -103,18 +100,23 @@ export class RolloutRun {
     const stage = currentStageOf(this.#rollout)
     // A second attempt must not continue the time of the first.
     if (stage?.state !== 'baking') this.#bake = null
+    if (stage?.state === 'baking' || this.#rollout.trial === undefined) this.#wave = null
     const view = await this.#viewTrial(isRestored)
     const bake = stage?.state === 'baking' ? this.#bakeOf(stage) : null
-    bake?.checkHealth((check) => healthTargetsFor(this.#context, record, stage!, view, check))
+    const checkHealth = (timer: Bake | null): void => (
+      timer?.checkHealth((check) => healthTargetsFor(this.#context, record, timer.stage, view, check)))
+    checkHealth(bake)
     const verdicts = await this.#judgeStages(view, bake, lookedAt)
     const setback = this.#setbackOf(verdicts, view)
     if (setback !== null) return await this.#retry(setback)
-    const failure = this.#failureOf(verdicts, bake)
+    const failure = this.#failureOf(verdicts, bake ?? this.#wave)
     if (failure !== null) return await this.#send(abortWrite(this.#record, failure))
     const current = stage && verdicts.find((verdict) => verdict.stage?.ring === stage.ring)
     const delay = verdicts.find(({ cause }) => cause !== undefined && cause !== 'baking')
-    const obstacle = this.#obstacleOf(delay, bake)
-    const isHealthy = obstacle === null && delay === undefined && bake?.awaitsHealth !== true
+    // The instances of a wave can fail a check while they restart.
+    if (delay === undefined) checkHealth(this.#wave)
+    const obstacle = this.#obstacleOf(delay, bake ?? this.#wave)
+    const isHealthy = obstacle === null && delay === undefined && (bake ?? this.#wave)?.awaitsHealth !== true
     if (!isHealthy || this.#rollout.isHeld === true) this.#interrupt()
     if (this.#rollout.isHeld === true) return await this.#hold(bake)
     if (isRestored) return await this.#holdAfterRestore()
@@ -131,8 +133,11 @@ export class RolloutRun {
     if (!isHealthy) return
     if (current === undefined) return this.#isWaveHeld(lookedAt) ? undefined : await this.#advance(view)
     if (record.state === 'paused') return await this.#step({ type: 'resumed' })
-    if (bake !== null) return await this.#continueBaking(bake, current, lookedAt)
-    const wave = current.isTrial && waveOf(this.#rollout, view!, stage!.percent!)
+    // Other writes can have taken the values out of the trials of all picked processes.
+    const isUntried = current.isTrial && view!.crews.every(({ places }) => places.length === 0)
+    const confirming = this.#withStage({ ...stage!, bakedMs: 0 }, { state: 'confirming' })
+    const wave = current.isTrial && (bake === null || isUntried) && waveOf(confirming, view!, stage!.percent!)
+    if (bake !== null && !wave) return await this.#continueBaking(bake, current, lookedAt)
     if (wave) return this.#isWaveHeld(lookedAt) ? undefined : await this.#sendAdvance(wave)
     const habits = !current.isTrial && current.habits.length > 0 && { habits: current.habits }
     await this.#step({ type: 'stage-confirmed', ring: stage!.ring }, this.#withStage(stage!, { state: 'baking', ...habits }))
@@ -197,19 +202,29 @@ export class RolloutRun {
     if (this.#rollout.retry !== undefined) return await this.#send(abortWrite(this.#record, `in the second attempt, ${reason}`))
     const stages = this.#rollout.stages.map(({ habits, ...stage }): Stage => ({ ...stage, state: 'pending', bakedMs: 0 }))
     await this.#step({ type: 'retried', reason }, { ...withoutTrial(this.#rollout), stages, retry })
-    this.#holdMs = 0
   }
 
   #interrupt (): void {
     this.#bake?.interrupt()
-    this.#healthySince = null
+    this.#wave?.interrupt()
+  }
+
+  /** After the stages, a wave must also pass the last health check of a percentage. */
+  #holdWave (rollout: Rollout, wave: Pick<Wave, 'isFirst'>): void {
+    const current = currentStageOf(rollout)
+    const isRest = rollout.stages.every(({ state }) => state === 'passed' || state === 'skipped')
+    const checked = rollout.stages.findLast((each) => isRest && isTrialStage(each) && each.check !== undefined)
+    const seconds = holdSecondsOf(rollout.stages, isRest ? 'rest' : current?.percent ?? 100, wave)
+    const stage: Stage = { ...checked ?? { ring: '', rings: [] }, state: 'baking', seconds, bakedMs: 0 }
+    this.#wave = new Bake(this.#context, stage, () => this.#lookAgainIn(0))
   }
 
   /** Call this for each healthy look between two waves. */
   #isWaveHeld (lookedAt: number): boolean {
-    const leftMs = (this.#healthySince ??= lookedAt) + this.#holdMs - lookedAt
-    if (leftMs > 0) this.#lookAgainIn(Math.min(leftMs, lookMs))
-    return leftMs > 0
+    this.#wave?.countHealthyTime(lookedAt)
+    if (this.#wave?.isOver !== false) return false
+    this.#lookAgainIn(this.#wave.nextLookMs)
+    return true
   }
 
   #failureOf (verdicts: Judged[], bake: Bake | null): string | null {
@@ -270,7 +285,6 @@ export class RolloutRun {
     this.#lookAgainIn(bake.nextLookMs)
     if (!bake.isOver || verdict.result !== 'good') return await this.#storeProgress(bake, progressStoreMs)
     await this.#step({ type: 'stage-passed', ring: bake.ring }, this.#withStage(bake, { state: 'passed' }))
-    this.#holdMs = 0
   }
 
   /** A new leader continues with the stored times. */
@@ -303,8 +317,7 @@ export class RolloutRun {
     const { event = this.#record.state === 'paused' ? { type: 'resumed' } : undefined, rollout, overrides } = advance
     const transition: Transition = { state: 'running', rollout: this.#withWait(rollout, 0), term: this.#term, ...event && { event } }
     // The outcome of the step can stay unknown.
-    this.#holdMs = 1000 * advance.holdSeconds
-    this.#healthySince = null
+    if (advance.wave !== undefined) this.#holdWave(rollout, advance.wave)
     const record = this.#record
     await this.#send(overrides ? stageWrite(record, content!, overrides, transition) : stepWrite(record, transition))
     this.#patience = new Patience()

@@ -86,8 +86,7 @@ function crewOf (members: Member[], { now, oversized }: Reached, startedAt: numb
   const untried = running.flatMap((member) => causeOf(member) === undefined ? [] : { member, cause: causeOf(member)! })
   const excluded = new Set(untried.map(({ member }) => member.pick))
   const units = unitsOf(members)
-  const fit = [...units.values()].filter((unit) => (
-    isRunning(unit) && !excluded.has(unit.pick) && partsOf(unit.head.sentTrial).length < trialLimits.rollouts))
+  const fit = [...units.values()].filter((unit) => isRunning(unit) && !excluded.has(unit.pick))
   const others = control.filter(({ sentTrial }) => sentTrial === undefined)
   const crashes = others.filter(({ end }) => (end?.how === 'lost' || end?.how === 'failed') && end.at > startedAt).length
   const survivors = others.filter(({ end }) => end === undefined).length
@@ -129,6 +128,8 @@ function unitsOf (members: Member[]): Map<string, Unit> {
 
 /** Rollouts share their canaries, so that the other processes stay well. A scale-down removes new processes first. */
 function byPreference ({ head: a, pick }: Unit, { head: b, pick: other }: Unit): number {
-  return Number(a.sentTrial === undefined) - Number(b.sentTrial === undefined) ||
-    a.startedAt - b.startedAt || (pick < other ? -1 : 1)
+  // A process with the most trials gets a further one only when another ends.
+  const rankOf = ({ sentTrial }: Member): number => (
+    sentTrial === undefined ? 1 : partsOf(sentTrial).length < trialLimits.rollouts ? 0 : 2)
+  return rankOf(a) - rankOf(b) || a.startedAt - b.startedAt || (pick < other ? -1 : 1)
 }

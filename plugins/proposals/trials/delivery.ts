@@ -27,6 +27,12 @@ interface Lines {
 
 const noTrial: Lines = { bytes: Buffer.from('{"trial":{"id":null,"changes":0}}\n'), digest: '' }
 
+/**
+ * If writes outdate a trial faster than it is read, a stream completes a state with this attempt, and corrects it
+ * afterwards. Otherwise, the process would get no change at all.
+ */
+const attemptsMax = 2
+
 /** Memory for the lines that the processes of a tenant share. */
 const sharedBytesMax = 32 * 1024 * 1024
 
@@ -61,34 +67,42 @@ export class TrialDelivery {
   }
 
   open (reader: TrialReader): StreamTrial {
-    let [checkedVersion, sentState, sentDigest] = [-1, '', '']
+    let sent = { trials: '', data: '', digest: '' }
+    let [checkedVersion, attempts] = [-1, 0]
     if (!this.#byPick.has(reader.pick)) reader.onTrial(undefined)
     return {
       isDue: () => {
         const version = this.#steps + this.#effects.version
-        if (version !== checkedVersion && this.#stateOf(reader) === sentState) checkedVersion = version
-        return version !== checkedVersion
+        if (version === checkedVersion) return false
+        const { trials, data } = this.#stateOf(reader)
+        if (trials !== sent.trials || data !== sent.data) return trials !== sent.trials || attempts < attemptsMax
+        checkedVersion = version
+        attempts = 0
+        return false
       },
       next: async () => {
         await Promise.all(this.rolloutsOf(reader.pick).map((id) => this.#effects.of(id)))
-        const state = this.#stateOf(reader)
-        const { id, bytes, digest } = state === '' ? noTrial : await this.#linesOf(reader, state)
-        if (state !== this.#stateOf(reader)) return null
-        const isSame = digest === sentDigest
-        sentState = state
-        sentDigest = digest
+        const { trials, data } = this.#stateOf(reader)
+        const { id, bytes, digest } = trials === '' ? noTrial : await this.#linesOf(reader, `${trials} ${data}`)
+        const now = this.#stateOf(reader)
+        if (trials !== now.trials || (++attempts < attemptsMax && data !== now.data)) return null
+        const isSame = digest === sent.digest
+        sent = { trials, data, digest }
         reader.onTrial(id)
         return isSame ? null : bytes
       },
+      onComplete: () => { attempts = 0 },
     }
   }
 
-  /** The lines of a reader depend only on this text. It is empty without a trial. */
-  #stateOf ({ pick, path, inherit }: TrialReader): string {
-    if (!this.#byPick.has(pick)) return ''
-    const parts = this.rolloutsOf(pick).map((id) => (
-      `${trialPartOf(id, this.#trials.get(id)!)} ${this.#effects.peek(id)?.changedAt(path)}`))
-    return `${path.at(-1)} ${inherit} ${parts.join()}`
+  /** The lines of a reader depend only on these texts. They are empty without a trial. */
+  #stateOf ({ pick, path, inherit }: TrialReader): { trials: string, data: string } {
+    const rollouts = this.rolloutsOf(pick)
+    if (rollouts.length === 0) return { trials: '', data: '' }
+    return {
+      trials: rollouts.map((id) => trialPartOf(id, this.#trials.get(id)!)).join(),
+      data: `${path.at(-1)} ${inherit} ${rollouts.map((id) => this.#effects.peek(id)?.changedAt(path)).join()}`,
+    }
   }
 
   #linesOf (reader: TrialReader, state: string): Promise<Lines> {

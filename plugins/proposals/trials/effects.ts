@@ -1,7 +1,7 @@
 import { isRolling, type ProposalContent } from '../../../model/proposal-record.ts'
 import { trialLimits } from '../../../model/trial.ts'
 import type { Database } from '../../../storage/database/database.ts'
-import { PendingWrite, readDifferences } from '../../../storage/plan/pending-write.ts'
+import { overheadBytes, PendingWrite, readDifferences } from '../../../storage/plan/pending-write.ts'
 import { readProposalContent } from '../../../storage/read/proposals.ts'
 import type { TenantNode } from '../../../storage/rows/catalog.ts'
 import { headOf, type StoredChange } from '../../../storage/rows/change.ts'
@@ -44,11 +44,23 @@ export class Effect {
     const [key, changedAt] = [`${reader.id} ${inherit}`, this.changedAt(reader.path)]
     const known = this.#reaches.get(key)
     if (known?.changedAt === changedAt) return known.reach
-    const reach = readDifferences(this.#database, [this.write], reader, inherit, trialLimits.bytes)
+    // A write can reach thousands of tenants.
+    const isSmall = this.#estimateBytes(reader) < trialLimits.bytes
+    const reach = readDifferences(this.#database, [this.write], reader, inherit, trialLimits.bytes, isSmall)
       .then((differences) => differences && new Set(differences.map(({ collection }) => collection)))
     reach.catch(() => this.#reaches.delete(key))
     this.#reaches.set(key, { changedAt, reach })
     return reach
+  }
+
+  #estimateBytes ({ path, name }: TenantNode): number {
+    const { catalog, usage } = this.#database
+    const { bytes, keys, reshared } = this.write
+    const rows = path.flatMap((id) => (
+      [...reshared].flatMap((each) => catalog.tenantById(id)?.collections.get(each) ?? [])))
+    const sizes = rows.map(({ tenant, id }) => usage.collection(tenant, id))
+    const sharedBytes = sizes.reduce((sum, size) => sum + size.bytes + size.keys * (2 * overheadBytes + name.length), 0)
+    return bytes + keys.size * name.length + sharedBytes
   }
 
   /** Returns true if a committed change can alter the effect. */

@@ -34,6 +34,9 @@ export interface ShownForecast extends Forecast {
 
 export const programsListedMax = 500
 
+/** A stage and the watch end with a report of each process. */
+const reportSeconds = 5
+
 /** Returns the forecast for a rollout that has not started, or undefined before cluster version 4. */
 export async function forecastFor (
   request: FastifyRequest, content: ProposalContent, { stages }: Rollout
@@ -63,7 +66,7 @@ export function forecastOf ({ crews }: TrialView, stages: readonly Stage[]): For
     const size = crew.free.length + (ringStage === undefined ? 0 : crew.untried.length)
     return { crew, ringStage, size, picked: 0, stages: [] as number[] }
   })
-  let seconds = watchSecondsOf(stages)
+  let seconds = watchSecondsOf(stages) + reportSeconds
   function play (goal: Goal): void {
     const open = rows.filter(({ ringStage, picked, size }) => ringStage === undefined || picked < size)
     let holdSeconds = 0
@@ -80,7 +83,7 @@ export function forecastOf ({ crews }: TrialView, stages: readonly Stage[]): For
     for (const row of inRing) row.picked = row.size
     if (stage.percent !== undefined) play(stage.percent)
     const hasConsumer = stage.percent === undefined ? inRing.length > 0 : rows.some(({ picked }) => picked > 0)
-    if (hasConsumer) seconds += stage.seconds
+    if (hasConsumer) seconds += stage.seconds + reportSeconds
     for (const row of rows) row.stages.push(row.picked)
   }
   play('rest')

@@ -44,13 +44,18 @@ export function inherit (crew: Crew, startedAt: number): boolean {
   return newcomers.size < count
 }
 
-/** Moves the trial to another process if one loss would otherwise decide the verdict. Returns true if it has. */
-export function move (crew: Crew, now: number): boolean {
+/**
+ * Moves the trial to another process if one loss would otherwise decide the verdict. Returns true if it has.
+ *
+ * @param moves the earlier moves of the program in this stage. A goodbye is weaker evidence than a loss.
+ */
+export function move (crew: Crew, moves: number, now: number): boolean {
   const abandoned = crew.places.filter((place) => isAbandoned(place, now))
   const lost = abandoned.filter(({ unit }) => unit?.head.end!.how !== 'left')
   const place = lost[0] ?? (abandoned.length === crew.places.length ? abandoned[0] : undefined)
+  if (place === undefined || moves >= (lost.length > 0 ? 1 : 2) || showsHarm(crew, now)) return false
   // The last healthy process must keep the committed values.
-  if (place === undefined || showsHarm(crew, now) || crew.free.length < 2) return false
+  if (crew.free.length < 2) return false
   occupy(crew, place, crew.free[0]!)
   return true
 }

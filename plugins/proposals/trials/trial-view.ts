@@ -21,6 +21,9 @@ export interface Setback extends Retry {
   explanation: string
 }
 
+/** A younger process can be about to replace another one, so a retry does not count it. */
+const overlapMs = 10_000
+
 /** The processes that one rollout reaches, at one moment. Has no clock and no network, so simulations can run it. */
 export class TrialView {
   readonly crews: Crew[]
@@ -43,16 +46,17 @@ export class TrialView {
   /** Returns the trial after new processes have taken the empty places, or null if none has. Call this first. */
   fillPlaces (): Trial | null {
     if (this.#trial === undefined) return null
-    const moved = new Set(this.#trial.moved)
+    const moved = [...this.#trial.moved]
     let isChanged = false
     for (const crew of this.crews) {
       if (inherit(crew, this.#startedAt)) isChanged = true
       // A process that seems gone may be on a node about which nothing is known.
-      if (this.gaps.length > 0 || moved.has(crew.program) || !move(crew, this.#facts.now)) continue
-      moved.add(crew.program)
+      const moves = moved.filter((program) => program === crew.program).length
+      if (this.gaps.length > 0 || !move(crew, moves, this.#facts.now)) continue
+      moved.push(crew.program)
       isChanged = true
     }
-    return isChanged ? (this.#trial = { ...this.#nextTrial(), moved: [...moved] }) : null
+    return isChanged ? (this.#trial = { ...this.#nextTrial(), moved }) : null
   }
 
   /** Returns the trial with the next wave, or null if the goal is reached. */
@@ -109,7 +113,8 @@ export class TrialView {
   /** Returns a program that has fewer well processes than a retry needs, or undefined. */
   lacking (awaits: Retry['awaits'] = {}): string | undefined {
     const crews = groupBy(this.crews, ({ program }) => program)
-    const wellIn = (program: string): number => crews.get(program)?.flatMap(({ free }) => free).length ?? 0
+    const wellIn = (program: string): number => (crews.get(program) ?? []).flatMap(({ free }) => free)
+      .filter(({ head }) => head.startedAt < this.#facts.now - overlapMs).length
     return Object.keys(awaits).find((program) => wellIn(program) < awaits[program]!)
   }
 

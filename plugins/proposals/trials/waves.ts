@@ -26,7 +26,10 @@ const holdSecondsMax = 10
  */
 export function nextWave (programs: readonly Size[], goal: Goal): Wave | null {
   const hasCanaries = programs.some(({ size }) => size > 1)
-  let counts = programs.map((program) => program.size > 1 || !hasCanaries ? lackOf(program, goal) : 0)
+  const isDeferred = ({ size }: Size): boolean => size === 1 && hasCanaries
+  // Programs without a canary follow all others.
+  const target = goal === 'rest' && programs.some(isDeferred) ? 100 : goal
+  let counts = programs.map((program) => isDeferred(program) ? 0 : lackOf(program, target))
   if (goal === 'rest' && !counts.some(Boolean)) counts = programs.map((program) => lackOf(program, goal))
   if (!counts.some(Boolean)) return null
   const untried = programs.filter(({ picked }, at) => picked === 0 && counts[at]! > 0)

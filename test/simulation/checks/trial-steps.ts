@@ -58,7 +58,8 @@ export class TrialStepCheck implements Check {
       const ended = earlier.filter((place) => this.#processesOf(place).at(-1)!.end !== undefined).length
       const size = this.#processesOf(places[0]!)[0]!.program.size + ended
       const quarter = Math.max(1, Math.floor(size / 4))
-      const goal = isRest ? Math.max(1, size - quarter) : Math.ceil(size * percent / 100)
+      // The rest includes the last quarter if another program has only one running process.
+      const goal = isRest ? size : Math.ceil(size * percent / 100)
       const allowed = isWave ? Math.min(goal, earlier.length === 0 ? 1 : earlier.length + quarter) : earlier.length
       if (places.length > allowed) fail(`picks ${places.length} of ${size} processes in ${program} after ${earlier.length}`)
     }
