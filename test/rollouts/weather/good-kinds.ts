@@ -99,16 +99,17 @@ export const goodKinds = {
   brokenBystander: {
     name: 'beside an instance that always crashes',
     async prepare (team) {
-      const [broken] = await team.add(1, { life: { ms: 2000, end: 'crash' } })
+      // A healthy instance that starts between two crashes would look like the successor of the broken one.
       await team.add(team.size)
+      const [broken] = await team.add(1, { life: { ms: 2000, end: 'crash' } })
       await waitFor(() => broken!.lines.length > 3, 'three crashes', 90)
     },
   },
   job: {
     name: 'beside a job',
     async prepare (team) {
-      const [job] = await team.add(1, { life: { ms: 1000, end: 'exit' }, restartMs: 4000 }, 'job')
       await team.add(team.size)
+      const [job] = await team.add(1, { life: { ms: 1000, end: 'exit' }, restartMs: 4000 }, 'job')
       await waitFor(() => job!.lines.length > 2, 'two runs of the job', 90)
     },
   },

@@ -23,8 +23,8 @@ export interface Run {
 
 const source = 'test/rollouts/weather/instance.ts'
 
-/** Hundreds of these processes run at the same time, and each does little. */
-const nodeOptions = ['--max-semi-space-size=1', '--v8-pool-size=1', '--no-opt']
+/** Saves threads. Options of V8 would save memory, but make each start slower. */
+const nodeOptions = ['--v8-pool-size=1']
 
 let bundle: string | undefined
 

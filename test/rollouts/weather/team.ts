@@ -28,7 +28,8 @@ let count = 0
 
 /** A tenant that shares `env/MODE` with its services, their instances, and the rollouts of one test. */
 export class Team {
-  readonly tenant = `team-${++count}`
+  readonly #number = ++count
+  readonly tenant = `team-${this.#number}`
   readonly site: Site
   /** The number of instances of the service `web`. */
   readonly size: number
@@ -109,7 +110,7 @@ export class Team {
       const slot: Slot = new Slot(settings, (run, event) => this.#note(slot, run, event))
       slots.push(slot)
       const start = async (): Promise<void> => { if (!this.#isClosed) await slot.start() }
-      await (this.#rollouts.size === 0 ? firstStarts.run(1, start) : start())
+      await (this.#rollouts.size === 0 ? firstStarts.run(1, start, this.#number) : start())
       return slot
     }))
   }
