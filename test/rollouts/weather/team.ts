@@ -120,7 +120,7 @@ export class Team {
     const runs = this.slots.flatMap(({ current }) => current ?? [])
     await waitFor(async () => {
       const { consumers } = await this.site.read(`/tenants/${this.tenant}/consumers?descendants=true`)
-      const known = new Set(consumers.map(({ instance }) => instance))
+      const known = new Set(consumers.map(({ instance }: { instance: string }) => instance))
       return runs.every(({ instance, hasEnded }) => hasEnded || known.has(instance))
     }, 'the first reports', 60)
   }
