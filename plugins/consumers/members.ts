@@ -61,7 +61,8 @@ export async function membersOf (presences: Presence[], context: Omit<ReadingCon
         pick,
         trial,
         refused,
-        sentTrial,
+        // A process that hangs does not learn of the end of its trial.
+        sentTrial: sentTrial ?? (end && trial),
         trialAt,
         isOpening,
       })

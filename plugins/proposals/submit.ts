@@ -52,10 +52,15 @@ export async function submit (
   const { tenants, scope } = tenantsOf(content)
   if (!allowsReaders) assertScope(access, role, scope)
   const text = Buffer.from(JSON.stringify(content))
+  const plan = hash('sha256', text, 'base64url').slice(0, 16)
   const skipped = await app.tryWrite(request, { ...write, planBytes: text.length + (write.planBytes ?? 0) })
   const rollout = await app.responses.resumeTurn(request, async () => {
     const planned = await planRollout(database, content, stages ?? defaultStagesFor(database, content))
-    if (planned !== undefined && !needsApproval) await assertNoOtherRollout(database, content, planned)
+    if (planned === undefined || needsApproval) return planned
+    // A retry must get the outcome of its first attempt, and not a conflict with it.
+    const isRetry = prepared.idempotency !== undefined && [...database.proposals.active.values()].some((other) => (
+      other.plan === plan && !other.needsApproval && other.author.identity === author.identity))
+    if (!isRetry) await assertNoOtherRollout(database, content, planned)
     return planned
   })
   if (text.length > proposalLimits.contentBytes) throw contentTooLarge()
@@ -68,7 +73,7 @@ export async function submit (
     scope,
     changeCount: content.changes.length,
     contentBytes: text.length,
-    plan: hash('sha256', text, 'base64url').slice(0, 16),
+    plan,
     ...rollout !== undefined && { rollout },
   }
   const forecast = rollout && await forecastFor(request, content, rollout)

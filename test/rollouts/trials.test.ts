@@ -219,6 +219,16 @@ t.test('refuses a second rollout of the same key, and percentages that cannot wo
   t.match((await refusal('OTHER', '25%', '5%')).detail, /must be above the earlier percentages/)
 })
 
+t.test('returns the same rollout to a retry with an idempotency key', async (t) => {
+  const fleet = await Fleet.create(t, node)
+  await fleet.add(2)
+  const body = { changes: [fleet.put('MODE', 'new')], stages: [{ ring: '5%', seconds: 3600 }] }
+  const send = () => node.post('/imports', body, { 'idempotency-key': fleet.tenant })
+  const { id } = (await send()).body
+  await fleet.event(id, 'stage-confirmed')
+  matches(t, await send(), { status: 202, body: { id } })
+})
+
 t.test('uses a ring with the name of a percentage, and the rings of all tenants that inherit', async (t) => {
   const fleet = await Fleet.create(t, node, ['web', 'own'])
   const rings = ['web', 'own'].map((service) => `${fleet.tenant}/${service}/5%`)
