@@ -1,3 +1,4 @@
+import { decodeCollectionUpdate } from '../../model/collection-update.ts'
 import type { ConsumerReport } from '../../model/consumer.ts'
 import { Problem } from '../../model/problem.ts'
 import type { StoredValue } from '../../model/types.ts'
@@ -5,7 +6,7 @@ import type { Database } from '../../storage/database/database.ts'
 import { allChanges, type Page } from '../../storage/read/history.ts'
 import { readNewestEffectiveValue, sourcesOf } from '../../storage/read/inheritance.ts'
 import type { TenantNode } from '../../storage/rows/catalog.ts'
-import { headOf, type Change } from '../../storage/rows/change.ts'
+import { dataOf, headOf, type Change } from '../../storage/rows/change.ts'
 import { EffectiveSource } from '../feed/effective-source.ts'
 import { historySource, type ReadLimits, type Source } from '../feed/source.ts'
 import type { Tail } from '../feed/tail.ts'
@@ -28,6 +29,8 @@ export class Reading {
   readonly #tenant: TenantNode
   readonly #selection: Selection
   readonly #source: Source
+  /** The changes of the tenant and its ancestors, as they were written. */
+  readonly #lineage: Source
   readonly #budget: ReadBudget
 
   constructor ({ database, tail, limits, budget }: ReadingContext, tenant: TenantNode, selection: Selection) {
@@ -39,6 +42,9 @@ export class Reading {
     this.#budget = budget
     this.#tenant = tenant
     this.#selection = selection
+    const isVisible = ({ scope }: Change): boolean => tenant.path.includes(scope.tenants.at(-1)!)
+    const filter = { ...allChanges, tenant: tenant.path[0]!, descendants: true, isVisible }
+    this.#lineage = historySource(database, tail, filter, () => null, limits)
     this.#source = inherit
       ? new EffectiveSource(database, tail, query, limits)
       : historySource(database, tail, { ...allChanges, tenant: tenant.id }, () => null, limits)
@@ -48,12 +54,13 @@ export class Reading {
    * Returns the changes after `since`, up to `until`, that concern the consumer. Returns null if they are unknown,
    * because the history was trimmed, the inheritance has changed, or the budget is used up.
    */
-  async page (since: number, until: number, limit: number): Promise<Page | null> {
+  async page (since: number, until: number, limit: number, source = this.#source): Promise<Page | null> {
     if (!this.#budget.startPage()) return null
     try {
-      const { changes, lastRevision } = await this.#source.read(since, Math.min(limit, until - since))
+      const { changes, lastRevision } = await source.read(since, Math.min(limit, until - since))
       this.#budget.count(changes)
-      return { changes: changes.filter((change) => change.revision <= until && this.#concerns(change)), lastRevision }
+      const isWanted = (change: Change): boolean => source === this.#lineage || this.#concerns(change)
+      return { changes: changes.filter((change) => change.revision <= until && isWanted(change)), lastRevision }
     } catch (error) {
       if (error instanceof Problem && error.code !== 'STORAGE_FAILED') return null
       throw error
@@ -68,6 +75,29 @@ export class Reading {
       yield * page.changes
       position = page.lastRevision
     }
+  }
+
+  /**
+   * Returns true if a write has switched sharing, and no later one has taken back one of its changes. `page` cannot
+   * read such a write.
+   */
+  async isSharingIntact (since: number, until: number, limit: number): Promise<boolean> {
+    const page = await this.page(since, until, limit, this.#lineage)
+    if (page === null || page.lastRevision < until) return false
+    let hasSwitched = false
+    for (const { scope: { type, tenants }, text } of page.changes) {
+      const { collection = '', key } = headOf(text)
+      const update = type === 'collection-update' ? decodeCollectionUpdate(dataOf(text)!) : undefined
+      if (update !== undefined && 'shared' in update) {
+        const row = this.#database.catalog.tenantById(tenants.at(-1)!)?.collections.get(collection)
+        if ((row?.shared === true) !== update.shared) return false
+        hasSwitched = true
+      } else if (key !== undefined) {
+        const revision = (await this.value(collection, key))?.revision ?? (type === 'put' ? Infinity : 0)
+        if (revision > until) return false
+      }
+    }
+    return hasSwitched
   }
 
   /** Returns the value that the consumer reads when it is current. */

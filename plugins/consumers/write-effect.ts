@@ -85,7 +85,7 @@ export class WriteEffect {
     const { since, until } = this.#write
     let newest = until
     for await (const change of this.#ownChanges()) {
-      if (change === null) return null
+      if (change === null) return await this.#reading.isSharingIntact(since, until, changesMax) ? until : null
       const { collection, key, type } = headOf(change.text)
       if (key === undefined) continue
       const value = await this.#reading.value(collection!, key)

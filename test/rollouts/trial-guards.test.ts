@@ -162,3 +162,18 @@ t.test('delivers other changes while constant writes outdate a trial', async (t)
   await waitFor(() => canary.trial!.changes[0].data === count, 'the last value')
   t.equal(canary.trial!.changes.length, 2000)
 })
+
+t.test('does not take a later write for a replacement of sharing', async (t) => {
+  const fleet = await Fleet.create(t, node)
+  const { tenant } = fleet
+  const sharing = (shared: boolean) => ({ type: 'collection-update', tenant, collection: 'later', shared })
+  await fleet.write([{ type: 'collection-create', tenant, collection: 'later' }, { tenant, collection: 'later', key: 'A', data: 1 }])
+  const { previous: since, revision: until } = await fleet.write([sharing(true)])
+  async function verdictAfter (change: object) {
+    const { revision } = await fleet.write([change])
+    await node.post(`/tenants/${encodeURIComponent(`${tenant}/web`)}/consumers`, { name: 'web', inherit: true, revision })
+    return (await node.post('/verdicts', { tenants: [tenant], since, until })).body
+  }
+  matches(t, await verdictAfter(fleet.put('OTHER', 1)), { result: 'good', running: 1 })
+  matches(t, await verdictAfter(sharing(false)), { result: 'unknown', cause: 'replaced' })
+})
