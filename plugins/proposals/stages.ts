@@ -4,14 +4,13 @@ import { groupBy } from '../../lib/group-by.ts'
 import { assertClusterVersion } from '../../model/cluster-version.ts'
 import { isWithin, parentOf } from '../../model/names.ts'
 import { Problem } from '../../model/problem.ts'
-import { isRolling, proposalLimits, type ProposalContent, type ProposedChange } from '../../model/proposal-record.ts'
+import { proposalLimits, type ProposalContent, type ProposedChange } from '../../model/proposal-record.ts'
 import { isTrialStage, rolloutLimits, watchSecondsOf, type Rollout, type Stage, type StageRequest } from '../../model/rollout.ts'
 import { Slices } from '../../lib/pacing/slices.ts'
 import { isMistypedPercent, percentOf } from '../../model/trial.ts'
 import type { Compare, Operation } from '../../model/types.ts'
 import type { Database } from '../../storage/database/database.ts'
 import { PendingWrite, readDifferences, sharingOf } from '../../storage/plan/pending-write.ts'
-import { readProposalContent } from '../../storage/read/proposals.ts'
 import { readValue } from '../../storage/read/values.ts'
 import type { TenantNode } from '../../storage/rows/catalog.ts'
 import { sourcesOf } from '../../storage/rows/sources.ts'
@@ -188,45 +187,6 @@ export async function planOverrides (
     }
   }
   return plan
-}
-
-/** @throws Problem ROLLOUT_CONFLICT */
-export async function assertNoOtherRollout (
-  database: Database, content: ProposalContent, { stages, lease }: Rollout
-): Promise<void> {
-  for (const stage of stages) await planOverrides(database, content, stage, lease)
-  const tenants = [...new Set(content.changes.map(({ tenant }) => tenant))]
-  const byKey = groupBy(content.changes.filter(({ key }) => key !== undefined), ({ collection, key }) => `${collection}/${key}`)
-  const slices = new Slices()
-  for (const other of [...database.proposals.active.values()].filter(isRolling)) {
-    if (slices.isOver) await slices.next()
-    const hasTrials = [...stages, ...other.rollout!.stages].some(isTrialStage)
-    if (!hasTrials || other.rollout!.lease === lease || !areRelated(tenants, other.tenants)) continue
-    for (const theirs of (await readProposalContent(database.store, other.id)).changes) {
-      if (slices.isOver) await slices.next()
-      const own = theirs.key === undefined ? [] : byKey.get(`${theirs.collection}/${theirs.key}`) ?? []
-      const common = own.find((change) => dependsOn(database, change, theirs) || dependsOn(database, theirs, change))
-      if (common === undefined) continue
-      throw new Problem('ROLLOUT_CONFLICT', { id: other.id, tenant: common.tenant, collection: common.collection!, key: common.key! })
-    }
-  }
-}
-
-/** Returns true if a tenant of one list is a tenant of the other, or its descendant. */
-export function areRelated (some: readonly string[], others: readonly string[]): boolean {
-  const isBelow = (names: readonly string[], tops: Set<string>): boolean => names.some((name) => {
-    while (name !== '' && !tops.has(name)) name = parentOf(name)
-    return name !== ''
-  })
-  return isBelow(some, new Set(others)) || isBelow(others, new Set(some))
-}
-
-/** Returns true if another change of a key would make this one outdated. One trial would hide the other. */
-function dependsOn ({ catalog }: Database, change: ProposedChange, other: ProposedChange): boolean {
-  if (change.tenant === other.tenant) return true
-  const tenant = change.before === undefined || change.type === 'delete' ? catalog.tenantByName(change.tenant) : null
-  const sources = tenant === null ? [] : sourcesOf(catalog, tenant, change.collection!)
-  return sources.some((each) => each.tenant.name === other.tenant)
 }
 
 /** Returns undefined before, between and after the stages. */
