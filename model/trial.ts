@@ -26,6 +26,9 @@ export const trialLimits = {
   bytes: 1024 * 1024,
 }
 
+/** The number of programs in one response. */
+export const programsListedMax = 500
+
 /** Returns the percentage in a name such as `5%`. */
 export function percentOf (name: string): number | undefined {
   return /^\d+(\.\d+)?%$/.test(name) ? parseFloat(name) : undefined

@@ -21,7 +21,7 @@ const loopEnds = 3
 const reactionMs = 10_000
 
 /** The clocks of two nodes can differ by this much. An end in doubt counts as after the write. */
-export const skewMs = 250
+const skewMs = 250
 
 export type State =
   /** These count for or against the write. */

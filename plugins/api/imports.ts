@@ -172,4 +172,4 @@ function withoutForceHint (error: unknown): never {
   throw new Problem('SCHEMA_VIOLATED', violations)
 }
 
-export default fp(imports, { name: 'api/imports', fastify: '5.x', encapsulate: true, dependencies: ['storage', 'raft', 'auth', 'fairness', 'schemas', 'writes', 'trace'] })
+export default fp(imports, { name: 'api/imports', fastify: '5.x', encapsulate: true, dependencies: ['storage', 'raft', 'auth', 'fairness', 'schemas', 'writes', 'trace', 'trials'] })

@@ -174,4 +174,4 @@ function scopeOf (catalog: Catalog, { from, to, collection, keys, delete: delete
   })
 }
 
-export default fp(promotions, { name: 'api/promotions', fastify: '5.x', encapsulate: true, dependencies: ['storage', 'raft', 'auth', 'fairness', 'writes', 'trace'] })
+export default fp(promotions, { name: 'api/promotions', fastify: '5.x', encapsulate: true, dependencies: ['storage', 'raft', 'auth', 'fairness', 'writes', 'trace', 'trials'] })

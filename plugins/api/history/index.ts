@@ -166,4 +166,4 @@ async function historyRoutes (instance: FastifyInstance): Promise<void> {
   })
 }
 
-export default fp(historyRoutes, { name: 'api/history', fastify: '5.x', encapsulate: true, dependencies: ['storage', 'raft', 'auth', 'fairness', 'writes', 'trace', 'schemas'] })
+export default fp(historyRoutes, { name: 'api/history', fastify: '5.x', encapsulate: true, dependencies: ['storage', 'raft', 'auth', 'fairness', 'writes', 'trace', 'schemas', 'trials'] })

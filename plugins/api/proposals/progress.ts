@@ -5,10 +5,10 @@ import { groupBy } from '../../../lib/group-by.ts'
 import { gapsOf, type Consumer, type ConsumerState } from '../../../model/consumer.ts'
 import { isWithin } from '../../../model/names.ts'
 import { isRolling, type ProposalRecord } from '../../../model/proposal-record.ts'
-import { instanceStates, type InstanceState } from '../../../model/trial.ts'
+import { instanceStates, programsListedMax, type InstanceState } from '../../../model/trial.ts'
 import { scopeOf } from '../../consumers/inquiries.ts'
 import { ringStagesOf } from '../../proposals/rollouts/queries.ts'
-import { byName, instancesOf, programsListedMax, type Instance } from '../../proposals/trials/forecast.ts'
+import { byName, instancesOf, type Instance } from '../../proposals/trials/forecast.ts'
 import { instancesListedMax, type proposal, type rolloutDetails } from './schemas.ts'
 
 type Progress = Pick<Static<typeof rolloutDetails>, 'stages' | 'programs' | 'gaps'>

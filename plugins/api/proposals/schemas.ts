@@ -1,12 +1,11 @@
 import { proposalEventTypes, proposalLimits, proposalStates } from '../../../model/proposal-record.ts'
 import { pauseCauses, rolloutLimits, stageStates } from '../../../model/rollout.ts'
-import { instanceStates, untriedCauses } from '../../../model/trial.ts'
+import { instanceStates, programsListedMax, untriedCauses } from '../../../model/trial.ts'
 import { verdictResults } from '../../../model/verdict/types.ts'
 import { Type } from '../../../lib/schema-type.ts'
 import { messageLimits, type Limits } from '../../http/limits.ts'
 import { attribution, changeType, data } from '../../http/route-schemas.ts'
 import { proposalActions } from '../../proposals/permitted.ts'
-import { programsListedMax } from '../../proposals/trials/forecast.ts'
 
 const time = (description: string) => Type.String({ format: 'date-time', description })
 const integer = (description: string) => Type.Integer({ minimum: 0, description })

@@ -4,7 +4,7 @@ import { groupBy } from '../../../lib/group-by.ts'
 import { isWithin } from '../../../model/names.ts'
 import type { ProposalContent } from '../../../model/proposal-record.ts'
 import { watchSecondsOf, type Rollout, type Stage } from '../../../model/rollout.ts'
-import { partsOf, type InstanceState, type UntriedCause } from '../../../model/trial.ts'
+import { partsOf, programsListedMax, type InstanceState, type UntriedCause } from '../../../model/trial.ts'
 import type { Member } from '../../consumers/members.ts'
 import type { Crew } from './crews.ts'
 import type { TrialView } from './trial-view.ts'
@@ -31,8 +31,6 @@ export interface ShownForecast extends Forecast {
   untriedCount: number
   gaps: string[]
 }
-
-export const programsListedMax = 500
 
 /** A stage and the watch end with a report of each process. */
 const reportSeconds = 5

@@ -1,7 +1,7 @@
 /* Fills the places whose processes have ended. */
 import { trialLimits } from '../../../model/trial.ts'
 import { placesOf, surgeMs } from '../../../model/verdict/places.ts'
-import { absentMs, isCrash, skewMs } from '../../../model/verdict/program.ts'
+import { absentMs, isCrash } from '../../../model/verdict/program.ts'
 import type { Process } from '../../../model/verdict/types.ts'
 import type { Member } from '../../consumers/members.ts'
 import { isRunning, type Crew, type Place, type Unit } from './crews.ts'
@@ -24,7 +24,10 @@ export function isAbandoned ({ unit }: Pick<Place, 'unit'>, now: number): boolea
 export function inherit (crew: Crew, startedAt: number): boolean {
   const vacant = crew.places.filter(({ unit }) => unit?.head.end !== undefined && unit.head.end.how !== 'missing')
   if (vacant.length === 0) return false
-  const newcomers = new Set([...crew.opening, ...crew.free].filter(({ head }) => head.startedAt > startedAt - skewMs))
+  // A process that was running when the program got its first canary replaces none.
+  const times = crew.places.flatMap(({ picks }) => picks.flatMap((pick) => crew.units.get(pick)?.head.trialAt ?? []))
+  const triedAt = Math.max(startedAt, times.toSorted((a, b) => a - b)[0] ?? 0)
+  const newcomers = new Set([...crew.opening, ...crew.free].filter(({ head }) => head.startedAt > triedAt))
   const count = newcomers.size
   if (count === 0) return false
   const successors = successorsIn(crew, startedAt)
