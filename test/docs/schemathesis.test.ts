@@ -28,7 +28,9 @@ test('accepts and rejects requests as its OpenAPI document states', { skip }, as
   t.teardown(() => child.kill())
   const [output, [status]] = await Promise.all([text(child.stdout), once(child, 'exit')])
   const { paths } = (await node.get('/openapi.json')).body as OpenApi
-  const operations = Object.values(paths).flatMap((path) => Object.keys(path)).length
+  // The hooks remove this route, because the node would call the generated URLs.
+  const { '/cluster/health-checks/test': removed, ...tested } = paths
+  const operations = Object.values(tested).flatMap((path) => Object.keys(path)).length
   t.match(output, `Tested: ${operations}`, 'tests every operation')
   t.equal(status, 0, 'schemathesis reports no failure', { report: output.slice(output.search(/=+ (FAILURES|ERRORS) =/)) })
 })

@@ -57,7 +57,8 @@ inexpressible = re.compile("|".join([
     "must have callbackUrl", "^is required with `failed`", "is already used by the issuer",
     "is not a point on the curve",
     # Stages depend on the stored rings and checks, and on the changes. The description of `ring` states its rule.
-    "names no (ring|health check)", "must be empty for a write that puts no key", "ring of an earlier stage", "^requires a parent",
+    "names no ring", "is neither a ring nor a percentage", "names a health check that does not exist", "for a write that puts no key",
+    "must be a percentage above", "must be above the earlier percentages", "ring of an earlier stage", "^requires a parent",
     "cannot be proposed or staged",
     # The minimum depends on another setting.
     "must be at least twice heartbeatMs",
