@@ -33,6 +33,11 @@ export class RejectedError extends ExplainedError {
   }
 }
 
+/** Returns true if a node has rejected a request with one of the codes. */
+export function isRejection (error: unknown, ...codes: string[]): error is RejectedError {
+  return error instanceof RejectedError && codes.includes(error.code ?? '')
+}
+
 /** An error handler that returns null if the node refuses a request, and throws all other errors. */
 export function nullIfRefused (error: unknown): null {
   if (error instanceof RejectedError && error.problem.status! < 500) return null
@@ -69,6 +74,15 @@ const loginTimeoutMs = 20_000
 
 /** Of several URLs, the one that has answered last. Later requests of this process start with it. */
 let preferredUrl = ''
+
+/** The headers of each request that can write. */
+let writeHeaders: OutgoingHttpHeaders = {}
+
+/** Lets the writes of this process pass protections and freezes, if there is a reason. */
+export function declareEmergency (reason: string | undefined): void {
+  // Node.js sends headers as Latin-1, and the node reads their bytes as UTF-8.
+  writeHeaders = reason === undefined ? {} : { 'changewell-emergency': Buffer.from(reason).toString('latin1') }
+}
 
 export interface CallOptions {
   /** Maximum time until the response starts. By default, a call waits as long as the node is alive. */
@@ -109,7 +123,8 @@ export async function openStreamCall (urls: string, options: CallOptions = {}): 
   const { timeoutMs = 0, isAnonymous = false } = options
   const endpoints = await Promise.all(parseUrls(urls).map((url) => endpointOf(url, isAnonymous)))
   let checked: Endpoint | undefined
-  return async (method, path, headers = {}, body = '') => {
+  return async (method, path, given = {}, body = '') => {
+    const headers = method === 'GET' || isAnonymous ? given : { ...given, ...writeHeaders }
     const start = Math.max(0, endpoints.findIndex(({ url }) => url === preferredUrl))
     const order = [...endpoints.slice(start), ...endpoints.slice(0, start)]
     let failure: unknown

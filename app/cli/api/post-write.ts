@@ -9,14 +9,18 @@ import { oldNodeError } from './old-node.ts'
 export interface SubmitOptions {
   propose?: true | undefined
   stages?: StageRequest[] | undefined
+  /** Uses the stages of the protections. No flag sets it: see `withRollout`. */
+  rollout?: true | undefined
+  /** The reason. `declareEmergency` adds it to the requests. */
+  emergency?: string | undefined
 }
 
-export function isSubmission ({ propose, stages }: SubmitOptions): boolean {
-  return propose === true || stages !== undefined
+export function isSubmission ({ propose, stages, rollout }: SubmitOptions): boolean {
+  return propose === true || stages !== undefined || rollout === true
 }
 
 /**
- * Sends a write or its dry run, with `propose` and `stages` if the options have them. Nodes of earlier releases reject
+ * Sends a write or its dry run, with the members of `SubmitOptions`. Nodes of earlier releases reject
  * unknown members of a body, so they never apply such a write.
  *
  * @param content a JSON object with at least one member
@@ -27,8 +31,10 @@ export async function postWrite (
 ): Promise<Buffer> {
   const headers = { 'content-type': 'application/json' }
   if (!isSubmission(options)) return await buffer((await send('POST', path, headers, content)).body)
-  const { propose, stages } = options
-  const extended = jsonWith(content, { propose: JSON.stringify(propose), stages: JSON.stringify(stages) })
+  const { propose, stages, rollout } = options
+  const extended = jsonWith(content, {
+    propose: JSON.stringify(propose), stages: JSON.stringify(stages), rollout: JSON.stringify(rollout),
+  })
   return await buffer((await send('POST', path, headers, extended).catch(explainSubmission)).body)
 }
 
@@ -38,7 +44,7 @@ export function explainSubmission (error: unknown): never {
   const { code, field = '' } = error.problem
   const isUnknown = /^\/(propose|stages)$/.test(field) && error.message.includes('is not a known')
   if (isUnknown || code === 'ROUTE_NOT_FOUND') throw oldNodeError('proposals and rollouts')
-  if (!field.startsWith('/stages')) throw error
+  if (!field.startsWith('/stages') || code === 'STAGES_REQUIRED') throw error
   const [, , index] = field.split('/')
   const subject = index === undefined ? '--stages' : `stage ${Number(index) + 1}`
   throw new ExplainedError(error.message.replace(/^.*?\/stages\S*/, subject), 2)

@@ -1,4 +1,7 @@
+import { escapeLine } from '../../../lib/escape-controls.ts'
+import type { StageRequest } from '../../../model/rollout.ts'
 import type { Violations } from '../../../model/schema-violation.ts'
+import { stagesText } from '../../../presentation/stages.ts'
 import { explainViolations } from './violations.ts'
 
 /** The parts of a problem document that commands use. */
@@ -19,6 +22,15 @@ export interface ProblemBody extends Partial<Violations> {
   firstRevision?: number
   /** Set if the code is REVISION_LOST: the last revision of the restored backup. */
   restored?: number
+  /** Set if the code is STAGES_REQUIRED. */
+  stages?: StageRequest[]
+  canStage?: boolean
+  /** Set if the code is TENANT_FROZEN. */
+  reason?: string
+  identity?: string
+  createdAt?: string
+  /** Set if the code is ROLLOUT_CONFLICT. */
+  id?: number
 }
 
 /** By error code: the start of the advice for HTTP clients at the end of `detail`, and the text that replaces it. */
@@ -47,6 +59,8 @@ export function explainRejection (problem: ProblemBody, method: string): string 
   if (Object.hasOwn(advice, code)) return replace(...advice[code]!)
   if (code === 'PLAN_OUTDATED') return 'the data has changed in the meantime, so nothing was written. Run the command again.'
   if (code === 'SCHEMA_VIOLATED') return explainViolations({ violations: [], ...problem })
+  if (code === 'STAGES_REQUIRED') return escapeLine(explainProtection(problem))
+  if (code === 'TENANT_FROZEN') return escapeLine(explainFreeze(problem))
   if (code === 'KEY_NOT_FOUND') return replace(' (Create it|If the tenant)', ` To list all keys, run: changewell ls ${place}`)
   const expectsExisting = method === 'GET' || method === 'DELETE'
   if (code === 'TENANT_NOT_FOUND' && revision === undefined) {
@@ -61,4 +75,18 @@ export function explainRejection (problem: ProblemBody, method: string): string 
     return `the tenant ${tenant} has no collection ${collection}. If ${place} is a tenant, write ${place}/COLLECTION. ${fix}`
   }
   return detail
+}
+
+function explainProtection ({ tenant, stages = [], canStage }: ProblemBody): string {
+  const fault = canStage === false
+    ? 'a rename or a key with a lease cannot have stages. Nothing was written. To write anyway, add --emergency REASON. ' +
+      'For keys with a lease, an administrator can exempt the collection with: changewell protect --exempt'
+    : `this write needs at least the stages ${stagesText(stages)}. Nothing was written. ` +
+      'Without --stages, a rollout gets the stages of the protection. To write at once, use --emergency REASON.'
+  return `${tenant} is protected, and ${fault}`
+}
+
+function explainFreeze ({ tenant, reason, identity, createdAt }: ProblemBody): string {
+  return `${tenant} was frozen${identity === undefined ? '' : ` by ${identity}`} at ${createdAt}: ${JSON.stringify(reason)}. Nothing was written. ` +
+    'To write anyway, use --emergency REASON. To end the freeze, use: changewell unfreeze'
 }

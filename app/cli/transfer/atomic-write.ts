@@ -77,7 +77,7 @@ export async function writeAtomically (
     const text = await postWrite(send, '/imports', content, options).catch(explainMissingRings)
     return JSON.parse(text.toString()) as Import | Submitted
   } catch (error) {
-    if (!(error instanceof RejectedError)) throw error
+    if (!(error instanceof RejectedError) || ['STAGES_REQUIRED', 'TENANT_FROZEN'].includes(error.code!)) throw error
     if (updates.length > 0 && needsSeparateUpdates(error)) throw new SeparateUpdatesError()
     if (updates.some(({ update }) => 'pattern' in update) && isSchemaRefusal(error)) {
       throw new ViolatedSchemaError(`nothing was written.\n${reasonOf({ ...error.problem, detail: error.message })}\n${forceHint}`)

@@ -20,9 +20,9 @@ import { openStreamCall, RejectedError } from '../api/call.ts'
 import { keyPath } from '../api/paths.ts'
 import { endText, isTemporary } from '../terminal/expiry.ts'
 import { describeChange, type ListedChange } from './listed-changes.ts'
-import { isSubmission, postWrite, type SubmitOptions } from '../api/post-write.ts'
+import { isSubmission, isSubmitted, postWrite, type SubmitOptions } from '../api/post-write.ts'
 import { printStaging } from '../terminal/staging.ts'
-import { finishSubmission } from './submission.ts'
+import { finishSubmission, finishUnprotected } from './submission.ts'
 
 /* The writes of put, patch, edit and rm, and their dry runs. */
 
@@ -117,10 +117,12 @@ function conditionOf (revision: number | undefined): Record<string, string> {
   return revision === 0 ? { 'if-none-match': '*' } : { 'if-match': `"${revision}"` }
 }
 
-/** Stores the changes as a proposal or starts their rollout, and prints the id. */
+/** Stores the changes as a proposal or starts their rollout. */
 export async function submitChanges (changes: Change[], options: WriteOptions): Promise<void> {
   await assertCanWait(options, changes[0]!.tenant)
-  await finishSubmission(await postChanges<Submitted>(changes, options), options)
+  const response = await postChanges<Submitted | Import>(changes, options)
+  if (isSubmitted(response)) await finishSubmission(response, options)
+  else await finishUnprotected(response, changes, options)
 }
 
 export async function postChanges<Body> (changes: Change[], options: WriteOptions): Promise<Body> {
@@ -136,7 +138,7 @@ export function assertCanSubmitEdit (stored: EffectiveValue, options: WriteOptio
   const keepsExpiry = isTemporary(stored) && inheritedFrom(stored) === undefined && !isTemporary(expiryOf(options))
   if (!keepsExpiry || !isSubmission(options)) return
   throw new ExplainedError(`the value ends ${endText(stored)}, and a proposal or a rollout cannot keep this end. ` +
-    'Add --for with a new TTL, or write a permanent value with: changewell put')
+    `Add --for with a new TTL${options.rollout ? ' or --emergency REASON' : ''}, or write a permanent value with: changewell put`)
 }
 
 /** Checks that the cluster would accept the changes, and prints them with the tenants that they reach. */

@@ -1,10 +1,10 @@
 import { stderr } from 'node:process'
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { RolloutDetails } from '../../../presentation/responses.ts'
+import type { ProposalSummary, RolloutDetails } from '../../../presentation/responses.ts'
 import { countsOf, countsText, isInWaves } from '../../../presentation/rollout-progress.ts'
 import { escapeLine } from '../../../lib/escape-controls.ts'
 import { ExplainedError } from '../../../lib/explained-error.ts'
-import { openCall, RejectedError } from '../api/call.ts'
+import { isRejection, nullIfRefused, openCall, RejectedError, type Call } from '../api/call.ts'
 import { explainOldNode } from '../api/old-node.ts'
 import { SignedOutError } from '../api/session.ts'
 import { printWarning } from '../terminal/print-warning.ts'
@@ -12,6 +12,9 @@ import { consumersText, currentStage, eventText } from '../terminal/rollout-text
 import { durationText } from '../terminal/time.ts'
 
 export const rolloutExitCodes = { notApplied: 4, unknown: 5 }
+
+/** Thrown if a rollout has ended, and its values are not in effect. */
+export class NotAppliedError extends ExplainedError {}
 
 export interface RolloutWait {
   url: string
@@ -51,6 +54,7 @@ export async function waitForRollout ({ url, id, seconds = Infinity }: RolloutWa
     const elapsedMs = performance.now() - startedAt
     const isLate = elapsedMs >= seconds * 1000
     if (result instanceof Error) {
+      if (isRejection(result, 'PROPOSAL_NOT_FOUND')) await assertNoPlainProposal(call, id)
       if (isPermanent(result) && !hasResponse) explainOldNode('rollouts')(result)
       const isHopeless = isPermanent(result) || (!hasResponse && elapsedMs >= firstResponseMs)
       if (isHopeless || isLate) throw unknownResult(id, result.message)
@@ -64,6 +68,14 @@ export async function waitForRollout ({ url, id, seconds = Infinity }: RolloutWa
     }
     await sleep(Math.min(pollMs, seconds * 1000 - elapsedMs))
   }
+}
+
+/** The route for rollouts does not find a proposal without stages. */
+async function assertNoPlainProposal (call: Call, id: number): Promise<void> {
+  const found = await call<ProposalSummary>('GET', `/proposals/${id}`).catch(nullIfRefused)
+  if (found === null) return
+  throw new ExplainedError(`proposal ${id} has no stages, so there is no rollout to wait for. The proposal is ${found.body.state}. ` +
+    `To see it, run: changewell proposals show ${id}`)
 }
 
 /** Other errors can end when a node restarts, or when the cluster has a new leader. */
@@ -88,7 +100,7 @@ function reportWatch (rollout: RolloutDetails): RolloutDetails {
 function notApplied ({ id, state, reason }: RolloutDetails): ExplainedError {
   const result = state === 'outdated' || state === 'expired' ? `is ${state}` : `was ${state}`
   const cause = reason === undefined ? '.' : `: ${escapeLine(reason)}`
-  return new ExplainedError(`rollout ${id} ${result}${cause}`, rolloutExitCodes.notApplied)
+  return new NotAppliedError(`rollout ${id} ${result}${cause}`, rolloutExitCodes.notApplied)
 }
 
 function unknownResult (id: number, cause: string): ExplainedError {

@@ -12,7 +12,7 @@ import { ask } from '../../terminal/ask.ts'
 import { runEditor } from '../../terminal/run-editor.ts'
 import { toJson } from '../../files/format.ts'
 import { keyWords, type Target } from '../../api/target.ts'
-import { inheritedFrom, readEffective } from '../../api/inheritance.ts'
+import { inheritedFrom, readEffective, type EffectiveValue } from '../../api/inheritance.ts'
 import { collectionArgument, messageOption, tagOption } from '../../options/arguments.ts'
 import { openStreamCall, RejectedError } from '../../api/call.ts'
 import { forOption } from '../../options/duration.ts'
@@ -24,6 +24,7 @@ import { shellWord } from '../../terminal/shell-word.ts'
 import { assertNotSealed, warnAboutValues } from '../../sealing/warnings.ts'
 import { isSubmission } from '../../api/post-write.ts'
 import { addSubmitOptions } from '../../writes/submission.ts'
+import { withRollout } from '../../writes/with-rollout.ts'
 
 /** A value in a temporary file. */
 interface Draft {
@@ -64,14 +65,7 @@ async function run (target: Target, key: string, options: WriteOptions): Promise
   try {
     await editAndSave(draft, async (data) => {
       await warnAboutValues(options.url, [{ ...target, key, data }])
-      const from = inheritedFrom(stored)
-      const conditional = { ...options, ifRevision: stored.revision }
-      // Only a patch keeps the TTL or the lease of a key.
-      const keepsExpiry = from === undefined && isTemporary(stored) && options.for === undefined
-      if (!keepsExpiry) await putValue(target, key, data, conditional)
-      else await patchValue(target, key, 'application/json-patch+json', `[{"op":"replace","path":"","value":${data.toString()}}]`, conditional)
-      const verb = isSubmission(options) ? 'will override' : 'now overrides'
-      if (from !== undefined) stderr.write(`changewell: ${target.tenant} ${verb} the whole value. Changes in ${from} no longer reach it.\n`)
+      await withRollout(options, (options) => save(target, key, stored, data, options))
     })
   } catch (error) {
     const isUnchanged = await readFile(draft.path).then((content) => content.equals(draft.original), () => false)
@@ -81,6 +75,20 @@ async function run (target: Target, key: string, options: WriteOptions): Promise
     throw new ExplainedError(explainFailure(error, draft, target, key, attempt))
   }
   await rm(directory, { recursive: true, force: true })
+}
+
+async function save (
+  target: Target, key: string, stored: EffectiveValue, data: Buffer, options: WriteOptions
+): Promise<void> {
+  assertCanSubmitEdit(stored, options)
+  const from = inheritedFrom(stored)
+  const conditional = { ...options, ifRevision: stored.revision }
+  // Only a patch keeps the TTL or the lease of a key.
+  const keepsExpiry = from === undefined && isTemporary(stored) && options.for === undefined
+  if (!keepsExpiry) await putValue(target, key, data, conditional)
+  else await patchValue(target, key, 'application/json-patch+json', `[{"op":"replace","path":"","value":${data.toString()}}]`, conditional)
+  const verb = isSubmission(options) ? 'will override' : 'now overrides'
+  if (from !== undefined) stderr.write(`changewell: ${target.tenant} ${verb} the whole value. Changes in ${from} no longer reach it.\n`)
 }
 
 async function createDraft (directory: string, key: string, value: Buffer): Promise<Draft> {
@@ -129,7 +137,7 @@ async function readDraft ({ path, isText, original, value }: Draft): Promise<Buf
 /** Explains why the draft was not written, and how to write it. */
 function explainFailure (
   error: ExplainedError, { path, isText }: Draft, target: Target, key: string,
-  { revision, for: seconds, propose, stages }: WriteOptions & { revision: number }
+  { revision, for: seconds, propose, stages, emergency }: WriteOptions & { revision: number }
 ): string {
   const place = keyWords(target, key)
   const flags = [
@@ -137,6 +145,7 @@ function explainFailure (
     seconds !== undefined && ` --for ${seconds}s`,
     propose && ' --propose',
     stages && ` --stages ${shellWord(stagesText(stages))}`,
+    emergency && ` --emergency ${shellWord(emergency)}`,
   ].filter(Boolean).join('')
   const put = (at: number): string => `changewell put ${place}${flags} -f ${shellWord(path)} --if-revision ${at}`
   if (!(error instanceof RejectedError) || error.code !== 'PRECONDITION_FAILED') {

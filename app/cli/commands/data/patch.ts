@@ -14,6 +14,7 @@ import { readJson } from '../../files/value-input.ts'
 import { assertNotSealed, warnAboutValues } from '../../sealing/warnings.ts'
 import { isSubmission } from '../../api/post-write.ts'
 import { addSubmitOptions } from '../../writes/submission.ts'
+import { withRollout } from '../../writes/with-rollout.ts'
 
 /** The media type for the first character of a patch. */
 const types: Record<string, PatchType> = { '{': 'application/merge-patch+json', '[': 'application/json-patch+json' }
@@ -55,8 +56,16 @@ async function run (
   const current = await findEffective(await openStreamCall(url), target, key)
   if (current !== null) assertNotSealed(current.data.bytes)
   await warnAboutValues(url, [{ ...target, key, data: Buffer.from(text) }])
-  if (!options.dryRun && !isSubmission(options)) return await patchValue(target, key, type, text, options)
-  const stored = await readEffective(await openStreamCall(url), target, key)
+  await withRollout(options, async (options) => {
+    await (options.dryRun ?? isSubmission(options) ? putPatched : patchValue)(target, key, type, text, options)
+  })
+}
+
+/** Only for dry runs, proposals and rollouts, which the route for patches does not offer. */
+async function putPatched (
+  target: Target, key: string, type: PatchType, text: string, options: WriteOptions
+): Promise<void> {
+  const stored = await readEffective(await openStreamCall(options.url), target, key)
   assertCanSubmitEdit(stored, options)
   // The condition must name the value that was patched.
   if (!options.dryRun && (options.ifRevision ?? stored.revision) !== stored.revision) {
@@ -69,7 +78,6 @@ async function run (
 /** The highest settings of a node. The node checks its own limits when it gets the result. */
 const limits = { bytesMax: 256 * 1024 * 1024, depthMax: 10_000, operationsMax: Infinity }
 
-/** Only for dry runs, proposals and rollouts, which the route for patches does not offer. */
 async function applyPatch (type: PatchType, text: string, value: Buffer): Promise<Buffer> {
   try {
     return await (await readPatch(type, Buffer.from(text), limits)).apply(value)

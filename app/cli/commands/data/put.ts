@@ -16,6 +16,7 @@ import { confirmPlainText } from '../../sealing/confirm-plain.ts'
 import { warnAboutValues } from '../../sealing/warnings.ts'
 import { isSubmission } from '../../api/post-write.ts'
 import { addSubmitOptions } from '../../writes/submission.ts'
+import { withRollout } from '../../writes/with-rollout.ts'
 
 interface Options extends WriteOptions, RecipientOptions {
   file?: string
@@ -56,6 +57,7 @@ Examples:
   changewell put acme/config http '{"timeoutMs":300}' --dry-run
   changewell put acme/web/env DB_PASSWORD --seal
   changewell put acme/web/env WORKERS 8 --stages 5%:10m,25%:30m
+  changewell put acme/web/env WORKERS 2 --emergency 'database overloaded'
   jq .http settings.json | changewell put acme/web/config http -`)
 }
 
@@ -69,8 +71,10 @@ async function run (
   await confirmPlainText(options.url, target, key, data)
   await warnAboutValues(options.url, [{ ...target, key, data }])
   await hintAtSimilarKey(target, key, options)
-  if (options.dryRun ?? isSubmission(options)) await warnAboutTemporaryValue(target, key, options)
-  await putValue(target, key, data, options)
+  await withRollout(options, async (options) => {
+    if (options.dryRun ?? isSubmission(options)) await warnAboutTemporaryValue(target, key, options)
+    await putValue(target, key, data, options)
+  })
 }
 
 async function readPlain (argument: string | undefined, options: Options, command: Command): Promise<Buffer> {

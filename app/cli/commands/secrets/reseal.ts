@@ -7,7 +7,7 @@ import type { PrivateKey, Recipient } from '../../../../model/sealed/recipient.t
 import { callOf, openStreamCall } from '../../api/call.ts'
 import type { Change } from '../../api/change.ts'
 import { nameOf } from '../../api/item.ts'
-import { findPlace, readPlace } from '../../api/place.ts'
+import { findPlace, readPlace, type PlaceName } from '../../api/place.ts'
 import { messageOption, placeArgument } from '../../options/arguments.ts'
 import { addNodeOptions } from '../../options/node-options.ts'
 import { readPrivateKey } from '../../sealing/key-files.ts'
@@ -22,6 +22,7 @@ import { undoHint } from '../../writes/listed-changes.ts'
 import { addWaitOptions, assertCanWait, waitForConsumers, type WaitOptions } from '../../writes/wait.ts'
 import { isSubmitted, type SubmitOptions } from '../../api/post-write.ts'
 import { addSubmitOptions, finishSubmission, outputOf } from '../../writes/submission.ts'
+import { withRollout } from '../../writes/with-rollout.ts'
 
 interface Options extends RecipientOptions, SubmitOptions, WaitOptions {
   unseal: string[]
@@ -57,7 +58,11 @@ async function run (name: string, options: Options): Promise<void> {
   const send = await openStreamCall(options.url)
   const place = await findPlace(callOf(send), name)
   await assertCanWait(options, place.tenant)
-  const { changes, unchanged, temporary } = await planChanges(readPlace(send, place), keys, options)
+  const plan = await planChanges(readPlace(send, place), keys, options)
+  await withRollout(options, (options) => write(place, plan, options))
+}
+
+async function write (place: PlaceName, { changes, unchanged, temporary }: Plan, options: Options): Promise<void> {
   const written = await writeAtomically(options.url, changes, options).catch((error: unknown) => {
     if (!(error instanceof NotAtomicError)) throw error
     throw new ExplainedError('nothing was written, because the changes exceed one write. Name a child tenant or a collection.')
