@@ -1,7 +1,10 @@
 import type { ErrorTable } from '../plugins/http/problems/render.ts'
+import { stagesText } from '../presentation/stages.ts'
 import { quoted, sentence } from './error-words.ts'
 
-/** The part of `errors` that concerns proposals and rollouts. */
+const howToInsist = 'In an emergency, give a reason with --emergency, or in the header Changewell-Emergency.'
+
+/** The part of `errors` that concerns proposals, rollouts and protection. */
 export const proposalErrors = {
   PROPOSAL_NOT_FOUND: {
     status: 404,
@@ -60,5 +63,34 @@ export const proposalErrors = {
     detail: ({ id, tenant, collection, key }) => `Rollout ${id} is changing the key ${quoted(key)} in collection ${quoted(collection)} ` +
       `of tenant ${quoted(tenant)}. Nothing was written. Wait for it, or run \`changewell rollouts abort ${id}\`.`,
     example: { id: 17, tenant: 'acme/production', collection: 'env', key: 'WORKERS' },
+  },
+  STAGES_REQUIRED: {
+    status: 409,
+    title: 'Stages required',
+    detail: ({ tenant, stages, canStage, hasOtherStages }) => {
+      const advice = !canStage
+        ? 'A rename and a key with a lease cannot be staged. An administrator can exempt the collection of such keys.'
+        : hasOtherStages
+          ? 'Omit the other stages, or name more careful ones.'
+          : 'The command line and the console start the rollout. A program sends its changes to POST /imports with "rollout": true.'
+      return `Tenant ${quoted(tenant)} is protected, so this change needs the stages ${stagesText(stages)}. Nothing was written. ` +
+        `${advice} ${howToInsist}`
+    },
+    example: { tenant: 'acme/production', stages: [{ ring: '5%', seconds: 600 }], canStage: true },
+  },
+  TENANT_FROZEN: {
+    status: 409,
+    title: 'Tenant frozen',
+    detail: ({ tenant, reason, identity = 'an anonymous caller', root, createdAt }) => (
+      `Tenant ${quoted(tenant)} was frozen by ${identity}${root === undefined ? '' : ` (${root})`} at ${createdAt}: ${quoted(reason)}. ` +
+      `Nothing was written. Wait for the end of the freeze, or end it with \`changewell unfreeze\`. ${howToInsist}`),
+    example: { tenant: 'acme/production', reason: 'Incident 212', identity: 'corp:ann', createdAt: '2026-11-23T21:45:10.057Z' },
+  },
+  GUARD_LIMIT_REACHED: {
+    status: 409,
+    title: 'Too many protections or freezes',
+    detail: ({ kind, limit }) => `The limit of ${limit} ${kind} is reached. Nothing was changed. Replace the ${kind} of several ` +
+      'tenants with one for their parent.',
+    example: { kind: 'freezes', limit: 200 },
   },
 } satisfies Partial<ErrorTable>

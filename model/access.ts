@@ -1,4 +1,5 @@
 /* The replicated tokens, rules and issuers, and the audit log. Times are in milliseconds since 1970. */
+import type { Person } from './person.ts'
 import type { RecipientRecord } from './sealed/recipient.ts'
 
 /** A set of rights. */
@@ -53,6 +54,8 @@ export interface TokenRecord {
   root?: string
   /** The roots before other callers took the token over. They may still know one of its secrets, or of its tokens. */
   formerRoots?: string[]
+  /** The people who have received one of its secrets. Needs cluster version 4. */
+  people?: Person[]
   createdAt: number
   lastUsedAt?: number
 }
@@ -78,6 +81,10 @@ export interface Review {
   rollout?: number
   /** The id of the proposal or the rollout that the write takes back. */
   undoneProposal?: number
+  /** The reason of an emergency write. This field and the next need cluster version 4. */
+  emergency?: string
+  /** The caller that has finished the rollout before the end of its stages. */
+  skippedBy?: string
 }
 
 /** The records on which a check of rights depends. */
@@ -135,8 +142,8 @@ export const accessActions: ReadonlyArray<AccessChange['action']> = [
 ]
 
 export const auditActions = [
-  ...accessActions, 'settings-update', 'hook-set', 'hook-delete', 'member-add', 'member-update',
-  'member-remove', 'cluster-restore',
+  ...accessActions, 'settings-update', 'protect', 'unprotect', 'freeze', 'unfreeze', 'hook-set', 'hook-delete',
+  'member-add', 'member-update', 'member-remove', 'cluster-restore',
 ] as const
 
 export interface AuditRecord {

@@ -1,7 +1,7 @@
 import type { AccessChange } from './access.ts'
 import { Problem } from './problem.ts'
 import { isTrialStage, type Rollout } from './rollout.ts'
-import type { Operation, CommandDraft } from './types.ts'
+import type { Operation, CommandDraft, WriteDraft } from './types.ts'
 
 /*
  * The cluster version determines which commands the Raft log may contain, and how the state machine applies them. See
@@ -18,6 +18,7 @@ export const supportedClusterVersion = 4
 function versionFor (draft: CommandDraft): number {
   // Only `VersionRaiser` can raise the version, because it does not pass this check.
   if (draft.kind === 'cluster-version') return draft.version
+  if (draft.kind === 'guard' || (draft.kind === 'write' && isRepairOrShortcut(draft))) return 4
   if (draft.kind === 'settings' && draft.expectedHash !== undefined) return 4
   if (draft.kind === 'settings' && draft.settings.healthChecks?.some((check) => 'allowHttp' in check)) return 4
   if (draft.kind === 'access' && draft.change.action === 'issuer-set' && 'userinfoKey' in draft.change.issuer.settings) return 3
@@ -39,7 +40,12 @@ function versionFor (draft: CommandDraft): number {
 
 function usesVersion4 ({ rollout }: { rollout?: Rollout }): boolean {
   if (rollout === undefined) return false
-  return (rollout.watchSeconds ?? rollout.trial ?? rollout.retry) !== undefined || rollout.stages.some(isTrialStage)
+  return (rollout.watchSeconds ?? rollout.trial ?? rollout.retry) !== undefined || rollout.stages.some((stage) => (
+    isTrialStage(stage) || stage.source !== undefined))
+}
+
+function isRepairOrShortcut ({ repair, attribution }: WriteDraft): boolean {
+  return (repair ?? attribution?.review?.emergency ?? attribution?.review?.skippedBy) !== undefined
 }
 
 function grantsLaterRole (change: AccessChange): boolean {

@@ -1,13 +1,14 @@
 import { accessActions, type AccessChange, type Attribution } from './access.ts'
 import { BinaryReader, BinaryWriter } from '../lib/binary.ts'
 import { supportedClusterVersion } from './cluster-version.ts'
-import type { ProposalStep, Review } from './proposal-record.ts'
+import { reviewFields, type ProposalStep, type Review } from './proposal-record.ts'
+import { guardActions } from './protection.ts'
 import { receiptIdBytes } from './receipt.ts'
 import {
   changeTypes, type Command, type Compare, type Idempotency, type Operation, type Receipt, type RejectCommand,
   type Settings, type SingleCommand, type TenantLimits, type Webhook, type WriteCommand, type WritePart,
   type CommandDraft, type WriteDraft, type LeaseGrant, type ExpectedCollection, type AccessCommand,
-  type SettingsCommand,
+  type SettingsCommand, type GuardCommand,
 } from './types.ts'
 
 /**
@@ -17,6 +18,7 @@ import {
 const kinds = [
   'bootstrap', 'write', 'forget', 'trim', 'settings', 'node', 'node-remove', 'receipted-write', 'reject', 'write-parts',
   'trim-tenants', 'writes', 'cluster-version', 'authored', 'access', 'tokens-used', 'expiry', 'lease-grant', 'lease-revoke',
+  'guard',
 ] as const
 
 /**
@@ -40,10 +42,10 @@ const allLaterFlags = Object.values(laterFlags).reduce((all, flag) => all | flag
 /** Each field has one bit in a byte of flags, and the fields follow in this order. */
 const attributionFields = ['tokenId', 'root', 'actor'] as const
 
-/** Two more bits in the same byte, for fields that follow as JSON. */
-const proposalFlags = { review: 8, step: 16 }
+/** More bits in the same byte, for fields that follow as JSON. */
+const proposalFlags = { review: 8, step: 16, repair: 32 }
 
-const settingNames: Record<keyof Settings, 1> = {
+const settingNames: Record<Exclude<keyof Settings, 'protections' | 'freezes'>, 1> = {
   historyDays: 1,
   historyChanges: 1,
   historyBytes: 1,
@@ -125,6 +127,7 @@ export function encodeCommand (command: Command): Buffer {
         for (const id of ids) out.text(id)
       }
       break
+    case 'guard': out.text(command.tenant).bytes(Buffer.from(JSON.stringify(command.change))); break
     case 'lease-grant': out.bytes(Buffer.from(JSON.stringify(command.lease))); break
     case 'lease-revoke':
       out.text(command.id)
@@ -189,7 +192,8 @@ function readCommand (from: BinaryReader): Command {
       if (timestamp !== 0) throw new UnknownCommandError('with unknown fields before its author')
       const [author, command] = [from.text(), readCommand(from)]
       const { kind } = command
-      if (kind === 'access' || kind === 'settings' || kind === 'node' || kind === 'node-remove' || kind === 'lease-revoke') {
+      const isAudited = kind === 'access' || kind === 'settings' || kind === 'guard' || kind === 'node' || kind === 'node-remove'
+      if (isAudited || kind === 'lease-revoke') {
         return { ...command, author }
       }
       throw new UnknownCommandError(`${kind} with an author`)
@@ -206,6 +210,7 @@ function readCommand (from: BinaryReader): Command {
       const ids = (): string[] => Array.from({ length: from.u32() }, () => from.text())
       return { kind, timestamp, term, clock, keys, ended: ids(), renewed: ids() }
     }
+    case 'guard': return { kind, timestamp, tenant: from.text(), change: readGuardChange(from) }
     case 'lease-grant': {
       const lease = JSON.parse(from.bytes().toString()) as LeaseGrant
       assertKnownFields(lease, { id: 1, ttlSeconds: 1, holder: 1, tokenId: 1, actor: 1, description: 1 })
@@ -247,6 +252,13 @@ function readAccessChange (from: BinaryReader): Pick<AccessCommand, 'change' | '
   })
   for (const token of expectedTokens ?? []) assertKnownFields(token, { name: 1, id: 1, hash: 1 })
   return expectedTokens === undefined ? { change } : { change, expectedTokens }
+}
+
+function readGuardChange (from: BinaryReader): GuardCommand['change'] {
+  const change = JSON.parse(from.bytes().toString()) as GuardCommand['change']
+  if (!guardActions.includes(change.action)) throw new UnknownCommandError(`with the unknown action ${JSON.stringify(change.action)}`)
+  assertKnownFields(change, { action: 1, stages: 1, exempt: 1, reason: 1 })
+  return change
 }
 
 function assertKnownFields (object: object, known: object): void {
@@ -301,7 +313,7 @@ function readAnyWrite (from: BinaryReader, timestamp: number): WriteCommand {
 
 function writeWrite (out: BinaryWriter, command: WriteCommand): void {
   const { idempotency, expectedTenantNames, expectedCollections, author, expiryClock } = command
-  const isAttributed = command.attribution !== undefined || command.step !== undefined
+  const isAttributed = command.attribution !== undefined || command.step !== undefined || command.repair !== undefined
   out.u8((idempotency === undefined ? 0 : 1) | (command.else === undefined ? 0 : 2) |
     (expectedTenantNames === undefined ? 0 : 4) | (author === undefined ? 0 : 8) |
     (command.skipsSchemas === undefined ? 0 : 16) | (expiryClock === undefined ? 0 : 32) |
@@ -323,33 +335,41 @@ function writeWrite (out: BinaryWriter, command: WriteCommand): void {
   if (command.else !== undefined) writeOperations(out, command.else)
 }
 
-type Attributed = Pick<WriteCommand, 'attribution' | 'step'>
+type Attributed = Pick<WriteCommand, 'attribution' | 'step' | 'repair'>
 
-function writeAttribution (out: BinaryWriter, { attribution = {}, step }: Attributed): void {
+function writeAttribution (out: BinaryWriter, { attribution = {}, step, repair }: Attributed): void {
   const { review } = attribution
-  let flags = (review === undefined ? 0 : proposalFlags.review) | (step === undefined ? 0 : proposalFlags.step)
+  let flags = (review === undefined ? 0 : proposalFlags.review) | (step === undefined ? 0 : proposalFlags.step) |
+    (repair === undefined ? 0 : proposalFlags.repair)
   for (const [bit, name] of attributionFields.entries()) if (attribution[name] !== undefined) flags |= 1 << bit
   out.u8(flags)
   for (const name of attributionFields) if (attribution[name] !== undefined) out.text(attribution[name])
   if (review !== undefined) out.bytes(Buffer.from(JSON.stringify(review)))
   if (step !== undefined) out.bytes(Buffer.from(JSON.stringify(step)))
+  if (repair !== undefined) out.bytes(Buffer.from(JSON.stringify(repair)))
 }
 
 function readAttribution (from: BinaryReader): Attributed {
-  const flags = readFlags(from, (1 << attributionFields.length) - 1 | proposalFlags.review | proposalFlags.step)
+  const flags = readFlags(from, 2 * proposalFlags.repair - 1)
   if (flags === 0) throw new UnknownCommandError('with an empty attribution')
   const attribution: Attribution = {}
   for (const [bit, name] of attributionFields.entries()) if ((flags & 1 << bit) !== 0) attribution[name] = from.text()
   if ((flags & proposalFlags.review) !== 0) {
     attribution.review = JSON.parse(from.bytes().toString()) as Review
-    assertKnownFields(attribution.review, { proposal: 1, approver: 1, approverRoot: 1, rollout: 1, undoneProposal: 1 })
+    assertKnownFields(attribution.review, Object.fromEntries(reviewFields.map((name) => [name, 1])))
   }
-  if ((flags & proposalFlags.step) === 0) return { attribution }
-  const step = JSON.parse(from.bytes().toString()) as ProposalStep
-  assertKnownFields(step, {
-    proposal: 1, content: 1, replaces: 1, id: 1, version: 1, state: 1, event: 1, rollout: 1, term: 1, access: 1,
-  })
-  return flags === proposalFlags.step ? { step } : { attribution, step }
+  const fields: Attributed = (flags & (proposalFlags.step - 1)) === 0 ? {} : { attribution }
+  if ((flags & proposalFlags.step) !== 0) {
+    fields.step = JSON.parse(from.bytes().toString()) as ProposalStep
+    assertKnownFields(fields.step, {
+      proposal: 1, content: 1, replaces: 1, id: 1, version: 1, state: 1, event: 1, rollout: 1, term: 1, access: 1,
+    })
+  }
+  if ((flags & proposalFlags.repair) !== 0) {
+    fields.repair = JSON.parse(from.bytes().toString()) as { aborts: number[] }
+    assertKnownFields(fields.repair, { aborts: 1 })
+  }
+  return fields
 }
 
 function writeExpectedCollections (out: BinaryWriter, collections: ExpectedCollection[]): void {
@@ -538,6 +558,7 @@ export function addTimestamp (draft: CommandDraft, timestamp: number, expiresAt:
   if (author !== undefined) command.author = author
   if (draft.attribution !== undefined) command.attribution = draft.attribution
   if (draft.step !== undefined) command.step = draft.step
+  if (draft.repair !== undefined) command.repair = draft.repair
   if (draft.skipsSchemas !== undefined) command.skipsSchemas = true
   if (otherwise !== undefined) command.else = otherwise
   if (expectedTenantNames !== undefined) command.expectedTenantNames = expectedTenantNames
@@ -562,6 +583,7 @@ export function addReceipt (draft: WriteDraft, receipt: Receipt): WriteDraft {
   if (author !== undefined) write.author = author
   if (draft.attribution !== undefined) write.attribution = draft.attribution
   if (draft.step !== undefined) write.step = draft.step
+  if (draft.repair !== undefined) write.repair = draft.repair
   if (draft.skipsSchemas !== undefined) write.skipsSchemas = true
   if (otherwise !== undefined) write.else = otherwise
   if (expectedTenantNames !== undefined) write.expectedTenantNames = expectedTenantNames

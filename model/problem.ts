@@ -119,6 +119,12 @@ export interface Problems {
   PROPOSAL_TOO_LARGE: { limit: string }
   PROPOSAL_LIMIT_REACHED: { limit: string }
   ROLLOUT_CONFLICT: { id: number, tenant: string, collection: string, key: string }
+  // Protection
+  STAGES_REQUIRED: {
+    tenant: string, stages: Array<{ ring: string, seconds: number, check?: string }>, canStage: boolean, hasOtherStages?: true
+  }
+  TENANT_FROZEN: { tenant: string, reason: string, identity?: string, root?: string, createdAt: string }
+  GUARD_LIMIT_REACHED: { kind: string, limit: number }
   // The API of Consul
   CONSUL_UNSUPPORTED: { feature: string }
   CONSUL_DISABLED: { reason: string }

@@ -5,6 +5,7 @@
  */
 import type { AccessCheck, Attribution, Review, Sponsor } from './access.ts'
 import type { Compare, ExpectedCollection, ExpectedTenantName, Operation } from './operation.ts'
+import type { Person } from './person.ts'
 import type { ProblemCode } from './problem.ts'
 import type { PauseCause, Rollout } from './rollout.ts'
 
@@ -55,6 +56,8 @@ export interface ProposalAuthor extends Pick<Attribution, 'tokenId' | 'root' | '
   identity?: string
   /** None of these may approve. See `AccessRecords.rootsOf`. */
   roots: string[]
+  /** Nor may these people, under any identity. Needs cluster version 4. */
+  people?: Person[]
   /** Finds the current rights of an author without a token. */
   sponsor?: Sponsor
 }
@@ -128,7 +131,9 @@ export interface Update extends Pick<ProposalRecord, 'id' | 'version' | 'state'>
 /** A change of a proposal. It is part of a write, and happens only together with its operations. */
 export type ProposalStep = Creation | Update
 
-export const reviewFields = ['proposal', 'approver', 'approverRoot', 'rollout', 'undoneProposal'] as const
+export const reviewFields = [
+  'proposal', 'approver', 'approverRoot', 'rollout', 'undoneProposal', 'emergency', 'skippedBy',
+] as const
 
 export const proposalLimits = {
   changes: 10_000,

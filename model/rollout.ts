@@ -16,6 +16,15 @@ export const stageStates = ['pending', 'confirming', 'baking', 'passed', 'skippe
 export interface Stage extends StageRequest {
   /** Set if the cluster picks the processes. The stage then has no rings. */
   percent?: number
+  /** Since cluster version 4: set unless the author has named the stage. */
+  source?: 'protection' | 'default'
+  /** Set if the reached tenants have different stages. `ring` is then a label such as `5% of acme/production`. */
+  group?: {
+    /** As in the protection. */
+    ring: string
+    /** The ids of the tenants that have this stage. */
+    tenants: number[]
+  }
   /** The ring of each tenant that gets a change, and has one with this name. */
   rings: Array<{
     id: number
@@ -63,7 +72,7 @@ export interface Retry {
 
 export const pauseCauses = [
   'manual', 'restored', 'incomplete-list', 'no-consumers', 'empty-ring', 'no-confirmation', 'health-unknown', 'write-failed',
-  'other-rollout', 'recovering',
+  'other-rollout', 'recovering', 'frozen',
 ] as const
 
 export type PauseCause = typeof pauseCauses[number]
@@ -90,7 +99,7 @@ export interface HealthTarget {
   programs: Map<string, string[]>
 }
 
-/** The stages of those proposals for a tenant that name none. */
+/** The stages of those proposals that reach a tenant and name none. */
 export interface DefaultStages {
   /** Name or id. */
   tenant: string
@@ -99,6 +108,8 @@ export interface DefaultStages {
 
 export const rolloutLimits = {
   stages: 10,
+  /** The same for a write that reaches tenants with different stages. */
+  groupedStages: 40,
   rings: 1000,
   overrides: 10_000,
   stageSeconds: 7 * 86_400,
@@ -115,6 +126,24 @@ export function hasStarted ({ state }: Stage): boolean {
 
 export function isTrialStage ({ percent }: Stage): boolean {
   return percent !== undefined
+}
+
+/**
+ * Returns true if a stage is for the readers of a tenant. The nearest tenant with stages wins.
+ *
+ * @param path the ids from the top level down to the tenant
+ */
+export function isStageOf (
+  { group }: Pick<Stage, 'group'>, all: ReadonlyArray<Pick<Stage, 'group'>>, path: readonly number[]
+): boolean {
+  if (group === undefined) return true
+  const nearest = path.findLast((id) => all.some((stage) => stage.group!.tenants.includes(id)))
+  return nearest !== undefined && group.tenants.includes(nearest)
+}
+
+/** Returns a stage that picks processes instead of its rings: one of each program, and one more for each hundred. */
+export function withoutRings (stage: Stage): Stage {
+  return { ...stage, rings: [], percent: 1 }
 }
 
 /** Returns the time for which the consumers must run with the last write. */

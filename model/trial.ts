@@ -19,7 +19,7 @@ export const trialLimits = {
   places: 10_000,
   /** Enough for a crash loop. */
   picksPerPlace: 5,
-  waves: 100,
+  waves: 300,
   /** The number of rollouts in the trial of one process. */
   rollouts: 20,
   /** The size of the trial of one process. */

@@ -4,6 +4,7 @@ import type {
 } from './operation.ts'
 import type { OperationPlace, ProblemCode, Problems } from './problem.ts'
 import type { ProposalStep } from './proposal-record.ts'
+import type { Freeze, GuardChange, Protection } from './protection.ts'
 import type { DefaultStages, HealthCheck } from './rollout.ts'
 
 /** The types of commands and stored data. */
@@ -78,6 +79,11 @@ export interface WriteCommand extends Authored {
   expectedCollections?: ExpectedCollection[]
   /** Needs cluster version 3. */
   step?: ProposalStep
+  /**
+   * Marks an emergency write, or an undo that returns to earlier values. It passes protections and freezes, and aborts
+   * these rollouts. Needs cluster version 4.
+   */
+  repair?: { aborts: number[] }
   /**
    * Splits `compare` and `then` into independent writes, which are applied in this order. Without parts, the whole
    * write is atomic.
@@ -212,6 +218,15 @@ export interface SettingsCommand extends Audited {
   expectedHash?: string
 }
 
+/** Sets or removes a protection or a freeze. Needs cluster version 4. */
+export interface GuardCommand extends Audited {
+  kind: 'guard'
+  timestamp: number
+  /** A name. */
+  tenant: string
+  change: GuardChange
+}
+
 /** The first command of a database. Sets the cluster id. */
 export interface BootstrapCommand {
   kind: 'bootstrap'
@@ -255,7 +270,7 @@ export type Command = SingleCommand | WritesCommand
 export type SingleCommand =
   BootstrapCommand | WriteCommand | RejectCommand | ForgetCommand | TrimCommand | TrimTenantsCommand |
   SettingsCommand | NodeCommand | NodeRemoveCommand | ClusterVersionCommand | AccessCommand | TokensUsedCommand |
-  ExpiryCommand | LeaseGrantCommand | LeaseRevokeCommand
+  ExpiryCommand | LeaseGrantCommand | LeaseRevokeCommand | GuardCommand
 
 /** Settings of the whole cluster, stored in the database. */
 export interface Settings {
@@ -276,6 +291,9 @@ export interface Settings {
   /** These two need cluster version 3, and are absent until they are set. */
   healthChecks?: HealthCheck[]
   defaultStages?: DefaultStages[]
+  /** Only a `GuardCommand` changes these two, and the routes of the settings omit them. */
+  protections?: Protection[]
+  freezes?: Freeze[]
 }
 
 /** Limits of a tenant. Each limit applies to the tenant together with all its child tenants. */

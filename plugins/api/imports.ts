@@ -87,11 +87,13 @@ async function imports (instance: FastifyInstance): Promise<void> {
         return expectationOf(one, app.database.catalog)
       })
     }
-    if (isSubmission(request.body)) {
-      const stored = await app.responses.inTurn(request, async () => {
+    const stored = !isSubmission(request.body)
+      ? null
+      : await app.responses.inTurn(request, async () => {
         if (hasLaterTypes) await completeWrite()
         return await submit(app, request, write, request.body).catch(withoutForceHint)
       })
+    if (stored !== null) {
       if (dryRun !== true) return acceptSubmission(reply, stored)
       const { database: { revision } } = app
       const { skippedChecks } = stored

@@ -17,6 +17,7 @@ import locks from './locks.ts'
 import metrics from './metrics.ts'
 import promotions from './promotions.ts'
 import proposals from './proposals/index.ts'
+import protection from './protection/index.ts'
 import queue from './queue.ts'
 import reach from './reach.ts'
 import receipts from './receipts/index.ts'
@@ -45,6 +46,7 @@ const groups = [
   imports,
   promotions,
   proposals,
+  protection,
   reach,
   receipts,
   downloads,

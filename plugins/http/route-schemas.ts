@@ -103,6 +103,8 @@ export const change = Type.Object({
   approverRoot: Type.Optional(Type.String({ description: 'Like `root`, for the token of the approver.' })),
   rollout: Type.Optional(Type.Integer({ description: 'Id of the rollout that has caused the change. Its overrides in rings also have `lease`.' })),
   undoneProposal: Type.Optional(Type.Integer({ description: 'Id of the proposal or rollout that the change takes back.' })),
+  emergency: Type.Optional(Type.String({ description: 'The reason of an emergency write, which passes protections and freezes.' })),
+  skippedBy: Type.Optional(Type.String({ description: 'The caller that has finished the rollout before the end of its stages, or `anonymous`.' })),
   message: Type.Optional(Type.String({ description: messagePurpose })),
   promotedFrom: Type.Optional(Type.Object({
     tenant: Type.String({ description: 'Name of the source tenant at the time of the promotion.' }),
@@ -260,6 +262,10 @@ export const messageHeader = {
   'changewell-message': Type.Optional(Type.String({
     description: `${messagePurpose} Applies to all changes of the request that have no message of their own.`,
     examples: ['Retry more often'],
+    limits: messageLimits,
+  })),
+  'changewell-emergency': Type.Optional(Type.String({
+    description: 'The reason of an emergency, with at most 250 characters. The write then passes protections and freezes, and aborts the rollouts of its keys. All readers see the reason.',
     limits: messageLimits,
   })),
 }

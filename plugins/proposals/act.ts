@@ -119,7 +119,11 @@ async function applyingWrite (
   // The leader may not have noticed this yet.
   if (await findInheritedConflict(database, content) !== null) throw new Problem('PLAN_OUTDATED', { revision: database.revision })
   if (rollout === undefined) return finalWrite(record, content, transition)
-  if (record.state !== 'open') return finalWrite(record, content, { ...transition, rollout: finishedRollout(database, rollout) })
+  if (record.state !== 'open') {
+    const write = finalWrite(record, content, { ...transition, rollout: finishedRollout(database, rollout) })
+    if (database.clusterVersion >= 4) write.attribution!.review!.skippedBy = decided.event!.identity ?? 'anonymous'
+    return write
+  }
   await assertCanStart(app, request, record, content, transition)
   const started = { ...rollout, clusterId: database.clusterId! }
   return conditionalWrite(record, content, { ...transition, state: 'running', rollout: started }, [])

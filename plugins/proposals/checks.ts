@@ -1,4 +1,6 @@
 import type { FastifyInstance, FastifyRequest } from 'fastify'
+import type { Update } from '../../model/proposal-record.ts'
+import { refusalOf } from '../../model/protection.ts'
 import type { WriteDraft } from '../../model/types.ts'
 import { boundValuesOf } from '../schemas/bindings.ts'
 import { inputFor } from '../webhooks/payload.ts'
@@ -35,8 +37,11 @@ export function checksOf (app: FastifyInstance, request: FastifyRequest, write: 
     type: 'data',
     names: [],
     async run () {
-      const outcome = await app.responses.resumeTurn(request, () => database.tryWrite(write))
+      const outcome = await app.responses.resumeTurn(request, () => database.tryWrite(write, null))
       if (!outcome.ok) throw app.rejectionOf(request, { then: [] }, outcome)
+      const { rollout } = database.proposals.byId.get((write.step as Update).id) ?? {}
+      const refusal = refusalOf(await app.responses.resumeTurn(request, () => database.reachOf(write)), rollout?.stages)
+      if (refusal !== null) throw refusal
     },
   }]
 }

@@ -42,7 +42,7 @@ export function areRelated (some: readonly string[], others: readonly string[]):
 }
 
 /** Returns true if another change of a key would make this one outdated. One trial would hide the other. */
-function dependsOn ({ catalog }: Database, change: ProposedChange, other: ProposedChange): boolean {
+export function dependsOn ({ catalog }: Database, change: ProposedChange, other: { tenant: string }): boolean {
   if (change.tenant === other.tenant) return true
   const tenant = change.before === undefined || change.type === 'delete' ? catalog.tenantByName(change.tenant) : null
   const sources = tenant === null ? [] : sourcesOf(catalog, tenant, change.collection!)

@@ -4,8 +4,10 @@ import { groupBy } from '../../lib/group-by.ts'
 import { assertClusterVersion } from '../../model/cluster-version.ts'
 import { isWithin, parentOf } from '../../model/names.ts'
 import { Problem } from '../../model/problem.ts'
-import { proposalLimits, type ProposalContent, type ProposedChange } from '../../model/proposal-record.ts'
-import { isTrialStage, rolloutLimits, watchSecondsOf, type Rollout, type Stage, type StageRequest } from '../../model/rollout.ts'
+import { proposalLimits, type ProposalContent, type ProposalRecord, type ProposedChange } from '../../model/proposal-record.ts'
+import {
+  isStageOf, isTrialStage, rolloutLimits, watchSecondsOf, withoutRings, type Rollout, type Stage, type StageRequest,
+} from '../../model/rollout.ts'
 import { Slices } from '../../lib/pacing/slices.ts'
 import { isMistypedPercent, percentOf } from '../../model/trial.ts'
 import type { Compare, Operation } from '../../model/types.ts'
@@ -15,20 +17,24 @@ import { readValue } from '../../storage/read/values.ts'
 import type { TenantNode } from '../../storage/rows/catalog.ts'
 import { sourcesOf } from '../../storage/rows/sources.ts'
 
+export type WantedStage = StageRequest & Pick<Stage, 'source' | 'group'>
+
 /**
  * Returns the rollout for a proposal, or undefined without stages. Adds the rings to the conditions of the content.
  *
  * @throws Problem INVALID_FIELD, PROPOSAL_TOO_LARGE, CLUSTER_VERSION_TOO_LOW
  */
 export async function planRollout (
-  database: Database, content: ProposalContent, requests: StageRequest[]
+  database: Database, content: ProposalContent, requests: WantedStage[]
 ): Promise<Rollout | undefined> {
   if (requests.length === 0) return undefined
+  if (requests.length > rolloutLimits.groupedStages) {
+    throw new Problem('PROPOSAL_TOO_LARGE', { limit: `${rolloutLimits.groupedStages} stages for all reached tenants together` })
+  }
   const puts = new RingPuts(database, content)
   const stages: Stage[] = []
   for (const at of requests.keys()) stages.push(await planStage(database, puts, requests, at))
-  const falling = stages.findIndex(({ percent }, at) => stages.slice(0, at).some((other) => other.percent! >= percent!))
-  if (falling !== -1) throw invalid(`/${falling}/ring`, 'must be above the earlier percentages, because it includes their instances')
+  assertRising(stages.map(({ source, percent }) => source === undefined ? percent : undefined))
   const rings = stages.flatMap((stage) => stage.rings)
   const changedTenants = new Set(content.changes.map(({ tenant }) => tenant))
   const changed = rings.find(({ name }) => changedTenants.has(name))
@@ -38,25 +44,59 @@ export async function planRollout (
   return { stages, unstaged, lease: randomBytes(8).toString('hex'), overrides: 0, clusterId: database.clusterId! }
 }
 
-async function planStage (database: Database, puts: RingPuts, requests: StageRequest[], at: number): Promise<Stage> {
+/**
+ * Checks the stages of a protection. Its rings need not exist, and a name such as `5%` is always a percentage.
+ *
+ * @throws Problem INVALID_FIELD
+ */
+export function checkStages (database: Database, requests: StageRequest[]): void {
+  for (const [at, { ring }] of requests.entries()) {
+    checkStage(database, requests, at)
+    checkPercent(ring, at)
+    if (ring.includes('/')) throw invalid(`/${at}/ring`, 'must be only the last segment of the name of a ring')
+  }
+  assertRising(requests.map(({ ring }) => percentOf(ring)))
+}
+
+function checkStage ({ settings }: Database, requests: StageRequest[], at: number): void {
   const { ring, check } = requests[at]!
-  const stage: Stage = { ...requests[at]!, rings: [], state: 'pending', bakedMs: 0 }
   if (requests.findIndex((other) => other.ring === ring) < at) throw invalid(`/${at}/ring`, 'is already the ring of an earlier stage')
-  if (check !== undefined && database.settings.healthChecks?.some(({ name }) => name === check) !== true) {
+  if (check !== undefined && settings.healthChecks?.some(({ name }) => name === check) !== true) {
     throw invalid(`/${at}/check`, `names a health check that does not exist. An administrator can register it with: changewell checks set ${check} URL`)
   }
-  const children = puts.childrenNamed(ring)
+}
+
+function checkPercent (ring: string, at: number): void {
+  const percent = percentOf(ring) ?? 1
+  if (percent === 0 || percent > 100) throw invalid(`/${at}/ring`, 'must be a percentage above 0% and up to 100%')
+  if (isMistypedPercent(ring)) throw invalid(`/${at}/ring`, 'is neither a ring nor a percentage. Write a percentage as 5%, and separate stages with commas')
+}
+
+function assertRising (percents: Array<number | undefined>): void {
+  const falling = percents.findIndex((percent, at) => percents.slice(0, at).some((other) => other! >= percent!))
+  if (falling !== -1) throw invalid(`/${falling}/ring`, 'must be above the earlier percentages, because it includes their instances')
+}
+
+async function planStage (database: Database, puts: RingPuts, requests: WantedStage[], at: number): Promise<Stage> {
+  const { source, ...request } = requests[at]!
+  const ring = request.group?.ring ?? request.ring
+  const isDerived = source !== undefined && database.clusterVersion >= 4
+  const stage: Stage = { ...request, ...isDerived && { source }, rings: [], state: 'pending', bakedMs: 0 }
+  checkStage(database, requests, at)
+  const percent = percentOf(ring)
+  // Any writer could create a ring named `5%`, and so avoid the trials that a protection demands.
+  const children = source === 'protection' && percent !== undefined ? [] : puts.childrenNamed(ring)
   for (const child of children) {
-    if (child.ring === true && await puts.add(child)) stage.rings.push({ id: child.id, name: child.name })
+    const isCandidate = child.ring === true && isStageOf(stage, requests, child.path) && !(isDerived && puts.changes(child))
+    if (isCandidate && await puts.add(child)) stage.rings.push({ id: child.id, name: child.name })
   }
   if (stage.rings.length > 0) return stage
-  const percent = percentOf(ring)
+  checkPercent(ring, at)
   if (percent !== undefined) {
-    if (percent === 0 || percent > 100) throw invalid(`/${at}/ring`, 'must be a percentage above 0% and up to 100%')
     assertClusterVersion(database, 4)
     return { ...stage, percent }
   }
-  if (isMistypedPercent(ring)) throw invalid(`/${at}/ring`, 'is neither a ring nor a percentage. Write a percentage as 5%, and separate stages with commas')
+  if (isDerived) return withoutRings(stage)
   const [tenant] = puts.byTenant.keys()
   if (tenant === undefined) throw invalid('', 'must have percentages such as 5% for a write that puts no key: a ring cannot test a deletion')
   const plain = children.find((child) => child.ring !== true && puts.byTenant.has(parentOf(child.name)))
@@ -71,6 +111,7 @@ class RingPuts {
   readonly #database: Database
   readonly #content: ProposalContent
   #write: PendingWrite | undefined
+  #changed: Set<string> | undefined
   #rings = 0
   #overrides = 0
 
@@ -78,6 +119,10 @@ class RingPuts {
     this.#database = database
     this.#content = content
     this.byTenant = lastPuts(content)
+  }
+
+  changes ({ name }: TenantNode): boolean {
+    return (this.#changed ??= new Set(this.#content.changes.map(({ tenant }) => tenant))).has(name)
   }
 
   /** Returns the children with a name, of the tenants with a put and, since cluster version 4, of their descendants. */
@@ -116,19 +161,11 @@ class RingPuts {
   }
 }
 
-/** @throws Problem INVALID_FIELD if the changed tenants have different default stages */
-export function defaultStagesFor ({ catalog, settings }: Database, content: ProposalContent): StageRequest[] {
-  const puts = lastPuts(content)
-  const tried = new Set(content.changes.filter(canBeTried).map(({ tenant }) => tenant))
-  const found = (settings.defaultStages ?? []).filter(({ tenant, stages }) => {
-    const node = catalog.tenant(tenant)
-    const hasRing = stages.some(({ ring }) => percentOf(ring) === undefined || node?.children.has(ring))
-    return (hasRing ? puts : tried).has(node?.name ?? '')
-  })
-  const kinds = new Set(found.map(({ stages }) => (
-    JSON.stringify(stages.map(({ ring, seconds, check }) => [ring, seconds, check])))))
-  if (kinds.size > 1) throw invalid('', 'is required, because the changed tenants have different default stages')
-  return found[0]?.stages ?? []
+/** Returns the stages that the author has named, or undefined if they come from protections or default stages. */
+export function requestedStagesOf ({ rollout }: ProposalRecord): StageRequest[] | undefined {
+  const stages = rollout?.stages ?? []
+  if (stages.some(({ source }) => source !== undefined)) return undefined
+  return stages.map(({ ring, seconds, check }) => ({ ring, seconds, ...check !== undefined && { check } }))
 }
 
 /** Returns true for a change that can alter the values of a reader. */

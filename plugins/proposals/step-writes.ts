@@ -10,10 +10,11 @@ import type { Authored, Operation, Outcome, WriteDraft } from '../../model/types
 /** A step without the version that it expects. */
 export type Transition = Omit<Update, 'id' | 'version'>
 
-/** A write of a proposal has these outcomes if its data has changed since. */
+/** A write of a proposal has these outcomes if its data or its protection has changed since. */
 export const conflictCodes: readonly ProblemCode[] = [
   'PRECONDITION_FAILED', 'PLAN_OUTDATED', 'TENANT_RENAMED', 'TENANT_NOT_FOUND', 'TENANT_EXISTS', 'TENANT_NOT_EMPTY',
   'COLLECTION_NOT_FOUND', 'COLLECTION_EXISTS', 'COLLECTION_NOT_EMPTY', 'KEY_NOT_FOUND', 'SCHEMA_NOT_FOUND',
+  'STAGES_REQUIRED',
 ]
 
 /**

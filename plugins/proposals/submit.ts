@@ -3,12 +3,14 @@ import type { FastifyInstance, FastifyRequest } from 'fastify'
 import { isDecimal } from '../../model/names.ts'
 import { Problem } from '../../model/problem.ts'
 import { proposalLimits, type Creation, type NewProposal, type ProposalContent } from '../../model/proposal-record.ts'
-import type { StageRequest } from '../../model/rollout.ts'
+import { refusalOf } from '../../model/protection.ts'
+import type { Rollout, StageRequest } from '../../model/rollout.ts'
 import type { Operation, WriteDraft } from '../../model/types.ts'
 import { contentTooLarge, planProposalContent } from '../../storage/plan/proposal-content.ts'
 import type { Catalog } from '../../storage/rows/catalog.ts'
 import { assertNoOtherRollout } from './other-rollouts.ts'
-import { defaultStagesFor, planRollout } from './stages.ts'
+import { reachedDefaults, stagesOf } from './required-stages.ts'
+import { planRollout } from './stages.ts'
 import type { WriteRequest } from '../writes/index.ts'
 import { describeAuthor } from './author.ts'
 import { forecastFor, type ShownForecast } from './trials/forecast.ts'
@@ -18,25 +20,28 @@ import { assertScope } from './permitted.ts'
 export interface Submission {
   propose?: boolean
   stages?: StageRequest[]
+  /** Asks for the stages of the protections that the write reaches. */
+  rollout?: boolean
   dryRun?: boolean
 }
 
 /** `id` is absent in a dry run. */
 export type Submitted = NewProposal & { id?: number, forecast?: ShownForecast | undefined, skippedChecks?: string[] }
 
-export function isSubmission ({ propose, stages = [] }: Submission): boolean {
-  return propose === true || stages.length > 0
+export function isSubmission ({ propose, rollout, stages = [] }: Submission): boolean {
+  return propose === true || rollout === true || stages.length > 0
 }
 
 /**
- * Checks a write, and stores it as a proposal or starts it as a rollout.
+ * Checks a write, and stores it as a proposal or starts it as a rollout. Returns null if a request with `rollout`
+ * reaches no protection, and is to be written directly.
  *
  * @throws Problem if the write would be rejected, or cannot be proposed
  */
 export async function submit (
   app: FastifyInstance, request: FastifyRequest, requested: WriteRequest,
   { propose: needsApproval = false, stages, dryRun = false, replaces }: Submission & Pick<Creation, 'replaces'>
-): Promise<Submitted> {
+): Promise<Submitted | null> {
   const { database, raft } = app
   const role = needsApproval ? 'propose' : 'write'
   const allowsReaders = requested.allowsReaders === true && !needsApproval
@@ -45,6 +50,8 @@ export async function submit (
   const prepared = app.prepareWrite(request, write)
   const author = describeAuthor(app, request)
   assertCanSubmit(app, needsApproval && author.identity === undefined)
+  const reach = await database.reachOf(prepared)
+  if (!needsApproval && !stages?.length && reach.protections.length === 0) return null
   const then = prepared.then.map((operation) => withTenantName(database.catalog, operation))
   const access = app.access.of(request)
   // The proposal shows the current values to its author.
@@ -55,8 +62,12 @@ export async function submit (
   const text = Buffer.from(JSON.stringify(content))
   const plan = hash('sha256', text, 'base64url').slice(0, 16)
   const skipped = await app.tryWrite(request, { ...write, planBytes: text.length + (write.planBytes ?? 0) })
-  const rollout = await app.responses.resumeTurn(request, async () => {
-    const planned = await planRollout(database, content, stages ?? defaultStagesFor(database, content))
+  const rollout = await app.responses.resumeTurn(request, async (): Promise<Rollout | undefined> => {
+    const defaults = needsApproval && stages === undefined ? await reachedDefaults(database, { then }, content) : []
+    const planned = await planRollout(database, content, stages?.length ? stages : stagesOf(reach.protections, defaults))
+    // A proposal can wait for the end of a freeze.
+    const refusal = refusalOf(needsApproval ? { ...reach, freezes: [] } : reach, planned?.stages)
+    if (refusal !== null) throw refusal
     if (planned === undefined || needsApproval) return planned
     // A retry must get the outcome of its first attempt, and not a conflict with it.
     const isRetry = prepared.idempotency !== undefined && [...database.proposals.active.values()].some((other) => (

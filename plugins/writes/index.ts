@@ -3,14 +3,18 @@ import { hash } from 'node:crypto'
 import type { FastifyInstance, FastifyRequest } from 'fastify'
 import fp from 'fastify-plugin'
 import { expectedTenantNames } from '../../storage/rows/catalog.ts'
+import { Guards } from '../../storage/rows/guards.ts'
 import { invalidField, Problem, type OperationPlace } from '../../model/problem.ts'
 import { versionRefusal } from '../../model/cluster-version.ts'
 import { encodeDraft } from '../../model/command.ts'
 import type { ProposalRecord } from '../../model/proposal-record.ts'
+import { guardLimits, refusalOf } from '../../model/protection.ts'
 import type {
   Compare, ExpectedCollection, ExpectedTenantName, Operation, Outcome, WriteDraft,
 } from '../../model/types.ts'
-import { validateCollectionName, validateMessage, validateReference, validateTenantName } from '../../model/names.ts'
+import {
+  parentOf, validateCollectionName, validateMessage, validateReference, validateTenantName,
+} from '../../model/names.ts'
 import { rejectConditions, checkFault, checkKey, checkTag, keyFault } from '../http/checks.ts'
 import type { Access } from '../auth/rights/caller.ts'
 import type { DataRole } from '../auth/rights/rights.ts'
@@ -19,6 +23,7 @@ import { referenceTo } from '../http/references.ts'
 import { partyOf } from '../proposals/step-writes.ts'
 import { DryRunRights } from './dry-run-rights.ts'
 import { memoryOf } from './memory-of.ts'
+import { overlappingRollouts } from './repair.ts'
 import { serverTiming } from './server-timing.ts'
 
 type Branch = OperationPlace['branch']
@@ -52,10 +57,12 @@ export interface WriteRequest {
   planBytes?: number
   /** Replaces `write` as the role that the operations need. */
   role?: DataRole
-  /** Marks a dry run for a proposal or a rollout in the calls of hooks. */
+  /** Marks a dry run for a proposal or a rollout in the calls of hooks. It ignores protections and freezes. */
   isProposed?: boolean
   /** The applied proposal that the write takes back. */
   undoes?: Pick<ProposalRecord, 'id' | 'version'>
+  /** The write only returns to values that were in effect, so it passes protections and freezes. */
+  isRepair?: boolean
   /** See `Origin.refusal`. */
   refusal?: () => Problem | null
 }
@@ -116,7 +123,7 @@ async function writes (app: FastifyInstance): Promise<void> {
   app.decorate('prepareWrite', (request, {
     compare = [], then, else: otherwise, at = () => '', fields = {}, supportsConditions = false, idempotencyKey,
     skipsSchemas = false, expectedTenantNames: plannedNames = [], expectedCollections = [], allowsReaders = false,
-    role = 'write', undoes,
+    role = 'write', undoes, isProposed = false, isRepair = false,
   }) => {
     const access = app.access.of(request)
     const dryRunRights = allowsReaders ? rightsOf(access) : null
@@ -128,7 +135,14 @@ async function writes (app: FastifyInstance): Promise<void> {
     for (; place.number < compare.length; place.number++) checkCompare(compare[place.number]!, place, limits)
     checkOperations(then, 'then', place, limits)
     if (otherwise !== undefined) checkOperations(otherwise, 'else', place, limits)
-    const message = messageOf(request)
+    const emergency = emergencyOf(request)
+    if (emergency !== null && (isProposed || role === 'propose')) {
+      checkFault('cannot be used with a proposal or a rollout: an emergency write is direct, and needs the role write', emergencyHeader)
+    }
+    if (emergency !== null && role !== 'write') assertPermissions(access, { compare, then, else: otherwise ?? [], role: 'write' }, at, null)
+    // An earlier version has no protection, and cannot store the reason in a field of its own.
+    const hasGuards = app.database.clusterVersion >= 4
+    const message = textOf(request, 'changewell-message') ?? (hasGuards ? null : emergency)
     if (message !== null) for (const operation of [...then, ...otherwise ?? []]) operation.message ??= message
     const write: WriteDraft = { kind: 'write', compare, then }
     if (otherwise !== undefined) write.else = otherwise
@@ -146,6 +160,10 @@ async function writes (app: FastifyInstance): Promise<void> {
       write.attribution = { ...write.attribution, review: { undoneProposal: undoes.id } }
       write.step = { id: undoes.id, version: undoes.version, state: 'undone', event: { type: 'undone', ...partyOf(authored) } }
     }
+    if (hasGuards && emergency !== null) {
+      write.attribution = { ...write.attribution, review: { ...write.attribution?.review, emergency } }
+    }
+    if (hasGuards && !isProposed && (isRepair || emergency !== null)) write.repair = { aborts: [] }
     // Permissions apply to tenant names, and a tenant in the write may be renamed before the write is applied. The
     // state machine checks these names again when it applies the write.
     if (!access.writesAll || (compare.length > 0 && !access.seesAll)) {
@@ -172,7 +190,9 @@ async function writes (app: FastifyInstance): Promise<void> {
       refusal: write.refusal,
     }
     const ack = ackOf(request)
+    if (draft.repair !== undefined) draft.repair.aborts = await overlappingRollouts(app.database, draft.then)
     if (ack !== 'commit') {
+      if (Guards.of(app.database.settings) !== null) await assertUnguarded(draft)
       const receipt = await (ack === 'queue' ? app.queue.add(draft, origin) : app.raft.append(draft, origin))
       reply.code(202)
       reply.header('location', referenceTo(`/receipts/${receipt}`, request.url))
@@ -182,6 +202,20 @@ async function writes (app: FastifyInstance): Promise<void> {
     if (!outcome.ok) throw app.rejectionOf(request, write, outcome)
     return toResponse(outcome)
   })
+
+  /** A program takes the status 202 for success. The state machine checks again, also the branch that it takes. */
+  async function assertUnguarded (draft: WriteDraft): Promise<void> {
+    const { database } = app
+    const guards = Guards.of(database.settings)!
+    const isConcerned = ({ tenant = '' }: Operation): boolean => {
+      const node = database.catalog.tenant(tenant) ?? database.catalog.tenantByName(parentOf(tenant))
+      return node !== null && guards.concerns(database.catalog, node)
+    }
+    for (const then of [draft.then, draft.else ?? []]) {
+      const refusal = then.some(isConcerned) ? refusalOf(await database.reachOf({ ...draft, then })) : null
+      if (refusal !== null) throw refusal
+    }
+  }
 
   app.decorate('canWrite', (request, operations) => {
     const rights = rightsOf(app.access.of(request))
@@ -203,7 +237,8 @@ async function writes (app: FastifyInstance): Promise<void> {
     // A slow hook must not delay reads.
     if (!isReader && app.database.settings.webhooks.length > 0) request.yieldTurn?.(memoryOf(write))
     if (!isReader) await app.webhooks.dryRun(draft, request.id, write.isProposed === true ? { proposed: true } : {})
-    const outcome = await app.responses.resumeTurn(request, () => app.database.tryWrite(draft))
+    const guards = write.isProposed === true ? null : undefined
+    const outcome = await app.responses.resumeTurn(request, () => app.database.tryWrite(draft, guards))
     // The quotas are the last check. A reader may not see them, or the usage of an ancestor.
     const isSkipped = !outcome.ok && outcome.code === 'QUOTA_EXCEEDED' && isReader
     if (!outcome.ok && !isSkipped) throw app.rejectionOf(request, write, outcome)
@@ -265,13 +300,22 @@ function idempotencyKeyOf ({ headers }: Headed, member: string | undefined, byte
 }
 
 /** Node.js decodes headers as Latin-1, but clients such as curl send UTF-8. */
-function messageOf ({ headers }: Headed): string | null {
-  const header = headers['changewell-message']
+function textOf ({ headers }: Headed, name: string): string | null {
+  const header = headers[name]
   if (typeof header !== 'string') return null
   const bytes = Buffer.from(header, 'latin1')
-  const message = isUtf8(bytes) ? bytes.toString() : header
-  checkFault(validateMessage(message), 'changewell-message')
-  return message
+  const text = isUtf8(bytes) ? bytes.toString() : header
+  checkFault(validateMessage(text), name)
+  return text
+}
+
+const emergencyHeader = 'changewell-emergency'
+
+function emergencyOf (request: Headed): string | null {
+  const reason = textOf(request, emergencyHeader)
+  const { reasonCharacters } = guardLimits
+  if (reason === null || (reason.trim() !== '' && [...reason].length <= reasonCharacters)) return reason
+  throw invalidField(emergencyHeader, `must be a reason of 1 to ${reasonCharacters} characters`)
 }
 
 interface NameLimits {

@@ -70,7 +70,8 @@ export async function runPlan (
     const fields = { ...plan.subject, previous: revision, revision, plan: id, ...plan.details }
     if (plan.changes.length === 0) return { fields, changes }
     const write = { ...plan.write, then: operationsOf(request, plan), planBytes: changes.length }
-    if (isSubmission(body)) return { fields, changes, submitted: await submit(app, request, write, body) }
+    const submitted = isSubmission(body) ? await submit(app, request, write, body) : null
+    if (submitted !== null) return { fields, changes, submitted }
     if (body.dryRun === true) return { fields: { ...fields, ...await app.tryWrite(request, write) }, changes }
     // A slow hook must not delay reads.
     request.yieldTurn?.(memoryOf(write))

@@ -7,18 +7,19 @@ import { boundedDetails, memberEvent, settingsEvents, type AuditEvent } from './
 import { type AppliedConfiguration, encodeConfiguration, formatOf } from '../rows/meta.ts'
 import { metaKeys, nodeRowKey } from '../rows/keys.ts'
 import { reconfiguredNodes, leavingNode, updatedNode, type NodeRecord } from './nodes.ts'
+import { changeGuards } from './guard-change.ts'
 import { settingsHash } from './settings-hash.ts'
 import { firstClusterVersion } from '../../model/cluster-version.ts'
 import { Problem } from '../../model/problem.ts'
 import type { Workspace } from './workspace.ts'
 import type {
   AccessCommand, Audited, BootstrapCommand, ClusterVersionCommand, LostRange, NodeCommand, NodeRemoveCommand, Settings,
-  SettingsCommand, TokensUsedCommand,
+  SettingsCommand, TokensUsedCommand, GuardCommand,
 } from '../../model/types.ts'
 
 export type ClusterCommand =
   BootstrapCommand | SettingsCommand | NodeCommand | NodeRemoveCommand | ClusterVersionCommand | AccessCommand |
-  TokensUsedCommand
+  TokensUsedCommand | GuardCommand
 
 /** Default settings. They also apply to settings that the data of an earlier release does not contain. */
 export const defaultSettings: Settings = {
@@ -82,7 +83,7 @@ export class Cluster {
 
   /**
    * @throws Problem NODE_REMOVED, MEMBER_NOT_FOUND, LAST_VOTER, INVALID_FIELD, SETTINGS_CHANGED, and those of
-   * `accessEffects`
+   * `accessEffects` and `changeGuards`
    */
   execute (workspace: Workspace, command: ClusterCommand): void {
     const { nodes, configuration } = this
@@ -99,9 +100,12 @@ export class Cluster {
         }
         const settings = { ...this.settings, ...command.settings }
         assertTimeouts(settings)
-        this.#tentative.state.settings = settings
-        this.#audit(workspace, command, settingsEvents(this.settings, settings))
-        return workspace.put('meta', metaKeys.settings, Buffer.from(JSON.stringify(settings)))
+        return this.#setSettings(workspace, command, settings, settingsEvents(this.settings, settings))
+      }
+      case 'guard': {
+        const changed = changeGuards(workspace, this.settings, command)
+        if (changed !== null) this.#setSettings(workspace, command, { ...this.settings, ...changed.lists }, [changed.event])
+        return
       }
       case 'cluster-version': {
         // A leader can propose the same version twice.
@@ -142,6 +146,12 @@ export class Cluster {
     const byId = new Map(nodes)
     this.nodes.clear()
     for (const id of [...byId.keys()].sort()) this.nodes.set(id, byId.get(id)!)
+  }
+
+  #setSettings (workspace: Workspace, command: Audited, settings: Settings, events: AuditEvent[]): void {
+    this.#tentative.state.settings = settings
+    this.#audit(workspace, command, events)
+    workspace.put('meta', metaKeys.settings, Buffer.from(JSON.stringify(settings)))
   }
 
   #changeMember (workspace: Workspace, command: Audited, node: NodeRecord | null): void {

@@ -10,10 +10,10 @@ import { advanceClocks } from '../rows/meta.ts'
 import { decodeRequest, encodeRequest, isTemporaryRejection, type StoredRequest } from '../rows/outcomes.ts'
 import type { Cluster } from './cluster.ts'
 import { executeExpiry, neededKeys } from './expiry.ts'
-import { executeStep } from './proposal-step.ts'
+import { abortOverlapping, executeStep } from './proposal-step.ts'
 import { forget, trim, trimTenants } from './retention.ts'
 import { MissingRows, type Workspace } from './workspace.ts'
-import { executeWrite, neededValues } from './write.ts'
+import { executeWrite, neededValues, type WriteResult } from './write.ts'
 
 const noFingerprint = Buffer.alloc(16)
 const emptyValue = Buffer.alloc(0)
@@ -135,9 +135,14 @@ function executeWithIdempotencyKey (workspace: Workspace, command: WriteCommand)
 }
 
 function outcomeOfWrite (workspace: Workspace, command: WriteCommand): Outcome {
-  const { step } = command
-  return toOutcome(workspace, () => (
-    step === undefined ? executeWrite(workspace, command) : executeStep(workspace, command, step)))
+  const { step, repair } = command
+  return toOutcome(workspace, () => {
+    const result = step === undefined ? executeWrite(workspace, command) : executeStep(workspace, command, step)
+    if (repair === undefined || result.branch === 'else') return result
+    const { revision } = workspace.position
+    abortOverlapping(workspace, command)
+    return { ...result, revision }
+  })
 }
 
 /** Executes the parts of a write in order. A rejected part has no effect on the others. */
@@ -178,11 +183,11 @@ function storeRequest (workspace: Workspace, name: string, before: Buffer | null
 }
 
 /** Executes a command and converts a thrown problem to an outcome. A rejected command has no effects. */
-function toOutcome (workspace: Workspace, execute: () => Pick<Outcome & { ok: true }, 'branch' | 'written'>): Outcome {
+function toOutcome (workspace: Workspace, execute: () => WriteResult & { revision?: number }): Outcome {
   const start = workspace.savepoint()
   try {
-    const { branch, written } = execute()
-    return { ok: true, branch, written, revision: workspace.position.revision }
+    const { branch, written, revision = workspace.position.revision } = execute()
+    return { ok: true, branch, written, revision }
   } catch (error) {
     if (!(error instanceof Problem)) throw error
     workspace.rollbackTo(start)

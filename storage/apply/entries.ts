@@ -1,9 +1,12 @@
 import { nextTurn } from '../../lib/pacing/slices.ts'
+import { Problem } from '../../model/problem.ts'
+import { noReach, type GuardReach } from '../../model/protection.ts'
 import type { Command, Outcome, SingleCommand, WriteCommand } from '../../model/types.ts'
 import type { AppliedConfiguration } from '../rows/meta.ts'
 import type { Cluster } from './cluster.ts'
-import { tryExecute } from './command.ts'
+import { neededRows, tryExecute } from './command.ts'
 import { MissingRows, type Workspace } from './workspace.ts'
+import { executeWrite } from './write.ts'
 
 /** After commands with this many row operations, other work runs before the batch continues. */
 const effectsPerTurn = 4096
@@ -90,5 +93,27 @@ export async function executeDryRun (workspace: Workspace, cluster: Cluster, wri
     const outcome = tryExecute(workspace, cluster, write, true)
     if (!(outcome instanceof MissingRows)) return outcome
     await workspace.load(outcome)
+  }
+}
+
+/** Returns the protections and freezes that a write would reach, or none if it would fail. Discards its effects. */
+export async function executeReach (workspace: Workspace, write: WriteCommand): Promise<GuardReach> {
+  for (;;) {
+    let [found, missing]: [GuardReach, MissingRows | null] = [noReach, null]
+    try {
+      executeWrite(workspace, write, (reach) => {
+        found = reach
+        return null
+      })
+    } catch (error) {
+      if (error instanceof MissingRows) missing = error
+      else if (!(error instanceof Problem)) throw error
+      // The write may have created collections.
+      if (missing !== null) (missing.missing.cached ??= []).push(...neededRows(workspace.catalog, write))
+    } finally {
+      workspace.rollback()
+    }
+    if (missing === null) return found
+    await workspace.load(missing)
   }
 }

@@ -2,6 +2,7 @@ import { Problem } from '../../model/problem.ts'
 import {
   isRolling, type Creation, type NewEvent, type ProposalEvent, type ProposalRecord, type ProposalStep, type Update,
 } from '../../model/proposal-record.ts'
+import { refusalOf, type GuardReach } from '../../model/protection.ts'
 import type { Rollout } from '../../model/rollout.ts'
 import type { Operation, OperationResult, WriteCommand } from '../../model/types.ts'
 import { collectionNames } from '../rows/catalog.ts'
@@ -24,6 +25,21 @@ type Result = ReturnType<typeof executeWrite>
  */
 export function executeStep (workspace: Workspace, command: WriteCommand, step: ProposalStep): Result {
   return 'content' in step ? create(workspace, command, step) : update(workspace, command, step)
+}
+
+/** Aborts the rollouts that are in the way of a repair, unless they have ended. Each abort is a write of its own. */
+export function abortOverlapping (workspace: Workspace, { timestamp, author, attribution = {}, repair }: WriteCommand): void {
+  const { review, ...credential } = attribution
+  const party = { ...author !== undefined && { identity: author }, ...credential.root !== undefined && { root: credential.root } }
+  const cause = review?.emergency === undefined ? 'an undo' : 'an emergency write'
+  const event: NewEvent = { type: 'aborted', ...party, reason: `${cause} has changed its keys at revision ${workspace.position.revision}` }
+  for (const id of repair!.aborts) {
+    const record = workspace.proposals.byId.get(id)
+    if (record === undefined || !isRolling(record)) continue
+    const caller = { ...author !== undefined && { author }, attribution: { ...credential, review: { rollout: id } } }
+    const abort: WriteCommand = { kind: 'write', timestamp, compare: [], then: [], ...caller }
+    update(workspace, abort, { id, version: record.version, state: 'aborted', event })
+  }
 }
 
 /** The command has the conditions of the proposal, but no operations. The result has the new id. */
@@ -105,13 +121,15 @@ function executeRolloutWrite (
   const { id, rollout, message } = record
   const { lease, overrides } = rollout!
   const hasOperations = command.then.length > 0
+  // Taking the values back is always allowed.
+  const rule = hasOperations ? (reach: GuardReach) => refusalOf(reach, rollout!.stages) : null
   // Another write has replaced or deleted an override, so the leader is about to abort the rollout.
   if (hasOperations && leases.keyCountOf(lease) !== overrides) throw new Problem('PROPOSAL_CHANGED', { id })
   if (isRolling(step) && !isRetry(step)) {
     const isFirstStage = hasOperations && !leases.byId.has(lease)
     const grant = { id: lease, ttlSeconds: 0, term: position.term, root: ownerOfProposal(record), rollout: id }
     if (isFirstStage) setLease(workspace, lease, grant)
-    return executeWrite(workspace, command)
+    return executeWrite(workspace, command, rule)
   }
   const isAbort = step.state === 'aborted'
   const collections = isAbort || isRetry(step) ? collectionDeletions(workspace, record) : []
@@ -121,7 +139,7 @@ function executeRolloutWrite (
   const note = isAbort ? `Abort rollout ${id}${reason === undefined ? '' : `: ${reason}`}` : message
   if (note !== undefined) for (const removal of removals) removal.message = note
   // The values of the parent come first, so a ring never shows an old value in between.
-  const result = executeWrite(workspace, { ...command, then: [...command.then, ...removals] })
+  const result = executeWrite(workspace, { ...command, then: [...command.then, ...removals] }, rule)
   if (leases.byId.has(lease)) setLease(workspace, lease, undefined)
   return result
 }

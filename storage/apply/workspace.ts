@@ -6,6 +6,7 @@ import { releaseChanges, type StoredChange } from '../rows/change.ts'
 import { putChange } from '../rows/change-rows.ts'
 import { encodeValue, keyStateOf, valueData, type KeyState } from '../rows/value.ts'
 import { chainEffects } from '../rows/checksum.ts'
+import type { Guards } from '../rows/guards.ts'
 import type { HistoryGap } from '../rows/history-gap.ts'
 import type { Leases } from '../rows/leases.ts'
 import type { StoredReceipt } from '../rows/outcomes.ts'
@@ -57,6 +58,7 @@ interface WorkspaceOptions {
   proposals: Proposals
   access: AccessRecords
   limits: readonly TenantLimits[]
+  guards: Guards | null
   clusterVersion: number
   /** Returns the cached rows that the commands of the batch probably need. */
   neededRows: () => CachedKey[]
@@ -114,6 +116,8 @@ export class Workspace {
   readonly proposals: Proposals
   readonly expiryNews: ExpiryNews = { deadline: Infinity, leases: [] }
   readonly limits: readonly TenantLimits[]
+  /** Null without protections and freezes. */
+  readonly guards: Guards | null
   readonly clusterVersion: number
   readonly lastOutcomes: number
   readonly changes: StoredChange[] = []
@@ -146,7 +150,7 @@ export class Workspace {
 
   constructor ({
     store, cache, pending, catalog, position, lastOutcomes, tenantLists, usage, gaps, limits, clusterVersion,
-    leases, proposals, access, neededRows,
+    leases, proposals, access, guards, neededRows,
   }: WorkspaceOptions) {
     this.#pending = pending
     this.#store = store
@@ -160,6 +164,7 @@ export class Workspace {
     this.access = access
     this.tenantLists = tenantLists
     this.limits = limits
+    this.guards = guards
     this.clusterVersion = clusterVersion
     this.lastOutcomes = lastOutcomes
     this.position = { ...position }

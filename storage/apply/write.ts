@@ -13,7 +13,9 @@ import { decodeCollectionUpdate, schemaBytesMax, schemasMax } from '../../model/
 import { previousBytesMax, previousBytesPerWriteMax } from '../../model/expiry.ts'
 import { tenantBytesMax } from '../../model/names.ts'
 import { Problem, type OperationPlace } from '../../model/problem.ts'
+import { refusalOf, type GuardReach } from '../../model/protection.ts'
 import { addToIndex, expiryAfter, removeFromIndex } from './expiry-index.ts'
+import { GuardCheck } from './guard-check.ts'
 import { assertQuotas } from './quotas.ts'
 import type { Workspace } from './workspace.ts'
 import type { CachedKey } from '../engine/row-cache.ts'
@@ -23,6 +25,14 @@ import { noUsage } from '../rows/usage.ts'
 
 /** Number of rows that the deleted collections of one write remove from the tenant feeds at once. */
 const feedRowsMax = 1000
+
+/** Gets the protections and freezes that a write reaches, and returns the reason to refuse it. Null skips the check. */
+export type GuardRule = ((reach: GuardReach) => Problem | null) | null
+
+export interface WriteResult {
+  branch: 'then' | 'else'
+  written: OperationResult[]
+}
 
 /**
  * Executes a write against the tentative state. The result depends only on the state and the command, which contains
@@ -35,8 +45,8 @@ const feedRowsMax = 1000
  * @throws Problem if the write is rejected
  * @throws MissingRows if rows must be loaded first
  */
-export function executeWrite (workspace: Workspace, command: WriteCommand): { branch: 'then' | 'else', written: OperationResult[] } {
-  const { catalog } = workspace
+export function executeWrite (workspace: Workspace, command: WriteCommand, rule: GuardRule = refusalOf): WriteResult {
+  const { catalog, guards } = workspace
   assertTokenIsValid(workspace, command)
   const renamed = command.expectedTenantNames?.find(({ id, name }) => (catalog.tenant(id)?.name ?? null) !== name)
   if (renamed !== undefined) throw new Problem('TENANT_RENAMED', { tenant: renamed.id })
@@ -53,17 +63,26 @@ export function executeWrite (workspace: Workspace, command: WriteCommand): { br
   const timestamp = timestampText(workspace.position.timestamp)
   const overriding = firstOverrides(catalog, operations)
   const writer = new Writer(workspace, timestamp, command, endOf(workspace, operations) + (overriding?.size ?? 0))
+  const check = guards === null || rule === null || isRepair(command) ? null : new GuardCheck(workspace, guards)
   let place = 0
   try {
     for (; place < operations.length; place++) {
       if (overriding?.has(place) === true) writer.createCollectionFor(operations[place]!)
+      check?.inspect(operations[place]!)
       writer.execute(operations[place]!)
     }
   } catch (error) {
     throw error instanceof Problem ? withPlace(error, branch, place) : error
   }
+  const refusal = check && rule!(check.reach)
+  if (refusal !== null) throw refusal
   assertQuotas(workspace, start)
   return { branch, written: writer.written }
+}
+
+/** The parts of a bulk write have only the attribution. */
+function isRepair ({ repair, attribution }: WriteCommand): boolean {
+  return repair !== undefined || attribution?.review?.emergency !== undefined
 }
 
 /** A write can wait for a long time after its node has checked the token: in a queue, for a hook, or for a leader. */

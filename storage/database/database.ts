@@ -1,5 +1,5 @@
 import { neededRequests, neededRows } from '../apply/command.ts'
-import { commandsOf, executeDryRun, executeEntries, lastTrimmed, splitRuns, type CommittedEntry } from '../apply/entries.ts'
+import { commandsOf, executeDryRun, executeReach, executeEntries, lastTrimmed, splitRuns, type CommittedEntry } from '../apply/entries.ts'
 import type { AccessRecords } from '../rows/access-records.ts'
 import type { Catalog } from '../rows/catalog.ts'
 import type { StoredChange } from '../rows/change.ts'
@@ -19,6 +19,8 @@ import type { Leases } from '../rows/leases.ts'
 import type { OutcomeChunks } from '../rows/outcomes.ts'
 import type { Proposals } from '../rows/proposals.ts'
 import type { TenantLists } from '../rows/tenant-lists.ts'
+import { noReach, type GuardReach } from '../../model/protection.ts'
+import { Guards } from '../rows/guards.ts'
 import { Problem } from '../../model/problem.ts'
 import { CatalogWatch } from '../read/catalog-watch.ts'
 import { RowCache } from '../engine/row-cache.ts'
@@ -295,16 +297,30 @@ export class Database {
   /**
    * Returns the outcome that a write would have now, but changes nothing. Entries wait in the meantime.
    *
+   * @param guards null ignores protections and freezes
    * @throws Problem NOT_READY while `isIncomplete` is true
    */
-  tryWrite ({ compare, then, author, attribution }: WriteDraft): Promise<Outcome> {
+  tryWrite (draft: WriteDraft, guards = Guards.of(this.settings)): Promise<Outcome> {
+    return this.#dryRun(draft, guards, (workspace, write) => executeDryRun(workspace, this.#cluster, write))
+  }
+
+  /** Returns the protections and freezes that the operations of a write would reach now. See `tryWrite`. */
+  async reachOf (draft: Pick<WriteDraft, 'then' | 'author' | 'attribution'>, guards = Guards.of(this.settings)): Promise<GuardReach> {
+    return guards === null ? noReach : await this.#dryRun({ ...draft, compare: [] }, guards, executeReach)
+  }
+
+  #dryRun<Result> (
+    { compare, then, author, attribution, repair }: Omit<WriteDraft, 'kind'>, guards: Guards | null,
+    execute: (workspace: Workspace, write: WriteCommand) => Promise<Result>
+  ): Promise<Result> {
     return this.#runExclusively(() => {
       const write: WriteCommand = { kind: 'write', compare, then, timestamp: this.timestamp }
       // Only its holder can use a lease.
       if (author !== undefined) write.author = author
       if (attribution !== undefined) write.attribution = attribution
+      if (repair !== undefined) write.repair = { aborts: [] }
       this.cache.pin()
-      return executeDryRun(this.#newWorkspace(() => [write]), this.#cluster, write).finally(() => this.cache.unpin())
+      return execute(this.#newWorkspace(() => [write], guards), write).finally(() => this.cache.unpin())
     })
   }
 
@@ -455,7 +471,7 @@ export class Database {
     return outcomes
   }
 
-  #newWorkspace (commands: () => SingleCommand[]): Workspace {
+  #newWorkspace (commands: () => SingleCommand[], guards = Guards.of(this.settings)): Workspace {
     const workspace: Workspace = new Workspace({
       store: this.#gate.inner,
       pending: this.#pending,
@@ -470,6 +486,7 @@ export class Database {
       leases: this.leases,
       proposals: this.proposals,
       limits: this.settings.tenants,
+      guards,
       clusterVersion: this.clusterVersion,
       neededRows: () => {
         this.#missedAt = workspace.position.revision

@@ -13,7 +13,7 @@ import { clusterHealthRoute } from './health.ts'
 import { healthCheckTestRoute } from './health-check-test.ts'
 import { memberRoutes } from './members.ts'
 import { nodeRoutes } from './nodes.ts'
-import { checkRolloutSettings } from './rollout-settings.ts'
+import { assertChecksStay, checkRolloutSettings } from './rollout-settings.ts'
 import { cluster as clusterSchema, settings, updatedSettings } from './schemas.ts'
 import { slowWritesRoute } from './slow-writes.ts'
 import { checkTenantLimits } from './tenant-limits.ts'
@@ -86,6 +86,7 @@ async function cluster (instance: FastifyInstance, { version }: { version: strin
     checkWebhooks(request.body.webhooks ?? [])
     checkTenantLimits(request.body.tenants ?? [])
     checkRolloutSettings(request.body)
+    assertChecksStay(database.settings, request.body)
     const outcome = await raft.propose({ kind: 'settings', settings: request.body, ...condition, ...app.authorOf(request) })
     if (!outcome.ok) throw new Problem(outcome.code, outcome.params)
     const missingTenants = missingIn(database.catalog, request.body)

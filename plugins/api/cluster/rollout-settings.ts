@@ -35,7 +35,7 @@ export const defaultStages = Type.Optional(Type.Array(Type.Object({
   stages: { ...stageRequests, minItems: 1 },
 }, { additionalProperties: false }), {
   maxItems: 1000,
-  description: 'The stages of proposals that put keys into a tenant and name no stages. An update replaces the whole list. Requires cluster version 3.',
+  description: 'The stages of proposals that reach a tenant or a descendant, and name no stages. Unlike a protection, they refuse no write. An update replaces the whole list. Requires cluster version 3.',
 }))
 
 /** @throws Problem INVALID_FIELD */
@@ -48,6 +48,15 @@ export function checkRolloutSettings (
   for (const [at, { tenant, stages }] of defaults.entries()) {
     checkFault(validateReference(tenant), `/defaultStages/${at}/tenant`)
     assertUnique(stages.map(({ ring }) => ring), (stage) => `/defaultStages/${at}/stages/${stage}/ring`)
+  }
+}
+
+/** Without its health check, a protection would refuse every write. */
+export function assertChecksStay ({ protections = [] }: Settings, { healthChecks: checks }: Partial<Settings>): void {
+  const names = new Set(checks?.map(({ name }) => name))
+  for (const { tenant, stages } of checks === undefined ? [] : protections) {
+    const lost = stages.find(({ check }) => check !== undefined && !names.has(check))
+    if (lost !== undefined) checkFault(`must keep the check ${lost.check}, because the protection of ${tenant} uses it`, '/healthChecks')
   }
 }
 

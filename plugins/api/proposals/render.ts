@@ -57,13 +57,14 @@ export function renderStaging (
 ): Pick<Static<typeof submitted>, 'stages' | 'unstaged' | 'forecast'> {
   if (rollout === undefined) return {}
   const stages = rollout.stages.map((stage) => {
-    const { ring, seconds, check, percent, state, rings } = stage
+    const { ring, seconds, check, percent, source, state, rings } = stage
     const tenants = rings.map(({ name }) => name)
     return {
       ring,
       seconds,
       ...check !== undefined && { check },
       ...percent !== undefined && { percent },
+      ...source !== undefined && { source },
       tenants,
       state,
       secondsLeft: secondsLeftOf(stage, unstoredMs),

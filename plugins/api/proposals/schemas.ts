@@ -27,8 +27,11 @@ export const submission = {
   })),
   stages: Type.Optional({
     ...stageRequests,
-    description: 'Tries the values in these stages first, and returns 202. With `propose`, the rollout starts at the approval, and the default is the default stages of the tenant. Also requires `read`, and cluster version 3.',
+    description: 'Tries the values in these stages first, and returns 202. With `propose`, the rollout starts at the approval, and the default is the stages of the reached protections or default stages. Must be at least as careful as the stages of these protections. Also requires `read`, and cluster version 3.',
   }),
+  rollout: Type.Optional(Type.Boolean({
+    description: 'If the write reaches a protected tenant, starts a rollout with the stages of its protection, and returns 202. Otherwise, the write is direct. Also requires `read`.',
+  })),
 }
 
 export const reason = Type.String({
@@ -48,6 +51,8 @@ const state = Type.Enum([...proposalStates], {
 
 const stage = Type.Object({
   ...stageRequest.properties,
+  ring: Type.String({ description: 'A percentage, or the last segment of the name of a ring. If the reached tenants have different stages, it also names its tenant, as in `5% of acme/production`.' }),
+  source: Type.Optional(Type.Enum(['protection', 'default'], { description: 'Where the stage comes from. Absent if the author has named it.' })),
   percent: Type.Optional(Type.Number({ description: 'Set if the cluster picks the processes.' })),
   tenants: Type.Array(Type.String(), { description: 'Full names of the rings. Empty with `percent`.' }),
   state: Type.Enum([...stageStates], { description: '`skipped` if no consumer could try the values, or a person has finished the rollout early. An aborted rollout keeps the states that its stages had.' }),

@@ -19,9 +19,10 @@ export async function healthTargetsFor (
     for (const [name, own] of groupBy(instances, (each) => each.name)) {
       programs.set(name, own.map(({ instance }) => instance))
     }
-    return { ring: stage.ring, tenant, programs }
+    return { ring: stage.group?.ring ?? stage.ring, tenant, programs }
   }
-  const picked = groupBy(view?.picked ?? [], ({ tenant }) => tenant)
+  const isOwn = ({ tenantId }: { tenantId: number }): boolean => view!.isOf(stage, record.rollout!.stages, tenantId)
+  const picked = groupBy(view?.picked.filter(isOwn) ?? [], ({ tenant }) => tenant)
   if (isTrialStage(stage)) return [...picked].map(([tenant, instances]) => targetOf(tenant, instances))
   // The monitoring knows nothing about a ring without consumers.
   const rings = stage.rings.filter(({ isIdle }) => !isIdle)

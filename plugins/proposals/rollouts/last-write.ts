@@ -93,6 +93,7 @@ export class LastWriteWatch {
       expectedTenantNames: undo.expectedTenantNames,
       expectedCollections: undo.expectedCollections,
       skipsSchemas: true,
+      repair: { aborts: [] },
       attribution: { ...step.attribution, review: { undoneProposal: record.id } },
     }
   }

@@ -2,13 +2,13 @@
 import { gapsOf, type ConsumerList } from '../../../model/consumer.ts'
 import { isWithin, parentOf } from '../../../model/names.ts'
 import type { NewEvent, ProposalContent, ProposalRecord } from '../../../model/proposal-record.ts'
-import { hasStarted, isTrialStage, type PauseCause, type Rollout, type Stage } from '../../../model/rollout.ts'
+import { hasStarted, isTrialStage, withoutRings, type PauseCause, type Rollout, type Stage } from '../../../model/rollout.ts'
 import { ownerOfProposal } from '../../../storage/rows/proposals.ts'
 import { scopeOf, type ConsumerQuery } from '../../consumers/inquiries.ts'
 import type { LeaderContext } from '../keeper.ts'
 import { planOverrides, type Overrides } from '../stages.ts'
 import type { TrialView } from '../trials/trial-view.ts'
-import type { Goal, Wave } from '../trials/waves.ts'
+import type { Wave } from '../trials/waves.ts'
 import { coverageOf } from './coverage.ts'
 import { isUnderWay } from './overlap.ts'
 
@@ -34,9 +34,9 @@ export function incomplete (gaps: string[]): Pause {
   return pauseFor('incomplete-list', `the list of consumers is incomplete. ${gaps.join(' ')}`)
 }
 
-/** Returns the next wave of a trial, or null if the goal is reached. */
-export function waveOf (rollout: Rollout, view: TrialView, goal: Goal): Advance | null {
-  const wave = view.nextWave(goal)
+/** Returns the next wave of a stage or of the rest, or null if its goal is reached. */
+export function waveOf (rollout: Rollout, view: TrialView, stage: Stage | 'rest'): Advance | null {
+  const wave = stage === 'rest' ? view.nextWave(stage) : view.nextWave(stage.percent!, (tenant) => view.isOf(stage, rollout.stages, tenant))
   return wave && { rollout: { ...rollout, trial: wave.trial }, wave }
 }
 
@@ -56,9 +56,10 @@ export async function nextStep (
   const { stages } = rollout
   for (const [at, stage] of stages.entries()) {
     if (stage.state !== 'pending') continue
-    const start = isTrialStage(stage)
+    let start = isTrialStage(stage)
       ? startTrial(rollout, stage, view!)
       : await startRings(context, record, content, stage)
+    if (start === null && stage.source === 'protection' && !isTrialStage(stage)) start = startTrial(rollout, withoutRings(stage), view!)
     if (start === null) continue
     if ('pauseCause' in start) return start
     const { started, reason, ...advance } = start
@@ -66,7 +67,7 @@ export async function nextStep (
     const event: NewEvent = { type: 'stage-started', ring: stage.ring, ...reason !== undefined && { reason } }
     return { ...advance, event, rollout: { ...advance.rollout, stages: [...earlier, { ...started, state: 'confirming' }, ...stages.slice(at + 1)] } }
   }
-  if (!stages.some(hasStarted) && !stages.some(isTrialStage)) {
+  if (!stages.some((stage) => hasStarted(stage) || isTrialStage(stage) || stage.source === 'protection')) {
     return pauseFor('no-consumers', 'no ring has a consumer that would get the values, so nothing can be tested')
   }
   return view && waveOf({ ...rollout, stages: skipped(stages) }, view, 'rest')
@@ -105,9 +106,11 @@ function untestedTenant ({ tenants, rollout }: ProposalRecord, { crews }: TrialV
 }
 
 function startTrial (rollout: Rollout, stage: Stage, view: TrialView): Start | null {
-  const advance = waveOf(rollout, view, stage.percent!) ?? { rollout }
+  const wave = waveOf(rollout, view, stage)
+  const advance = wave ?? { rollout }
   const { trial } = advance.rollout
-  if (trial === undefined) return null
+  const hasOwnPlaces = view.crews.some(({ sample, places }) => places.length > 0 && view.isOf(stage, rollout.stages, sample.tenantId))
+  if (trial === undefined || (stage.group !== undefined && wave === null && !hasOwnPlaces)) return null
   return { ...advance, rollout: { ...advance.rollout, trial: { ...trial, moved: [] } }, started: stage }
 }
 

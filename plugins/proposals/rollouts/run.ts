@@ -1,5 +1,6 @@
-import { Problem, type ProblemCode } from '../../../model/problem.ts'
+import { Problem, type ProblemCode, type Problems } from '../../../model/problem.ts'
 import { proposalLimits, type NewEvent, type ProposalContent, type ProposalRecord } from '../../../model/proposal-record.ts'
+import { freezeText, type Freeze } from '../../../model/protection.ts'
 import { isTrialStage, rolloutLimits, withoutTrial, type Rollout, type Stage } from '../../../model/rollout.ts'
 import type { WriteDraft } from '../../../model/types.ts'
 import type { Verdict } from '../../../model/verdict/types.ts'
@@ -15,6 +16,7 @@ import { currentStageOf, finishedRollout } from '../stages.ts'
 import type { Setback, TrialView } from '../trials/trial-view.ts'
 import { holdSecondsOf, type Wave } from '../trials/waves.ts'
 import { Bake, progressStoreMs, type BakeContext } from './bake.ts'
+import { freezeOf } from './frozen.ts'
 import { healthTargetsFor } from './health-targets.ts'
 import { incomplete, nextStep, pauseFor, waveOf, type Advance, type NextStepContext, type Pause } from './next-step.ts'
 import { canBlameOther, waitsForOther } from './overlap.ts'
@@ -59,6 +61,8 @@ export class RolloutRun {
   #waitsSince: number | null = null
   /** The time and the health of the last wave. Null if the next step need not wait for it. */
   #wave: Bake | null = null
+  /** The freeze that holds the rollout, as of one list of freezes. */
+  #frozen: { list: unknown, freeze: Freeze | undefined } | undefined
   /** See `nextLook`. */
   readonly #waiters: Array<() => void> = []
 
@@ -120,6 +124,9 @@ export class RolloutRun {
     if (!isHealthy || this.#rollout.isHeld === true) this.#interrupt()
     if (this.#rollout.isHeld === true) return await this.#hold(bake)
     if (isRestored) return await this.#holdAfterRestore()
+    const { freezes } = database.settings
+    if (freezes !== this.#frozen?.list) this.#frozen = { list: freezes, freeze: await freezeOf(database, this.#record) }
+    if (this.#frozen?.freeze !== undefined) return await this.#waitForThaw(freezeText(this.#frozen.freeze))
     if (waitsForOther(database.proposals, this.#record, time())) {
       this.#patience.interrupt()
       return await this.#pause(pauseFor('other-rollout', 'after an unclear failure, the rollouts for these tenants run one after the other'))
@@ -136,7 +143,7 @@ export class RolloutRun {
     // Other writes can have taken the values out of the trials of all picked processes.
     const isUntried = current.isTrial && view!.crews.every(({ places }) => places.length === 0)
     const confirming = this.#withStage({ ...stage!, bakedMs: 0 }, { state: 'confirming' })
-    const wave = current.isTrial && (bake === null || isUntried) && waveOf(confirming, view!, stage!.percent!)
+    const wave = current.isTrial && (bake === null || isUntried) && waveOf(confirming, view!, stage!)
     if (bake !== null && !wave) return await this.#continueBaking(bake, current, lookedAt)
     if (wave) return this.#isWaveHeld(lookedAt) ? undefined : await this.#sendAdvance(wave)
     const habits = !current.isTrial && current.habits.length > 0 && { habits: current.habits }
@@ -275,6 +282,13 @@ export class RolloutRun {
     await this.#send(abortWrite(this.#record, `the rollout was not resumed within ${holdSeconds / 86_400} days`))
   }
 
+  async #waitForThaw (reason: string): Promise<void> {
+    this.#interrupt()
+    if (pauseCauseOf(this.#record) === 'frozen') return await this.#hold(this.#bake)
+    this.#patience.interrupt()
+    await this.#pause(pauseFor('frozen', reason))
+  }
+
   /** Most consumers confirm at once, so the first intervals are short. */
   #awaitReports (): void {
     this.#lookAgainIn(Math.min(pausedLookMs, 100 + (this.#context.now() - this.#waitsSince!) / 4))
@@ -329,6 +343,12 @@ export class RolloutRun {
   async #stopAfter (error: Problem, content: ProposalContent): Promise<void> {
     const { database, describe } = this.#context
     const errorCode = error.code
+    if (errorCode === 'TENANT_FROZEN') {
+      const freeze = error.params as Problems['TENANT_FROZEN']
+      // The freeze may have ended since the write.
+      this.#frozen = undefined
+      return await this.#waitForThaw(freezeText(freeze))
+    }
     if (errorCode === 'WRITE_TIMEOUT') {
       // The write can still commit, but only one of the two steps finds its version of the record.
       const reason = 'the next write has timed out. Check the validation hooks'

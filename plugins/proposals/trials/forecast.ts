@@ -57,16 +57,16 @@ export async function forecastFor (
 }
 
 /** Plays the waves with the present processes. */
-export function forecastOf ({ crews }: TrialView, stages: readonly Stage[]): Forecast {
-  const rows = crews.map((crew) => {
+export function forecastOf (view: TrialView, stages: readonly Stage[]): Forecast {
+  const rows = view.crews.map((crew) => {
     const isInRing = ({ rings }: Stage): boolean => rings.some(({ name }) => isWithin(crew.sample.tenant, name))
     const ringStage = stages.find(isInRing)
     const size = crew.free.length + (ringStage === undefined ? 0 : crew.untried.length)
     return { crew, ringStage, size, picked: 0, stages: [] as number[] }
   })
   let seconds = watchSecondsOf(stages) + reportSeconds
-  function play (goal: Goal): void {
-    const open = rows.filter(({ ringStage, picked, size }) => ringStage === undefined || picked < size)
+  function play (goal: Goal, own = rows): void {
+    const open = own.filter(({ ringStage, picked, size }) => ringStage === undefined || picked < size)
     let holdSeconds = 0
     for (let wave; (wave = nextWave(open, goal)) !== null;) {
       for (const [at, row] of open.entries()) row.picked += wave.counts[at]!
@@ -79,8 +79,9 @@ export function forecastOf ({ crews }: TrialView, stages: readonly Stage[]): For
   for (const stage of stages) {
     const inRing = rows.filter(({ ringStage, size }) => ringStage === stage && size > 0)
     for (const row of inRing) row.picked = row.size
-    if (stage.percent !== undefined) play(stage.percent)
-    const hasConsumer = stage.percent === undefined ? inRing.length > 0 : rows.some(({ picked }) => picked > 0)
+    const own = rows.filter(({ crew }) => view.isOf(stage, stages, crew.sample.tenantId))
+    if (stage.percent !== undefined) play(stage.percent, own)
+    const hasConsumer = stage.percent === undefined ? inRing.length > 0 : own.some(({ picked }) => picked > 0)
     if (hasConsumer) seconds += stage.seconds + reportSeconds
     for (const row of rows) row.stages.push(row.picked)
   }

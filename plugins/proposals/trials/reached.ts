@@ -20,7 +20,8 @@ export async function viewOf (
 ): Promise<TrialView> {
   const tenants = [...effect.write.tenants.keys()].flatMap((name) => catalog.tenantByName(name)?.id ?? [])
   const found = await ask(owner, { tenant: scopeOf(catalog, tenants).tenant, includes: (id) => effect.canReach(id) })
-  const facts = { ...found, time: time(), members: [] as Member[], oversized: new Set<Member>() }
+  const pathOf = (id: number): number[] => catalog.tenantById(id)?.path ?? []
+  const facts = { ...found, pathOf, time: time(), members: [] as Member[], oversized: new Set<Member>() }
   for (const group of groupBy(found.members, ({ tenantId, inherit }) => inherit ? tenantId : -tenantId).values()) {
     const reader = catalog.tenantById(group[0]!.tenantId)
     if (reader === null) continue

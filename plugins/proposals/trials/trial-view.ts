@@ -1,5 +1,5 @@
 import { groupBy } from '../../../lib/group-by.ts'
-import type { Retry } from '../../../model/rollout.ts'
+import { isStageOf, type Retry, type Stage } from '../../../model/rollout.ts'
 import { partsOf, trialLimits, trialPartOf, type Trial } from '../../../model/trial.ts'
 import { judge } from '../../../model/verdict/judge.ts'
 import { jobMsMax } from '../../../model/verdict/program.ts'
@@ -12,6 +12,8 @@ import { nextWave, type Goal, type Wave } from './waves.ts'
 export interface TrialFacts extends Members, Reached {
   /** The time of the cluster at `now`. */
   time: number
+  /** Returns the ids from the top level down to a tenant. Only stages with a group need it. */
+  pathOf?: (tenant: number) => readonly number[]
 }
 
 /** The reason for a second attempt. */
@@ -59,12 +61,24 @@ export class TrialView {
     return isChanged ? (this.#trial = { ...this.#nextTrial(), moved }) : null
   }
 
-  /** Returns the trial with the next wave, or null if the goal is reached. */
-  nextWave (goal: Goal): Wave & { trial: Trial } | null {
+  /** Returns true if one of the stages of a rollout is for the readers of a tenant. */
+  isOf (stage: Stage, stages: readonly Stage[], tenant: number): boolean {
+    return stage.group === undefined || isStageOf(stage, stages, this.#facts.pathOf!(tenant))
+  }
+
+  /**
+   * Returns the trial with the next wave, or null if the goal is reached.
+   *
+   * @param includes selects the programs by the id of their tenant
+   */
+  nextWave (goal: Goal, includes = (_tenant: number) => true): Wave & { trial: Trial } | null {
     const { waves = 0, places = {} } = this.#trial ?? {}
     let room = trialLimits.places - Object.values(places).flat().length
     const kept = this.crews.map((crew) => crew.places.filter((place) => !isAbandoned(place, this.#facts.now)))
-    const sizes = kept.map(({ length: picked }, at) => ({ size: picked + this.crews[at]!.free.length, picked }))
+    const sizes = this.crews.map(({ sample, free }, at) => {
+      const picked = kept[at]!.length
+      return includes(sample.tenantId) ? { size: picked + free.length, picked } : { size: 0, picked: 0 }
+    })
     const wave = room > 0 && waves < trialLimits.waves ? nextWave(sizes, goal) : null
     if (wave === null) return null
     const next = this.crews.map((crew, at) => {

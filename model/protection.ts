@@ -1,0 +1,77 @@
+/* Protections and freezes restrict the writes that change effective values. See docs/internals/protection.md. */
+import { Problem } from './problem.ts'
+import type { Party } from './proposal-record.ts'
+import type { Stage, StageRequest } from './rollout.ts'
+import { percentOf } from './trial.ts'
+
+/** Follows a rename. After a deletion, it stands for a new tenant with the same name. */
+export interface GuardedTenant {
+  /** The name at the time of the command. */
+  tenant: string
+  /** The ids from the top level down to the tenant. */
+  path: number[]
+}
+
+export interface Protection extends GuardedTenant {
+  /** Empty if the tenant only lifts the protection of an ancestor. */
+  stages: StageRequest[]
+  /** The names of the collections that need no stages, and that a freeze does not stop. */
+  exempt: string[]
+}
+
+export interface Freeze extends GuardedTenant, Party {
+  reason: string
+  /** Milliseconds since 1970. */
+  createdAt: number
+}
+
+export type GuardChange =
+  { action: 'protect' } & Pick<Protection, 'stages' | 'exempt'> | { action: 'freeze', reason: string } |
+  { action: 'unprotect' | 'unfreeze' }
+
+export const guardActions = ['protect', 'unprotect', 'freeze', 'unfreeze'] as const
+
+/** The protections with stages and the freezes that a write reaches, with the current names of their tenants. */
+export interface GuardReach {
+  protections: Protection[]
+  freezes: Freeze[]
+  /** False if the write renames a protected tenant, or puts a key with a lease into one. */
+  canStage: boolean
+}
+
+export const noReach: GuardReach = { protections: [], freezes: [], canStage: true }
+
+/** The state machine checks the numbers of entries, so a change needs a new cluster version. */
+export const guardLimits = { protections: 1000, freezes: 200, exempt: 20, reasonCharacters: 250 }
+
+/**
+ * Returns the reason why a write must not be made, or null.
+ *
+ * @param stages those of its rollout
+ */
+export function refusalOf ({ protections, freezes: [freeze], canStage }: GuardReach, stages: readonly Stage[] = []): Problem | null {
+  if (freeze !== undefined) {
+    const { tenant, reason, identity, root, createdAt } = freeze
+    const party = { ...identity !== undefined && { identity }, ...root !== undefined && { root } }
+    return new Problem('TENANT_FROZEN', { tenant, reason, ...party, createdAt: new Date(createdAt).toISOString() })
+  }
+  const unmet = protections.find((protection) => !isMet(protection, stages))
+  if (unmet === undefined) return null
+  const hasOthers = stages.length > 0 && { hasOtherStages: true as const }
+  return new Problem('STAGES_REQUIRED', { tenant: unmet.tenant, stages: unmet.stages, canStage, ...hasOthers })
+}
+
+/** A stage also meets the demand for a shorter one, and for one with a higher percentage. */
+function isMet ({ path, stages: demanded }: Protection, stages: readonly Stage[]): boolean {
+  const own = stages.filter(({ group }) => group?.tenants.includes(path.at(-1)!) !== false)
+  return demanded.every(({ ring, seconds, check }) => own.some((stage) => {
+    const percent = percentOf(ring)
+    const isAsSmall = percent === undefined ? (stage.group?.ring ?? stage.ring) === ring : (stage.percent ?? Infinity) <= percent
+    return isAsSmall && stage.seconds >= seconds && (check === undefined || stage.check === check)
+  }))
+}
+
+/** Describes a freeze in the record of a rollout. */
+export function freezeText ({ tenant, identity, reason }: Pick<Freeze, 'tenant' | 'identity' | 'reason'>): string {
+  return `${identity ?? 'an anonymous caller'} has frozen ${tenant}: ${reason}`
+}

@@ -1,0 +1,45 @@
+import { hasRoom } from '../../model/fairness.ts'
+import { Problem } from '../../model/problem.ts'
+import { guardLimits, type Freeze, type GuardedTenant } from '../../model/protection.ts'
+import type { GuardCommand, Settings } from '../../model/types.ts'
+import { asOfNow, holderOf } from '../rows/guards.ts'
+import type { AuditEvent } from './audit.ts'
+import type { Workspace } from './workspace.ts'
+
+/**
+ * Returns the lists after a command, or null if it changes nothing. An earlier freeze keeps its reason.
+ *
+ * @throws Problem TENANT_NOT_FOUND, GUARD_LIMIT_REACHED
+ */
+export function changeGuards (
+  { catalog, access, position }: Workspace, settings: Settings, { tenant, change, author }: GuardCommand
+): { lists: Pick<Settings, 'protections' | 'freezes'>, event: AuditEvent } | null {
+  const isOther = (entry: GuardedTenant): boolean => entry.tenant !== tenant
+  const protections = (settings.protections ?? []).map((entry) => asOfNow(catalog, entry))
+  // The freezes of deleted tenants would use up the share of their authors.
+  const freezes = (settings.freezes ?? []).filter((entry) => holderOf(catalog, entry) !== null).map((entry) => asOfNow(catalog, entry))
+  const { action, ...details } = change
+  const event = { action, target: tenant, details }
+  switch (change.action) {
+    case 'unprotect': return protections.every(isOther) ? null : { lists: { protections: protections.filter(isOther) }, event }
+    case 'unfreeze': return freezes.every(isOther) ? null : { lists: { freezes: freezes.filter(isOther) }, event }
+    case 'protect': {
+      const { path } = catalog.existingTenant(tenant)
+      const others = protections.filter(isOther)
+      if (others.length >= guardLimits.protections) throw new Problem('GUARD_LIMIT_REACHED', { kind: 'protections', limit: guardLimits.protections })
+      return { lists: { protections: [...others, { tenant, path, stages: change.stages, exempt: change.exempt }] }, event }
+    }
+    case 'freeze': {
+      const { path } = catalog.existingTenant(tenant)
+      if (!freezes.every(isOther)) return null
+      const root = author === undefined ? undefined : access.rootOf(author)
+      const held = freezes.filter((each) => (each.root ?? each.identity) === root).length
+      if (!hasRoom(guardLimits.freezes, { total: freezes.length, held })) {
+        throw new Problem('GUARD_LIMIT_REACHED', { kind: 'freezes', limit: guardLimits.freezes })
+      }
+      const party = { ...author !== undefined && { identity: author }, ...root !== author && { root: root! } }
+      const freeze: Freeze = { tenant, path, reason: change.reason, ...party, createdAt: position.timestamp }
+      return { lists: { freezes: [...freezes, freeze] }, event }
+    }
+  }
+}

@@ -1,0 +1,81 @@
+import { parentOf } from '../../model/names.ts'
+import type { Freeze, GuardedTenant, Protection } from '../../model/protection.ts'
+import type { Settings } from '../../model/types.ts'
+import type { Catalog, TenantNode } from './catalog.ts'
+
+type Lists = Pick<Settings, 'protections' | 'freezes'>
+
+/** Returns the tenant of a protection or a freeze, or null while there is none. */
+export function holderOf (catalog: Catalog, { tenant, path }: GuardedTenant): TenantNode | null {
+  return catalog.tenantById(path.at(-1)!) ?? catalog.tenantByName(tenant)
+}
+
+/** Returns an entry with the current name and path of its tenant. */
+export function asOfNow<Entry extends GuardedTenant> (catalog: Catalog, entry: Entry): Entry {
+  const holder = holderOf(catalog, entry)
+  return holder === null ? entry : { ...entry, tenant: holder.name, path: holder.path }
+}
+
+class Index<Entry extends GuardedTenant> {
+  readonly #byId: Map<number, Entry>
+  readonly #byName: Map<string, Entry>
+
+  constructor (entries: readonly Entry[]) {
+    this.#byId = new Map(entries.map((entry) => [entry.path.at(-1)!, entry]))
+    this.#byName = new Map(entries.map((entry) => [entry.tenant, entry]))
+  }
+
+  /** Returns the entry of a tenant, or else that of its nearest ancestor. */
+  nearest (catalog: Catalog, tenant: TenantNode): Entry | undefined {
+    for (let node: TenantNode | null = tenant; node !== null; node = catalog.tenantById(node.parent)) {
+      const entry = this.#byId.get(node.id) ?? this.#byName.get(node.name)
+      if (entry !== undefined && holderOf(catalog, entry) === node) return entry
+    }
+    return undefined
+  }
+}
+
+const cache = new WeakMap<Lists, Guards | null>()
+
+/** Finds the protections and the freezes of a tenant. */
+export class Guards {
+  readonly protections: Index<Protection>
+  readonly freezes: Index<Freeze>
+  readonly #entries: GuardedTenant[]
+  /** The ids and the names of the ancestors of all entries. */
+  readonly #above = new Set<number | string>()
+
+  /** Returns null if there are none. Each change of the settings creates a new object, so the result can be cached. */
+  static of (lists: Lists): Guards | null {
+    let guards = cache.get(lists)
+    if (guards === undefined) {
+      const { protections = [], freezes = [] } = lists
+      guards = protections.length + freezes.length === 0 ? null : new Guards(protections, freezes)
+      cache.set(lists, guards)
+    }
+    return guards
+  }
+
+  private constructor (protections: Protection[], freezes: Freeze[]) {
+    this.protections = new Index(protections)
+    this.freezes = new Index(freezes)
+    this.#entries = [...protections, ...freezes]
+    for (const { tenant, path } of this.#entries) {
+      for (const id of path.slice(0, -1)) this.#above.add(id)
+      for (let name = parentOf(tenant); name !== ''; name = parentOf(name)) this.#above.add(name)
+    }
+  }
+
+  /** Returns false if no change in a tenant can reach an entry. */
+  concerns (catalog: Catalog, tenant: TenantNode): boolean {
+    if (this.#above.has(tenant.id) || this.#above.has(tenant.name)) return true
+    return (this.protections.nearest(catalog, tenant) ?? this.freezes.nearest(catalog, tenant)) !== undefined
+  }
+
+  /** Returns the descendants of a tenant that have an entry of their own. */
+  holdersBelow (catalog: Catalog, { id, name, path: { length } }: TenantNode): TenantNode[] {
+    if (!this.#above.has(id) && !this.#above.has(name)) return []
+    const holders = this.#entries.flatMap((entry) => holderOf(catalog, entry) ?? [])
+    return [...new Set(holders.filter(({ path }) => path.length > length && path[length - 1] === id))]
+  }
+}
