@@ -4,6 +4,7 @@ import type { Static } from 'typebox'
 import { auditActions, auditRecordsMax } from '../../../model/access.ts'
 import { Type } from '../../../lib/schema-type.ts'
 import { readAudit } from '../../../storage/read/access.ts'
+import { BoundedPage } from '../../http/bounded-page.ts'
 import { consistency, problems } from '../../http/route-schemas.ts'
 
 const example = {
@@ -55,11 +56,11 @@ export function auditRoute (instance: FastifyInstance): void {
     const { before, limit } = request.query
     if (request.query.consistency === 'linearizable') await app.raft.readBarrier()
     app.access.recheck(request)
-    const records: Array<Static<typeof record>> = []
+    const page = new BoundedPage<Static<typeof record>>(limit, app.config)
     for await (const found of readAudit(app.database.store, before)) {
-      if (records.length === limit) return { records, next: records.at(-1)!.id }
-      records.push({ ...found, timestamp: new Date(found.timestamp).toISOString() })
+      if (page.isFull) return { records: page.items, next: page.items.at(-1)!.id }
+      page.add({ ...found, timestamp: new Date(found.timestamp).toISOString() })
     }
-    return { records, next: null }
+    return { records: page.items, next: null }
   })
 }
