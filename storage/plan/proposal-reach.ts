@@ -1,11 +1,29 @@
-import type { ProposalContent, ProposedChange } from '../../model/proposal-record.ts'
+import { groupBy } from '../../lib/group-by.ts'
 import { Slices } from '../../lib/pacing/slices.ts'
-import type { TenantNode } from '../rows/catalog.ts'
-import { isSourceOf, sourcesOf } from '../rows/sources.ts'
+import { parentOf } from '../../model/names.ts'
+import type { ProposalContent } from '../../model/proposal-record.ts'
 import type { CachedDatabase } from '../read/inheritance.ts'
-import { reachReadsMax } from '../read/reach.ts'
-import { readValue } from '../read/values.ts'
-import { sharingOf } from './pending-write.ts'
+import type { Catalog } from '../rows/catalog.ts'
+import { compareKeys, layersOf, overheadBytes, PendingWrite, type Comparison, type Layer } from './pending-write.ts'
+
+export interface KeyDifference {
+  key: string
+  type: 'added' | 'changed' | 'removed'
+  /** Absent if there is no value, or if it is longer than `valueLengthMax`. */
+  beforeJson?: string
+  afterJson?: string
+  /** The tenant that has the new value. */
+  from?: string
+}
+
+/** The differences that the same tenants get in one collection. */
+export interface DifferenceGroup {
+  collection: string
+  /** The first `tenantsListedMax` names, sorted. */
+  tenants: string[]
+  tenantsCount: number
+  keys: KeyDifference[]
+}
 
 export interface ProposalReach {
   /** Names of the tenants that inherit at least one change. */
@@ -14,76 +32,132 @@ export interface ProposalReach {
   overriddenBy: Set<string>
   /** By the id of a tenant: the names of the collections in which it gets a change. */
   collections: Map<number, { own: Set<string>, inherited: Set<string> }>
+  /** Not all tenants and keys were compared. */
   isTruncated: boolean
+  differences: DifferenceGroup[]
+  /** `differences` omits some. */
+  hasMoreDifferences: boolean
 }
 
-/** Limits the pairs of a changed collection and a descendant. */
-const visitsMax = 500_000
+export const tenantsListedMax = 100
+export const valueLengthMax = 2000
 
-/** Returns the tenants whose values the changes of a proposal would affect now. */
+/** A visit is a pair of a collection and a tenant. A key costs one read for each layer. */
+const defaultLimits = { visits: 200_000, reads: 100_000, readBytes: 256 * 1024 * 1024, listedBytes: 1024 * 1024 }
+
+/** The tenants that have the same layers in a collection, and therefore the same differences. */
+interface View {
+  id: number
+  readers: string[]
+  /** See `Comparison`. */
+  changedBy: Set<string>
+  isOverridden: boolean
+}
+
+/**
+ * Compares the effective values of all tenants now with those after the whole write of a proposal.
+ *
+ * @param canRead selects the tenants by name
+ */
 export async function readProposalReach (
-  database: CachedDatabase, { changes }: ProposalContent
+  database: CachedDatabase, content: ProposalContent, canRead: (tenant: string) => boolean, limits = defaultLimits
 ): Promise<ProposalReach> {
+  const { catalog } = database
+  const write = new PendingWrite(content)
   const reach: ProposalReach = {
-    reaches: new Set(), overriddenBy: new Set(), collections: new Map(), isTruncated: false,
+    reaches: new Set(),
+    overriddenBy: new Set(),
+    collections: new Map(),
+    isTruncated: false,
+    differences: [],
+    hasMoreDifferences: false,
   }
-  const collectionsOf = (id: number) => {
-    if (!reach.collections.has(id)) reach.collections.set(id, { own: new Set(), inherited: new Set() })
-    return reach.collections.get(id)!
-  }
+  const left = { ...limits }
   const slices = new Slices()
-  let [visits, reads] = [0, 0]
-  for (const { top, collection, keys, isShared } of groupsOf(database, changes)) {
-    collectionsOf(top.id).own.add(collection)
-    if (visits > visitsMax) continue
-    // The names can change after the first pause.
-    const readers = database.catalog.unsortedTenants(top).slice(1).map((node) => [node, node.name] as const)
-    for (const [reader, name] of readers) {
+  const views = new Map<string, View>()
+  const found = new Map<string, { collection: string, difference: KeyDifference, views: View[] }>()
+
+  function add (view: View, collection: string, comparison: Comparison): void {
+    const { key, before, after } = comparison
+    const difference = differenceOf(comparison)
+    // The tenant that has a value identifies it.
+    const id = JSON.stringify([collection, key, difference.beforeJson ?? [before?.from], after?.from])
+    if (found.has(id)) return void found.get(id)!.views.push(view)
+    left.listedBytes -= overheadBytes + Buffer.byteLength(JSON.stringify(difference))
+    if (left.listedBytes >= 0) found.set(id, { collection, difference, views: [view] })
+  }
+
+  async function viewOf (collection: string, layers: Layer[]): Promise<View> {
+    const id = JSON.stringify([collection, layers.map((each) => [each.tenant, each.wasSource, each.isSource])])
+    if (views.has(id)) return views.get(id)!
+    const view: View = { id: views.size, readers: [], changedBy: new Set(), isOverridden: false }
+    views.set(id, view)
+    for await (const comparison of reach.isTruncated ? [] : compareKeys(database, layers)) {
       if (slices.isOver) await slices.next()
-      visits++
-      if (!isSourceOf(database.catalog, reader, { tenant: top.id, ...isShared && { shared: true } })) continue
-      const nearer = sourcesOf(database.catalog, reader, collection).filter(({ tenant }) => (
-        tenant.path.length > top.path.length))
-      reads += nearer.length * (keys?.length ?? 0)
-      if (reads > reachReadsMax) continue
-      let isReached = keys === null || nearer.length === 0
-      for (const key of nearer.length === 0 ? [] : keys ?? []) {
-        if (slices.isOver) await slices.next()
-        const values = await Promise.all(nearer.map((source) => (
-          readValue(database.cache, source.tenant.id, source.collection.id, key))))
-        if (values.every((value) => value === null)) isReached = true
-        else reach.overriddenBy.add(name)
-      }
-      if (!isReached) continue
-      reach.reaches.add(name)
-      collectionsOf(reader.id).inherited.add(collection)
+      const { before, after, changedBy, isOverridden } = comparison
+      for (const tenant of changedBy) view.changedBy.add(tenant)
+      view.isOverridden ||= isOverridden
+      if (before?.data !== after?.data) add(view, collection, comparison)
+      left.reads -= layers.length
+      left.readBytes -= (before?.data.length ?? 0) + (after?.data.length ?? 0)
+      reach.isTruncated = left.reads < 0 || left.readBytes < 0
+      if (reach.isTruncated) break
     }
+    return view
   }
-  return { ...reach, isTruncated: visits > visitsMax || reads > reachReadsMax }
+
+  for (const reader of readersOf(catalog, write)) {
+    if (slices.isOver) await slices.next()
+    if (left.visits-- < 0) break
+    // A new ring would show the values of its parent before the approval.
+    let holder = reader
+    while (write.newTenants.has(holder) && holder.includes('/')) holder = parentOf(holder)
+    if (!canRead(holder)) continue
+    const id = catalog.tenantByName(reader)?.id
+    const [own, inherited] = [new Set<string>(), new Set<string>()]
+    for (const [collection, layers] of layersOf(catalog, [write], reader)) {
+      if (slices.isOver) await slices.next()
+      left.visits--
+      const { readers, changedBy, isOverridden } = await viewOf(collection, layers)
+      readers.push(reader)
+      if (isOverridden) reach.overriddenBy.add(reader)
+      if (write.tenants.get(reader)?.has(collection) === true) own.add(collection)
+      if (changedBy.size > Number(changedBy.has(reader))) inherited.add(collection)
+    }
+    if (inherited.size > 0) reach.reaches.add(reader)
+    if (id !== undefined && own.size + inherited.size > 0) reach.collections.set(id, { own, inherited })
+  }
+  reach.isTruncated ||= left.visits < 0
+
+  let namesBytes = 0
+  for (const group of groupBy(found.values(), ({ views }) => views.map(({ id }) => id).join()).values()) {
+    if (slices.isOver) await slices.next()
+    const { collection, views } = group[0]!
+    const tenantsCount = views.reduce((sum, { readers }) => sum + readers.length, 0)
+    const tenants = views.flatMap(({ readers }) => readers.slice(0, tenantsListedMax)).sort().slice(0, tenantsListedMax)
+    namesBytes += Buffer.byteLength(collection + JSON.stringify(tenants))
+    if (namesBytes > limits.listedBytes) break
+    reach.differences.push({ collection, tenants, tenantsCount, keys: group.map(({ difference }) => difference) })
+  }
+  return { ...reach, hasMoreDifferences: reach.isTruncated || left.listedBytes < 0 || namesBytes > limits.listedBytes }
 }
 
-interface Group {
-  top: TenantNode
-  collection: string
-  /** Null if the proposal starts or stops sharing, which affects all keys. */
-  keys: string[] | null
-  /** True if the collection is shared before or after the write. */
-  isShared: boolean
+/** Returns the names of the changed tenants, then those of their descendants. */
+function readersOf (catalog: Catalog, { tenants, newTenants, deletedTenants }: PendingWrite): Set<string> {
+  const readers = new Set([...tenants.keys(), ...newTenants.keys(), ...deletedTenants])
+  // The loop also visits the added names.
+  for (const reader of readers) {
+    for (const { name } of catalog.tenantByName(reader)?.children.values() ?? []) readers.add(name)
+  }
+  return readers
 }
 
-/** Returns the changes that affect values, for each collection of an existing tenant. */
-function groupsOf ({ catalog }: CachedDatabase, changes: ProposedChange[]): Group[] {
-  const groups = new Map<string, Group>()
-  for (const change of changes) {
-    const { tenant, collection = '', key } = change
-    const top = catalog.tenantByName(tenant)
-    const switchesSharing = sharingOf(change) !== undefined
-    if (top === null || (key === undefined && !switchesSharing)) continue
-    const place = `${top.id} ${collection}`
-    const isShared = top.collections.get(collection)?.shared === true
-    const group = groups.get(place) ?? { top, collection, keys: [], isShared }
-    groups.set(place, switchesSharing ? { ...group, keys: null, isShared: true } : group)
-    if (key !== undefined) group.keys?.push(key)
+function differenceOf ({ key, before, after }: Comparison): KeyDifference {
+  return {
+    key,
+    type: before === undefined ? 'added' : after === undefined ? 'removed' : 'changed',
+    ...before !== undefined && before.data.length <= valueLengthMax && { beforeJson: before.data },
+    ...after !== undefined && after.data.length <= valueLengthMax && { afterJson: after.data },
+    ...after !== undefined && { from: after.from },
   }
-  return [...groups.values()]
 }

@@ -3,10 +3,12 @@ import type { TypeBoxTypeProvider } from '@fastify/type-provider-typebox'
 import type { Static } from 'typebox'
 import { gapsOf, type Consumer } from '../../../model/consumer.ts'
 import { Problem } from '../../../model/problem.ts'
-import type { ProposalContent, ProposalRecord } from '../../../model/proposal-record.ts'
+import { isRolling, type ProposalContent, type ProposalRecord } from '../../../model/proposal-record.ts'
 import { Type } from '../../../lib/schema-type.ts'
 import { readProposalContent } from '../../../storage/read/proposals.ts'
-import { readProposalReach, type ProposalReach } from '../../../storage/plan/proposal-reach.ts'
+import {
+  readProposalReach, tenantsListedMax, valueLengthMax, type ProposalReach,
+} from '../../../storage/plan/proposal-reach.ts'
 import { problems } from '../../http/route-schemas.ts'
 import { findProposal } from '../../proposals/act.ts'
 import { checksOf } from '../../proposals/checks.ts'
@@ -18,6 +20,23 @@ import { list } from '../consumers/index.ts'
 import { forecast, gaps, idParams } from './schemas.ts'
 
 const listedMax = 100
+
+const valueJson = (when: string) => Type.Optional(Type.String({
+  description: `The effective value ${when}, as JSON text. Absent if there is none, or if it has more than ${valueLengthMax} characters.`,
+}))
+
+const differences = Type.Array(Type.Object({
+  collection: Type.String({ description: 'Name of the collection.' }),
+  tenants: Type.Array(Type.String(), { description: `At most ${tenantsListedMax} of the tenants that get these differences.` }),
+  tenantsCount: Type.Integer({ minimum: 1, description: 'Number of all these tenants.' }),
+  keys: Type.Array(Type.Object({
+    key: Type.String({ description: 'Name of the key.' }),
+    type: Type.Enum(['added', 'changed', 'removed']),
+    beforeJson: valueJson('now'),
+    afterJson: valueJson('after the whole write'),
+    from: Type.Optional(Type.String({ description: 'Name of the tenant that has the new value.' })),
+  })),
+}), { description: 'The own and inherited values that differ after the whole write, grouped by the tenants that get the same differences. Empty unless the proposal is open, running or paused.' })
 
 export const proposalEffects = Type.Object({
   checks: Type.Array(Type.Object({
@@ -31,6 +50,8 @@ export const proposalEffects = Type.Object({
   overriddenBy: Type.Array(Type.String(), { description: `The first ${listedMax} tenants that keep a value of their own for at least one changed key.` }),
   overriddenByCount: Type.Integer({ minimum: 0, description: 'Number of all these tenants.' }),
   truncated: Type.Optional(Type.Boolean({ description: 'True if the proposal has too many keys and descendants to check them all. The lists and counts are then lower bounds.' })),
+  differences,
+  differencesTruncated: Type.Optional(Type.Boolean({ description: 'True if `differences` is incomplete. It has at most 2 MiB.' })),
   consumers: Type.Array(list.properties.consumers.items, { description: `The first ${listedMax} consumers that would get a change, with problems first.` }),
   consumersCount: Type.Integer({ minimum: 0, description: 'Number of all these consumers.' }),
   gaps,
@@ -42,6 +63,12 @@ export const proposalEffects = Type.Object({
     reachesCount: 1,
     overriddenBy: [],
     overriddenByCount: 0,
+    differences: [{
+      collection: 'settings',
+      tenants: ['acme/production', 'acme/production/canary'],
+      tenantsCount: 2,
+      keys: [{ key: 'checkout', type: 'changed', beforeJson: '3', afterJson: '5', from: 'acme/production' }],
+    }],
     consumers: [],
     consumersCount: 0,
     gaps: [],
@@ -60,7 +87,7 @@ export function effectsRoute (instance: FastifyInstance): void {
     schema: {
       operationId: 'getProposalEffects',
       summary: 'Show the effects of a proposal',
-      description: 'Checks a proposal against the current data, and returns the tenants and consumers that its changes reach. ' +
+      description: 'Checks a proposal against the current data, and returns the effective values, tenants and consumers that it changes. ' +
         'Validation hooks are called with `"dryRun":true`. Returns 404 unless the caller can read all tenants of the proposal.',
       tags: ['proposals'],
       params: idParams,
@@ -69,13 +96,14 @@ export function effectsRoute (instance: FastifyInstance): void {
   }, async (request) => {
     const record = await findProposal(app, request, request.params.id)
     const content = await readProposalContent(database.store, record.id)
-    const reach = await readProposalReach(database, content)
+    const reach = await readProposalReach(database, content, (tenant) => app.access.of(request).can('read', tenant))
     const checks = await runChecks(request, record, content)
     const found = await app.consumers.list(request.owner, { tenant: 0, includes: (id) => reach.collections.has(id) })
     const planned = record.state === 'open' && record.rollout && await forecastFor(request, content, record.rollout)
     const access = app.access.of(request)
     // A tenant may have been renamed in the meantime.
     const consumers = found.consumers.filter((consumer) => access.can('read', consumer.tenant) && isReached(consumer, reach))
+    const isPending = record.state === 'open' || isRolling(record)
     return {
       checks,
       reaches: [...reach.reaches].sort().slice(0, listedMax),
@@ -83,6 +111,8 @@ export function effectsRoute (instance: FastifyInstance): void {
       overriddenBy: [...reach.overriddenBy].sort().slice(0, listedMax),
       overriddenByCount: reach.overriddenBy.size,
       ...reach.isTruncated && { truncated: true },
+      differences: isPending ? reach.differences : [],
+      ...isPending && reach.hasMoreDifferences && { differencesTruncated: true },
       consumers: consumers.slice(0, listedMax),
       consumersCount: consumers.length,
       gaps: gapsOf(found),

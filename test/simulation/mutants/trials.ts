@@ -25,7 +25,7 @@ export const trialMutants: readonly Mutant[] = [
   {
     name: 'a trial shows a value of an unshared collection',
     mistake: 29,
-    edits: [{ file: 'storage/plan/pending-write.ts', find: '...shared === true && { shared }', replace: 'shared: shared === true || values.size > 0' }],
+    edits: [{ file: 'storage/plan/pending-write.ts', find: '(shared || seesAll)', replace: '(shared || seesAll || values.size > 0)' }],
     seed: 17,
     invariant: 'readable differences',
   },
