@@ -97,6 +97,7 @@ export async function finishSubmission (submitted: Submitted, options: Options):
   const isRequested = needsApproval || options.stages !== undefined
   if (options.json && (isRequested || options.wait === undefined)) printJson(submitted)
   else if (isRequested) stdout.write(`${id}\n`)
+  if (submitted.existing) stderr.write(`${needsApproval ? 'Proposal' : 'Rollout'} ${id} already has these changes, so no new one was made.\n`)
   printStaging({ staging: submitted })
   if (needsApproval) return void stderr.write(`Nothing is applied yet. Ask a second person to run: changewell proposals approve ${id}\n`)
   await followRollout(id, options, (written) => {
