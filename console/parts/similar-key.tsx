@@ -1,4 +1,4 @@
-import { findSimilarKey } from '../../presentation/similar-key.ts'
+import { findSimilarKey } from '../../model/similar-key.ts'
 import { readKeys, type Place } from '../api/keys.ts'
 import { useLoaded } from '../api/load.ts'
 import { withLargePage } from '../api/tenants.ts'

@@ -1,5 +1,5 @@
 import { test } from 'tap'
-import { areSimilar, findSimilarKey, type NamePage } from '../../presentation/similar-key.ts'
+import { areSimilar, findSimilarKey, type NamePage } from '../../model/similar-key.ts'
 
 test('finds differences in case and separators, and one typing error', async (t) => {
   for (const key of ['timeoutMS', 'timeout_ms', 'TIMEOUT-MS', 'timeoutM', 'timoutMs', 'tiemoutMs', 'timeoutsMs', 'timeautMs']) {

@@ -1,6 +1,6 @@
 import { stdout } from 'node:process'
 import type { KeyPage } from '../../../presentation/responses.ts'
-import { findSimilarKey } from '../../../presentation/similar-key.ts'
+import { findSimilarKey } from '../../../model/similar-key.ts'
 import { openStreamCall, RejectedError } from '../api/call.ts'
 import { inheriting } from '../api/inheritance.ts'
 import { collectionPath } from '../api/paths.ts'
