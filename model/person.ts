@@ -1,6 +1,6 @@
-/* Recognizes one person behind different identities (docs/concepts/proposals.md#two-people). It never grants a right. */
+/* Recognizes one person behind different identities. See docs/concepts/proposals.md#two-people. */
 
-/** What the credentials of a caller say about a person. Addresses and logins are in lower case. */
+/** The facts about a person in the credentials of a caller. Addresses and logins are in lower case. */
 export interface Person {
   /** The issuer, and its permanent id of the person. */
   account?: { issuer: string, id: string }
@@ -12,7 +12,7 @@ export interface Person {
   isStarter?: true
 }
 
-/** Describes a person of whom only a name is known. */
+/** Describes a person by an address or a login. */
 export function personNamed (name: string): Person {
   return /^[^\s:@/]+@[^\s:@/]+$/.test(name) ? { address: name.toLowerCase() } : { login: name.toLowerCase() }
 }

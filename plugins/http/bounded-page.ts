@@ -1,7 +1,7 @@
 /** A page of objects costs much more time for each byte than a page of stored texts. */
 const bytesMax = 1024 * 1024
 
-/** Collects the items of a page, up to a number and a size. The last item can exceed the size, so a page is never empty. */
+/** Collects the items of a page, up to a number and a size. The last item can exceed the size. */
 export class BoundedPage<Item> {
   readonly items: Item[] = []
   readonly #limit: number

@@ -1,4 +1,5 @@
 import type { FastifyInstance, FastifyRequest } from 'fastify'
+import { distinctPeople, personBehind, type Person } from '../../model/person.ts'
 import type { ProposalAuthor, ProposalRecord } from '../../model/proposal-record.ts'
 import type { AccessControl } from '../auth/index.ts'
 import type { Rights } from '../auth/rights/rights.ts'
@@ -12,8 +13,14 @@ export function describeAuthor ({ access, database }: FastifyInstance, request: 
     identity,
     ...access.of(request).authored.attribution,
     roots: database.access.rootsOf(identity),
+    ...database.clusterVersion >= 4 && { people: distinctPeople(access.of(request).people) },
     ...principal.kind !== 'token' && { sponsor: access.permissions.sponsorOf(principal) },
   }
+}
+
+/** Before cluster version 4, a proposal stores only names. */
+export function peopleOf ({ people, roots, actor }: ProposalAuthor): Person[] {
+  return people ?? (actor === undefined ? roots.map(personBehind) : [{ login: actor.toLowerCase(), isStarter: true }])
 }
 
 /** Says why the author of a proposal could no longer make it, or returns null. */

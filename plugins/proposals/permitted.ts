@@ -1,10 +1,13 @@
 /* The rules for seeing a proposal, and for each action on it. */
+import { isSamePerson } from '../../model/person.ts'
 import { Problem, type ProblemCode } from '../../model/problem.ts'
-import type { NewEvent, ProposalRecord, ProposalState } from '../../model/proposal-record.ts'
+import type { NewEvent, ProposalState } from '../../model/proposal-record.ts'
 import type { AccessRecords } from '../../storage/rows/access-records.ts'
 import type { Access } from '../auth/rights/caller.ts'
 import type { DataRole } from '../auth/rights/rights.ts'
+import { peopleOf } from './author.ts'
 import { errorCodeOf } from './causes.ts'
+import type { LocatedProposal } from './locate.ts'
 
 export const proposalActions = ['approve', 'reject', 'withdraw', 'renew', 'undo', 'pause', 'resume', 'abort', 'finish'] as const
 
@@ -32,19 +35,21 @@ const settingCodes: typeof schemaCodes = ['WRITE_REJECTED', 'HOOK_FAILED', 'QUOT
 /** A text of `findProposalConflict`, possibly shortened. An undo also depends on tenants that it does not change. */
 const tenantConflict = /^the tenant (.*?)(?: was deleted| was renamed|\.\.\.)$/
 
-export function isVisible (access: Access, { tenants }: ProposalRecord): boolean {
-  return access.seesAll || tenants.every((tenant) => access.can('read', tenant))
+export function isVisible (access: Access, record: LocatedProposal): boolean {
+  return access.seesAll || (record.moved ?? record).tenants.every((tenant) => access.can('read', tenant))
 }
 
 /** The relation of one caller to one proposal. */
 export class Permitted {
   readonly #access: Access
-  readonly #record: ProposalRecord
+  readonly #record: LocatedProposal
+  readonly #names: Pick<LocatedProposal, 'tenants' | 'scope'>
   readonly #isAuthor: boolean
 
-  constructor (access: Access, records: AccessRecords, record: ProposalRecord) {
+  constructor (access: Access, records: AccessRecords, record: LocatedProposal) {
     this.#access = access
     this.#record = record
+    this.#names = record.moved ?? record
     const roots = access.identity === null ? [] : records.rootsOf(access.identity)
     this.#isAuthor = roots.some((root) => record.author.roots.includes(root))
   }
@@ -69,7 +74,7 @@ export class Permitted {
     const code = errorCodeOf(event)
     const hasHiddenAncestor = (tenant: string): boolean => !access.can('read', tenant.split('/', 1)[0]!)
     const isRestricted = schemaCodes.includes(code)
-      ? this.#record.tenants.some(hasHiddenAncestor)
+      ? this.#names.tenants.some(hasHiddenAncestor)
       : settingCodes.includes(code)
     if (!isRestricted || this.seesChecks) return reason
     return 'the next write did not pass a check. The details need the role write, propose or approve'
@@ -77,16 +82,16 @@ export class Permitted {
 
   /** Returns the first role that permits an action on all tenants of the proposal. */
   roleFor (action: ProposalAction): DataRole | undefined {
-    const { scope, needsApproval } = this.#record
+    const { needsApproval } = this.#record
     // Only an approved change can be undone without a second person.
     const roles: DataRole[] = action === 'undo' && !needsApproval ? ['write'] : rules[action].roles
-    return roles.find((role) => scope.every((tenant) => this.#access.can(role, tenant)))
+    return roles.find((role) => this.#names.scope.every((tenant) => this.#access.can(role, tenant)))
   }
 
   /** @throws Problem FORBIDDEN, UNAUTHENTICATED, PROPOSAL_REFUSED, PROPOSAL_STATE */
   assert (action: ProposalAction): void {
-    const { id, state, scope } = this.#record
-    if (!this.#hasRole(action)) assertScope(this.#access, rules[action].roles[0]!, scope)
+    const { id, state } = this.#record
+    if (!this.#hasRole(action)) assertScope(this.#access, rules[action].roles[0]!, this.#names.scope)
     if (!this.#fitsState(action)) throw new Problem('PROPOSAL_STATE', { id, state, action })
     const reason = this.#personalRefusal(action)
     if (reason !== null) throw new Problem('PROPOSAL_REFUSED', { reason })
@@ -104,14 +109,21 @@ export class Permitted {
   }
 
   #personalRefusal (action: ProposalAction): string | null {
-    const { state, author } = this.#record
+    const { state, author, moved } = this.#record
+    // The changes would go to the tenants that have these names now.
+    if (moved?.isRenamed && action === 'renew') return 'a tenant of the proposal was renamed. Make a new proposal with its new name'
     const isForAuthor = action === 'withdraw' || (action === 'renew' && state === 'open')
     if (isForAuthor) return this.#isAuthor ? null : `only the author, ${author.identity}, can withdraw or replace an open proposal`
     const isForOthers = action === 'approve' || (action === 'finish' && this.roleFor(action) !== 'write')
     if (!isForOthers) return null
     if (this.#access.identity === null) return `anonymous callers cannot ${action}. Sign in first`
-    if (!this.#isAuthor) return null
-    return `you cannot ${action} your own proposal, also not with a token. Ask another person who has the role approve`
+    const advice = 'Ask another person who has the role approve'
+    if (this.#isAuthor) return `you cannot ${action} your own proposal, also not with a token. ${advice}`
+    const { people } = this.#access
+    const same = peopleOf(author).find((person) => people.some((own) => isSamePerson(person, own)))
+    if (same === undefined) return null
+    const relation = same.isStarter ? 'a job that you have started' : 'the same person as you'
+    return `you cannot ${action} this proposal, because its author, ${author.identity}, is ${relation}. ${advice}`
   }
 }
 

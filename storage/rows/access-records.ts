@@ -1,6 +1,7 @@
 import {
   tenantRoles, tokenIdentity, tokenNameOf, type IssuerRecord, type RuleRecord, type TokenRecord,
 } from '../../model/access.ts'
+import { personBehind, type Person } from '../../model/person.ts'
 import { Problem } from '../../model/problem.ts'
 import type { RecipientRecord } from '../../model/sealed/recipient.ts'
 import type { AccessItem } from './access.ts'
@@ -104,6 +105,13 @@ export class AccessRecords {
     return [...new Set([this.rootOf(identity), ...line.flatMap(({ formerRoots = [] }) => formerRoots)])]
   }
 
+  /** Returns the people who can know the secret of an identity. Without stored facts, the names of its roots count. */
+  peopleOf (identity: string): Person[] {
+    const token = this.tokens.get(tokenNameOf(identity) ?? '')
+    const stored = token === undefined ? [] : this.#lineToRoot(token).flatMap(({ people = [] }) => people)
+    return stored.length > 0 ? stored : this.rootsOf(identity).map(personBehind)
+  }
+
   /** Like `lineOf`, but ends before the token of an administrator. */
   #lineToRoot (token: TokenRecord): TokenRecord[] {
     const line = this.lineOf(token)
@@ -188,8 +196,9 @@ const placeBytes = 2048
 const nameBytes = 32
 
 /** A token with long lists of tenants takes several places. The state machine uses this number. */
-export function placesOf ({ rights, sponsor, formerRoots = [] }: TokenRecord): number {
+export function placesOf ({ rights, sponsor, formerRoots = [], people = [] }: TokenRecord): number {
   const names = [...tenantRoles.flatMap((role) => rights[role] ?? []), ...sponsor?.subjects ?? [], ...formerRoots]
+  names.push(...people.map((person) => JSON.stringify(person)))
   const bytes = names.reduce((sum, name) => sum + nameBytes + name.length, 0)
   return 1 + Math.floor(bytes / placeBytes)
 }

@@ -7,6 +7,7 @@ import { Type } from '../../../lib/schema-type.ts'
 import { Slices } from '../../../lib/pacing/slices.ts'
 import { Delegation } from '../../auth/rights/delegation.ts'
 import { newSecret } from '../../auth/credentials/secret.ts'
+import { BoundedPage } from '../../http/bounded-page.ts'
 import { rejectConditions } from '../../http/checks.ts'
 import { consistency, missing, problems } from '../../http/route-schemas.ts'
 import { grantWarnings, warnings } from './grant-warnings.ts'
@@ -116,7 +117,7 @@ export function tokenRoutes (instance: FastifyInstance): void {
     if (request.query.consistency === 'linearizable') await raft.readBarrier()
     if (!access.isOn) return { tokens: [], next: null }
     const slices = new Slices()
-    const page: Array<Static<typeof token>> = []
+    const page = new BoundedPage<Static<typeof token>>(limit, app.config)
     let delegation = delegationOf(request)
     for (const each of database.access.tokenNames) {
       if (each <= after) continue
@@ -126,10 +127,10 @@ export function tokenRoutes (instance: FastifyInstance): void {
       }
       const found = database.access.tokens.get(each)
       if (found === undefined || !delegation.sees(found)) continue
-      if (page.length === limit) return { tokens: page, next: page.at(-1)!.name }
-      page.push(render(found))
+      if (page.isFull) return { tokens: page.items, next: page.items.at(-1)!.name }
+      page.add(render(found))
     }
-    return { tokens: page, next: null }
+    return { tokens: page.items, next: null }
   })
 
   app.post('/tokens', {
@@ -154,7 +155,7 @@ export function tokenRoutes (instance: FastifyInstance): void {
     const change = await app.changeAccess(request, () => {
       const record = delegationOf(request).create(name, grant, expiresSeconds, hash)
       if (permissions.isInFiles(tokenIdentity(name))) throw new Problem('TOKEN_EXISTS', { name })
-      return { action: 'token-create', token: withTokenId(record, database.clusterVersion) }
+      return { action: 'token-create', token: withTokenId(storable(record), database.clusterVersion) }
     })
     const notes = grantWarnings(grant, database.catalog, access.of(request))
     return reply.code(201).send({ ...render(change.token), secret, ...notes })
@@ -183,7 +184,7 @@ export function tokenRoutes (instance: FastifyInstance): void {
     const change = await app.changeAccess(request, () => {
       const delegation = delegationOf(request)
       const rotated = delegation.rotate(delegation.managed(request.params.name), expiresSeconds, overlapSeconds, hash)
-      return { action: 'token-rotate', token: rotated }
+      return { action: 'token-rotate', token: storable(rotated) }
     })
     return { ...render(change.token), secret }
   })
@@ -218,6 +219,11 @@ export function tokenRoutes (instance: FastifyInstance): void {
     access.recheck(request)
     if (request.caller === null) throw new Problem('AUTH_NOT_ENABLED', { command: 'changewell auth enable' })
     return new Delegation(request.caller, permissions)
+  }
+
+  function storable (record: TokenRecord): TokenRecord {
+    const { people, ...earlier } = record
+    return database.clusterVersion < 4 ? earlier : record
   }
 
   function render (record: TokenRecord): Static<typeof token> {

@@ -11,6 +11,7 @@ import { newMessage, problems } from '../../http/route-schemas.ts'
 import { sendJson } from '../../http/send-json.ts'
 import { decide, findProposal, type Decision } from '../../proposals/act.ts'
 import { authorRefusal } from '../../proposals/author.ts'
+import { locate } from '../../proposals/locate.ts'
 import { renew } from '../../proposals/renew.ts'
 import { jsonBytesWith } from '../../../model/json/raw-json.ts'
 import { effectsRoute } from './effects.ts'
@@ -24,7 +25,7 @@ const decisions: Record<Decision, { of: 'Proposal' | 'Rollout', summary: string,
     of: 'Proposal',
     summary: 'Approve a proposal',
     description: 'Applies the proposal in one atomic write, or starts its rollout. Requires the role `approve`. Schemas and hooks check the write again. ' +
-      'Returns 403 to the author and the tokens of the author, and if the author has lost the role. Returns 409 if the proposal is outdated.',
+      'Returns 403 to the author, to the tokens of the author, to the person who has started the proposing job, and if the author has lost the role. Returns 409 if the proposal is outdated.',
   },
   reject: { of: 'Proposal', summary: 'Reject a proposal', description: 'Closes the proposal without a change. Requires the role `approve` or `write`.' },
   withdraw: { of: 'Proposal', summary: 'Withdraw a proposal', description: 'Closes the proposal without a change. Only its author can do this.' },
@@ -114,7 +115,8 @@ async function proposalRoutes (instance: FastifyInstance): Promise<void> {
       rejectConditions(request)
       if (request.body.reason !== undefined) checkFault(validateMessage(request.body.reason), '/reason')
       if (of === 'Rollout') await findRollout(request, id)
-      return renderProposal(request, await decide(app, request, decision, { id, ...request.body }))
+      const decided = await decide(app, request, decision, { id, ...request.body })
+      return renderProposal(request, await locate(database, decided))
     })
   }
 

@@ -5,10 +5,12 @@ import { validateReference } from '../../../model/names.ts'
 import type { ProposalRecord } from '../../../model/proposal-record.ts'
 import { Type } from '../../../lib/schema-type.ts'
 import { Slices } from '../../../lib/pacing/slices.ts'
+import { BoundedPage } from '../../http/bounded-page.ts'
 import { checkFault } from '../../http/checks.ts'
 import { referenceLimits } from '../../http/limits.ts'
 import { problems } from '../../http/route-schemas.ts'
 import { catchUp } from '../../proposals/act.ts'
+import { locate, type LocatedProposal } from '../../proposals/locate.ts'
 import { isVisible } from '../../proposals/permitted.ts'
 import { hasRolloutStarted, renderEvent, renderProposal } from './render.ts'
 import { eventPage, proposalPage, rolloutPage } from './schemas.ts'
@@ -20,7 +22,7 @@ const filter = {
   tenant: Type.Optional(Type.String({
     description: 'Returns only those that change the tenant with this name or id, or one of its descendants.', examples: ['acme'], limits: referenceLimits,
   })),
-  limit: Type.Integer({ minimum: 1, maximum: 100, default: 100, description: 'Maximum number of items.' }),
+  limit: Type.Integer({ minimum: 1, maximum: 100, default: 100, description: 'Maximum number of items. A page of large items ends earlier.' }),
 }
 
 const listQuery = Type.Object({
@@ -86,13 +88,15 @@ export function listRoutes (instance: FastifyInstance): void {
     const newer = (await select(request, changed, tenant, Infinity))
       .flatMap((record) => record.events.filter(({ sequence }) => sequence > since).map((event) => ({ event, record })))
       .sort((a, b) => a.event.sequence - b.event.sequence)
-    const page = newer.slice(0, limit)
-    const atEnd = page.length === newer.length
+    const page = new BoundedPage<Static<typeof eventPage>['events'][number]>(limit, app.config)
+    for (const { event, record } of newer) {
+      if (page.isFull) break
+      page.add({ ...renderEvent(request, record, event), proposal: renderProposal(request, record) })
+    }
+    const atEnd = page.items.length === newer.length
     return {
-      events: page.map(({ event, record }) => ({
-        ...renderEvent(request, record, event), proposal: renderProposal(request, record),
-      })),
-      last: atEnd ? counters.lastSequence : page.at(-1)!.event.sequence,
+      events: page.items,
+      last: atEnd ? counters.lastSequence : page.items.at(-1)!.sequence,
       atEnd,
       ...since < counters.droppedSequence && { missed: true },
     }
@@ -106,26 +110,34 @@ export function listRoutes (instance: FastifyInstance): void {
     const records = await database.betweenBatches(() => [...database.proposals[all ? 'byId' : 'active'].values()])
     const wanted = records.filter((record) => record.id < before && isWanted(record)).sort((a, b) => b.id - a.id)
     const found = await select(request, wanted, tenant, limit + 1)
-    const items = found.slice(0, limit).map((record) => renderProposal(request, record))
-    return { items, next: found.length > limit ? items.at(-1)!.id : null }
+    const page = new BoundedPage<Static<typeof proposalPage>['proposals'][number]>(limit, app.config)
+    for (const record of found) {
+      if (page.isFull) return { items: page.items, next: page.items.at(-1)!.id }
+      page.add(renderProposal(request, record))
+    }
+    return { items: page.items, next: null }
   }
 
   /** Returns the first records that the caller may see, and that change a tenant. */
   async function select (
     request: FastifyRequest, records: ProposalRecord[], reference: string | undefined, limit: number
-  ): Promise<ProposalRecord[]> {
+  ): Promise<LocatedProposal[]> {
     const access = app.access.of(request)
     if (reference !== undefined) {
       access.assert('read', reference)
       checkFault(validateReference(reference), 'tenant')
     }
-    const prefix = reference === undefined ? '' : `${database.catalog.tenant(reference)?.name ?? reference}/`
+    const tenant = reference === undefined ? null : database.catalog.tenant(reference)
+    const prefix = reference === undefined ? '' : `${tenant?.name ?? reference}/`
     const slices = new Slices()
-    const found: ProposalRecord[] = []
+    const found: LocatedProposal[] = []
     for (const record of records) {
       if (found.length === limit) break
       if (slices.isOver) await slices.next()
-      if (isVisible(access, record) && record.tenants.some((name) => `${name}/`.startsWith(prefix))) found.push(record)
+      const located = await locate(database, record)
+      // A name that no tenant has still selects the proposals that were made for it.
+      const { tenants } = tenant === null ? record : located.moved ?? record
+      if (isVisible(access, located) && tenants.some((name) => `${name}/`.startsWith(prefix))) found.push(located)
     }
     app.access.recheck(request)
     return found

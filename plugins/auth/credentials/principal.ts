@@ -1,3 +1,4 @@
+import type { Person } from '../../../model/person.ts'
 import { Problem } from '../../../model/problem.ts'
 
 /** A token of an issuer, after its verification. */
@@ -8,6 +9,7 @@ export interface Credential {
   issuer: string
   /** The person who has started a CI job, as the issuer names them. It gives no rights. */
   actor?: string
+  person?: Person
   /** The caller has the rights of the rules for these subjects. */
   subjects: readonly string[]
   /** Milliseconds since 1970. */

@@ -3,6 +3,7 @@ import type { JWSHeaderParameters, JWTPayload } from 'jose'
 import type { Credential } from '../credentials/principal.ts'
 import { bearerOf, InvalidToken } from './claims.ts'
 import { audiencesOf, Issuer, shown, type IssuerContext } from './issuer.ts'
+import { personOf } from './person.ts'
 import type { IssuerSettings } from './settings.ts'
 import { appendedClaims, withoutAppendedClaims } from './userinfo.ts'
 
@@ -120,6 +121,7 @@ export class JwtVerifier {
     if (this.#options.isInFiles(identity)) throw new InvalidToken(`its identity ${shown(identity)} is also in the files of the node`)
     return {
       ...bearer,
+      person: personOf(issuer.name, issuer.settings, bearer, claims),
       issuer: issuer.name,
       expiresAt,
       get grantsUntil () { return Math.min(expiresAt + issuer.settings.tokenDaysMax * dayMs, timeMsMax) },
@@ -183,5 +185,5 @@ function timeText (ms: number): string {
 }
 
 function bytesOf (token: string, { subjects }: Credential): number {
-  return subjects.reduce((bytes, { length }) => bytes + length + 64, token.length + 500)
+  return subjects.reduce((bytes, { length }) => bytes + length + 64, token.length + 800)
 }

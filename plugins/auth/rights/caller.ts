@@ -1,6 +1,7 @@
 import type { Database } from '../../../storage/database/database.ts'
 import type { Change } from '../../../storage/rows/change.ts'
 import { isDecimal } from '../../../model/names.ts'
+import type { Person } from '../../../model/person.ts'
 import { Problem } from '../../../model/problem.ts'
 import type { Authored } from '../../../model/types.ts'
 import type { Permissions, Standing } from './permissions.ts'
@@ -17,6 +18,8 @@ export interface Access {
   readonly identity: string | null
   /** The fields that name the caller in a command, as far as the cluster version has them. */
   readonly authored: Authored
+  /** The people who can be behind the caller. Empty for an anonymous caller. */
+  readonly people: Person[]
   /** True if the caller has the admin role. */
   readonly isAdmin: boolean
   /** True if the caller can read all tenants. Responses then need no filter. */
@@ -81,6 +84,7 @@ export function openAccess (isOn: () => boolean): Access {
   return {
     identity: null,
     authored: {},
+    people: [],
     isAdmin: true,
     seesAll: true,
     writesAll: true,
@@ -141,6 +145,12 @@ export class Caller implements Access {
     if (this.identity === null) return {}
     const attribution = this.#context.database().clusterVersion >= 3 ? this.standing?.attribution : undefined
     return attribution === undefined ? { author: this.identity } : { author: this.identity, attribution }
+  }
+
+  get people (): Person[] {
+    const { principal } = this
+    if (principal.kind === 'issuer' && principal.credential.person !== undefined) return [principal.credential.person]
+    return principal.identity === null ? [] : this.#context.permissions.records.peopleOf(principal.identity)
   }
 
   /** Requests a call of the listeners of `AccessControl.onChange` when the credential expires, or earlier. */

@@ -1,4 +1,5 @@
-import { tenantRoles, type TokenRecord } from '../../../model/access.ts'
+import { tenantRoles, tokenIdentity, type TokenRecord } from '../../../model/access.ts'
+import { distinctPeople } from '../../../model/person.ts'
 import { Problem } from '../../../model/problem.ts'
 import type { Caller } from './caller.ts'
 import type { Permissions } from './permissions.ts'
@@ -73,7 +74,9 @@ export class Delegation {
     this.#assertCanOwn(1)
     this.assertHas(rights)
     const expiresAt = this.#checkedExpiry(seconds === undefined ? this.#grantsUntil : now + seconds * 1000)
-    return { name, rights, hash, expiresAt, ...this.#origin, createdAt: now }
+    const origin = this.#origin
+    const people = origin.sponsor?.source === 'issuer' && { people: this.#caller.people }
+    return { name, rights, hash, expiresAt, ...origin, ...people, createdAt: now }
   }
 
   /**
@@ -104,7 +107,9 @@ export class Delegation {
     if (gainsRights) this.#assertRevivesNone(token)
     if (current <= now) this.#assertExtendsNone(token)
     const previous = { hash: token.hash, expiresAt: Math.min(current, gainsRights ? now : now + overlapSeconds * 1000) }
-    return { ...isOwn ? token : { ...kept, ...this.#origin }, hash, previous, expiresAt }
+    if (isOwn) return { ...token, hash, previous, expiresAt }
+    const people = [...this.#rights.admin ? [] : this.#caller.people, ...records.peopleOf(tokenIdentity(token.name))]
+    return { ...kept, ...this.#origin, people: distinctPeople(people), hash, previous, expiresAt }
   }
 
   /** The previous creator may still have the secrets of the descendants, which would get their rights back. */
