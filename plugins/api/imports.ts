@@ -68,6 +68,7 @@ async function imports (instance: FastifyInstance): Promise<void> {
   }, async (request, reply) => {
     const { changes, tags, message, dryRun } = request.body
     if (message !== undefined) checkFault(validateMessage(message), '/message')
+    if (tags !== undefined) checkTagCopies(tags, changes.length)
     const then = changes.map((one, place) => operationOf(one, `/changes/${place}`, message, bodyBytesMax))
     if (tags !== undefined) for (const operation of then) operation.tags = tags
     const conditional = [...changes.keys()].filter((place) => changes[place]!.ifRevision !== undefined)
@@ -165,6 +166,12 @@ async function imports (instance: FastifyInstance): Promise<void> {
       }
     }
   }
+}
+
+/** Each change stores the tags, so a small body could cause a very large write. */
+function checkTagCopies (tags: string[], copies: number): void {
+  if (copies * Buffer.byteLength(tags.join('')) <= importBytesMax) return
+  checkFault(`must have at most ${importBytesMax / 1024 / 1024} MiB in all changes together. Use shorter tags, or divide the import`, '/tags')
 }
 
 /** The message for `existing` recommends `force`, which an import does not have. */

@@ -8,6 +8,7 @@ import type { Rollout, StageRequest } from '../../model/rollout.ts'
 import type { Operation, WriteDraft } from '../../model/types.ts'
 import { contentTooLarge, planProposalContent } from '../../storage/plan/proposal-content.ts'
 import type { Catalog } from '../../storage/rows/catalog.ts'
+import { findDuplicate, storeOnce } from './duplicates.ts'
 import { assertNoOtherRollout } from './other-rollouts.ts'
 import { reachedDefaults, stagesOf } from './required-stages.ts'
 import { planRollout } from './stages.ts'
@@ -25,8 +26,14 @@ export interface Submission {
   dryRun?: boolean
 }
 
-/** `id` is absent in a dry run. */
-export type Submitted = NewProposal & { id?: number, forecast?: ShownForecast | undefined, skippedChecks?: string[] }
+export interface Submitted extends NewProposal {
+  /** Absent in a dry run. */
+  id?: number
+  /** An earlier request has stored the proposal. */
+  existing?: true
+  forecast?: ShownForecast | undefined
+  skippedChecks?: string[]
+}
 
 export function isSubmission ({ propose, rollout, stages = [] }: Submission): boolean {
   return propose === true || rollout === true || stages.length > 0
@@ -46,6 +53,7 @@ export async function submit (
   const role = needsApproval ? 'propose' : 'write'
   const allowsReaders = requested.allowsReaders === true && !needsApproval
   const write: WriteRequest = { ...requested, role, isProposed: true, allowsReaders }
+  if (needsApproval || stages?.length) assertCanFit(write.then)
   await raft.readBarrier()
   const prepared = app.prepareWrite(request, write)
   const author = describeAuthor(app, request)
@@ -60,8 +68,11 @@ export async function submit (
   const { tenants, scope } = tenantsOf(content)
   if (!allowsReaders) assertScope(access, role, scope)
   const text = Buffer.from(JSON.stringify(content))
+  if (text.length > proposalLimits.contentBytes) throw contentTooLarge()
   const plan = hash('sha256', text, 'base64url').slice(0, 16)
   const skipped = await app.tryWrite(request, { ...write, planBytes: text.length + (write.planBytes ?? 0) })
+  // A renewal must end the proposal that it replaces. A second rollout with explicit stages is a conflict.
+  const canJoin = needsApproval ? replaces === undefined : !stages?.length
   const rollout = await app.responses.resumeTurn(request, async (): Promise<Rollout | undefined> => {
     const defaults = needsApproval && stages === undefined ? await reachedDefaults(database, { then }, content) : []
     const planned = await planRollout(database, content, stages?.length ? stages : stagesOf(reach.protections, defaults))
@@ -72,10 +83,12 @@ export async function submit (
     // A retry must get the outcome of its first attempt, and not a conflict with it.
     const isRetry = prepared.idempotency !== undefined && [...database.proposals.active.values()].some((other) => (
       other.plan === plan && !other.needsApproval && other.author.identity === author.identity))
-    if (!isRetry) await assertNoOtherRollout(database, content, planned)
+    if (isRetry) return planned
+    await assertNoOtherRollout(database, content, planned).catch((error: unknown) => {
+      if (!canJoin || findDuplicate(app, { plan, author, needsApproval, rollout: planned }) === undefined) throw error
+    })
     return planned
   })
-  if (text.length > proposalLimits.contentBytes) throw contentTooLarge()
   const { message } = then[0]!
   const proposal: NewProposal = {
     author,
@@ -91,11 +104,25 @@ export async function submit (
   const forecast = rollout && await forecastFor(request, content, rollout)
   if (dryRun) return { ...proposal, ...skipped, forecast }
   const creation = creationWrite(prepared, { proposal, content, ...replaces && { replaces } })
-  const outcome = await raft.propose(creation, { requestId: request.id, traceparent: request.traceparent ?? undefined })
-  if (!outcome.ok) throw app.rejectionOf(request, { then: [] }, outcome)
-  const { id } = outcome.written[0]!
+  async function store (): Promise<number> {
+    const origin = { requestId: request.id, traceparent: request.traceparent ?? undefined }
+    const outcome = await raft.propose(creation, origin)
+    if (!outcome.ok) throw app.rejectionOf(request, { then: [] }, outcome)
+    return outcome.written[0]!.id!
+  }
+  const stored = canJoin ? await storeOnce(app, proposal, store) : { id: await store() }
   // A retry gets the proposal of its first attempt.
-  return { ...database.proposals.byId.get(id!) ?? { ...proposal, id: id! }, forecast }
+  return { ...database.proposals.byId.get(stored.id) ?? proposal, ...stored, forecast }
+}
+
+/** Refuses a large write before any work on its changes. The exact size is known only after the planning. */
+function assertCanFit (operations: readonly Operation[]): void {
+  if (operations.length > proposalLimits.changes) throw new Problem('PROPOSAL_TOO_LARGE', { limit: `${proposalLimits.changes} changes` })
+  let bytes = 0
+  for (const { key = '', data, tags = [] } of operations) {
+    bytes += tags.reduce((sum, { length }) => sum + length, key.length + (data?.length ?? 0))
+    if (bytes > proposalLimits.contentBytes) throw contentTooLarge()
+  }
 }
 
 function assertCanSubmit ({ access, database: { clusterVersion } }: FastifyInstance, lacksIdentity: boolean): void {

@@ -80,9 +80,9 @@ function secondsLeftOf ({ state, seconds, bakedMs }: Stage, unstoredMs: number):
 
 /** Sets the status 202 and the location, and returns the body. */
 export function acceptSubmission (reply: FastifyReply, stored: Submitted): Static<typeof submitted> {
-  const { id, needsApproval } = stored
+  const { id, needsApproval, existing } = stored
   reply.code(202).header('location', referenceTo(`/${needsApproval ? 'proposals' : 'rollouts'}/${id}`, reply.request.url))
-  return { id: id!, needsApproval, ...renderStaging(stored) }
+  return { id: id!, needsApproval, ...existing && { existing }, ...renderStaging(stored) }
 }
 
 export function renderEvent (

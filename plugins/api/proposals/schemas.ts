@@ -30,7 +30,7 @@ export const submission = {
     description: 'Tries the values in these stages first, and returns 202. With `propose`, the rollout starts at the approval, and the default is the stages of the reached protections or default stages. Must be at least as careful as the stages of these protections. Also requires `read`, and cluster version 3.',
   }),
   rollout: Type.Optional(Type.Boolean({
-    description: 'If the write reaches a protected tenant, starts a rollout with the stages of its protection, and returns 202. Otherwise, the write is direct. Also requires `read`.',
+    description: 'If the write reaches a protected tenant, starts a rollout with the stages of its protection, and returns 202. Otherwise, the write is direct. A repeated request gets the running rollout. Also requires `read`.',
   })),
 }
 
@@ -103,7 +103,11 @@ const stored = {
   ...staging,
 }
 
-export const submitted = Type.Object({ ...stored, forecast }, { description: 'Stored as a proposal, or started as a rollout. The changes are not applied yet.', examples: [{ id: 17, needsApproval: true }] })
+const existing = Type.Optional(Type.Boolean({
+  description: 'True if nothing was stored, because this identity already has an open proposal or a running rollout with the same changes, data and stages.',
+}))
+
+export const submitted = Type.Object({ ...stored, existing, forecast }, { description: 'Stored as a proposal, or started as a rollout. The changes are not applied yet.', examples: [{ id: 17, needsApproval: true }] })
 
 const example = {
   id: 17,
