@@ -47,3 +47,9 @@ export function inheritOrCreate (tenant: string, request: string): string {
   if (!tenant.includes('/')) return `Create it with ${request}.`
   return `If the tenant inherits it, read it with inherit=true. Otherwise, create it with ${request}.`
 }
+
+export function roleAdvice (mayPropose: boolean): string {
+  return mayPropose
+    ? 'It can propose the change to a second person: add --propose to the command, or send "propose":true to POST /imports.'
+    : 'An administrator can grant the role with a token, a rule or the policy file (CHANGEWELL_AUTH_POLICY).'
+}

@@ -4,9 +4,11 @@ import { describeRole } from '../plugins/auth/rights/rights.ts'
 import { referenceTo } from '../plugins/http/references.ts'
 import type { ErrorTable } from '../plugins/http/problems/render.ts'
 import {
-  howToFollowUp, inheritOrCreate, partNamed, quoted, receiptLocation, retryAfter, sentence, unnamedCertificate,
+  howToFollowUp, inheritOrCreate, partNamed, quoted, receiptLocation, retryAfter, roleAdvice, sentence,
+  unnamedCertificate,
 } from './error-words.ts'
 import { proposalErrors } from './proposal-errors.ts'
+import { undoConflictDetail, undoRefusalAdvice } from './undo-words.ts'
 import { count } from '../lib/amounts.ts'
 
 const exampleReceipt = 'Aqs0k3yhRkL0Yh1cBxwAAAGVxW3fbAAAAZXFpM9sAAAAAAAAAC9tGm0b'
@@ -105,11 +107,9 @@ export const errors: ErrorTable = {
   FORBIDDEN: {
     status: 403,
     title: 'Permission denied',
-    detail: ({ identity, role, tenant, certificate, mayPropose }) =>
+    detail: ({ identity, role, tenant, certificate, mayPropose, undo }) =>
       `${unnamedCertificate(certificate)}${identity === null ? 'An anonymous caller' : `Identity ${quoted(identity)}`} does not have ` +
-      `${describeRole(role, tenant)}. ${mayPropose === true
-        ? 'It can propose the change to a second person: add --propose to the command, or send "propose":true to POST /imports.'
-        : 'An administrator can grant the role with a token, a rule or the policy file (CHANGEWELL_AUTH_POLICY).'}`,
+      `${describeRole(role, tenant)}. ${undo !== undefined ? undoRefusalAdvice(undo, mayPropose === true) : roleAdvice(mayPropose === true)}`,
     example: { identity: 'ann', role: 'write', tenant: 'acme' },
   },
   CREDENTIAL_EXPIRED: {
@@ -444,13 +444,8 @@ export const errors: ErrorTable = {
   UNDO_CONFLICT: {
     status: 409,
     title: 'Data changed since the write',
-    detail: ({ tenant, collection, key, revision, undone }) => {
-      const parts = [['key', key], ['collection', collection], ['tenant', tenant]] as const
-      const place = parts.flatMap(([noun, name]) => name === undefined ? [] : `${noun} ${quoted(name)}`).join(' of ')
-      return `The later write at revision ${revision} has changed the ${place}. Nothing was written. ` +
-        `To discard both the write at revision ${undone} and the later changes, use a revert.`
-    },
-    example: { tenant: 'acme', collection: 'settings', key: 'checkout', revision: 1047, undone: 1042 },
+    detail: undoConflictDetail,
+    example: { tenant: 'acme', collection: 'settings', key: 'checkout', revision: 1047, undone: 1042, previous: 1041 },
   },
   PLAN_OUTDATED: {
     status: 412,

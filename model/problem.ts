@@ -1,3 +1,4 @@
+import type { UndoAdvice } from './plan-note.ts'
 import type { Violations } from './schema-violation.ts'
 
 /** Identifies one comparison or operation of a write. */
@@ -29,6 +30,7 @@ export interface Problems {
   UNAUTHENTICATED: { reason: string, schemes: string[], certificate?: string | undefined }
   FORBIDDEN: {
     identity: string | null, role: string, tenant: string | null, certificate?: string | undefined, mayPropose?: true
+    undo?: UndoAdvice
   }
   CREDENTIAL_EXPIRED: { expiredAt: string }
   /** The caller may not give these rights to others, or may not change this token. */
@@ -94,8 +96,11 @@ export interface Problems {
   COLLECTION_EXISTS: { tenant: string, collection: string }
   COLLECTION_NOT_EMPTY: { tenant: string, collection: string }
   PLAN_OUTDATED: { revision: number }
-  /** `undone` is the last revision of the write to undo, and `revision` belongs to the later write. */
-  UNDO_CONFLICT: { tenant: string, collection?: string, key?: string, revision: number, undone: number }
+  /** `undone` is the last revision of the write to undo, and `previous` precedes it. `revision` belongs to the later write. */
+  UNDO_CONFLICT: {
+    tenant: string, collection?: string, key?: string, revision: number, undone: number, previous: number
+    lacksWrite?: true
+  }
   PRECONDITION_FAILED: { tenant: string, collection: string, key: string, revision: number }
   /** `op` is set only for a JSON Patch. */
   PATCH_FAILED: { op?: string, reason: string }

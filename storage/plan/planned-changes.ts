@@ -9,15 +9,15 @@ import { idsOf, type Catalog, type CollectionRow, type TenantNode } from '../row
 
 /** Limits of one revert or undo. All its changes are one entry of the Raft log. */
 export const changesMax = 20_000
-const bytesMax = 32 * 1024 * 1024
+export const bytesMax = 32 * 1024 * 1024
 
 export type PlanDatabase = ReadableDatabase & { readonly access: Pick<AccessRecords, 'recipients'> }
 
 export interface PlannedOperation extends Operation {
   /** The current value of the key. */
   before?: Buffer
-  /** Only for a promotion: the value that the key inherits, and the tenant that shares it. */
-  inherited?: { from: string, data: Buffer }
+  /** Only for a promotion or an undo: the value that the key inherits, and the tenant that shares it. */
+  inherited?: { from: string, data?: Buffer }
   /** The revision of the newest change in a tenant or collection that the operation deletes. */
   newest?: number
 }

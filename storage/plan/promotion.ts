@@ -261,7 +261,7 @@ class Planner {
   /** A promotion has the limits of an import, so that one revert can undo it. */
   #push (change: PlannedOperation): void {
     const count = this.#result.changes.push(change)
-    this.#bytes += (change.data?.length ?? 0) + (change.before?.length ?? 0) + (change.inherited?.data.length ?? 0)
+    this.#bytes += (change.data?.length ?? 0) + (change.before?.length ?? 0) + (change.inherited?.data?.length ?? 0)
     if (count > importChangesMax) throw new Problem('PROMOTION_TOO_LARGE', { limit: `${importChangesMax} changes` })
     if (this.#bytes > importBytesMax) throw new Problem('PROMOTION_TOO_LARGE', { limit: `${importBytesMax / 1024 / 1024} MiB of old and new values` })
   }

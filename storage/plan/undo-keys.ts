@@ -7,7 +7,7 @@ import { changesMax, isSameValue, type Place, type PlannedChanges } from './plan
 import type { ReadableDatabase } from '../read/readable-database.ts'
 import type { WholeWrite } from './whole-write.ts'
 
-export type Conflict = Omit<Problems['UNDO_CONFLICT'], 'undone'>
+export type Conflict = Omit<Problems['UNDO_CONFLICT'], 'undone' | 'previous'>
 
 export interface KeyPlannerOptions {
   database: Pick<ReadableDatabase, 'store'> & { readonly leases: Pick<Leases, 'byId'> }
@@ -16,8 +16,8 @@ export interface KeyPlannerOptions {
   current: number
   authored: Authored
   plan: PlannedChanges
-  /** Called for a key that a later write has changed. `isRestored` is true if the key has its earlier value again. */
-  onChanged: (conflict: Conflict, isRestored: boolean) => void
+  /** Returns the error for a key that a later write has changed. */
+  problemOf: (conflict: Conflict) => Error
 }
 
 /** Number of keys to load together. */
@@ -69,10 +69,14 @@ export class KeyPlanner {
     const newest = await readPastChange(store, ids, key, current)
     const isWritten = (change: Change | null): boolean => (change?.revision ?? 0) <= revision
     if (isWritten(newest)) return { key, past, left: valueOf(newest), now: valueOf(newest), changedAt: null }
+    const replaced = await readPastChange(store, ids, key, newest!.revision - 1)
+    const [left, now] = [await readPastValue(store, ids, key, revision), valueOf(newest)]
     // The end of a time or a lease that the write has left is not a later write.
-    const hasEnded = isExpiry(newest!) && isWritten(await readPastChange(store, ids, key, newest!.revision - 1))
-    const left = await readPastValue(store, ids, key, revision)
-    return { key, past, left, now: valueOf(newest), changedAt: hasEnded ? null : newest!.revision }
+    const hasEnded = isExpiry(newest!) && isWritten(replaced)
+    // A write that repeats the value, also after its expiry, takes nothing back: its author wants this value.
+    const isRepeated = replaced === null || isExpiry(replaced) || isSameValue(valueOf(replaced), now)
+    const isTakenBack = isSameValue(left, now) && !isRepeated
+    return { key, past, left, now, changedAt: hasEnded || isTakenBack ? null : newest!.revision }
   }
 
   #undoKey (place: Place, { key, past, left, now, changedAt }: KeyHistory): void {
@@ -81,7 +85,7 @@ export class KeyPlanner {
     const hasExpiredToo = past?.expiresAt !== undefined && past.expiresAt === left?.expiresAt && isEndOf(past, now)
     const wanted = hasExpiredToo ? now : this.#restorable(target, past, now)
     if (changedAt === null) return this.#setKey(target, wanted, now)
-    this.#options.onChanged({ ...target, revision: changedAt }, isSameValue(wanted, now))
+    if (!isSameValue(wanted, now)) throw this.#options.problemOf({ ...target, revision: changedAt })
   }
 
   /** Returns null for a value whose lease has ended, or belongs to another caller. */
@@ -114,7 +118,7 @@ interface KeyHistory {
   past: StoredValue | null
   left: StoredValue | null
   now: StoredValue | null
-  /** The revision of the newest later write of the key. Null if there is none. */
+  /** The revision of the newest later write of the key. Null if there is none, or if all were taken back. */
   changedAt: number | null
 }
 

@@ -1,5 +1,5 @@
 /* Takes back one atomic write, and leaves all other data alone (docs/decisions/0132). */
-import { Problem } from '../../model/problem.ts'
+import { invalidField, Problem } from '../../model/problem.ts'
 import { Slices } from '../../lib/pacing/slices.ts'
 import type { Authored, ExpectedCollection, ExpectedTenantName } from '../../model/types.ts'
 import {
@@ -25,6 +25,10 @@ export interface UndoCaller {
   authored: Authored
   /** Called with each name of a tenant that the undo uses. Throws to refuse the undo. */
   assertAllowed: (tenant: string) => void
+  /** Returns true for a new tenant that the undo only empties. */
+  keeps?: (tenant: string) => boolean
+  /** Adds the descendants of the changed tenants to the catalogs of the result. */
+  needsDescendants?: boolean
 }
 
 export interface Undo extends Pick<PlannedChanges, 'changes' | 'compare' | 'notes'> {
@@ -35,7 +39,10 @@ export interface Undo extends Pick<PlannedChanges, 'changes' | 'compare' | 'note
   tenants: string[]
   /** The revision at which the data was read. */
   current: number
-  /** Contains the schemas that will apply to the restored values. */
+  /** The tenants and collections before the write, and at `current`. */
+  past: Catalog
+  now: Catalog
+  /** Like `now`, but with the restored tenants and collections under their earlier ids, and the restored schemas. */
   catalog: Catalog
 }
 
@@ -48,7 +55,7 @@ export async function planUndo (database: Database, write: WholeWrite, caller: U
   const touched = touchedBy(write)
   const references = [...[...touched.keys()].map(String), ...await earlierNames(database, write)]
   // Children decide whether a new tenant can be deleted.
-  const descendants = write.scopes.some(({ type }) => type === 'tenant-create')
+  const descendants = caller.needsDescendants === true || write.scopes.some(({ type }) => type === 'tenant-create')
   const schemaChanges = new SchemaChanges()
   const history = await readCatalogHistory(database, { references, descendants }, write.previous + 1, {
     at: [write.previous, write.revision],
@@ -128,8 +135,8 @@ class Planner {
   readonly #result: Catalog
   readonly #keys: KeyPlanner
   readonly #slices = new Slices()
-  /** A later change that has restored the earlier state. It is a conflict only if something else remains to be done. */
-  #restored: Conflict | null = null
+  /** By the id of a deleted tenant: the later write that has created another one in its place. */
+  readonly #successors = new Map<number, Conflict>()
 
   constructor (database: Database, write: WholeWrite, states: States, caller: UndoCaller) {
     this.#plan = new PlannedChanges(database, 'UNDO_TOO_LARGE')
@@ -144,10 +151,7 @@ class Planner {
       current: states.current,
       authored: caller.authored,
       plan: this.#plan,
-      onChanged: (conflict, isRestored) => {
-        if (!isRestored) throw this.#conflict(conflict)
-        this.#restored ??= conflict
-      },
+      problemOf: (conflict) => this.#conflict(conflict),
     })
   }
 
@@ -158,7 +162,6 @@ class Planner {
     for (const id of tenants) await this.#undoTenant(id, touched.get(id)!)
     for (const id of tenants.toReversed()) this.#deleteTenantIfNew(id)
     const { changes, compare, notes } = this.#plan
-    if (this.#restored !== null && changes.length > 0) throw this.#conflict(this.#restored)
     return {
       changes,
       compare,
@@ -167,6 +170,8 @@ class Planner {
       expectedCollections: this.#expectedCollections,
       tenants: tenants.map((id) => this.#result.tenantById(id)?.name ?? this.#nameOf(id)),
       current: this.#states.current,
+      past: this.#states.past,
+      now: this.#states.now,
       catalog: this.#result,
     }
   }
@@ -183,7 +188,7 @@ class Planner {
     const left = this.#states.left.tenantById(id)
     const now = left === null ? this.#restoreTenant(past!, tenant) : this.#states.now.tenantById(id)
     if (now !== null) this.#expectedTenantNames.push({ id: String(now.id), name: now.name })
-    if (past !== null && left !== null && past.segment !== left.segment) this.#undoRename(past, tenant)
+    if (past !== null && left !== null && past.segment !== left.segment) this.#undoRename(past, left, tenant)
     const [pastRows, leftRows, nowRows] = [collectionsById(past), collectionsById(left), collectionsById(now)]
     for (const collection of left === null ? pastRows.keys() : written.keys()) {
       if (this.#slices.isOver) await this.#slices.next()
@@ -208,27 +213,32 @@ class Planner {
     if (successor !== null) {
       const conflict = { tenant, revision: successor.revision }
       if (successor.id <= this.#write.revision || successor.ring !== past.ring) throw this.#conflict(conflict)
-      this.#restored ??= conflict
+      this.#successors.set(past.id, conflict)
       return successor
     }
     const hasLostParent = left.tenantById(past.parent) !== null && now.tenantById(past.parent) === null
     if (hasLostParent) throw this.#tenantConflict(past.parent)
+    this.#assertNoSuccessor(past.parent)
+    if (past.parent !== 0 && this.#result.tenantById(past.parent) === null) {
+      throw invalidField('/tenant', 'was deleted together with its parent, and can return only with it')
+    }
     const parent = now.tenantById(past.parent)
     if (parent !== null) this.#expectedTenantNames.push({ id: String(parent.id), name: parent.name })
     this.#plan.createTenant(tenant, past)
-    if (this.#restored !== null) throw this.#conflict(this.#restored)
     this.#result.mutate({ kind: 'tenant', id: past.id, row: rowOf(past) })
     return null
   }
 
-  #undoRename (past: TenantNode, tenant: string): void {
+  /** A tenant that only has the name of a deleted one must not get its data. */
+  #assertNoSuccessor (tenant: number): void {
+    const conflict = this.#successors.get(tenant)
+    if (conflict !== undefined) throw this.#conflict(conflict)
+  }
+
+  #undoRename (past: TenantNode, left: TenantNode, tenant: string): void {
     const now = this.#states.now.tenantById(past.id)
-    const conflict = { tenant, revision: this.#lastChangeOf(past.id) }
-    if (now?.segment === past.segment) {
-      this.#restored ??= conflict
-      return
-    }
-    if (now === null || now.revision > this.#write.revision) throw this.#conflict(conflict)
+    if (now?.segment === past.segment) return
+    if (now?.segment !== left.segment) throw this.#tenantConflict(past.id)
     const name = tenant.slice(0, -now.segment.length) + past.segment
     this.#caller.assertAllowed(name)
     const other = this.#states.now.tenantByName(name)
@@ -242,8 +252,8 @@ class Planner {
     const { place, now: successor } = versions
     const past = versions.past!
     if (successor !== undefined) return await this.#assertRestored(place, past, successor)
+    this.#assertNoSuccessor(past.tenant)
     this.#plan.createCollection(place, past, { isSameTenant: true })
-    if (this.#restored !== null) throw this.#conflict(this.#restored)
     this.#result.mutate({ kind: 'collection', tenant: past.tenant, name: past.name, row: past })
     await this.#keys.restoreAll(place, idsOf(past))
     for (const { pattern, text } of past.schemas ?? []) this.#plan.update(place, { pattern, schema: text })
@@ -258,7 +268,6 @@ class Planner {
     const continuesPast = successor.continues?.some(({ collection }) => collection === past.id) === true
     if (!continuesPast || !hasSettings) throw this.#conflict(conflict)
     if (!await this.#keys.areRestored(place, idsOf(past), idsOf(successor))) throw this.#conflict(conflict)
-    this.#restored ??= conflict
   }
 
   /** Takes back the changes in a collection that the write has not deleted. */
@@ -266,14 +275,16 @@ class Planner {
     const { place, past, now } = versions
     const left = versions.left!
     if (now === undefined) {
-      const conflict = { ...place, revision: this.#lastChangeOf(left.id) }
-      if (past !== undefined) throw this.#conflict(conflict)
-      if (keys.length > 0) this.#restored ??= conflict
+      if (past !== undefined) throw this.#conflict({ ...place, revision: this.#lastChangeOf(left.id) })
+      // A later write can have restored the collection with the values of the write.
+      const successor = this.#database.catalog.tenantByName(place.tenant)?.collections.get(place.collection)
+      const isRestored = successor?.continues?.some(({ collection }) => collection === left.id) === true
+      if (isRestored && keys.length > 0) throw this.#conflict({ ...place, revision: successor.id })
       return
     }
     const { changes } = this.#plan
     const start = changes.length
-    const undoesSharing = this.#undoes(versions, (row) => row?.shared, this.#sharingChangeOf(now))
+    const undoesSharing = past?.shared !== left.shared && now.shared === left.shared
     // Sharing ends first and starts last, so that descendants never see values of a state that was not shared.
     if (undoesSharing && now.shared === true) this.#plan.update(place, { shared: false })
     await this.#keys.undo(place, idsOf(now), keys)
@@ -307,7 +318,7 @@ class Planner {
     const now = this.#states.now.tenantById(id)
     if (now === null || id <= this.#write.previous) return
     const content = [...now.collections.values(), ...now.children.values()]
-    if (content.some((item) => !this.#deleted.has(item.id))) {
+    if (content.some((item) => !this.#deleted.has(item.id)) || this.#caller.keeps?.(now.name) === true) {
       this.#plan.note({ type: 'kept', tenant: now.name })
       return
     }
@@ -321,37 +332,17 @@ class Planner {
     const result = new Map(now!.schemas?.map((schema) => [schema.pattern, schema]))
     const patterns = new Set([...past?.schemas ?? [], ...left!.schemas ?? []].map(({ pattern }) => pattern))
     for (const pattern of patterns) {
-      const changedAt = this.#states.schemaChanges.lastOf(now!.id, pattern)
-      if (!this.#undoes(versions, (row) => schemaOf(row, pattern)?.text, changedAt)) continue
       const wanted = schemaOf(past, pattern)
+      const [written, current] = [schemaOf(left, pattern)?.text, schemaOf(now, pattern)?.text]
+      if (wanted?.text === written || wanted?.text === current) continue
+      if (current !== written) {
+        throw this.#conflict({ ...place, revision: this.#states.schemaChanges.lastOf(now!.id, pattern)! })
+      }
       this.#plan.update(place, { pattern, schema: wanted?.text ?? null })
       if (wanted === undefined) result.delete(pattern)
       else result.set(pattern, wanted)
     }
     return [...result.values()]
-  }
-
-  /** Returns the revision of the last change to the sharing of a collection after the write. */
-  #sharingChangeOf ({ id, shared }: CollectionRow): number | undefined {
-    // Each step contains the row that its change has replaced.
-    return this.#states.later.find(({ mutations }) => mutations.some(({ kind, row }) => (
-      kind === 'collection' && row?.id === id && row.shared !== shared)))?.revision
-  }
-
-  /**
-   * Returns true if one setting of a collection must be set back.
-   *
-   * @param changedAt the last change of this setting after the write
-   */
-  #undoes (
-    { place, past, left, now }: Versions, settingOf: (row?: CollectionRow) => unknown, changedAt: number | undefined
-  ): boolean {
-    if (settingOf(past) === settingOf(left)) return false
-    if (changedAt === undefined) return true
-    const conflict = { ...place, revision: changedAt }
-    if (settingOf(now) !== settingOf(past)) throw this.#conflict(conflict)
-    this.#restored ??= conflict
-    return false
   }
 
   /** Returns the revision of the newest change to the row of a tenant or a collection, or 0. */
@@ -364,7 +355,8 @@ class Planner {
   }
 
   #conflict (conflict: Conflict): Problem {
-    return new Problem('UNDO_CONFLICT', { ...conflict, undone: this.#write.revision })
+    const { previous, revision: undone } = this.#write
+    return new Problem('UNDO_CONFLICT', { ...conflict, undone, previous })
   }
 }
 

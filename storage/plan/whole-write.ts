@@ -16,33 +16,40 @@ export interface WholeWrite {
   revision: number
   /** The scope of each change, in order. Omits the overrides that the end of a rollout has deleted. */
   scopes: Scope[]
+  /** True if `scopes` omits changes that the caller has not selected. */
+  isPart: boolean
+  /** True if the write has taken back a proposal or a rollout. */
+  isUndo: boolean
 }
 
 /**
  * Reads all changes of the atomic write that contains a revision.
  *
- * @param assertVisible called with each change. Throws to refuse the read.
+ * @param select called at least once with each change. Returns false to omit the change, or throws to refuse the read.
  * @throws Problem REVISION_NOT_FOUND, REVISION_LOST, REVISION_TRIMMED, UNDO_TOO_LARGE, NOT_READY
  */
 export async function readWholeWrite (
-  database: ReadableDatabase, inside: number, assertVisible: (change: Change) => void
+  database: ReadableDatabase, inside: number, select: (change: Change) => boolean | void
 ): Promise<WholeWrite> {
   const { store } = database
   assertReadableAt(database, inside, null)
   const change = await readChange(store, inside)
   if (change === null) throw trimmed(database, inside - 1)
-  assertVisible(change)
+  select(change)
   const previous = await writeStartOf(store, inside) - 1
   const revision = lastOfWrite(change)
   if (revision - previous > changesMax) throw new Problem('UNDO_TOO_LARGE', { limit: `${changesMax} changes` })
   const scopes: Scope[] = []
+  let isPart = false
   for await (const { key, value } of store.scan('changes', changeRange(previous + 1, revision + 1))) {
     const next = decodeChange(revisionOfKey(key), value)
-    assertVisible(next)
-    if (!endsOverride(next)) scopes.push(next.scope)
+    const isSelected = select(next) !== false
+    if (endsOverride(next)) continue
+    if (isSelected) scopes.push(next.scope)
+    else isPart = true
   }
   if (!await isWholeWrite(database, previous + 1, revision)) throw trimmed(database, previous)
-  return { previous, revision, scopes }
+  return { previous, revision, scopes, isPart, isUndo: headOf(change.text).undoneProposal !== undefined }
 }
 
 function endsOverride ({ scope, text }: Change): boolean {

@@ -4,6 +4,8 @@
  */
 import assert from 'node:assert/strict'
 import { test } from 'tap'
+import { parentOf } from '../../model/names.ts'
+import type { NewState } from '../../model/plan-note.ts'
 import { currentValues } from '../../storage/read/values.ts'
 import { startNode, type ApiResponse, type TestNode } from '../support/node.ts'
 import { Random } from '../support/random.ts'
@@ -18,6 +20,7 @@ interface Write {
   previous: number
   revision: number
   before: Facts
+  after: Facts
   /** The facts that the write has changed. */
   changed: string[]
 }
@@ -115,8 +118,10 @@ async function rollOut (node: TestNode, changesFor: (parent: string) => object[]
 /** @param later the facts that later writes have changed */
 function checkUndo (write: Write, later: Set<string>, before: Facts, after: Facts, response: ApiResponse): void {
   const { status, text } = response
-  const isUntouched = [...later].every((fact) => (
-    !write.changed.some((own) => own === fact || (isPlace(fact) && own.startsWith(fact)))))
+  const isReplaced = (fact: string): boolean => (
+    later.has(fact) && ![write.before, write.after].some((facts) => facts.get(fact) === before.get(fact)))
+  const isUntouched = !write.changed.some((own) => (
+    isReplaced(own) || [...later].some((fact) => isPlace(fact) && own.startsWith(fact))))
   if (status !== 200) {
     assert.equal(status, 409, text)
     assert.ok(!isUntouched, `a conflict without a later change: ${text}`)
@@ -131,7 +136,7 @@ function checkUndo (write: Write, later: Set<string>, before: Facts, after: Fact
   for (const fact of write.changed) {
     const earlier = write.before.get(fact)
     const canConflict = !isPlace(fact) && !stillDeleted.some((place) => fact.startsWith(place))
-    if (hasWritten && canConflict) assert.ok(!later.has(fact), `the undo ignores a later change of ${fact}`)
+    if (hasWritten && canConflict) assert.ok(!isReplaced(fact) || isInLaterPlace(fact), `the undo ignores a later change of ${fact}`)
     if (earlier !== undefined) wanted.set(fact, earlier)
     else if (!isPlace(fact) && !isInLaterPlace(fact)) wanted.delete(fact)
   }
@@ -142,33 +147,62 @@ function checkUndo (write: Write, later: Set<string>, before: Facts, after: Fact
   assert.deepEqual(after, wanted, text)
 }
 
+/** Returns the value that a tenant gets. The segment `new` stands for a child that does not exist yet. */
+function effectiveValue (facts: Facts, isRing: (tenant: string) => boolean, reader: string, collection: string, key: string) {
+  let seesAll = true
+  for (let tenant = reader; tenant !== ''; tenant = parentOf(tenant)) {
+    const place = `${tenant}/:${collection}/`
+    const value = facts.get(`${place}key ${key}`)
+    if (value !== undefined && (seesAll || facts.has(`${place}shared`))) return value.split(' ')[0]
+    seesAll &&= isRing(tenant)
+  }
+}
+
+/** Compares `newState` of a dry run with the values that the undo has really changed. Returns true if it could. */
+function checkNewState (write: Write, later: Set<string>, before: Facts, after: Facts, newState?: NewState): boolean {
+  const isTenant = (fact: string): boolean => isPlace(fact) && !fact.includes(':')
+  // The facts do not tell a tenant from a later one with its name.
+  if ([...later].some((fact) => isTenant(fact) && (write.before.has(fact) || write.after.has(fact)))) return false
+  const isRing = (tenant: string): boolean => (after.get(`${tenant}/`) ?? before.get(`${tenant}/`)) === 'ring'
+  const readers = [...before.keys(), ...after.keys()].filter(isTenant).flatMap((fact) => [fact.slice(0, -1), `${fact}new`])
+  const hasNewValue = readers.some((reader) => ['c', 'd'].some((collection) => ['k', 'l', 'm'].some((key) => {
+    const [past, now, next] = [write.before, before, after].map((facts) => effectiveValue(facts, isRing, reader, collection, key))
+    return next !== now && next !== past
+  })))
+  if (newState?.type !== 'redo') assert.equal(newState?.type === 'value', hasNewValue, JSON.stringify(newState))
+  return true
+}
+
 for (const seed of seeds(3)) {
   test(`an undo takes back one write and nothing else, seed ${seed}`, async (t) => {
     const node = await startNode(t)
     const random = new Random(seed)
     const writes: Write[] = []
-    const counts = { undone: 0, refused: 0 }
+    const counts = { undone: 0, refused: 0, compared: 0 }
     let facts: Facts = new Map()
     for (let step = 0; step < steps; step++) {
       const previous = node.app.database.revision
       const at = writes.length - 1 - random.below(random.pick([2, 10]))
       const undone = random.chance(0.3) ? writes[at] : undefined
       const path = undone && `/changes/${undone.revision - random.below(undone.revision - undone.previous)}/undo`
+      const preview = path === undefined ? undefined : await node.post(path, { dryRun: true })
       const response = await (path === undefined ? writeAtRandom(node, random) : node.post(path, {}))
       const after = await readFacts(node)
       const { revision } = node.app.database
       if (undone !== undefined) {
-        checkUndo(undone, new Set(writes.slice(at + 1).flatMap(({ changed }) => changed)), facts, after, response)
+        const later = new Set(writes.slice(at + 1).flatMap(({ changed }) => changed))
+        checkUndo(undone, later, facts, after, response)
+        if (checkNewState(undone, later, facts, after, preview!.body.newState)) counts.compared++
         counts[response.status === 200 ? 'undone' : 'refused']++
         const retry = await node.post(path!, {})
         assert.deepEqual([retry.status, node.app.database.revision], [response.status, revision], `retry: ${retry.text}`)
       }
       const names = new Set([...facts.keys(), ...after.keys()])
       const changed = [...names].filter((fact) => facts.get(fact) !== after.get(fact))
-      if (revision > previous) writes.push({ previous, revision, before: facts, changed })
+      if (revision > previous) writes.push({ previous, revision, before: facts, after, changed })
       facts = after
     }
-    t.ok(counts.undone > 10 && counts.refused > 0, JSON.stringify(counts))
+    t.ok(counts.undone > 10 && counts.refused > 0 && counts.compared > 10, JSON.stringify(counts))
     t.ok(node.app.database.proposals.byId.size > 0, 'some writes were rollouts')
   })
 }

@@ -57,7 +57,7 @@ test('takes back one write across tenants, and leaves later writes alone', async
     violations: [],
     changes: [
       { type: 'put', tenant: 'acme', collection: 'settings', key: 'k', before: 2, data: 1 },
-      { type: 'delete', tenant: 'acme/eu', collection: 'settings', key: 'k', before: 2 },
+      { type: 'delete', tenant: 'acme/eu', collection: 'settings', key: 'k', before: 2, inheritedFrom: 'acme', inherited: 1 },
       { type: 'collection-delete', tenant: 'acme/eu', collection: 'settings' },
     ],
   })
@@ -71,15 +71,24 @@ test('takes back one write across tenants, and leaves later writes alone', async
   t.equal(await valueOf(node, `${overrides}/keys/k`), 2, 'an undo can be undone')
 })
 
-test('writes nothing if a key has changed since, even back to the written value', async (t) => {
+test('writes nothing if a later write has changed or repeated a value, until it is taken back', async (t) => {
   const node = await startFamily(t)
   await node.post('/changes', { changes: ['k', 'new'].map((key) => ({ tenant: 'acme', collection: 'settings', key, data: 2 })) })
-  for (const data of [3, 2, 1]) {
+  for (const data of [2, 3]) {
     const revision = await put(node, `${keysPath}/k`, data)
     const response = await undo(node, 6)
     matches(t, response.body, { code: 'UNDO_CONFLICT', tenant: 'acme', collection: 'settings', key: 'k', revision, undone: 7 })
     t.equal(await node.revision(), revision)
   }
+  await undo(node, 9)
+  matches(t, (await undo(node, 6)).body.changes, [{ key: 'k', before: 2, data: 1 }, { type: 'delete', key: 'new' }])
+})
+
+test('does not call a write undone whose collection was deleted and restored', async (t) => {
+  const node = await startFamily(t)
+  const written = await put(node, `${overrides}/keys/k`, 2)
+  await undo(node, (await undo(node, written)).body.revision)
+  assertProblem(t, await undo(node, written), 409, 'UNDO_CONFLICT')
 })
 
 test('keeps a new collection that gains something between the plan and the write', async (t) => {

@@ -67,6 +67,14 @@ export function describeChange (change: ListedChange, comparesLines?: boolean): 
   return describeDifference({ name, type: 'changed', before, after: data }, comparesLines)
 }
 
+/** Puts an inherited value that applies again on lines of its own, because programs read the name of the key. */
+export function describeUndoChange ({ inheritedFrom, ...change }: ListedChange): string {
+  if (inheritedFrom === undefined) return describeChange(change)
+  const { before, inherited } = change
+  const values = inherited === undefined ? '' : describeValues(before!, inherited)
+  return `${describeChange(change)}    inherits again from ${inLine(inheritedFrom)}\n${values}`
+}
+
 function describeUpdate (data: RawJson): string {
   const update = decodeCollectionUpdate(data.bytes)
   if ('shared' in update) return update.shared ? 'shared' : 'no longer shared'

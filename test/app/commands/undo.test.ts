@@ -40,6 +40,16 @@ test('undo and the warnings of revert', async (t) => {
     t.equal(await valueOf('asked'), undefined)
   })
 
+  await t.test('states the size of an undo that deletes a tenant', async (t) => {
+    const place = { tenant: 'globex', collection: 'env' }
+    const changes = [{ type: 'tenant-create', tenant: 'globex' }, { type: 'collection-create', ...place }, { ...place, key: 'k', data: 1 }]
+    const { revision } = (await node.post('/imports', { changes })).body
+    const size = 'This undo changes 1 tenant, and deletes 1 tenant with all data, 1 collection with all keys, 1 key\\.'
+    const asked = await runInTerminal(t, [`undo ${revision} --url ${node.url}`], [['[y/N] ', 'n\r']])
+    matches(t, asked, { code: 1, output: new RegExp(`${size} Undo the write with 3 changes\\?`) })
+    matches(t, await changewell('undo', `${revision}`), { code: 0, stderr: new RegExp(size) })
+  })
+
   await t.test('a revert does not call the data the same if it skips a key', async (t) => {
     const revision = await put('leased', 1)
     await put('leased', 2, { lease: (await node.post('/leases', { ttlSeconds: 600 })).body.id })

@@ -1,23 +1,25 @@
 import { stderr, stdin, stdout } from 'node:process'
 import { InvalidArgumentError, type Command } from 'commander'
+import { deletionsText, isDeletion } from '../../../../presentation/differences.ts'
 import type { Undo } from '../../../../presentation/responses.ts'
 import { count } from '../../../../lib/amounts.ts'
 import type { RawJson } from '../../../../model/json/raw-json.ts'
-import { warningsOf } from '../../writes/undo-write.ts'
+import { escapeLine } from '../../../../lib/escape-controls.ts'
+import { explainUndo, warningsOf } from '../../writes/undo-write.ts'
 import { addWaitOptions, assertCanWait, waitForConsumers, type WaitOptions } from '../../writes/wait.ts'
-import { explainOldNode } from '../../api/old-node.ts'
 import { confirm } from '../../terminal/confirm.ts'
 import { printWarning } from '../../terminal/print-warning.ts'
 import { describeReach, readReach, withReach } from '../../api/reach.ts'
 import { messageOption } from '../../options/arguments.ts'
 import { openStreamCall, type StreamCall } from '../../api/call.ts'
 import { addNodeOptions } from '../../options/node-options.ts'
-import { describeChange, parseWithChanges, undoHint } from '../../writes/listed-changes.ts'
+import { describeUndoChange, parseWithChanges, undoHint } from '../../writes/listed-changes.ts'
 import { isSubmission, postWrite, type SubmitOptions } from '../../api/post-write.ts'
 import { printStaging } from '../../terminal/staging.ts'
 import { addSubmitOptions, outputOf, submitPlan } from '../../writes/submission.ts'
 
 interface Options extends WaitOptions, SubmitOptions {
+  tenant?: string
   dryRun?: true
   yes?: true
   message?: string
@@ -30,8 +32,10 @@ type Result = Undo<RawJson> & { text: string }
 export default function undo (command: Command): void {
   addSubmitOptions(addWaitOptions(addNodeOptions(command)))
     .description('Takes back the atomic write that contains a revision, and leaves all other data as it is. ' +
-      'Writes nothing if a later write has changed the same data. For an approved proposal, the role propose or approve is enough.')
+      'Writes nothing if a later write has changed the same data. ' +
+      'An undo that only returns to earlier values passes protections and freezes. For an approved proposal, the role propose or approve is then enough.')
     .argument('<revision>', 'Any revision of the write, as printed by the write or by changewell history', parseRevision)
+    .option('--tenant <tenant>', 'Take back only the part of the write in this tenant and its descendants')
     .option('-n, --dry-run', 'Print the changes and the tenants that inherit them, and check that the cluster would accept them')
     .option('--yes', 'Do not ask for confirmation. The command asks only on a terminal.')
     .addOption(messageOption())
@@ -42,6 +46,7 @@ Output: + created again or restored, - deleted, ~ changed back
 
 Examples:
   changewell undo 1042 --dry-run
+  changewell undo 1042 --tenant acme/checkout
   changewell undo 1042 --yes -m 'The new limit is too low'
   changewell undo 1042 --yes --wait 30s`)
 }
@@ -53,42 +58,58 @@ function parseRevision (text: string): number {
 }
 
 async function run (revision: number, options: Options): Promise<void> {
-  const { url, dryRun = false, yes, message, json, wait } = options
+  const { url, tenant, dryRun = false, yes, message, json, wait } = options
   const send = await openStreamCall(url)
   const path = `/changes/${revision}/undo`
   const output = outputOf(options)
   const asks = stdin.isTTY && output.isTTY && !yes && !dryRun && !options.propose
   const hasPreview = dryRun || asks || wait !== undefined || isSubmission(options)
-  let result = await post(send, path, { message, dryRun: hasPreview }, options)
+  let result = await post(send, path, { tenant, message, dryRun: hasPreview }, options)
   const reach = await readReach(url, dryRun || asks ? result.changes : [])
   const print = (to: NodeJS.WriteStream): void => {
-    to.write(result.changes.map((change) => describeChange(change)).join('') + describeReach(reach))
+    to.write(result.changes.map(describeUndoChange).join('') + describeReach(reach))
     for (const warning of warningsOf(result)) printWarning(warning)
+    if (!asks && result.changes.some(({ type }) => type === 'tenant-delete')) printWarning(sizeOf(result))
   }
   if (asks || !json) print(json ? stderr : output)
   if (dryRun || asks) printStaging(result)
   if (hasPreview && !dryRun && result.changes.length > 0) {
-    for (const tenant of result.undone.tenants) await assertCanWait(options, tenant)
-    if (asks) await confirm(`Undo the write with ${count(result.changes.length, 'change')}?`, 'the undo')
-    const planned = { message, plan: result.plan }
+    for (const changed of result.undone.tenants) await assertCanWait(options, changed)
+    if (asks) await confirm(questionOf(result), 'the undo')
+    const planned = { tenant, message, plan: result.plan }
     if (isSubmission(options)) return await submitPlan(path, planned, options)
     result = await post(send, path, planned, options)
   }
   if (json) stdout.write(`${withReach(result.text, reach)}\n`)
-  else output.write(`${describeResult(result, dryRun)}\n`)
+  else output.write(`${describeResult(result, options)}\n`)
   const { tenants } = result.undone
   const written = { tenant: tenants[0]!, tenants, previous: result.previous, revision: result.revision }
   await waitForConsumers(options, written)
 }
 
 async function post (send: StreamCall, path: string, request: object, options: SubmitOptions): Promise<Result> {
-  const text = await postWrite(send, path, JSON.stringify(request), options).catch(explainOldNode('undo'))
+  const text = await postWrite(send, path, JSON.stringify(request), options).catch(explainUndo)
   return { ...parseWithChanges<Undo<RawJson>>(text), text: text.toString() }
 }
 
-function describeResult ({ undone, revision, changes }: Undo, isDryRun: boolean): string {
+/** The list of a large undo can be longer than the screen. */
+function sizeOf ({ changes }: Undo): string {
+  const tenants = new Set(changes.map(({ tenant }) => tenant)).size
+  const deletions = changes.filter(isDeletion)
+  return `This undo changes ${count(tenants, 'tenant')}${deletions.length === 0 ? '' : `, and deletes ${deletionsText(deletions)}`}.`
+}
+
+function questionOf (undo: Undo): string {
+  const { changes, undone: { isPart } } = undo
+  const question = `Undo ${isPart ? 'this part of ' : ''}the write with ${count(changes.length, 'change')}?`
+  return changes.length === 1 && changes[0]!.key !== undefined ? question : `${sizeOf(undo)} ${question}`
+}
+
+function describeResult ({ undone, revision, changes }: Undo, { dryRun, tenant }: Options): string {
   const total = count(changes.length, 'change')
-  if (changes.length === 0) return `Nothing to do: an undo of the write at revision ${undone.revision} would change nothing.`
-  if (isDryRun) return `Nothing was written. Without --dry-run, this command makes ${total}.`
-  return `The write was undone at revision ${revision} with ${total}. ${undoHint(revision)}`
+  const part = undone.isPart ? ` in ${escapeLine(tenant!)}` : ''
+  if (changes.length === 0) return `Nothing to do: an undo of the write at revision ${undone.revision} would change nothing${part}.`
+  if (dryRun) return `Nothing was written. Without --dry-run, this command makes ${total}.`
+  const subject = undone.isPart ? `The part of the write${part}` : 'The write'
+  return `${subject} was undone at revision ${revision} with ${total}. ${undoHint(revision)}`
 }
