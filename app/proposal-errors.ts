@@ -38,6 +38,13 @@ export const proposalErrors = {
       `again, run \`changewell proposals renew ${id}\`.`,
     example: { id: 17, reason: 'the key "checkout" in acme/production/settings has changed at revision 1050' },
   },
+  RENEWAL_REFUSED: {
+    status: 409,
+    title: 'Renewal refused',
+    detail: ({ id, reason }) => `Proposal ${id} cannot be proposed again: ${sentence(reason)} Nothing was stored. Repeat the command that ` +
+      'made the proposal, so that it starts from the current data.',
+    example: { id: 17, reason: 'it would take back a later change to the member "retries" in the key "checkout" of acme/production/settings' },
+  },
   PROPOSAL_CHANGED: {
     status: 409,
     title: 'Proposal changed',

@@ -120,6 +120,7 @@ export interface Problems {
   PROPOSAL_REFUSED: { reason: string }
   PROPOSAL_STATE: { id: number, state: string, action: string }
   PROPOSAL_OUTDATED: { id: number, reason: string }
+  RENEWAL_REFUSED: { id: number, reason: string }
   PROPOSAL_CHANGED: { id: number }
   PROPOSAL_TOO_LARGE: { limit: string }
   PROPOSAL_LIMIT_REACHED: { limit: string }

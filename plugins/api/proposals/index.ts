@@ -126,6 +126,7 @@ async function proposalRoutes (instance: FastifyInstance): Promise<void> {
       operationId: 'renewProposal',
       summary: 'Propose again',
       description: 'Makes a new proposal with the same values and stages, against the current data. The caller is its author. Nothing is merged. ' +
+        'Returns 409 if it would take back a later change to another part of a value, if a deleted place has new content, or if a name belongs to another tenant. ' +
         `An open or outdated proposal is withdrawn in the same step. Requires the role \`propose\`. ${notFound} Returns 409 in another state.`,
       tags,
       params: idParams,
