@@ -1,6 +1,8 @@
+import type { ComponentChildren } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
 import { ApiError, get, hasCredentials, setCredentials, signedOutEvent } from './api/call.ts'
 import { CallerContext } from './api/caller.ts'
+import { ProtectionsContext, useFollowedProtections } from './api/protections.ts'
 import type { Caller } from '../presentation/responses.ts'
 import { toMarkers } from './parts/text/invisible.ts'
 import { DataPage } from './pages/data.tsx'
@@ -105,12 +107,16 @@ export function App () {
             ? <Failure error={error} />
             : (
               <CallerContext.Provider key={caller.identity} value={caller}>
-                <Page route={route} />
+                <WithProtections><Page route={route} /></WithProtections>
               </CallerContext.Provider>
               )}
       </main>
     </>
   )
+}
+
+function WithProtections ({ children }: { children: ComponentChildren }) {
+  return <ProtectionsContext.Provider value={useFollowedProtections()}>{children}</ProtectionsContext.Provider>
 }
 
 const signInLink = link(['sign-in'])

@@ -75,6 +75,8 @@ export interface CallOptions {
   /** JSON text */
   body?: string
   signal?: AbortSignal | undefined
+  /** The user has not caused the request, so its failure must not replace the page with the sign-in page. */
+  isBackground?: boolean
 }
 
 /** All requests share one renewal, because a refresh token can be valid only once. */
@@ -97,7 +99,7 @@ export async function call (url: string, options: CallOptions = {}): Promise<Res
   }
   if (response.ok) return response
   const error = await errorOf(response)
-  if (error.status !== 401) throw error
+  if (error.status !== 401 || options.isBackground) throw error
   if ((options.method ?? 'GET') === 'GET' && document.querySelector('textarea, .value-field') === null) {
     window.dispatchEvent(new CustomEvent(signedOutEvent, { detail: error }))
     throw error
@@ -154,8 +156,8 @@ function send (url: string, { method = 'GET', headers, body, signal }: CallOptio
 }
 
 /** Reads JSON. Numbers with more digits than a JavaScript number lose them, so read values with `call`. */
-export async function get<T> (url: string, signal?: AbortSignal): Promise<T> {
-  return await (await call(url, { signal })).json() as T
+export async function get<T> (url: string, signal?: AbortSignal, options: CallOptions = {}): Promise<T> {
+  return await (await call(url, { ...options, signal })).json() as T
 }
 
 /** Builds a URL and encodes the inserted names: url`tenants/${tenant}`. */

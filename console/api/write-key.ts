@@ -1,7 +1,7 @@
-import type { Submitted, WrittenKey } from '../../presentation/responses.ts'
+import type { Import, Submitted, WrittenKey } from '../../presentation/responses.ts'
 import { ApiError, call, url } from './call.ts'
 import { callInCollection, type Place, type StoredKey } from './keys.ts'
-import { isDirect, messageHeaders, submitInCollection, withMember, type Submission } from './submission.ts'
+import { isDirect, submitInCollection, withMember, writeHeaders, type Submission } from './submission.ts'
 
 export interface KeyWrite extends Place {
   key: string
@@ -14,7 +14,7 @@ export interface KeyWrite extends Place {
 }
 
 /** Writes or proposes one key, on the condition that it still has the replaced value. */
-export async function writeKey (write: KeyWrite, submission: Submission): Promise<WrittenKey | Submitted> {
+export async function writeKey (write: KeyWrite, submission: Submission): Promise<WrittenKey | Import | Submitted> {
   if (!isDirect(submission)) return await submitKey(write, submission)
   return await (await sendKey(write, submission)).json() as WrittenKey
 }
@@ -26,7 +26,7 @@ export function isConflict (error: unknown): boolean {
 
 function sendKey ({ key, replaced, data, expiry, ...place }: KeyWrite, submission: Submission): Promise<Response> {
   const condition = replaced === null ? { 'if-none-match': '*' } : { 'if-match': `"${replaced.revision}"` }
-  const headers = { ...condition, ...messageHeaders(submission) }
+  const headers = { ...condition, ...writeHeaders(submission) }
   const path = url`keys/${key}`
   if (data === undefined) {
     return call(url`tenants/${place.tenant}/collections/${place.collection}/` + path, { method: 'DELETE', headers })
@@ -40,7 +40,7 @@ function sendKey ({ key, replaced, data, expiry, ...place }: KeyWrite, submissio
   })
 }
 
-async function submitKey (write: KeyWrite, submission: Submission): Promise<Submitted> {
+async function submitKey (write: KeyWrite, submission: Submission): Promise<Import | Submitted> {
   const { tenant, collection, key, replaced, data, expiry } = write
   if (expiry === 'same') throw new Error('A proposal or a rollout cannot keep the TTL or the lease of a key. Choose when the value expires.')
   const ifRevision = replaced?.from === tenant ? replaced.revision : 0

@@ -1,6 +1,9 @@
 import { useState } from 'preact/hooks'
+import { statusOf } from '../../presentation/protection.ts'
+import { useProtections } from '../api/protections.ts'
 import { useTenants } from '../api/tenants.ts'
 import { lazy } from '../parts/lazy.tsx'
+import { FreezeNotice, RestrictionMarks } from '../parts/restrictions.tsx'
 import { RoleMark } from '../parts/role-mark.tsx'
 import { link } from '../parts/route.ts'
 import { CollectionPage } from './collection.tsx'
@@ -15,6 +18,7 @@ export function DataPage ({ path }: { path: string[] }) {
   const [tenantsCreated, setTenantsCreated] = useState(0)
   const tenants = useTenants([tenantsCreated])
   const onCreated = (): void => setTenantsCreated((count) => count + 1)
+  const { list } = useProtections()
   const selected = tenants.items.find(({ name }) => name === tenant)
   return (
     <div class={`data ${tenant === undefined ? '' : 'selected'}`}>
@@ -27,8 +31,10 @@ export function DataPage ({ path }: { path: string[] }) {
             {path.slice(0, -1).map((name, at) => <a key={at} href={link(['data', ...path.slice(0, at + 1)])}>{name}</a>)}
             {selected?.ring === true && <span class='badge'>ring</span>}
             {selected !== undefined && <RoleMark tenant={tenant} hasText />}
+            <RestrictionMarks tenant={tenant} collection={collection} hasText />
           </nav>
         )}
+        {tenant !== undefined && <FreezeNotice freezes={statusOf(list, tenant, collection).freezes} />}
         {key !== undefined && <KeyPage key={path.join('\n')} tenant={tenant!} collection={collection!} name={key} />}
         {path.length === 2 && <CollectionPage key={path.join('\n')} tenant={tenant!} collection={collection!} />}
         {path.length === 1 && <TenantPage key={tenant} tenant={tenant!} all={tenants.items} onCreated={onCreated} />}

@@ -6,6 +6,7 @@ import type { Pages } from '../api/load.ts'
 import { Icon } from '../parts/icon.tsx'
 import { NameForm } from '../parts/name-form.tsx'
 import { Failure } from '../parts/notice.tsx'
+import { RestrictionMarks } from '../parts/restrictions.tsx'
 import { RoleMark } from '../parts/role-mark.tsx'
 import { VirtualList } from '../parts/virtual-list.tsx'
 import { link } from '../parts/route.ts'
@@ -99,6 +100,7 @@ function TreeRow ({ row: { name, label, parents, isRing }, isSelected, isExpande
       )}
       <a href={link(['data', name])} title={name} aria-current={isSelected ? 'true' : undefined}>{label}</a>
       {isRing && <span class='badge'>ring</span>}
+      <RestrictionMarks tenant={name} />
       <RoleMark tenant={name} />
     </div>
   )

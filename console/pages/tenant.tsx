@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks'
-import type { Tenant, Usage } from '../../presentation/responses.ts'
+import type { Submitted, Tenant, Usage } from '../../presentation/responses.ts'
 import { call, get, url } from '../api/call.ts'
 import { roleOf, useCaller } from '../api/caller.ts'
 import { bytesText, numberText } from '../../lib/amounts.ts'
@@ -17,6 +17,7 @@ import { link } from '../parts/route.ts'
 import { submitChanges, type SentChange } from '../api/submission.ts'
 import { isBelow, readCollections } from '../api/tenants.ts'
 import type { Written } from '../api/written.ts'
+import { TenantProtection } from './tenant-protection.tsx'
 
 interface Props {
   tenant: string
@@ -60,6 +61,7 @@ export function TenantPage ({ tenant, all, onCreated }: Props) {
         {role !== 'read' && <button onClick={() => setReverting(true)}>Revert</button>}
         {role !== 'read' && <NameForm label='New collection' action={action} onCreate={createCollection} />}
       </div>
+      {collections !== undefined && <TenantProtection tenant={tenant} />}
       {isReverting && (
         <Revert
           tenant={tenant} onCancel={() => setReverting(false)}
@@ -105,5 +107,5 @@ export function TenantPage ({ tenant, all, onCreated }: Props) {
 }
 
 async function propose (change: SentChange): Promise<void> {
-  openSubmitted(await submitChanges([change], { propose: true }))
+  openSubmitted(await submitChanges([change], { propose: true }) as Submitted)
 }

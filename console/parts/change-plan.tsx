@@ -1,3 +1,4 @@
+import { useMemo } from 'preact/hooks'
 import { deletionsText, isDeletion, keysByCollection } from '../../presentation/differences.ts'
 import type { Promotion, Submitted, Undo } from '../../presentation/responses.ts'
 import { describeNotes } from '../../presentation/plan-notes.ts'
@@ -8,11 +9,12 @@ import type { Role } from '../api/caller.ts'
 import { placeOf, updateText } from '../api/change.ts'
 import { countText, numberText } from '../../lib/amounts.ts'
 import { parseExact } from '../api/exact.ts'
-import type { Send, Submission } from '../api/submission.ts'
+import { emergencyHeaders, sendPreview, type Send, type Submission } from '../api/submission.ts'
 import { Details } from './details.tsx'
 import { DiffView } from './diff-view.tsx'
 import { Failure, Notice } from './notice.tsx'
 import { Reach } from './reach.tsx'
+import { targetsOf } from './restrictions.tsx'
 import { Submit, useSubmit } from './submit.tsx'
 
 /** A change that has not been made yet, with its values as JSON text. */
@@ -20,7 +22,7 @@ export type PlannedChange = Undo<string>['changes'][number] & Promotion<string>[
 
 /** Sends the dry run of a revert, an undo or a promotion. */
 export async function readPlan<Body extends Pick<Undo, 'changes'>> (address: string, request: object): Promise<Body> {
-  const json = await (await call(address, { method: 'POST', body: JSON.stringify(request) })).text()
+  const json = await (await sendPreview(request, (dryRun) => post(address, dryRun))).text()
   // The values in violations are not exact.
   return { ...JSON.parse(json) as Body, changes: parseExact<Body>(json).changes }
 }
@@ -35,12 +37,16 @@ export async function confirmPlan<Body> (
   address: string, request: object, preview: () => Promise<void>
 ): Promise<Body | Submitted> {
   try {
-    return await (await call(address, { method: 'POST', body: JSON.stringify(request) })).json() as Body | Submitted
+    return await (await post(address, request)).json() as Body | Submitted
   } catch (reason) {
     if (!(reason instanceof ApiError) || reason.code !== 'PLAN_OUTDATED') throw reason
     await preview()
     throw new OutdatedPlanError()
   }
+}
+
+function post (address: string, { emergency, ...fields }: Submission): Promise<Response> {
+  return call(address, { method: 'POST', headers: emergencyHeaders(emergency), body: JSON.stringify(fields) })
 }
 
 /** Returns sentences about effects and limits that the changes do not show. */
@@ -96,6 +102,8 @@ interface Props {
   refusal?: Error | undefined
   /** The checks that the preview lacks, because the caller may not make the changes */
   skippedChecks?: readonly string[] | undefined
+  /** True if the changes have values that the node must not see before the user confirms them */
+  isPrivate?: boolean
   onConfirm: Send
   onCancel: () => void
 }
@@ -111,9 +119,10 @@ const reachesMax = 20
 
 /** Shows changes before they are made or proposed. */
 export function ChangePlan (props: Props) {
-  const { changes, warnings = [], label, role, message, refusal, skippedChecks, onConfirm, onCancel } = props
-  const { onSubmit, isBusy, error, planned } = useSubmit(onConfirm)
+  const { changes, warnings = [], label, role, message, refusal, skippedChecks, isPrivate, onConfirm, onCancel } = props
+  const { onSubmit, isBusy, error, planner } = useSubmit(onConfirm)
   const isPossible = changes.length > 0 && role !== 'read' && (refusal === undefined || isFromHook(refusal))
+  const targets = useMemo(() => targetsOf(changes), [changes])
   const deletions = changes.filter(isDeletion)
   // The list is limited, and must not hide the deletions.
   const shown = [...deletions, ...changes.filter((change) => !isDeletion(change))].slice(0, shownMax)
@@ -136,7 +145,12 @@ export function ChangePlan (props: Props) {
       {keysByCollection(changes).slice(0, reachesMax).map((place) => <Reach key={placeOf(place)} {...place} />)}
       <Failure error={isPossible ? error ?? refusal : refusal ?? error} />
       {isPossible
-        ? <Submit label={label} mayWrite={role === 'write'} tenant={changes[0]!.tenant} planned={planned} message={message} isDisabled={isBusy} onCancel={onCancel} />
+        ? (
+          <Submit
+            label={label} mayWrite={role === 'write'} targets={targets} planner={planner} content={changes} isPrivate={isPrivate}
+            message={message} isDisabled={isBusy} onCancel={onCancel}
+          />
+          )
         : <div class='actions'><button type='button' onClick={onCancel}>Cancel</button></div>}
     </form>
   )

@@ -8,7 +8,7 @@ import { bytesText, numberText } from '../../lib/amounts.ts'
 import { readAllKeys, type Place } from '../api/keys.ts'
 import type { Role } from '../api/caller.ts'
 import { Sealer } from '../api/sealer.ts'
-import { dryRunOf, importBody, type Submission } from '../api/submission.ts'
+import { dryRunOf, emergencyHeaders, importBody, sendPreview, type Submission } from '../api/submission.ts'
 import { OutdatedPlanError, type PlannedChange } from './change-plan.tsx'
 import { isTemporary } from './expiry.tsx'
 
@@ -70,7 +70,7 @@ async function changesOf ({ place, values, patterns }: ImportRequest, sealer: Se
 export async function tryImport (changes: ImportedChange[], role: Role): Promise<Pick<ImportPlan, 'refusal' | 'skippedChecks'>> {
   if (changes.length === 0) return {}
   try {
-    const { skippedChecks } = await sendImport(changes, dryRunOf(role)) as Import
+    const { skippedChecks } = await sendPreview(dryRunOf(role), (dryRun) => sendImport(changes, dryRun)) as Import
     return { skippedChecks }
   } catch (error) {
     // Confirming an outdated plan writes nothing, and makes a new preview.
@@ -91,7 +91,7 @@ export async function sendImport (changes: ImportedChange[], submission: Submiss
   const { size } = new Blob([body])
   if (size > importBytesMax) throw tooLarge(`${bytesText(size)}, and one atomic write can have ${importBytesMax / 2 ** 20} MiB`)
   try {
-    const response = await call('imports', { method: 'POST', body })
+    const response = await call('imports', { method: 'POST', headers: emergencyHeaders(submission.emergency), body })
     return await response.json() as Import | Submitted
   } catch (error) {
     if (!(error instanceof ApiError)) throw error

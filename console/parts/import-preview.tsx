@@ -50,7 +50,7 @@ export function ImportPreview ({ request, firstPlan, onSeal, onDone, onCancel }:
         </p>
       )}
       <ChangePlan
-        label='Import' role={role} changes={changes} refusal={refusal} skippedChecks={skippedChecks}
+        label='Import' role={role} changes={changes} refusal={refusal} skippedChecks={skippedChecks} isPrivate={uncheckedCount > 0}
         onConfirm={confirm} onCancel={onCancel}
       />
     </>

@@ -22,6 +22,7 @@ interface Props extends Place {
 /** Edits the value of a key, with its expiry and sealing. */
 export function KeyEditor ({ tenant, collection, name, replaced, onSave, onCancel }: Props) {
   const place = { tenant, collection }
+  const target = { ...place, keys: [name] }
   const sealing = useSealing(place, name, replaced?.data)
   const [chosenLifetime, setLifetime] = useState<Lifetime>('same')
   const [returns, setReturns] = useState(true)
@@ -48,8 +49,8 @@ export function KeyEditor ({ tenant, collection, name, replaced, onSave, onCance
     run: (json, signal) => checkValue(place, name, json, signal),
   }
   return (
-    <ValueEditor label='Value' json={replaced?.data} ofKey={{ tenant, sealing, check }} onSave={save} onCancel={onCancel}>
-      <Reach {...place} keys={[name]} />
+    <ValueEditor label='Value' json={replaced?.data} ofKey={{ target, sealing, check }} onSave={save} onCancel={onCancel}>
+      <Reach {...target} />
       <LifetimeChoice value={lifetime} offersSame={offersSame} onChange={setLifetime} />
       {offersReturn && <ReturnChoice returns={returns} onChange={setReturns} />}
     </ValueEditor>

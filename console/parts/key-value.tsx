@@ -145,7 +145,7 @@ function Removal ({ tenant, collection, value, onConfirm, onCancel }: RemovalPro
   const inherited = useLoaded(async (signal) => (
     isOverride && canRead(caller, ancestor) ? readKey({ tenant: ancestor, collection }, value.key, signal) : null
   ), [ancestor])
-  const { onSubmit, isBusy, error, planned } = useSubmit(onConfirm)
+  const { onSubmit, isBusy, error, planner } = useSubmit(onConfirm)
   return (
     <form class='panel plan' aria-label={isOverride ? 'Reset to default' : 'Delete'} onSubmit={onSubmit}>
       <p>This deletes {value.key} in {tenant}{isOverride && `, which then inherits the value of ${ancestor}`}.</p>
@@ -153,8 +153,8 @@ function Removal ({ tenant, collection, value, onConfirm, onCancel }: RemovalPro
       <Reach tenant={tenant} collection={collection} keys={[value.key]} />
       <Failure error={error ?? inherited.error} />
       <Submit
-        label={isOverride ? 'Reset' : 'Delete'} mayWrite={canWrite(caller, tenant)} tenant={tenant} planned={planned}
-        isDisabled={isBusy} hasFocus onCancel={onCancel}
+        label={isOverride ? 'Reset' : 'Delete'} mayWrite={canWrite(caller, tenant)} planner={planner}
+        targets={[{ tenant, collection, keys: [value.key] }]} isDisabled={isBusy} hasFocus onCancel={onCancel}
       />
     </form>
   )

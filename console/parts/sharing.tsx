@@ -2,7 +2,7 @@ import { checkedKeysMax, describeLostKeys, withoutRingsOf } from '../../presenta
 import { call, url } from '../api/call.ts'
 import { callInCollection, readKeys, type Place } from '../api/keys.ts'
 import { useLoaded } from '../api/load.ts'
-import { isDirect, messageHeaders, submitInCollection, type DryRun } from '../api/submission.ts'
+import { isDirect, isSubmitted, submitInCollection, writeHeaders, type DryRun } from '../api/submission.ts'
 import { Failure } from './notice.tsx'
 import { readReach } from './reach.tsx'
 import { openSubmitted, Submit, useSubmit } from './submit.tsx'
@@ -15,12 +15,13 @@ interface Props extends Place {
 
 /** Starts or stops sharing a collection, after it has said what follows from that. */
 export function Sharing ({ tenant, collection, isShared, onDone, onCancel }: Props) {
-  const { onSubmit, isBusy, error, planned } = useSubmit(async (submission) => {
+  const { onSubmit, isBusy, error, planner } = useSubmit(async (submission) => {
     if (!isDirect(submission)) {
       const result = await submitInCollection({ type: 'collection-update', tenant, collection, shared: !isShared }, submission)
-      return submission.dryRun ? result as DryRun : openSubmitted(result)
+      if (submission.dryRun) return result as DryRun
+      return isSubmitted(result) ? openSubmitted(result) : onDone()
     }
-    const headers = messageHeaders(submission)
+    const headers = writeHeaders(submission)
     if (isShared) await call(url`tenants/${tenant}/collections/${collection}/sharing`, { method: 'DELETE', headers })
     else await callInCollection({ tenant, collection }, 'sharing', { method: 'PUT', headers })
     onDone()
@@ -34,7 +35,7 @@ export function Sharing ({ tenant, collection, isShared, onDone, onCancel }: Pro
       {isShared && <LostKeys tenant={tenant} collection={collection} />}
       <Failure error={error} />
       <Submit
-        label={isShared ? 'Stop sharing' : 'Start sharing'} mayWrite tenant={tenant} planned={planned}
+        label={isShared ? 'Stop sharing' : 'Start sharing'} mayWrite targets={[{ tenant, collection }]} planner={planner}
         isDisabled={isBusy} hasFocus onCancel={onCancel}
       />
     </form>

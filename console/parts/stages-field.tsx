@@ -5,12 +5,13 @@ import { withLargePage } from '../api/tenants.ts'
 
 interface Props {
   tenant: string
+  isProtected: boolean
   /** Gets the text for `parseStages`. A form can also read the field `stages`. */
   onChange?: (text: string) => void
 }
 
 /** A field for the stages of a rollout. */
-export function StagesField ({ tenant, onChange }: Props) {
+export function StagesField ({ tenant, isProtected, onChange }: Props) {
   const { value: rings = [] } = useLoaded((signal) => readRings(tenant, signal), [tenant])
   const ringExample = rings.slice(0, 3).map((ring) => `${ring}:10m`).join()
   return (
@@ -20,7 +21,10 @@ export function StagesField ({ tenant, onChange }: Props) {
         name='stages' spellcheck={false} autocapitalize='off' autocomplete='off'
         onInput={({ currentTarget }) => onChange?.(currentTarget.value)}
       />
-      <small>Such as 5%:10m,25%:30m{rings.length > 0 && `, or ${ringExample} for rings`}. If empty, a proposal gets the tenant's default.</small>
+      <small>
+        Such as 5%:10m,25%:30m{rings.length > 0 && `, or ${ringExample} for rings`}.{' '}
+        If empty, {isProtected ? 'the stages of the protection apply' : "a proposal gets the tenant's default"}.
+      </small>
     </label>
   )
 }

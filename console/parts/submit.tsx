@@ -1,18 +1,24 @@
 /** The end of each form that changes data: it writes, proposes, or starts a rollout. */
-import { useState } from 'preact/hooks'
+import { useLayoutEffect, useRef, useState } from 'preact/hooks'
 import type { Staging, Submitted } from '../../presentation/responses.ts'
 import { parseStages } from '../../presentation/stages.ts'
 import { useCaller } from '../api/caller.ts'
-import type { Send, Submission } from '../api/submission.ts'
+import { useProtections } from '../api/protections.ts'
+import { isRestricted, sendOrStage, type Send, type Submission } from '../api/submission.ts'
+import { EmergencyChoice } from './emergency-choice.tsx'
 import { takeFocus } from './focus.ts'
 import { Forecast } from './forecast.tsx'
+import { FreezeNotice, ProtectionNotice, useRestrictions, type Target } from './restrictions.tsx'
 import { link } from './route.ts'
 import { StagesField } from './stages-field.tsx'
 
-/** The result of a dry run with stages */
-interface Planned extends Staging {
-  /** The content of the field for the stages */
-  text: string
+/** Connects `useSubmit` with `Submit` for dry runs. */
+interface Planner {
+  /** The result of the last dry run. `text` was in the field for the stages. */
+  planned: Staging & { text: string } | undefined
+  /** Makes a dry run with the stages of the protections, and hides its failure. */
+  plan: () => Promise<void>
+  forget: () => void
 }
 
 interface Props {
@@ -20,10 +26,14 @@ interface Props {
   label: string
   /** If it is false, the form can only propose. */
   mayWrite: boolean
-  /** The form suggests the rings of this tenant. */
-  tenant: string
+  /** The places that the write changes. The form suggests the rings of the first one. */
+  targets: Target[]
   /** From `useSubmit` */
-  planned: Planned | undefined
+  planner: Planner
+  /** The values to write. A plan ends when they change. */
+  content?: unknown
+  /** If it is true, the values leave the browser only after a click. */
+  isPrivate?: boolean | undefined
   /** The first text of the message field */
   message?: string | undefined
   /** Offers only a preview for now. */
@@ -33,40 +43,85 @@ interface Props {
   onCancel: () => void
 }
 
-/** The message, the stages and the buttons. `useSubmit` reads them. A rollout starts only after its plan is shown. */
+/**
+ * The restrictions, the message, the stages and the buttons. `useSubmit` reads them. A rollout with the user's own
+ * stages starts only after its plan is shown.
+ */
 export function Submit (props: Props) {
-  const { label, mayWrite, tenant, planned, message, needsPreview, isDisabled, hasFocus, onCancel } = props
-  // A proposal needs an author.
-  const offersBoth = useCaller().identity !== null && mayWrite && !needsPreview
+  const { label, mayWrite, targets, planner, content, isPrivate, message, needsPreview, isDisabled, hasFocus } = props
+  const hasIdentity = useCaller().identity !== null
+  const { protections, freezes, isCertain } = useRestrictions(targets)
   const [stages, setStages] = useState('')
-  const plan = planned?.text === stages && !needsPreview ? planned : undefined
-  const rollout = plan === undefined ? ['plan', 'Plan rollout'] : ['write', 'Start rollout']
-  const direct = ['', 'none'].includes(stages.trim()) ? ['write', label] : rollout
-  const [firstAction, firstLabel] = mayWrite ? direct : ['propose', 'Propose']
+  const [wantsEmergency, setWantsEmergency] = useState(false)
+  const offersEmergency = mayWrite && protections.length + freezes.length > 0
+  const isEmergency = offersEmergency && wantsEmergency
+  const isProtected = protections.length > 0 && stages.trim() === ''
+  const plansItself = isProtected && mayWrite && !isPrivate
+  const [isPlanning, setPlanning] = useState(false)
+  useLayoutEffect(() => {
+    planner.forget()
+    setPlanning(plansItself)
+    if (plansItself) void planner.plan().then(() => setPlanning(false))
+  }, [content, plansItself, JSON.stringify([protections, freezes])])
+
+  const plan = planner.planned?.text === stages.trim() && !needsPreview && !isEmergency ? planner.planned : undefined
+  const firstButton = (): [action: string, text: string] => {
+    if (!mayWrite) return ['propose', 'Propose']
+    if (isEmergency) return ['write', `${label} as an emergency`]
+    if (!['', 'none'].includes(stages.trim())) return plan === undefined ? ['plan', 'Plan rollout'] : ['write', 'Start rollout']
+    // The node lets some writes pass a protection, such as an undo.
+    const isStaged = isProtected && (plan === undefined ? !isPlanning : plan.stages !== undefined)
+    if (!isStaged) return ['write', label]
+    return ['rollout', plan === undefined && !isCertain ? `${label} or start rollout` : 'Start rollout']
+  }
+  const [action, text] = firstButton()
+  const offersMore = mayWrite && !needsPreview && !isEmergency
   return (
     <div class='submit'>
+      <FreezeNotice freezes={freezes} />
+      <ProtectionNotice protections={protections}>{protectionText(mayWrite, isEmergency, plan)}</ProtectionNotice>
       <div class='fields'>
         <label>Message (optional)<input name='message' defaultValue={message} placeholder='Reason for the change' autocomplete='off' /></label>
-        <StagesField tenant={tenant} onChange={setStages} />
+        <div hidden={isEmergency}>
+          <StagesField tenant={targets[0]!.tenant} isProtected={protections.length > 0} onChange={setStages} />
+        </div>
       </div>
       {plan?.forecast !== undefined && <Forecast forecast={plan.forecast} stages={plan.stages!} />}
+      {offersEmergency && <EmergencyChoice isOn={isEmergency} onChange={setWantsEmergency} />}
       <div class='actions'>
-        <button class='primary' value={firstAction} disabled={isDisabled} ref={hasFocus ? takeFocus : null}>
-          {needsPreview ? 'Preview' : firstLabel}
+        <button class='primary' value={action} disabled={isDisabled} ref={hasFocus ? takeFocus : null} formNoValidate={needsPreview}>
+          {needsPreview ? 'Preview' : text}
         </button>
-        {offersBoth && <button value='propose' disabled={isDisabled}>Propose</button>}
-        <button type='button' onClick={onCancel}>Cancel</button>
+        {offersMore && action === 'rollout' && plan === undefined && <button value='plan' disabled={isDisabled}>Plan rollout</button>}
+        {/* A proposal needs an author. */}
+        {offersMore && hasIdentity && <button value='propose' disabled={isDisabled}>Propose</button>}
+        <button type='button' onClick={props.onCancel}>Cancel</button>
         {!mayWrite && <span class='muted'>Nothing changes until a second person approves.</span>}
       </div>
     </div>
   )
 }
 
+function protectionText (mayWrite: boolean, isEmergency: boolean, plan: Staging | undefined): string {
+  if (!mayWrite) return 'The approval starts a rollout.'
+  if (isEmergency) return 'An emergency write skips the stages.'
+  if (plan === undefined) return 'A change of its values only starts a rollout.'
+  return plan.stages === undefined ? 'This write needs no stages, so it takes effect at once.' : 'This change only starts a rollout.'
+}
+
 /** Returns the handler for a form with `Submit`, and the state of its request. */
 export function useSubmit (send: Send) {
+  const { reload } = useProtections()
   const [error, setError] = useState<Error>()
   const [isBusy, setBusy] = useState(false)
-  const [planned, setPlanned] = useState<Planned>()
+  const [planned, setPlanned] = useState<Planner['planned']>()
+  /** Only the newest dry run may set the plan. */
+  const dryRuns = useRef(0)
+  const plan = async (submission: Submission, text: string): Promise<void> => {
+    const number = ++dryRuns.current
+    const response = await send(submission)
+    if (response !== undefined && number === dryRuns.current) setPlanned({ ...response.staging, text })
+  }
   const onSubmit = async (event: SubmitEvent): Promise<void> => {
     event.preventDefault()
     if (isBusy) return
@@ -75,25 +130,36 @@ export function useSubmit (send: Send) {
     try {
       const fields = new FormData(event.currentTarget as HTMLFormElement)
       const submission = submissionOf(fields, event.submitter?.getAttribute('value'))
-      const response = await send(submission)
-      if (submission.dryRun && response !== undefined) setPlanned({ ...response.staging, text: String(fields.get('stages')) })
+      await (submission.dryRun ? plan(submission, String(fields.get('stages')).trim()) : sendOrStage(submission, send))
     } catch (reason) {
       setError(reason as Error)
+      if (isRestricted(reason)) reload()
     }
     setBusy(false)
   }
-  return { onSubmit, isBusy, error, planned }
+  const planner: Planner = {
+    planned,
+    plan: () => plan({ dryRun: true, rollout: true }, '').catch(() => {}),
+    forget: () => { dryRuns.current++; setPlanned(undefined) },
+  }
+  return { onSubmit, isBusy, error, planner }
 }
 
-/** @throws SyntaxError for invalid stages */
+/** @throws SyntaxError for invalid stages, or for an emergency without a reason */
 function submissionOf (fields: FormData, action: string | null | undefined): Submission {
   const message = String(fields.get('message') ?? '')
   const stages = String(fields.get('stages') ?? '').trim()
+  const common = message === '' ? {} : { message }
+  if (fields.has('emergency')) {
+    const emergency = String(fields.get('emergency')).trim()
+    if (emergency === '') throw new SyntaxError('Enter the reason for the emergency.')
+    return { ...common, emergency }
+  }
   return {
-    ...message !== '' && { message },
+    ...common,
     ...action === 'propose' && { propose: true },
     ...action === 'plan' && { dryRun: true },
-    ...stages !== '' && { stages: parseStages(stages) },
+    ...stages === '' ? (action === 'rollout' || action === 'plan') && { rollout: true } : { stages: parseStages(stages) },
   }
 }
 

@@ -10,6 +10,7 @@ import { CheckedText, useViolations, type Check } from './checked-text.tsx'
 import { DiffView } from './diff-view.tsx'
 import { useLeaveWarning } from './leave-warning.ts'
 import { Failure } from './notice.tsx'
+import type { Target } from './restrictions.tsx'
 import { SealChoice, type Sealing } from './sealing.tsx'
 import { Submit, useSubmit } from './submit.tsx'
 
@@ -18,7 +19,7 @@ interface Props {
   /** The value that saving replaces, as compact JSON text. Undefined if there is none. The editor starts with it. */
   json: string | undefined
   /** The value of a key can also be a text, and can be checked, sealed and proposed. */
-  ofKey?: { tenant: string, sealing: Sealing, check: Check }
+  ofKey?: { target: Target, sealing: Sealing, check: Check }
   /** Receives compact JSON text. The editor shows a rejection. */
   onSave: (json: string, submission: Submission) => ReturnType<Send>
   onCancel: () => void
@@ -56,7 +57,7 @@ export function ValueEditor ({ label, json, ofKey, onSave, onCancel, children }:
   // No page could show that an empty text has replaced a secret.
   const isEmptySecret = isSealing && content === ''
   const isInvalid = fault !== null || isEmptySecret || (isCurrent && violations.length > 0)
-  const { onSubmit, isBusy, error, planned } = useSubmit((submission) => onSave(jsonOf(draft), submission))
+  const { onSubmit, isBusy, error, planner } = useSubmit((submission) => onSave(jsonOf(draft), submission))
   const isPreviewed = previewed === draft
   const preview = (event: Event): void => {
     event.preventDefault()
@@ -94,7 +95,8 @@ export function ValueEditor ({ label, json, ofKey, onSave, onCancel, children }:
       <Failure error={error} />
       {ofKey !== undefined && (
         <Submit
-          label='Save' mayWrite={canWrite(caller, ofKey.tenant)} tenant={ofKey.tenant} planned={planned}
+          label='Save' mayWrite={canWrite(caller, ofKey.target.tenant)} targets={[ofKey.target]} planner={planner}
+          content={draft} isPrivate={!isPreviewed || !ofKey.check.allows(jsonOf(draft))}
           needsPreview={!isPreviewed} isDisabled={isInvalid || isBusy} onCancel={onCancel}
         />
       )}

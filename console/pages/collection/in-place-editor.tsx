@@ -38,7 +38,7 @@ export function InPlaceEditor ({ tenant, collection, name, replaced, onConflict,
   const [opener] = useState(document.activeElement as HTMLElement | null)
   useLayoutEffect(() => () => opener?.focus({ preventScroll: true }), [])
 
-  const { onSubmit, isBusy, error, planned } = useSubmit(async (submission) => {
+  const { onSubmit, isBusy, error, planner } = useSubmit(async (submission) => {
     if (type === 'number' && !jsonNumber.test(json)) throw new Error('Enter a number. To change the type of the value, open the key.')
     try {
       const result = await writeKey({ ...place, key: name, replaced, data: await sealing.prepare(json) }, submission)
@@ -68,7 +68,10 @@ export function InPlaceEditor ({ tenant, collection, name, replaced, onConflict,
       {(type === 'text' || sealing.isOn) && <SealChoice sealing={sealing} json={json} />}
       <Reach {...place} keys={[name]} />
       <Failure error={error} />
-      <Submit label='Save' mayWrite={mayWrite} tenant={tenant} planned={planned} isDisabled={isBusy} hasFocus={type === 'boolean'} onCancel={onClose} />
+      <Submit
+        label='Save' mayWrite={mayWrite} targets={[{ ...place, keys: [name] }]} planner={planner} content={json}
+        isPrivate={type !== 'boolean'} isDisabled={isBusy} hasFocus={type === 'boolean'} onCancel={onClose}
+      />
     </form>
   )
 }

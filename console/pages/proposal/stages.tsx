@@ -1,4 +1,4 @@
-import { useState } from 'preact/hooks'
+import { useMemo, useState } from 'preact/hooks'
 import { countText } from '../../../lib/amounts.ts'
 import type { Forecast as Facts, RolloutDetails } from '../../../presentation/responses.ts'
 import { isInWaves } from '../../../presentation/rollout-progress.ts'
@@ -7,6 +7,7 @@ import { ConsumerCounts, Consumers, GapNotice } from '../../parts/consumers.tsx'
 import { Dialog } from '../../parts/dialog.tsx'
 import { Forecast } from '../../parts/forecast.tsx'
 import { badgeOf } from '../../parts/proposal-list.tsx'
+import { FreezeNotice, targetsOf, useRestrictions } from '../../parts/restrictions.tsx'
 import { durationText } from '../../parts/text/format.ts'
 
 type Stage = NonNullable<Proposal['stages']>[number]
@@ -21,10 +22,12 @@ export function Stages ({ proposal, forecast }: { proposal: Proposal, forecast: 
   return (
     <section aria-label='Stages'>
       <h2>Stages</h2>
+      {isRolling(proposal) && <p class='hint'>This rollout has started, but its changes are not written yet.</p>}
+      {state === 'paused' && proposal.pauseCause === 'frozen' && <Freezes proposal={proposal} />}
       {isRolling(proposal) && <GapNotice gaps={live?.gaps ?? []} />}
       <ol class='rings'>
         {stages.map((stage, at) => (
-          <StageCard key={stage.ring} stage={stage} proposal={proposal} counts={live?.stages[at]!.consumers} />
+          <StageCard key={at} stage={stage} proposal={proposal} counts={live?.stages[at]!.consumers} />
         ))}
         <li class={lastTone}>
           <div class='ring-head'><h3>All others</h3> <span class='pill'>{lastLabel}</span></div>
@@ -40,6 +43,12 @@ export function Stages ({ proposal, forecast }: { proposal: Proposal, forecast: 
   )
 }
 
+/** The freezes that the changes of a rollout can reach. */
+function Freezes ({ proposal: { changes } }: { proposal: Proposal }) {
+  const { freezes } = useRestrictions(useMemo(() => targetsOf(changes), [changes]))
+  return <FreezeNotice freezes={freezes}>The rollout continues by itself after the freeze.</FreezeNotice>
+}
+
 interface StageProps {
   stage: Stage
   proposal: Proposal
@@ -50,11 +59,14 @@ function StageCard ({ stage, proposal, counts }: StageProps) {
   const { ring, percent, state, seconds, secondsLeft, check } = stage
   const [isListed, setListed] = useState(false)
   const [label, tone] = statusOf(stage, proposal)
+  // Tenants with different protections have stages of their own.
+  const [, name = ring, group] = /^(\S+) of (.+)$/.exec(ring) ?? []
   const total = Object.values(counts ?? {}).reduce((sum, count) => sum + count, 0)
   const baked = state === 'baking' && seconds > 0 ? 1 - secondsLeft / seconds : 0
   return (
     <li class={`tone-${tone}`}>
-      <div class='ring-head'><h3>{ring}</h3> <span class='pill'>{label}</span></div>
+      <div class='ring-head'><h3>{name}</h3> <span class='pill'>{label}</span></div>
+      {group !== undefined && <p class='ring-group'>of {group}</p>}
       <progress aria-label='Time of the stage' value={state === 'passed' ? 1 : baked} />
       <p class='muted'>
         {isRolling(proposal) && state === 'confirming' && 'Waits for its consumers, then '}

@@ -26,7 +26,7 @@ export function Timeline ({ events }: Pick<Proposal, 'events'>) {
           const { type, sequence, ring, identity, reason, timestamp, previous, revision } = event
           return (
             <li key={sequence} class={`tone-${tones[type] ?? 'neutral'}`}>
-              <p><b>{type.replace('-', ' ')}</b>{ring !== undefined && ` ${percentOf(ring) === undefined ? 'in' : 'at'} ${ring}`}{identity !== undefined && ` by ${authorText(identity, event)}`}</p>
+              <p><b>{type.replace('-', ' ')}</b>{ring !== undefined && ` ${percentOf(ring.split(' of ')[0]!) === undefined ? 'in' : 'at'} ${ring}`}{identity !== undefined && ` by ${authorText(identity, event)}`}</p>
               {reason !== undefined && <blockquote>{reason}</blockquote>}
               <small>
                 <time dateTime={timestamp}>{timeText(timestamp)}</time>
