@@ -18,7 +18,7 @@ const lastStored = new Map<string, Promise<unknown>>()
 export function findDuplicate ({ database, access }: FastifyInstance, wanted: Wanted): ProposalRecord | undefined {
   return [...database.proposals.active.values()].filter((other) => (
     other.plan === wanted.plan && other.author.identity === wanted.author.identity &&
-    other.needsApproval === wanted.needsApproval && stagesOf(other) === stagesOf(wanted) &&
+    other.needsApproval === wanted.needsApproval && hasStages(other, wanted) &&
     (other.state === 'open' || isRolling(other)) && authorRefusal(access, other) === null
   )).sort((a, b) => a.id - b.id)[0]
 }
@@ -55,6 +55,9 @@ async function keepFirst (app: FastifyInstance, id: number): Promise<Stored> {
   return outcome?.ok === true ? { id: first.id, existing: true } : { id }
 }
 
-function stagesOf ({ rollout }: Wanted): string {
-  return JSON.stringify(rollout?.stages.map(({ ring, seconds, check, rings }) => [ring, seconds, check, rings]) ?? [])
+/** A stage of a running rollout can have replaced its rings with picked processes. */
+function hasStages (record: ProposalRecord, wanted: Wanted): boolean {
+  const textOf = ({ rollout }: Wanted): string => JSON.stringify(rollout?.stages.map((stage) => (
+    [stage.ring, stage.seconds, stage.check, record.state === 'open' && stage.rings.map(({ id }) => id)])) ?? [])
+  return textOf(record) === textOf(wanted)
 }
