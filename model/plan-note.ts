@@ -24,7 +24,7 @@ export interface PlanNotes {
   notesTruncated?: boolean
 }
 
-export const newStateTypes = ['value', 'inheritance', 'in-use', 'redo', 'unknown'] as const
+export const newStateTypes = ['value', 'later-key', 'inheritance', 'in-use', 'redo', 'unknown'] as const
 
 /** The first reason why an undo does more than return to values that were in effect before its write. */
 export interface NewState {
@@ -41,6 +41,8 @@ export function describeNewState ({ type, tenant, collection, key }: NewState): 
   switch (type) {
     case 'value':
       return `${start} for readers of ${place}, the key ${key} would not be as it was before the write.`
+    case 'later-key':
+      return `${start} the descendants of ${tenant} would lose the key ${key} of ${place}, which was written later.`
     case 'inheritance':
       return `${start} the tenant ${place} would inherit other values than before the write.`
     case 'in-use':

@@ -29,7 +29,11 @@ export interface Problems {
   /** Here and in FORBIDDEN, `certificate` is the subject of a client certificate that does not identify the caller. */
   UNAUTHENTICATED: { reason: string, schemes: string[], certificate?: string | undefined }
   FORBIDDEN: {
-    identity: string | null, role: string, tenant: string | null, certificate?: string | undefined, mayPropose?: true
+    identity: string | null
+    role: string
+    tenant: string | null
+    certificate?: string | undefined
+    mayPropose?: true
     undo?: UndoAdvice
   }
   CREDENTIAL_EXPIRED: { expiredAt: string }
@@ -96,9 +100,14 @@ export interface Problems {
   COLLECTION_EXISTS: { tenant: string, collection: string }
   COLLECTION_NOT_EMPTY: { tenant: string, collection: string }
   PLAN_OUTDATED: { revision: number }
-  /** `undone` is the last revision of the write to undo, and `previous` precedes it. `revision` belongs to the later write. */
+  /** The write to undo follows `previous`, and ends at `undone`. `revision` belongs to the later write. */
   UNDO_CONFLICT: {
-    tenant: string, collection?: string, key?: string, revision: number, undone: number, previous: number
+    tenant: string
+    collection?: string
+    key?: string
+    revision: number
+    undone: number
+    previous: number
     lacksWrite?: true
   }
   PRECONDITION_FAILED: { tenant: string, collection: string, key: string, revision: number }

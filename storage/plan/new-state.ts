@@ -8,10 +8,10 @@ import { decodeTenantList, tenantListRange } from '../rows/tenant-lists.ts'
 import { ChangedKeys } from '../read/changed-keys.ts'
 import { oldestStateOf } from '../read/history-gaps.ts'
 import { allChanges } from '../read/history.ts'
-import { versionsAt } from '../read/past-values.ts'
+import { readPastValue, versionsAt } from '../read/past-values.ts'
 import type { ReadableDatabase } from '../read/readable-database.ts'
 import { ownRecipients } from '../read/recipients.ts'
-import { UndoStates, type EffectiveValue, type Layer } from './undo-states.ts'
+import { UndoStates, type Layer } from './undo-states.ts'
 import type { Undo } from './undo.ts'
 import type { WholeWrite } from './whole-write.ts'
 
@@ -28,8 +28,8 @@ class UnknownError extends Error {}
 
 /**
  * Returns null if each effective value that an undo changes becomes what it was just before the write, for all present
- * and future tenants, and if the undo deletes nothing that is in use. Otherwise, returns the first reason. It names
- * only the changed tenants, their descendants, and keys that these get.
+ * and future tenants, and if the undo hides no later key and deletes nothing that is in use. Otherwise, returns the
+ * first reason. It names only the changed tenants, their descendants, and keys that these get.
  *
  * @param undo planned with `needsDescendants`
  */
@@ -40,7 +40,7 @@ export async function findNewState (
   if (write.isUndo) return { type: 'redo' }
   const search = new Search(database, write, undo)
   try {
-    return await search.inValues() ?? await search.inPlaces(findConsumed)
+    return await search.inValues() ?? await search.inSharing() ?? await search.inPlaces(findConsumed)
   } catch (error) {
     if (error instanceof UnknownError) return { type: 'unknown' }
     throw error
@@ -83,6 +83,23 @@ class Search {
     return null
   }
 
+  /** The end of sharing also hides the keys of later writes, which readers may need by now. */
+  async inSharing (): Promise<NewState | null> {
+    for (const [collection, layer] of [...this.#states.changed.values()].flatMap((layers) => [...layers])) {
+      if (layer.now?.shared !== true || layer.after?.shared === true) continue
+      const ids = idsOf(layer.now)
+      for (const key of await this.#keysUndoneIn(layer)) {
+        if (layer.written.has(key)) continue
+        await this.#spend(2)
+        const now = await readPastValue(this.#database.store, ids, key, this.#undo.current)
+        if (now === null || now.revision <= this.#write.revision) continue
+        const left = await readPastValue(this.#database.store, ids, key, this.#write.revision)
+        if (!isSame(left, now)) return { type: 'later-key', tenant: layer.tenant.name, collection, key }
+      }
+    }
+    return null
+  }
+
   /** Examines the tenants and collections that appear, disappear or get another name. */
   async inPlaces (findConsumed: FindConsumed): Promise<NewState | null> {
     const places = this.#undo.changes.filter(({ type }) => type.startsWith('tenant-') || type === 'collection-delete')
@@ -117,7 +134,8 @@ class Search {
     const keys = new Set(await this.#keysUndoneIn(own))
     const inherited: Array<Set<string>> = []
     for (const layer of above) {
-      if (layer.written.size > 0 || layer.now?.shared !== layer.after?.shared) inherited.push(await this.#keysUndoneIn(layer))
+      const undone = await this.#keysUndoneIn(layer)
+      if (undone.size > 0) inherited.push(undone)
     }
     if (inherited.length === 0) return keys
     const candidates = this.#isTrimmed(own) ? inherited.flatMap((each) => [...each]) : await this.#keysChangedIn(own)
@@ -227,6 +245,6 @@ function namesIn (tenant: TenantNode | null): string[] {
   return [...tenant?.collections.keys() ?? []]
 }
 
-function isSame (a: EffectiveValue | null, b: EffectiveValue | null): boolean {
+function isSame (a: { data: Buffer } | null, b: { data: Buffer } | null): boolean {
   return a === null || b === null ? a === b : a.data.equals(b.data)
 }

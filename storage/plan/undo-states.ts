@@ -22,7 +22,7 @@ export interface Layer {
   written: Map<string, Buffer | null>
 }
 
-export interface EffectiveValue {
+interface EffectiveValue {
   from: string
   data: Buffer
 }

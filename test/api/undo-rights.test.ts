@@ -46,6 +46,11 @@ const newStates: Record<string, (names: Awaited<ReturnType<typeof family>>) => P
     await write(put('PASSWORD', 1, web))
     return [revision, { type: 'value', tenant: web, key: 'PASSWORD' }]
   },
+  async 'hides a later key' ({ web }) {
+    const revision = await approved(sharing(web, true))
+    await write(put('BROKER', 1, web))
+    return [revision, { type: 'later-key', tenant: web, key: 'BROKER' }]
+  },
   async 'deletes a tenant that inherits a later value' ({ top }) {
     const revision = await approved(...place(`${top}/new`))
     await write(put('LATER', 1, top))
@@ -66,6 +71,13 @@ const newStates: Record<string, (names: Awaited<ReturnType<typeof family>>) => P
     const revision = await approved({ type: 'collection-create', ...locks })
     for (const change of [{ data: 1 }, { type: 'delete' }]) await write({ ...locks, key: 'job', ...change })
     return [revision, { type: 'in-use', ...locks }]
+  },
+  async 'reaches a child whose history is trimmed' ({ top, web }) {
+    const override = await write(put('DB', 'own', web))
+    const revision = await approved(put('DB', 'test', top))
+    const deletion = await write({ type: 'delete', tenant: web, collection: 'env', key: 'DB' })
+    await node.app.raft.propose({ kind: 'trim-tenants', revisions: [override, deletion] })
+    return [revision, { type: 'unknown' }]
   },
   async 'restores a tenant that would inherit a later value' ({ top, web }) {
     const revision = await approved({ type: 'collection-delete', tenant: web, collection: 'env' }, { type: 'tenant-delete', tenant: web })
@@ -104,7 +116,7 @@ t.test('undoes a part of a write, and ends its proposal with the last part', asy
   const revision = await approve(id)
   const refusal = await run(team, 'undo', `${revision}`)
   matches(t, refusal, { code: 1, stdout: '' })
-  t.notMatch(refusal.stderr, api)
+  t.notOk(refusal.stderr.includes(api))
   const hint = /run: changewell (.*)\n$/.exec(refusal.stderr)![1]!
   t.equal(hint, `undo ${revision} --tenant ${web}`)
   matches(t, await run(team, ...hint.split(' ')), {
@@ -152,4 +164,21 @@ t.test('advises commands after a conflict that a person without write can run', 
   t.strictSame([...stderr.matchAll(/run: changewell (.*)/g)].map(([, command]) => command), [
     `undo ${revision + 1} --propose`, `revert --at ${revision - 1} --propose -- ${web}/env -k`,
   ])
+})
+
+t.test('lets only a return pass a protection or a freeze', async (t) => {
+  const { top, web } = await family()
+  const pinned = await write(put('DB', 'main', web))
+  await write(put('DB', 'test', top))
+  const [first, second] = [await approved(put('A', 1, web)), await write(put('B', 1, web))]
+  await node.put(`${pathOf(web)}/protection`, { stages: [{ ring: '5%', seconds: 600 }] }, admin)
+  const undone = await undo(first, { rollout: true })
+  matches(t, undone, { changes: [{ key: 'A' }] })
+  matches(t, await undo(undone.revision, {}, admin), { code: 'STAGES_REQUIRED' }, 'the undo of the undo')
+  matches(t, await undo(pinned, {}, admin), { code: 'STAGES_REQUIRED' })
+  await node.put(`${pathOf(web)}/freeze`, { reason: 'Incident' }, admin)
+  matches(t, await undo(pinned, {}, admin), { code: 'TENANT_FROZEN' })
+  matches(t, await undo(second, {}, admin), { changes: [{ key: 'B' }] })
+  matches(t, await run(admin, 'undo', `${pinned}`, '--emergency', 'Wrong database'), { code: 0 })
+  t.equal(await valueOf(web, 'DB'), 'test')
 })

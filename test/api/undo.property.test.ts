@@ -148,7 +148,9 @@ function checkUndo (write: Write, later: Set<string>, before: Facts, after: Fact
 }
 
 /** Returns the value that a tenant gets. The segment `new` stands for a child that does not exist yet. */
-function effectiveValue (facts: Facts, isRing: (tenant: string) => boolean, reader: string, collection: string, key: string) {
+function effectiveValue (
+  facts: Facts, isRing: (tenant: string) => boolean, reader: string, collection: string, key: string
+): string | undefined {
   let seesAll = true
   for (let tenant = reader; tenant !== ''; tenant = parentOf(tenant)) {
     const place = `${tenant}/:${collection}/`
@@ -156,6 +158,7 @@ function effectiveValue (facts: Facts, isRing: (tenant: string) => boolean, read
     if (value !== undefined && (seesAll || facts.has(`${place}shared`))) return value.split(' ')[0]
     seesAll &&= isRing(tenant)
   }
+  return undefined
 }
 
 /** Compares `newState` of a dry run with the values that the undo has really changed. Returns true if it could. */
@@ -166,7 +169,8 @@ function checkNewState (write: Write, later: Set<string>, before: Facts, after: 
   const isRing = (tenant: string): boolean => (after.get(`${tenant}/`) ?? before.get(`${tenant}/`)) === 'ring'
   const readers = [...before.keys(), ...after.keys()].filter(isTenant).flatMap((fact) => [fact.slice(0, -1), `${fact}new`])
   const hasNewValue = readers.some((reader) => ['c', 'd'].some((collection) => ['k', 'l', 'm'].some((key) => {
-    const [past, now, next] = [write.before, before, after].map((facts) => effectiveValue(facts, isRing, reader, collection, key))
+    const [past, now, next] = [write.before, before, after].map((facts) => (
+      effectiveValue(facts, isRing, reader, collection, key)))
     return next !== now && next !== past
   })))
   if (newState?.type !== 'redo') assert.equal(newState?.type === 'value', hasNewValue, JSON.stringify(newState))

@@ -69,7 +69,7 @@ export class UndoRights {
     return tenant === this.#tenant && !this.#access.can(role, parentOf(tenant) || '*')
   }
 
-  /** Returns what the caller can do instead of the whole undo. Names only tenants that it can read, or inherits from. */
+  /** Returns the alternatives to the whole undo. Names only tenants that it can read, or inherits from. */
   async adviceFor (revision: number, mayPropose: boolean): Promise<Omit<UndoAdvice, 'revision'>> {
     if (this.#tenant !== undefined) return {}
     const write = await readWholeWrite(this.#database, revision, () => true).catch((error: unknown) => {
@@ -109,9 +109,10 @@ export class UndoRights {
       const isShared = [...tenant.collections.values()].some((row) => row.shared === true && collections.has(row.id))
       if (isShared && this.#readsBelow(tenant.name, own)) return tenant.name
     }
+    return undefined
   }
 
-  /** A pattern with a star for this ancestor does not tell the caller its name. */
+  /** A pattern with a star for this ancestor does not reveal its name. */
   #readsBelow (ancestor: string, own: readonly string[]): boolean {
     return own.some((pattern) => patternIsBelow(pattern, ancestor)) &&
       (this.#access.can('read', ancestor) || this.#access.grant.read.some((pattern) => isWithin(pattern, ancestor)))

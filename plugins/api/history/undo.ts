@@ -53,6 +53,7 @@ export const undone = Type.Object({
   newState: Type.Optional(Type.Object({
     type: Type.Enum([...newStateTypes], {
       description: '`value`: readers of the tenant, or of a new child, would get another value of the key than just before the write. ' +
+        '`later-key`: the end of sharing would hide a key that was written later. ' +
         '`inheritance`: a restored tenant would inherit other values. ' +
         '`in-use`: a tenant or collection that the undo deletes or renames has later changes, later inherited values, recipients or consumers. ' +
         '`redo`: the write has taken back a proposal or a rollout. ' +
@@ -117,8 +118,9 @@ export function undoRoute (instance: FastifyInstance): void {
     if (tenant !== undefined) checkFault(validateTenantName(tenant), '/tenant')
     const rights = new UndoRights(database, app.access.of(request), tenant)
     let obstacle: NewState | undefined
+    const readPlan = (): Promise<Plan> => readUndo(request, rights, (found) => { obstacle = found })
     try {
-      return sendPlan(reply, await runPlan(request, reply, () => readUndo(request, rights, (found) => { obstacle = found })))
+      return sendPlan(reply, await runPlan(request, reply, readPlan))
     } catch (error) {
       throw error instanceof Problem ? await withAdvice(request, rights, error, obstacle) : error
     }
