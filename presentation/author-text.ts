@@ -1,4 +1,4 @@
-import type { Attribution } from '../model/access.ts'
+import type { Attribution, Review } from '../model/access.ts'
 
 /** The people behind an identity, as changes and leases name them. */
 export type Responsible = Pick<Attribution, 'root' | 'actor'>
@@ -7,4 +7,10 @@ export type Responsible = Pick<Attribution, 'root' | 'actor'>
 export function authorText (identity: string | undefined, { root, actor }: Responsible): string | undefined {
   if (root !== undefined) return `${identity} (for ${root})`
   return actor === undefined ? identity : `${identity} (started by ${actor})`
+}
+
+/** Says how a change has bypassed stages or a freeze. Returns undefined for other changes. */
+export function bypassText ({ emergency, skippedBy }: Review): string | undefined {
+  if (emergency !== undefined) return `EMERGENCY: ${emergency}`
+  return skippedBy === undefined ? undefined : `STAGES SKIPPED by ${skippedBy}`
 }

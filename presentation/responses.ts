@@ -22,6 +22,7 @@ import type { list as consumers } from '../plugins/api/consumers/index.ts'
 import type { Health as health } from '../plugins/api/health/report.ts'
 import type { history, reverted } from '../plugins/api/history/index.ts'
 import type { history as tenantHistory } from '../plugins/api/history/tenant-history.ts'
+import type { tenantRollouts } from '../plugins/api/history/tenant-rollouts.ts'
 import type { undone } from '../plugins/api/history/undo.ts'
 import type { imported } from '../plugins/api/imports.ts'
 import type { list as keys } from '../plugins/api/keys/index.ts'
@@ -72,6 +73,7 @@ export type Usage = Static<typeof usage>
 export type ChangePage<Value = unknown> = WithValues<Static<typeof changePage>, Value>
 export type Change<Value = unknown> = ChangePage<Value>['changes'][number]
 export type KeyHistory<Value> = WithValues<Static<typeof history>, Value>
+export type TenantRollouts = Static<typeof tenantRollouts>
 export type TenantHistory<Value> = WithValues<Static<typeof tenantHistory>, Value>
 
 export type WrittenKey = Static<typeof writtenKey>

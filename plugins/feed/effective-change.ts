@@ -63,7 +63,8 @@ export async function effectiveChange (
     writeEnd,
     ...(uncovered === null && { ttlSeconds, expiresAt, previousJson, lease }),
     expired,
-    ...(isOwn && notes),
+    // Every reader learns that a change has bypassed a protection.
+    ...(isOwn ? notes : { emergency: notes.emergency, skippedBy: notes.skippedBy }),
   }).slice(0, -1) + expiryMembers(uncovered ?? {})
   data = uncovered?.data ?? data
   const text = data === undefined ? Buffer.from(`${head}}`) : Buffer.concat([Buffer.from(`${head},"data":`), data, closing])

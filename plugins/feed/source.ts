@@ -1,6 +1,6 @@
 import type { Change } from '../../storage/rows/change.ts'
 import type { Database } from '../../storage/database/database.ts'
-import { firstRevisionOf } from '../../storage/read/history-gaps.ts'
+import { firstRevisionOf, isInGap } from '../../storage/read/history-gaps.ts'
 import { matches, readHistory, readTenantFeed, type Filter, type Page } from '../../storage/read/history.ts'
 import { Problem } from '../../model/problem.ts'
 import { Slices } from '../../lib/pacing/slices.ts'
@@ -40,13 +40,14 @@ export interface ReadLimits {
 export function historySource (
   database: Database, tail: Tail, filter: Filter, findDeleted: () => Problem | null, limits: ReadLimits
 ): Source {
-  const isMatch = (change: Change): boolean => matches(filter, change)
+  const isMatch = (change: Change): boolean => (
+    matches(filter, change) && !(filter.skipsGaps && isInGap(database, change)))
   const assertNoGap = (since: number): void => {
     const firstRevision = firstRevisionOf(database, filter)
     if (since + 1 < firstRevision) throw new Problem('HISTORY_GONE', { firstRevision })
   }
   const { tenant, descendants, collection, key, tags, author, isVisible, isAccessChange } = filter
-  const isPersonal = isVisible !== null || isAccessChange !== null
+  const isPersonal = isVisible !== null || isAccessChange !== null || filter.skipsGaps === true
   return {
     selection: isPersonal ? null : JSON.stringify(['history', tenant, descendants, collection, key, tags, author]),
     isDerived: false,

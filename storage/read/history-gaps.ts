@@ -1,4 +1,5 @@
 import type { Catalog } from '../rows/catalog.ts'
+import type { Change } from '../rows/change.ts'
 import type { HistoryGap } from '../rows/history-gap.ts'
 import type { Filter } from './history.ts'
 import type { ReadableDatabase } from './readable-database.ts'
@@ -12,6 +13,11 @@ export function firstRevisionOf ({ catalog, firstRevision, gaps }: Trimmed, filt
     if (gap.until >= first && concerns(filter, gap, catalog)) first = gap.until + 1
   }
   return first
+}
+
+/** Returns true if the history limit of its tenant has removed a change. The memory of the feed can still have it. */
+export function isInGap ({ gaps }: Trimmed, { revision, scope }: Change): boolean {
+  return revision <= (gaps.get(scope.tenants.at(-1) ?? 0)?.until ?? 0)
 }
 
 /**
@@ -30,7 +36,9 @@ export function oldestStateOf (database: Trimmed & Pick<ReadableDatabase, 'index
   return oldest
 }
 
-function concerns ({ tenant, descendants, canReadTenant }: Filter, { tenants }: HistoryGap, catalog: Catalog): boolean {
+function concerns (filter: Filter, { tenants }: HistoryGap, catalog: Catalog): boolean {
+  const { tenant, descendants, canReadTenant, skipsGaps } = filter
+  if (skipsGaps === true) return tenants.at(-1) === tenant
   if (tenant !== 0) return descendants ? tenants.includes(tenant) : tenants.at(-1) === tenant
   if (canReadTenant === null) return true
   const nodes = tenants.map((id) => catalog.tenantById(id))

@@ -29,6 +29,8 @@ export interface Filter {
   isAccessChange: ((change: Change) => boolean) | null
   /** Returns true if the reader can see a tenant with this name. Null if the reader can see all tenants. */
   canReadTenant: ((name: string) => boolean) | null
+  /** True if the reader accepts that the history limits of tenants other than `tenant` have removed changes. */
+  skipsGaps?: boolean
 }
 
 export const allChanges: Filter = {

@@ -2,7 +2,7 @@ import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
 import fp from 'fastify-plugin'
 import type { TypeBoxTypeProvider } from '@fastify/type-provider-typebox'
 import { Type } from '../../../lib/schema-type.ts'
-import { firstRevisionOf } from '../../../storage/read/history-gaps.ts'
+import { firstRevisionOf, isInGap } from '../../../storage/read/history-gaps.ts'
 import { allChanges, readChange, type Filter, type Page } from '../../../storage/read/history.ts'
 import { Problem } from '../../../model/problem.ts'
 import { clusterIdHeader } from '../../storage/cluster-id.ts'
@@ -49,6 +49,10 @@ const historyQuery = Type.Object({
   author: Type.Optional(Type.String({ minLength: 1, description: 'Returns only changes by this identity.', examples: ['ann'] })),
   deleted: Type.Optional(Type.Boolean({
     description: 'Returns the history of the last deleted tenant or collection with this name. Requires `tenant`.', examples: [true],
+  })),
+  skipGaps: Type.Optional(Type.Boolean({
+    description: 'Returns the remaining changes instead of `HISTORY_GONE` if the history limit of a tenant other than `tenant` has removed some. Use it for lists that people read, not for copies.',
+    examples: [true],
   })),
   distinct: Type.Optional(Type.Literal('key', { description: 'Keeps only the newest change of each key on the page.', examples: ['key'] })),
   cookie: Type.Optional(Type.Boolean({
@@ -104,7 +108,7 @@ interface FeedRequest {
 }
 
 type OpenFeed = Pick<FeedRequest, 'source' | 'view' | 'rightsHash'>
-type HistoryRequest = FastifyRequest<{ Querystring: FilterQuery, Headers: { 'changewell-rights'?: string } }>
+type HistoryRequest = FastifyRequest<{ Querystring: FilterQuery & { skipGaps?: boolean }, Headers: { 'changewell-rights'?: string } }>
 
 /** Routes that read the feed as pages, long polls or streams. */
 async function readRoutes (instance: FastifyInstance): Promise<void> {
@@ -168,6 +172,7 @@ async function readRoutes (instance: FastifyInstance): Promise<void> {
       // The feed of an existing tenant needs no renames of other tenants.
       isAccessChange: isLive ? null : view?.isAccessChange ?? null,
       canReadTenant: access.seesAll ? null : (name) => access.can('read', name),
+      skipsGaps: request.query.skipGaps === true,
     }
     const deleted = (): Problem | null => deletedProblem(database.catalog, filter, request.query)
     return { source: historySource(database, feed.tail, filter, deleted, limits), view, rightsHash }
@@ -225,8 +230,7 @@ async function readRoutes (instance: FastifyInstance): Promise<void> {
     const found = feed.tail.covers(revision - 1) && revision <= feed.tail.lastRevision
       ? feed.tail.frame(revision).change
       : await readChange(database.store, revision)
-    const isGone = found !== null && (database.gaps.get(found.scope.tenants.at(-1) ?? 0)?.until ?? 0) >= revision
-    if (found !== null && !isGone) {
+    if (found !== null && !isInGap(database, found)) {
       const access = app.access.of(request)
       // The error must not reveal the name of the tenant.
       if (access.view(null)?.isVisible?.(found) === false) access.assert('read', undefined)

@@ -2,6 +2,8 @@ import type { FastifyInstance } from 'fastify'
 import fp from 'fastify-plugin'
 import type { TypeBoxTypeProvider } from '@fastify/type-provider-typebox'
 import { Type } from '../../../lib/schema-type.ts'
+import { allChanges } from '../../../storage/read/history.ts'
+import { assertReadableAt } from '../../../storage/read/past-catalog.ts'
 import { keyHistory } from '../../../storage/read/past-values.ts'
 import { placesNamed } from '../../../storage/read/place-history.ts'
 import { planRevert, type RevertTarget } from '../../../storage/plan/revert.ts'
@@ -20,10 +22,11 @@ import { sendJson } from '../../http/send-json.ts'
 import { isSubmission } from '../../proposals/submit.ts'
 import { deletesLeftover } from '../../proposals/rollouts/leftovers.ts'
 import { runPlan } from '../../writes/run-plan.ts'
-import { assertReadable, pastQuery, pastRevisionOf } from '../past-revision.ts'
+import { pastQuery, pastRevisionOf } from '../past-revision.ts'
 import { plannedChange, planNotes, rejectIdempotencyKey, sendPlan } from '../planned-write.ts'
 import { plannedStaging, submission, submitted } from '../proposals/schemas.ts'
 import { historyQuery, nextBefore, tenantHistoryRoute } from './tenant-history.ts'
+import { tenantRolloutsRoute } from './tenant-rollouts.ts'
 import { undoRoute } from './undo.ts'
 
 export const history = Type.Object({
@@ -63,6 +66,7 @@ async function historyRoutes (instance: FastifyInstance): Promise<void> {
   const { database, config } = app
 
   tenantHistoryRoute(instance)
+  tenantRolloutsRoute(instance)
   undoRoute(instance)
 
   app.get('/tenants/:tenant/collections/:collection/keys/:key/history', {
@@ -152,7 +156,8 @@ async function historyRoutes (instance: FastifyInstance): Promise<void> {
       const from = (await pastRevisionOf(database, request.body, tenant))!
       const target = { tenant, descendants, collection, key, assertVisible }
       const { changes, notes, tenant: id, ...conditions } = await planRevert(database, target, from)
-      assertReadable(database, from, id)
+      // The history limit of a child does not concern the data of its parent.
+      assertReadableAt(database, from, { ...allChanges, tenant: id, descendants })
       return {
         // A rollout cannot change its own rings, and a proposal can get default stages.
         changes: isSubmission(request.body) ? changes.filter((change) => !deletesLeftover(database, change)) : changes,
@@ -166,4 +171,4 @@ async function historyRoutes (instance: FastifyInstance): Promise<void> {
   })
 }
 
-export default fp(historyRoutes, { name: 'api/history', fastify: '5.x', encapsulate: true, dependencies: ['storage', 'raft', 'auth', 'fairness', 'writes', 'trace', 'schemas', 'trials'] })
+export default fp(historyRoutes, { name: 'api/history', fastify: '5.x', encapsulate: true, dependencies: ['storage', 'raft', 'auth', 'fairness', 'writes', 'trace', 'schemas', 'trials', 'consumers'] })

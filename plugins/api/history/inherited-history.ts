@@ -124,13 +124,13 @@ class InheritedHistory {
     const tenant = this.#catalog.tenantById(this.#path.at(-1)!)
     if (tenant === null) return null
     const switches = this.#switches.get(scope.collection) ?? []
-    const { timestamp, collection, tenant: from, writeEnd } = headOf(change.text)
+    const { timestamp, collection, tenant: from, writeEnd, emergency, skippedBy } = headOf(change.text)
     if (scope.key === null) {
       const shared = switches.find((one) => one.revision === revision)?.shared
       if (shared === undefined) return null
       // For the tenant, the deletion of a shared collection is the end of its sharing.
       const fields = { revision, timestamp, type: 'collection-update', tenant: tenant.name, collection, from, writeEnd }
-      return this.#withNotes(change, Buffer.from(JSON.stringify({ ...fields, data: { shared } })))
+      return this.#withNotes(change, Buffer.from(JSON.stringify({ ...fields, emergency, skippedBy, data: { shared } })))
     }
     // Readers never saw the states inside a write, so its old or its new value was not shared with them.
     const isInWrite = (other: number): boolean => other > this.#previous && other <= lastOfWrite(change)
@@ -145,13 +145,15 @@ class InheritedHistory {
     return this.#withNotes(change, effective.text, before?.data)
   }
 
-  /** Adds who has made a change and why, if the caller can read the ancestor. */
+  /** Adds who has made a change and why. Tags and the source of a promotion can name other tenants. */
   #withNotes (change: Change, text: Buffer, before?: Buffer): HistoryEntry {
     const entry = entryOf({ revision: change.revision, text }, this.#previous, before)
-    if (!this.#query.access.seesChange(change)) return entry
     const head = headOf(change.text)
     const { author, root, actor, message, tags, promotedFrom } = head
-    const notes = JSON.stringify({ author, root, actor, ...reviewOf(head), message, tags, promotedFrom })
+    const restricted = this.#query.access.seesChange(change) && { tags, promotedFrom }
+    // `text` already has the last two.
+    const review = { ...reviewOf(head), emergency: undefined, skippedBy: undefined }
+    const notes = JSON.stringify({ author, root, actor, ...review, message, ...restricted })
     return notes === '{}' ? entry : { ...entry, text: `${entry.text.slice(0, -1)},${notes.slice(1)}` }
   }
 }

@@ -3,6 +3,7 @@ import { Problem } from '../../../model/problem.ts'
 import { Type } from '../../../lib/schema-type.ts'
 import type { Database } from '../../../storage/database/database.ts'
 import { revisionAt } from '../../../storage/read/past-catalog.ts'
+import { writeEndOf, writeStartOf } from '../../../storage/read/write-bounds.ts'
 import { timePattern } from '../past-revision.ts'
 
 /** The oldest and the newest revision to read. `first` is 0 without a start. */
@@ -11,7 +12,7 @@ export interface Period {
   last: number
 }
 
-const pattern = `^(0|[1-9][0-9]{0,14})$|${timePattern}`
+const pattern = `^(0|[1-9][0-9]{0,15})$|${timePattern}`
 const moment = new RegExp(pattern)
 
 const bound = (description: string) => Type.Optional(
@@ -20,12 +21,20 @@ const bound = (description: string) => Type.Optional(
 export const periodQuery = {
   since: bound('Returns only changes after this revision, or after this time (ISO 8601, with a time zone).'),
   until: bound('Returns only changes up to this revision or time.'),
+  write: Type.Optional(Type.Integer({
+    minimum: 1, maximum: Number.MAX_SAFE_INTEGER, description: 'Returns only changes of the atomic write that contains this revision. Replaces `since` and `until`.', examples: [1],
+  })),
 }
 
 /** @throws Problem INVALID_FIELD, REVISION_NOT_FOUND */
 export async function periodOf (
-  database: Database, { since, until }: { since?: string, until?: string }
+  database: Database, { since, until, write }: { since?: string, until?: string, write?: number }
 ): Promise<Period> {
+  if (write !== undefined) {
+    if ((since ?? until) !== undefined) throw new Problem('INVALID_FIELD', { field: 'write', reason: 'cannot be combined with since or until' })
+    await revisionOf(database, String(write), 'write')
+    return { first: await writeStartOf(database.store, write), last: await writeEndOf(database.store, write) }
+  }
   const first = since === undefined ? 0 : await revisionOf(database, since, 'since') + 1
   const last = until === undefined ? database.revision : await revisionOf(database, until, 'until')
   if (last < first - 1) throw new Problem('INVALID_FIELD', { field: 'until', reason: 'must not be before since' })

@@ -2,11 +2,12 @@ import type { FastifyInstance } from 'fastify'
 import type { TypeBoxTypeProvider } from '@fastify/type-provider-typebox'
 import { Problem } from '../../../model/problem.ts'
 import { Type } from '../../../lib/schema-type.ts'
-import { firstRevisionOf } from '../../../storage/read/history-gaps.ts'
+import { firstRevisionOf, isInGap } from '../../../storage/read/history-gaps.ts'
 import { allChanges } from '../../../storage/read/history.ts'
 import { readPastChange } from '../../../storage/read/past-values.ts'
 import { placeHistory, placesNamed, revisionBeforeWrite, type Place } from '../../../storage/read/place-history.ts'
 import { dataOf, type Change } from '../../../storage/rows/change.ts'
+import type { HistoryGap } from '../../../storage/rows/history-gap.ts'
 import type { Access } from '../../auth/rights/caller.ts'
 import { pageLimits } from '../../http/limits.ts'
 import { checkLimit } from '../../http/pages.ts'
@@ -15,6 +16,7 @@ import { sendJson } from '../../http/send-json.ts'
 import { confirmInherit, inheritHeader, inheritQuery } from '../inherit.ts'
 import { entryOf, mergePages, type HistoryPage } from './history-page.ts'
 import { readInheritedPage } from './inherited-history.ts'
+import { describeMissing, gapsBelow, missingChanges } from './missing-changes.ts'
 import { periodOf, periodQuery, type Period } from './period.ts'
 
 /** Query parameters for pages of changes, newest first. */
@@ -30,7 +32,7 @@ export const nextBefore = Type.Union([Type.Integer(), Type.Null()], { descriptio
 
 const query = Type.Object({
   collection: Type.Optional(Type.String({ description: 'Returns only the changes of this collection.', examples: ['settings'] })),
-  inherit: Type.Optional({ ...inheritQuery.inherit, description: 'Adds the changes of ancestors that reached the tenant, and the start and end of their sharing. These changes have `from`.' }),
+  inherit: Type.Optional({ ...inheritQuery.inherit, description: 'Adds the changes of ancestors that reached the tenant, and the start and end of their sharing. These changes have `from`. They need no role on the ancestor, and have their author and message.' }),
   own: Type.Optional(Type.Boolean({ description: 'If `false`, omits the changes of the tenant and its child tenants. Use it with `inherit=true`.', examples: [true] })),
   ...periodQuery,
   ...historyQuery,
@@ -44,6 +46,7 @@ export const history = Type.Object({
   })),
   next: nextBefore,
   trimmed: Type.Boolean({ description: 'True on the last page if older changes were removed from the history. With `since`, only changes after it count.' }),
+  missing: Type.Optional(missingChanges),
 }, {
   examples: [{ changes: [{ ...exampleChange, previous: 1041, before: { retries: 2 } }], next: null, trimmed: false }],
 })
@@ -74,7 +77,9 @@ export function tenantHistoryRoute (instance: FastifyInstance): void {
     const { first, last: end } = await periodOf(database, request.query)
     const last = Math.min(before - 1, end)
     // No change has the revision 0, so this only looks for the place.
-    let page = await readPage(placesNamed(database, tenant, collection), { first, last: own ? last : 0 }, limit, access)
+    const period = { first, last: own ? last : 0 }
+    const gaps: HistoryGap[] = []
+    let page = await readPage(placesNamed(database, tenant, collection), period, limit, access, gaps)
     if (confirmInherit(request.query, reply)) {
       const size = { limit, bytesMax: config.pageBytesMax, scanMax: config.pageScanMax }
       const range = { first: page?.next ?? first, last }
@@ -85,14 +90,22 @@ export function tenantHistoryRoute (instance: FastifyInstance): void {
     if (page?.next === null && first > 0 && first < database.firstRevision) page.trimmed = true
     // The tenant can get a hidden name during the read.
     access.assert('read', tenant)
-    if (page !== null) return sendJson(reply, Buffer.from(`{"changes":[${page.changes.map(({ text }) => text).join()}],"next":${page.next},"trimmed":${page.trimmed}}`))
+    if (page !== null) {
+      const missing = page.next === null ? describeMissing(database, access, page.trimmed, own ? gaps : []) : undefined
+      const end = JSON.stringify({ next: page.next, trimmed: page.trimmed || Boolean(missing?.childCount), missing })
+      return sendJson(reply, Buffer.from(`{"changes":[${page.changes.map(({ text }) => text).join()}],${end.slice(1)}`))
+    }
     if (collection === undefined || database.catalog.tenant(tenant) === null) throw new Problem('TENANT_NOT_FOUND', { tenant })
     throw new Problem('COLLECTION_NOT_FOUND', { tenant, collection })
   })
 
-  /** Returns null if there is no place. */
+  /**
+   * Returns null if there is no place.
+   *
+   * @param gaps receives the gaps of child tenants. They do not end the list.
+   */
   async function readPage (
-    places: AsyncIterable<Place>, { first, last }: Period, limit: number, access: Access
+    places: AsyncIterable<Place>, { first, last }: Period, limit: number, access: Access, gaps: HistoryGap[]
   ): Promise<HistoryPage | null> {
     let page: HistoryPage | null = null
     let [bytes, scanned, previous] = [0, 0, Infinity]
@@ -109,20 +122,24 @@ export function tenantHistoryRoute (instance: FastifyInstance): void {
             const entry = entryOf(change, previous, await valueBefore(change, access))
             // The history can be trimmed during the read.
             if (change.revision < firstOf(place)) return { ...page, trimmed: true }
+            if (isInGap(database, change)) continue
             page.changes.push(entry)
             bytes += entry.text.length
           }
         }
         if (++scanned === config.pageScanMax) return { ...page, next: step.before }
       }
+      if (place.collection === null) {
+        for (const gap of gapsBelow(database, place.tenant.id, Math.max(first, firstOf(place)))) gaps.push(gap)
+      }
       if (firstOf(place) > Math.max(first, place.from)) return { ...page, trimmed: true }
     }
     return page
   }
 
-  /** Returns the revision from which the history has all changes of a place. */
-  function firstOf ({ tenant, collection }: Place): number {
-    const filter = { ...allChanges, tenant: tenant.id, descendants: collection === null }
+  /** Returns the revision from which the history has all changes of a place, except those of child tenants. */
+  function firstOf ({ tenant }: Place): number {
+    const filter = { ...allChanges, tenant: tenant.id }
     return Math.max(firstRevisionOf(database, filter), (database.indexedSince ?? 0) + 1)
   }
 
