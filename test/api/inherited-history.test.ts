@@ -9,7 +9,7 @@ test('the history of a tenant with inherited changes', async (t) => {
   const node = await startNode(t, { ...files(t, { tokens: ['ann', 'bob'], policy }).config, pageScanMax: 3 })
   const ann = bearer('ann')
   const config = (tenant: string): string => `/tenants/${encodeURIComponent(tenant)}/collections/config`
-  const put = (tenant: string, key: string, data: unknown) => node.put(`${config(tenant)}/keys/${key}`, { data, message: 'why' }, ann)
+  const put = (tenant: string, key: string, data: unknown) => node.put(`${config(tenant)}/keys/${key}`, { data, message: 'why', tags: ['t'] }, ann)
   const share = (tenant: string) => node.put(`${config(tenant)}/sharing`, undefined, ann)
   const readAll = async (query: string, user = 'bob'): Promise<any[]> => {
     const changes = []
@@ -55,9 +55,9 @@ test('the history of a tenant with inherited changes', async (t) => {
     matches(t, await node.get('/tenants/acme%2Feu%2Fprod/history?inherit=true&collection=x', ann), { status: 404 })
   })
 
-  await t.test('shows authors and messages only to readers of the ancestor', async (t) => {
+  await t.test('shows authors and messages to all readers, and tags only to those of the ancestor', async (t) => {
     const [[, hidden], [, shown]] = await Promise.all([readAll('inherit=true&own=false'), readAll('inherit=true&own=false', 'ann')])
-    t.strictSame([hidden.author, hidden.message, shown.author, shown.message], [undefined, undefined, 'ann', 'why'])
+    t.strictSame([hidden.author, hidden.message, hidden.tags, shown.tags], ['ann', 'why', undefined, ['t']])
   })
 
   await t.test('hides a value that is replaced by the write that starts the sharing', async (t) => {

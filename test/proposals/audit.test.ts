@@ -56,7 +56,7 @@ t.test('names the approver in feeds and histories', async (t) => {
   matches(t, JSON.parse((await command(auditor, 'history', production, '--json')).stdout).writes[2], review)
 })
 
-t.test('lists inherited changes, and does not guess their approval', async (t) => {
+t.test('lists inherited changes with their approval, also without a role on the ancestor', async (t) => {
   const env = { tenant: 'acme', collection: 'env' }
   const since = await write({ type: 'collection-create', ...env }, { type: 'collection-update', ...env, shared: true })
   await approved(put('REGION', 'eu', 'acme'))
@@ -66,7 +66,7 @@ t.test('lists inherited changes, and does not guess their approval', async (t) =
   })
   const local = await create('local', { audit: true, read: [production] })
   matches(t, await command(local, 'audit', production, '--since', String(since)),
-    { code: 1, stdout: /\t-\tUNKNOWN\t/, stderr: /incomplete\. Inherited changes have no visible author/ })
+    { code: 0, stdout: /\ttoken:ann\tproposal 2 approved by token:bob\t/ })
   matches(t, await command(await create('blind', { audit: true }), 'audit', production), { code: 1, stdout: '', stderr: /read/ })
 })
 
@@ -90,6 +90,20 @@ t.test('says in the history why a rollout has paused or ended', async (t) => {
     const { stdout } = await command(auditor, 'history', production, '--limit', '1')
     t.match(stdout, new RegExp(`token:bob, rollout ${id}\n.*\nRollout ${id} is ${state}: slow pages\n$`, 's'))
   }
+})
+
+t.test('names who has finished a rollout in cluster version 3, and calls no rollout a proposal', async (t) => {
+  const old = await startTeam(t, { clusterVersionMax: 3 })
+  const since = await old.write({ type: 'tenant-create', tenant: `${production}/canary`, ring: true })
+  const stages = [{ ring: 'canary', seconds: 3600 }]
+  const { id } = (await old.node.post('/imports', { changes: [put('WORKERS', 9)], stages }, old.admin)).body
+  const carl = await old.create('carl', { read: ['acme'], write: ['acme'] })
+  const { revision } = (await old.node.post(`/rollouts/${id}/finish`, {}, carl)).body
+  await old.node.post(`/changes/${revision}/undo`, {}, carl)
+  const settings = { CHANGEWELL_URL: old.node.url, CHANGEWELL_TOKEN: carl.authorization.split(' ')[1]! }
+  const { stdout } = await run(t, ['audit', production, '--since', String(since)], settings)
+  const marks = linesOf(stdout).filter((line) => line.includes(`${production}/env/WORKERS`)).map((line) => line.split('\t')[3])
+  t.strictSame(marks, [`NOT APPROVED (undoes rollout ${id})`, `NOT APPROVED (rollout ${id}, STAGES SKIPPED by token:carl)`])
 })
 
 t.test('uses several lines for a change if the table is wider than the terminal', async (t) => {

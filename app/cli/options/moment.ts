@@ -13,6 +13,7 @@ const exactTime = /^\d{4}-\d\d-\d\d[T ]\d\d:\d\d:\d\d\.\d{3}/
 const ambiguousZone = /\b(IST|CST)\b/i
 
 const dayMs = 86_400_000
+const unitMs: Record<string, number> = { s: 1000, m: 60_000, h: 3_600_000, d: dayMs }
 
 /** @param flags the option and its value, such as `--at <time>` */
 export function momentOption (flags: string, description: string): Option {
@@ -23,6 +24,8 @@ export function momentOption (flags: string, description: string): Option {
 /** @throws InvalidArgumentError */
 export function parseMoment (text: string, now: Date): Moment {
   if (/^\d+$/.test(text) && Number.isSafeInteger(Number(text))) return { revision: text }
+  const [, number, unit = ''] = /^(\d{1,5})([smhd])$/.exec(text) ?? []
+  if (number !== undefined) return { at: new Date(now.getTime() - Number(number) * unitMs[unit]!).toISOString() }
   // This package has dozens of modules, and most commands parse no time.
   const { parse } = require('chrono-node/en') as typeof import('chrono-node/en')
   // After a space, the package would read a negative offset as the end of a period.

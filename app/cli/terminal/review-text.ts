@@ -1,13 +1,18 @@
 import type { Review } from '../../../model/access.ts'
-import { authorText } from '../../../presentation/author-text.ts'
+import { authorText, bypassText } from '../../../presentation/author-text.ts'
 
-/** Returns a text such as `proposal 17 approved by corp:bob`, or undefined for a direct write. */
-export function reviewText ({ proposal, approver, approverRoot, rollout, undoneProposal }: Review): string | undefined {
+/** A change does not say which kind of record it takes back. */
+export type UndoneKind = 'proposal' | 'rollout' | 'proposal or rollout'
+
+/** Returns a text such as `proposal 17 approved by corp:bob`, or undefined for an ordinary direct write. */
+export function reviewText (review: Review, undone: UndoneKind = 'proposal'): string | undefined {
+  const { proposal, approver, approverRoot, rollout, undoneProposal } = review
   const person = authorText(approver, approverRoot === undefined ? {} : { root: approverRoot })
   const parts = [
     ...person === undefined ? [] : [`proposal ${proposal} approved by ${person}`],
     ...rollout === undefined ? [] : [`rollout ${rollout}`],
-    ...undoneProposal === undefined ? [] : [`undoes proposal ${undoneProposal}`],
+    ...undoneProposal === undefined ? [] : [`undoes ${undone} ${undoneProposal}`],
+    ...[bypassText(review) ?? []].flat(),
   ]
   return parts.length === 0 ? undefined : parts.join(', ')
 }

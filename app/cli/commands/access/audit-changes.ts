@@ -1,18 +1,18 @@
 import { stderr, stdout } from 'node:process'
 import { buffer } from 'node:stream/consumers'
 import { countText, numberText } from '../../../../lib/amounts.ts'
-import type { Tenant, TenantHistory } from '../../../../presentation/responses.ts'
+import type { Tenant } from '../../../../presentation/responses.ts'
 import { authorText } from '../../../../presentation/author-text.ts'
 import { escapeLine } from '../../../../lib/escape-controls.ts'
 import { ExplainedError } from '../../../../lib/explained-error.ts'
-import type { RawJson } from '../../../../model/json/raw-json.ts'
-import { callOnce, nullIfRefused, openStreamCall, RejectedError } from '../../api/call.ts'
+import { callOnce, nullIfRefused, openStreamCall, RejectedError, type StreamCall } from '../../api/call.ts'
+import { boundOf, describeMissing, type HistoryChange, type HistoryPage } from '../../api/history-pages.ts'
 import { tenantPath } from '../../api/paths.ts'
 import type { Moment } from '../../api/place.ts'
 import { toJsonText } from '../../api/raw-json.ts'
+import { ReviewRecords } from '../../api/review-records.ts'
 import { withNote } from '../../terminal/expiry.ts'
 import { printWarning } from '../../terminal/print-warning.ts'
-import { reviewText } from '../../terminal/review-text.ts'
 import { table } from '../../terminal/table.ts'
 import { timeText } from '../../terminal/time.ts'
 import { changeLine } from '../../writes/change-line.ts'
@@ -25,10 +25,9 @@ export interface PeriodOptions {
   json?: true
 }
 
-type Change = TenantHistory<RawJson>['changes'][number] & { tenant: string }
-type Page = Omit<TenantHistory<RawJson>, 'changes'> & { changes: Change[] }
-
 type Approval = 'approved' | 'none' | 'automatic' | 'unknown'
+
+type Change = HistoryChange & { approval: Approval }
 
 /**
  * Prints all changes to a tenant in a period, newest first, and marks those without approval.
@@ -39,33 +38,45 @@ export async function auditChanges (tenant: string, options: PeriodOptions): Pro
   const counts: Record<Approval, number> = { approved: 0, none: 0, automatic: 0, unknown: 0 }
   const doubts = new Set<string>()
   let total = 0
-  for await (const { changes, trimmed } of readPages(tenant, options)) {
-    if (options.json) stdout.write(changes.map((change) => `${toJsonText({ approval: approvalOf(change), ...change })}\n`).join(''))
-    else printChanges(changes, total === 0)
+  const bypassed = { emergency: 0, skipped: 0 }
+  const send = await openStreamCall(options.url)
+  const records = new ReviewRecords(send)
+  for await (const page of readPages(send, tenant, options)) {
+    const changes: Change[] = []
+    for (const change of page.changes) changes.push({ approval: approvalOf(change), ...await records.complete(change) })
+    if (options.json) stdout.write(changes.map((change) => `${toJsonText(change)}\n`).join(''))
+    else await printChanges(changes, records, total === 0)
     total += changes.length
-    for (const change of changes) counts[approvalOf(change)]++
-    if (trimmed) doubts.add('The history no longer has the start of the period. Set a later --since, or restore a backup.')
+    for (const { approval, emergency, skippedBy } of changes) {
+      counts[approval]++
+      if (emergency !== undefined) bypassed.emergency++
+      if (skippedBy !== undefined) bypassed.skipped++
+    }
+    const cut = 'The history no longer has the start of the period. Set a later --since, or restore a backup.'
+    for (const sentence of describeMissing(page, cut)) doubts.add(sentence)
     if (tenant.includes('/') && changes.some((change) => change.type === 'tenant-delete' && change.tenant === tenant)) {
       doubts.add(`The changes that ${tenant} inherited before its deletion are missing. Also audit its ancestors.`)
     }
   }
   await warnIfRenamed(options.url, tenant)
-  if (counts.unknown > 0) doubts.add('Inherited changes have no visible author. Ask for the role read on their tenant, and audit it.')
+  if (counts.unknown > 0) doubts.add('Inherited changes have no visible author. Audit their tenant, which needs the role read on it.')
   const totals = Object.entries(counts)
     .filter(([approval, number]) => number > 0 || approval === 'none')
     .map(([approval, number]) => `${numberText(number)} ${approval === 'none' ? 'without approval' : approval}`)
   stderr.write(`${countText(total, 'change')}: ${totals.join(', ')}.\n`)
+  if (bypassed.emergency > 0) stderr.write(`${countText(bypassed.emergency, 'change')} in an emergency.\n`)
+  if (bypassed.skipped > 0) stderr.write(`${countText(bypassed.skipped, 'change')} with skipped stages.\n`)
   if (doubts.size > 0) throw new ExplainedError(`this list is incomplete. ${[...doubts].join(' ')}`)
 }
 
-async function * readPages (tenant: string, { url, since, until }: PeriodOptions): AsyncGenerator<Page> {
-  const send = await openStreamCall(url)
-  const textOf = (moment: Moment): string => 'at' in moment ? moment.at : moment.revision
-  const query = new URLSearchParams({ inherit: 'true', consistency: 'linearizable', since: since ? textOf(since) : '0' })
-  if (until !== undefined) query.set('until', textOf(until))
+async function * readPages (
+  send: StreamCall, tenant: string, { since, until }: PeriodOptions
+): AsyncGenerator<HistoryPage> {
+  const query = new URLSearchParams({ inherit: 'true', consistency: 'linearizable', since: since ? boundOf(since) : '0' })
+  if (until !== undefined) query.set('until', boundOf(until))
   for (;;) {
     const { body } = await send('GET', `${tenantPath(tenant)}/history?${query}`).catch(explainOldNode)
-    const page = parseWithChanges<Page>(await buffer(body))
+    const page = parseWithChanges<HistoryPage>(await buffer(body))
     yield page
     if (page.next === null) return
     query.set('before', String(page.next))
@@ -83,17 +94,18 @@ function explainOldNode (error: unknown): never {
   throw new ExplainedError('the node runs a release without approvals. Upgrade it, or run: changewell history')
 }
 
-function approvalOf ({ approver, expired, from, author }: Change): Approval {
+function approvalOf ({ approver, expired, from, author }: HistoryChange): Approval {
   if (approver !== undefined) return 'approved'
   if (expired === true) return 'automatic'
-  // The node names the people only to the readers of the ancestor.
+  // Release 0.3.0 names the people only to the readers of the ancestor.
   return from !== undefined && author === undefined ? 'unknown' : 'none'
 }
 
 /** Unlike `printRows`, cuts nothing, and escapes for pipes too, so that no text can imitate a row. */
-function printChanges (changes: Change[], isFirst: boolean): void {
+async function printChanges (changes: Change[], records: ReviewRecords, isFirst: boolean): Promise<void> {
   if (changes.length === 0) return
-  const rows = changes.map((change) => rowOf(change).map(escapeLine))
+  const rows: string[][] = []
+  for (const change of changes) rows.push(rowOf(change, await records.describe(change)).map(escapeLine))
   if (!stdout.isTTY) return void stdout.write(rows.map((row) => `${row.join('\t')}\n`).join(''))
   const headings = isFirst ? [['REVISION', 'TIME', 'AUTHOR', 'APPROVAL', 'MESSAGE', 'CHANGE']] : []
   const text = table([...headings, ...rows])
@@ -108,10 +120,9 @@ function blockOf (row: string[]): string {
   return `${lines.join('\n    ')}\n`
 }
 
-function rowOf (change: Change): string[] {
-  const { revision, timestamp, author, message = '' } = change
-  const review = reviewText(change)
-  const marks = { approved: review!, none: withNote('NOT APPROVED', review), automatic: 'automatic', unknown: 'UNKNOWN' }
+function rowOf (change: Change, review: string | undefined): string[] {
+  const { revision, timestamp, author, approval, message = '' } = change
+  const marks = { approved: review!, none: withNote('NOT APPROVED', review), automatic: 'automatic', unknown: withNote('UNKNOWN', review) }
   const person = authorText(author, change) ?? '-'
-  return [String(revision), timeText(timestamp), person, marks[approvalOf(change)], message, changeLine(change)]
+  return [String(revision), timeText(timestamp), person, marks[approval], message, changeLine(change)]
 }

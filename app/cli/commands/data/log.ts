@@ -1,32 +1,34 @@
 import { stderr, stdout } from 'node:process'
 import { buffer } from 'node:stream/consumers'
-import type { RolloutDetails, TenantHistory } from '../../../../presentation/responses.ts'
+import type { Caller, RolloutDetails } from '../../../../presentation/responses.ts'
 import { decodeCollectionUpdate } from '../../../../model/collection-update.ts'
-import { jsonWith, type RawJson } from '../../../../model/json/raw-json.ts'
+import { jsonWith } from '../../../../model/json/raw-json.ts'
 import { ExplainedError } from '../../../../lib/explained-error.ts'
 import { reviewOf } from '../../../../model/proposal-record.ts'
 import { printWarning } from '../../terminal/print-warning.ts'
 import { isTopLevel } from '../../api/inheritance.ts'
 import { inLine, styled } from '../../terminal/guard.ts'
-import { reviewText } from '../../terminal/review-text.ts'
 import { shownAuthor } from '../../terminal/shown-author.ts'
 import { timeText } from '../../terminal/time.ts'
-import { findCurrentPlace, meaningsOf, throwMissing, unlessMissing, type PlaceName } from '../../api/place.ts'
+import { findCurrentPlace, meaningsOf, throwMissing, unlessMissing, type Moment, type PlaceName } from '../../api/place.ts'
 import { readJson, toJsonText } from '../../api/raw-json.ts'
-import { openCall, openStreamCall, RejectedError, type StreamCall } from '../../api/call.ts'
+import { nullIfRefused, openCall, openStreamCall, RejectedError, type StreamCall } from '../../api/call.ts'
+import { boundOf, describeMissing, type HistoryChange as Change, type HistoryPage as Page } from '../../api/history-pages.ts'
+import { ReviewRecords } from '../../api/review-records.ts'
 import { tenantPath } from '../../api/paths.ts'
 import { createsPlace, describeChange, describePromotion, parseWithChanges } from '../../writes/listed-changes.ts'
-
-/** Each change in the history of a tenant names a tenant. */
-type Change = TenantHistory<RawJson>['changes'][number] & { tenant: string }
-type Page = Omit<TenantHistory<RawJson>, 'changes'> & { changes: Change[] }
+import { HistoryHints } from './history-hints.ts'
+import { describeTrial, readRollouts } from './history-rollouts.ts'
 
 export interface Options {
   url: string
   limit: number
+  since?: Moment
   inherit?: true
   own?: true
   json?: true
+  /** See `repeatedFlags`. */
+  flags: string[] | null
 }
 
 /** Reads the newest page, or the page before a revision. */
@@ -37,7 +39,7 @@ const pageSizeMax = 100
 
 /** Prints the newest writes to a tenant or a collection, newest first. */
 export async function printLog (name: string, options: Options): Promise<void> {
-  const { url, limit, json } = options
+  const { url, limit, since, own = false, json } = options
   const send = await openStreamCall(url)
   const current = await findCurrentPlace(await openCall(url), name)
   for (const place of current === null ? meaningsOf(name) : [current]) {
@@ -45,33 +47,62 @@ export async function printLog (name: string, options: Options): Promise<void> {
     // Only the next change shows that a write is complete.
     const first = await unlessMissing(readPage(Math.min(limit + 1, pageSizeMax)))
     if (first === null) continue
-    let count = 0
-    const rollouts = new Set<number>()
-    if (json) stdout.write('{"writes":[')
+    const rollouts = since && await readRollouts(send, place, boundOf(since), own)
     const writes = writesOf(readPage, first)
-    for await (const changes of json ? writes : withoutAppliedStages(writes)) {
-      if (count > 0) stdout.write(json ? ',' : '\n')
-      stdout.write(json ? jsonOf(changes) : describe(changes, place))
-      const { rollout } = signedChange(changes)
-      if (!json && rollout !== undefined && !rollouts.has(rollout)) {
-        rollouts.add(rollout)
-        stdout.write(await describeRollout(send, rollout))
-      }
+    let count = 0
+    if (json) stdout.write(`{${rollouts === undefined ? '' : `"rollouts":${JSON.stringify(rollouts)},`}"writes":[`)
+    else stdout.write(rollouts?.map((rollout) => `${describeTrial(rollout, place.tenant)}\n`).join('') ?? '')
+    for await (const text of json ? jsonTexts(writes) : texts(send, writes, place, options)) {
+      stdout.write(`${count === 0 ? '' : json ? ',' : '\n'}${text}`)
       if (++count === limit) break
     }
     if (json) stdout.write(']}\n')
+    else if (count === 0 && since !== undefined) stderr.write('The history has no write in this period.\n')
     return
   }
   throwMissing(name)
 }
 
-function pageReader (send: StreamCall, { tenant, collection }: PlaceName, { inherit, own, json }: Options): PageReader {
-  const isForPeople = stdout.isTTY && !json
-  let inherits = !isTopLevel(tenant) && (inherit ?? (isForPeople && !own))
+/** Scripts can depend on the output that release 0.3.0 sent to a pipe. That release had no `--since`. */
+function isForScripts ({ since, json }: Options): boolean {
+  return since === undefined && (json === true || !stdout.isTTY)
+}
+
+async function * jsonTexts (writes: AsyncIterable<Change[]>): AsyncGenerator<string> {
+  for await (const changes of writes) yield jsonOf(changes)
+}
+
+async function * texts (
+  send: StreamCall, writes: AsyncIterable<Change[]>, place: PlaceName, options: Options
+): AsyncGenerator<string> {
+  const hints = isForScripts(options) ? null : await openHints(send, place, options)
+  const records = new ReviewRecords(send)
+  const rollouts = new Set<number | undefined>([undefined])
+  for await (const changes of withoutAppliedStages(writes)) {
+    const signed = signedChange(changes)
+    const notes = [await records.describe(signed), originOf(changes)]
+    if (hints === null) notes.push(earlierState(changes, place))
+    const state = rollouts.has(signed.rollout) ? '' : await describeRollout(send, signed.rollout!)
+    rollouts.add(signed.rollout)
+    yield describe(changes, notes) + state + (hints?.next(changes) ?? '')
+  }
+}
+
+async function openHints (send: StreamCall, place: PlaceName, { flags }: Options): Promise<HistoryHints> {
+  // The same release has added this route and the undo of a part.
+  const probe = readJson(send, `${tenantPath(place.tenant)}/rollouts?before=1`).catch(nullIfRefused)
+  const [caller, rollouts] = await Promise.all([readJson<Caller>(send, '/whoami'), probe])
+  return new HistoryHints({ caller, place, flags, undoesParts: rollouts !== null })
+}
+
+function pageReader (send: StreamCall, { tenant, collection }: PlaceName, options: Options): PageReader {
+  const { inherit, own, since } = options
+  let inherits = !isTopLevel(tenant) && (inherit ?? (!isForScripts(options) && !own))
   return async function readPage (limit, before): Promise<Page> {
     const query = new URLSearchParams({ limit: String(limit) })
     if (collection !== undefined) query.set('collection', collection)
     if (before !== undefined) query.set('before', String(before))
+    if (since !== undefined) query.set('since', boundOf(since))
     if (inherits) query.set('inherit', 'true')
     try {
       return parseWithChanges(await buffer((await send('GET', `${tenantPath(tenant)}/history?${query}`)).body))
@@ -99,7 +130,7 @@ async function * writesOf (readPage: PageReader, first: Page): AsyncGenerator<Ch
     }
     if (page.next !== null) continue
     if (write.length > 0) yield write.reverse()
-    if (page.trimmed) stderr.write('Older changes are no longer in the history.\n')
+    for (const line of describeMissing(page, 'Older changes are no longer in the history.')) stderr.write(`${line}\n`)
     return
   }
 }
@@ -128,16 +159,23 @@ function jsonOf (changes: Change[]): string {
   return jsonWith(fields, { changes: `[${list.join()}]` })
 }
 
-function describe (changes: Change[], place: PlaceName): string {
-  const { revision, previous, timestamp, promotedFrom } = changes.at(-1)!
-  const signed = signedChange(changes)
-  const author = shownAuthor(signed.author, signed)
-  const origin = promotedFrom === undefined ? undefined : describePromotion(promotedFrom)
+function originOf (changes: Change[]): string | undefined {
+  const { promotedFrom } = changes.at(-1)!
+  return promotedFrom === undefined ? undefined : describePromotion(promotedFrom)
+}
+
+/** Returns the option of `revert` for the state before a write. Only scripts get it, because it is not a command. */
+function earlierState (changes: Change[], place: PlaceName): string | undefined {
   // A revert keeps the schemas, the overrides of rollouts and the values of ancestors.
   const own = changes.filter(({ from }) => from === undefined)
   const isFinal = own.some((change) => createsPlace(change, place)) || own.every(isSchemaChange) || isStage(own)
-  const undo = isFinal ? undefined : `(undo: --at ${previous})`
-  const head = [`revision ${revision}`, timeText(timestamp), author, reviewText(signed), origin, undo]
+  return isFinal ? undefined : `(undo: --at ${changes.at(-1)!.previous})`
+}
+
+function describe (changes: Change[], notes: Array<string | undefined>): string {
+  const { revision, timestamp } = changes.at(-1)!
+  const signed = signedChange(changes)
+  const head = [`revision ${revision}`, timeText(timestamp), shownAuthor(signed.author, signed), ...notes]
     .filter((part) => part !== undefined).join('  ')
   const messages = new Set(changes.flatMap(({ message }) => message === undefined ? [] : [`"${inLine(message)}"\n`]))
   const listed = appliesRollout(changes) ? changes.filter(({ lease }) => lease === undefined) : changes
@@ -157,7 +195,7 @@ function isStage (changes: Change[]): boolean {
   return keys.length > 0 && keys.every(({ rollout, lease }) => rollout !== undefined && lease !== undefined)
 }
 
-/** Returns a change with the author of its write. An inherited change can lack the author. */
+/** Returns a change with the author of its write. An inherited change from release 0.3.0 can lack it. */
 function signedChange (changes: Change[]): Change {
   return changes.findLast(({ from }) => from === undefined) ?? changes.at(-1)!
 }
