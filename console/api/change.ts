@@ -15,3 +15,8 @@ export function updateText ({ type, data }: { type: string, data?: string | unde
 export function placeOf ({ tenant, collection, key }: Pick<Change, 'tenant' | 'collection' | 'key'>): string {
   return [tenant, collection, key].filter((name) => name !== undefined).join(' › ') || 'event without a tenant'
 }
+
+/** Like `placeOf`, and names the ancestor that has made an inherited change. */
+export function placeWithSource (change: Change): string {
+  return change.from === undefined ? placeOf(change) : `${placeOf(change)} (from ${change.from})`
+}

@@ -14,6 +14,8 @@ interface Page {
   lastRevision: number
   /** True if the node has removed the changes up to `since`. */
   isTrimmed: boolean
+  /** The history limits of single tenants have removed some changes up to this revision. */
+  gapEnd?: number
 }
 
 /** Every node accepts this page size. */
@@ -37,6 +39,11 @@ async function readPage (
   } catch (error) {
     if (!(error instanceof ApiError)) throw error
     const { code, facts } = error
+    if (code === 'HISTORY_GONE' && filter.skipGaps === undefined) {
+      const page = await readPage({ ...filter, skipGaps: 'true' }, since, limit, signal, isTrimmed)
+      const gapEnd = Number(facts.firstRevision) - 1
+      return gapEnd > page.since ? { ...page, gapEnd } : page
+    }
     if (code === 'HISTORY_GONE') return readPage(filter, Number(facts.firstRevision) - 1, limit, signal, true)
     // The data was restored from a backup, and the revisions after the backup do not exist.
     if (code === 'REVISION_LOST' && !isTrimmed) return readPage(filter, Number(facts.restored), limit, signal)
@@ -80,6 +87,8 @@ export interface Range {
   after: number
   /** True if the node has removed the changes before the range. */
   isTrimmed: boolean
+  /** See `Page`. */
+  gapEnd?: number | undefined
 }
 
 export interface SearchOptions {
@@ -117,6 +126,7 @@ async function readRange ({ filter, after, last, shorten, signal }: SearchOption
     // The history can also be trimmed between two pages.
     if (page.isTrimmed) Object.assign(range, { changes: [], after: Math.min(page.since, last), isTrimmed: true })
     else range.after = Math.min(range.after, page.since)
+    range.gapEnd ??= page.gapEnd
     range.changes.unshift(...page.changes.filter(({ revision }) => revision <= last).map(shorten).reverse())
     since = page.lastRevision
   }

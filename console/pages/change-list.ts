@@ -78,7 +78,9 @@ export function useChangeList (selection: Selection, isPaused: boolean): ChangeL
     for await (const older of searchBackwards({ filter, after: position.first, last, shorten, signal })) {
       const [end, found] = [last, older.changes.filter(isInTime)]
       // The list has moved on if the feed has filled it meanwhile.
-      setRange((shown) => shown!.after === end ? { ...older, changes: [...shown!.changes, ...found] } : shown)
+      setRange((shown) => shown!.after === end
+        ? { ...older, gapEnd: shown!.gapEnd ?? older.gapEnd, changes: [...shown!.changes, ...found] }
+        : shown)
       last = older.after
     }
   })

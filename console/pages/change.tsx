@@ -1,6 +1,6 @@
 import { useState } from 'preact/hooks'
 import { authorText } from '../../presentation/author-text.ts'
-import { url } from '../api/call.ts'
+import { ApiError, url } from '../api/call.ts'
 import { canPropose, useCaller } from '../api/caller.ts'
 import { placeOf, updateText, type Change } from '../api/change.ts'
 import { callExact } from '../api/exact.ts'
@@ -8,18 +8,25 @@ import { timeText } from '../parts/text/format.ts'
 import { membersOf } from '../../model/json/json-text.ts'
 import { useLoaded } from '../api/load.ts'
 import { readPastChange } from '../api/past-change.ts'
-import { Approval, originOf } from '../parts/approval.tsx'
+import { Approval, Bypass, originOf } from '../parts/approval.tsx'
 import { DiffView } from '../parts/diff-view.tsx'
 import { ExpiryNote } from '../parts/expiry.tsx'
 import { Failure } from '../parts/notice.tsx'
 import { Revert } from '../parts/revert.tsx'
 import { Undo } from '../parts/undo.tsx'
 import { ValueView } from '../parts/value-view.tsx'
-import { link } from '../parts/route.ts'
+import { link, useRoute } from '../parts/route.ts'
+import { ReachedWrite } from './reached-write.tsx'
 
-/** One change of the history. */
+/** One change of the history, or the part of its write that has reached the tenant in the address. */
 export function ChangePage ({ revision }: { revision: string }) {
+  const tenant = useRoute().query.get('tenant')
+  return tenant === null ? <StoredChange revision={revision} /> : <ReachedWrite revision={revision} tenant={tenant} />
+}
+
+function StoredChange ({ revision }: { revision: string }) {
   const { value: change, error } = useLoaded((signal) => callExact<Change>(url`changes/${revision}`, { signal }), [])
+  if (error instanceof ApiError && error.code === 'FORBIDDEN') return <ReachedWrite revision={revision} tenant={null} />
   if (change === undefined) return <Failure error={error} />
   const { tenant, collection, key, type, timestamp, author, message, writeEnd, tags = [], promotedFrom } = change
   const update = updateText(change)
@@ -48,6 +55,7 @@ export function ChangePage ({ revision }: { revision: string }) {
         {message != null && <><dt>Message</dt><dd>{message}</dd></>}
         {tags.length > 0 && <><dt>Tags</dt><dd>{tags.join(', ')}</dd></>}
       </dl>
+      <Bypass change={change} />
       {tenant !== undefined && (type !== 'put' || key !== undefined) && <UndoAction tenant={tenant} revision={change.revision} />}
       {key !== undefined && <Effect change={change} />}
       {data !== undefined && (update === undefined || data !== 'null') && <><h2>{update === undefined ? 'Value' : 'Schema'}</h2><ValueView json={data} /></>}

@@ -78,10 +78,11 @@ function fieldText (time: string | null): string {
 function Extent ({ range, isComplete, isSearching, isPaused, more }: ChangeList & { isPaused: boolean }) {
   if (range === undefined) return null
   const count = countText(range.changes.length, 'change')
-  if (isComplete && !range.isTrimmed) return <p class='muted extent'>{count}. The search is complete.</p>
+  const gap = range.gapEnd && `Tenants with a history limit lack changes up to revision ${numberText(range.gapEnd)}.`
+  if (isComplete && !range.isTrimmed) return <p class='muted extent'>{count}. {gap ?? 'The search is complete.'}</p>
   return (
     <p class='muted extent'>
-      {count} after revision {numberText(range.after)}.{' '}
+      {count} after revision {numberText(range.after)}.{' '}{gap && `${gap} `}
       {range.isTrimmed
         ? 'Older changes were removed from the history.'
         : range.changes.length >= listedMax

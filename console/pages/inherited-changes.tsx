@@ -1,12 +1,10 @@
 import { useState } from 'preact/hooks'
 import type { TenantHistory } from '../../presentation/responses.ts'
 import { url, type ApiError } from '../api/call.ts'
-import { canRead, useCaller } from '../api/caller.ts'
 import type { Change } from '../api/change.ts'
 import { callExact } from '../api/exact.ts'
 import { useLoaded } from '../api/load.ts'
 import { Failure } from '../parts/notice.tsx'
-import { link } from '../parts/route.ts'
 import { shorten, type Selection } from './change-list.ts'
 import { ChangeRow } from './change-row.tsx'
 
@@ -17,22 +15,18 @@ const firstCount = 5
 
 /** The changes of ancestors that have reached the tenant of a selection. Shows nothing if there are none. */
 export function InheritedChanges ({ selection, isPaused }: { selection: Selection, isPaused: boolean }) {
-  const caller = useCaller()
   const [count, setCount] = useState(firstCount)
   const { value: found, error } = useLoaded(
     (signal) => readInherited(selection, count, signal), [count, isPaused], isPaused ? 0 : refreshSeconds)
   // The list of the tenant's own changes reports a wrong name or a missing right.
   if (found === undefined) return [403, 404].includes((error as ApiError)?.status) ? null : <Failure error={error} />
   if (found.changes.length === 0 && !found.hasMore) return null
-  // The page of a change needs the right to read its tenant.
-  const hrefOf = ({ from, tenant, collection, key }: Change): string | undefined => (
-    canRead(caller, from!) ? undefined : link(['data', tenant!, ...key === undefined ? [] : [collection!, key]]))
   return (
     <section class='inherited-changes' aria-label='Inherited changes'>
       <h2>Inherited changes</h2>
       <Failure error={error} />
       <div class='panel'>
-        {found.changes.map((change) => <ChangeRow key={change.revision} change={change} href={hrefOf(change)} />)}
+        {found.changes.map((change) => <ChangeRow key={change.revision} change={change} />)}
       </div>
       {found.hasMore && <button class='quiet' onClick={() => setCount(2 * count)}>Show older inherited changes</button>}
       <h2>Own changes</h2>

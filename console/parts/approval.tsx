@@ -1,5 +1,6 @@
-import { authorText } from '../../presentation/author-text.ts'
+import { authorText, bypassText } from '../../presentation/author-text.ts'
 import type { Change } from '../api/change.ts'
+import { Notice } from './notice.tsx'
 import { link } from './route.ts'
 
 export function approverText ({ approver, approverRoot }: Pick<Change, 'approver' | 'approverRoot'>): string | undefined {
@@ -14,6 +15,13 @@ export function originOf (change: Change): { text: string, href: string } | null
   }
   if (undoneProposal !== undefined) return { text: `takes back #${undoneProposal}`, href: link(['proposals', String(undoneProposal)]) }
   return rollout === undefined ? null : { text: `rollout ${rollout}`, href: link(['rollouts', String(rollout)]) }
+}
+
+/** Says that a change was an emergency, or that a person has skipped its stages. Shows nothing for other changes. */
+export function Bypass ({ change, isBrief = false }: { change: Change, isBrief?: boolean }) {
+  const text = bypassText(change)
+  if (text === undefined) return null
+  return isBrief ? <><span class='badge delete' title={text}>{text}</span> </> : <Notice kind='warning'><b>{text}</b></Notice>
 }
 
 /** Names the proposal and the approver of a change. Shows nothing for a direct write. */

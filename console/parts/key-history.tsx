@@ -7,7 +7,7 @@ import { callExact } from '../api/exact.ts'
 import { timeText } from './text/format.ts'
 import { usePages } from '../api/load.ts'
 import type { Written } from '../api/written.ts'
-import { Approval, originOf } from './approval.tsx'
+import { Approval, Bypass, originOf } from './approval.tsx'
 import { Details } from './details.tsx'
 import { DiffView } from './diff-view.tsx'
 import { ExpiryNote } from './expiry.tsx'
@@ -83,7 +83,7 @@ function Summary ({ change }: { change: Change }) {
         <span class='change-revision'>{revision}</span>
       </span>
       <span class='line muted'>
-        <span>{authorText(author, change)}<Approval change={change} /></span>
+        <span><Bypass change={change} isBrief />{authorText(author, change)}<Approval change={change} /></span>
         <time dateTime={timestamp}>{timeText(timestamp)}</time>
       </span>
     </>

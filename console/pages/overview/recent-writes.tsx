@@ -4,14 +4,16 @@ import type { Caller } from '../../../presentation/responses.ts'
 import { authorText } from '../../../presentation/author-text.ts'
 import { patternCovers } from '../../../model/tenant-pattern.ts'
 import { useCaller } from '../../api/caller.ts'
-import { placeOf, type Change } from '../../api/change.ts'
+import { placeWithSource, type Change } from '../../api/change.ts'
 import { useLoaded } from '../../api/load.ts'
 import { readPastChange } from '../../api/past-change.ts'
-import { Approval } from '../../parts/approval.tsx'
+import { readRoots, rootsMax, type PastChange } from '../../api/reached.ts'
+import { Approval, Bypass } from '../../parts/approval.tsx'
 import { Difference } from '../../parts/difference.tsx'
 import { Moment } from '../../parts/moment.tsx'
 import { Failure } from '../../parts/notice.tsx'
 import { link } from '../../parts/route.ts'
+import { changeLink } from '../change-row.tsx'
 import { endOf, findRecent, type Recent } from './recent.ts'
 
 const updateSeconds = 5
@@ -22,13 +24,18 @@ export function RecentWrites () {
   const caller = useCaller()
   const known = useRef<Recent>({ writes: [], after: 0, last: 0 })
   const { value: recent, error } = useLoaded(async (signal) => {
-    known.current = await findRecent(known.current, (change) => concerns(caller, change), signal)
-    return known.current
+    const roots = (await readRoots(caller, signal)).filter((name) => name.includes('/'))
+    const isWanted = (change: Change): boolean => concerns(caller, change)
+    known.current = await findRecent(known.current, roots.slice(0, rootsMax), isWanted, signal)
+    return { ...known.current, rootCount: roots.length }
   }, [], updateSeconds)
   return (
     <section aria-label='Changed in your tenants'>
       <div class='heading'><h2>Changed in your tenants</h2><a href={link(['changes'])}>Full history</a></div>
       <Failure error={error} />
+      {recent !== undefined && recent.rootCount > rootsMax && (
+        <p class='muted'>Inherited changes appear for {rootsMax} of your tenants. For another one, open its changes.</p>
+      )}
       {recent?.writes.length === 0 && (
         <p class='panel empty'>{recent.after === 0 ? 'Nothing has changed yet.' : `Nothing has changed after revision ${numberText(recent.after)}.`}</p>
       )}
@@ -51,19 +58,21 @@ function concerns (caller: Caller, { type, tenant, key, lease, rollout }: Change
 
 function Write ({ changes, isCut }: { changes: Change[], isCut: boolean }) {
   const last = changes[0]!
+  const inherited = changes.find(({ from }) => from !== undefined)
+  const href = changeLink(useCaller(), inherited ?? last)
   const { revision, message, author, timestamp, expired } = last
   const shown = changes.slice(0, shownChanges).reverse()
   const rest = changes.length - shown.length
   return (
     <article class='panel card'>
       <div class='card-head'>
-        <h3><a href={link(['changes', String(revision)])}>{message || `Revision ${revision}`}</a></h3>
+        <h3><a href={href}>{message || `Revision ${revision}`}</a></h3>
         <Moment time={timestamp} />
-        <small class='muted'>{expired ? 'a temporary value has ended' : authorText(author, last)}<Approval change={last} hasLink /></small>
+        <small class='muted'><Bypass change={last} isBrief />{expired ? 'a temporary value has ended' : authorText(author, last)}<Approval change={last} hasLink /></small>
       </div>
       {shown.map((change) => <PastDifference key={change.revision} change={change} />)}
       {rest > 0 && (
-        <a class='card-foot' href={link(['changes'], { from: timestamp, until: timestamp })}>and {isCut && 'at least '}{countText(rest, 'more change')}</a>
+        <a class='card-foot' href={inherited === undefined ? link(['changes'], { from: timestamp, until: timestamp }) : href}>and {isCut && 'at least '}{countText(rest, 'more change')}</a>
       )}
     </article>
   )
@@ -71,11 +80,12 @@ function Write ({ changes, isCut }: { changes: Change[], isCut: boolean }) {
 
 function PastDifference ({ change }: { change: Change }) {
   const { value, error } = useLoaded(async (signal) => (
-    change.key === undefined ? change : readPastChange(change, signal)), [])
+    // An inherited change already has its values.
+    change.key === undefined || change.from !== undefined ? change as PastChange : readPastChange(change, signal)), [])
   if (value == null) {
     const note = value === null ? 'The values are not available under these names.' : error?.message
-    return <div class='difference'><span class='difference-head'><code>{placeOf(change)}</code> <span class='muted'>{note}</span></span></div>
+    return <div class='difference'><span class='difference-head'><code>{placeWithSource(change)}</code> <span class='muted'>{note}</span></span></div>
   }
   const shown = { ...value, tenant: value.tenant!, keepPrevious: value.previousJson !== undefined }
-  return <Difference change={shown} name={placeOf(change)} openLengthMax={1000} />
+  return <Difference change={shown} name={placeWithSource(change)} openLengthMax={1000} />
 }

@@ -1,11 +1,14 @@
 import { numberText } from '../../../lib/amounts.ts'
 import type { ProposalSummary } from '../../../presentation/responses.ts'
 import { ApiError } from '../../api/call.ts'
+import { useCaller } from '../../api/caller.ts'
 import { useLoaded } from '../../api/load.ts'
 import { isRolling, readProposals } from '../../api/proposals.ts'
+import { readReachedRollouts, readRoots } from '../../api/reached.ts'
 import { Details } from '../../parts/details.tsx'
 import { Failure } from '../../parts/notice.tsx'
 import { ProposalList } from '../../parts/proposal-list.tsx'
+import { ReachedRolloutCard } from '../../parts/reached-rollout.tsx'
 import { link } from '../../parts/route.ts'
 
 const updateSeconds = 10
@@ -56,7 +59,25 @@ function Failed () {
           <FoldedList label={label} proposals={proposals} />
         </section>
       ))}
+      {value !== undefined && <Reaching listed={value.items} />}
     </>
+  )
+}
+
+/** The lists omit a rollout unless the caller can read all its tenants, but its trial can still reach the caller. */
+function Reaching ({ listed }: { listed: readonly ProposalSummary[] }) {
+  const caller = useCaller()
+  const { value = [], error } = useLoaded(async (signal) => (
+    readReachedRollouts(await readRoots(caller, signal), { since: new Date(Date.now() - dayMs).toISOString() }, signal)
+  ), [], updateSeconds)
+  const rollouts = value.filter(({ id }) => !listed.some((each) => each.id === id))
+  if (rollouts.length === 0) return <Failure error={error} />
+  return (
+    <section aria-label='Rollouts that reach your tenants'>
+      <div class='heading'><h2>Rollouts that reach your tenants</h2></div>
+      <Failure error={error} />
+      {rollouts.map((rollout) => <ReachedRolloutCard key={rollout.id} rollout={rollout} />)}
+    </section>
   )
 }
 

@@ -1,0 +1,83 @@
+import { before, test } from 'tap'
+import { accessFiles, checkout, postTo, production, put, sibling, stageIncident } from '../api/incident.ts'
+import { bearer } from '../auth/files.ts'
+import { startNodeProcess } from '../support/node-process.ts'
+import { without } from '../support/requirements.ts'
+import { waitFor } from '../support/wait-for.ts'
+import { send } from './data.ts'
+import { addConsole, changedLines, checkAccessibility, openPage } from './page.ts'
+
+before(addConsole)
+
+test('a team that can read only its service', { skip: without('chromium') }, async (t) => {
+  const { authTokens, authPolicy } = accessFiles(t)
+  const { url } = await startNodeProcess(t, { CHANGEWELL_AUTH_TOKENS: authTokens, CHANGEWELL_AUTH_POLICY: authPolicy })
+  const statusOf = async (path: string): Promise<number> => (await fetch(`${url}/${path}`, { headers: bearer('ann') })).status
+  await waitFor(async () => await statusOf('protections') === 200, 'cluster version 4')
+  const ids = await stageIncident(t, url)
+  const post = postTo(url)
+  await post(`/tenants/${encodeURIComponent(checkout)}/consumers`, {
+    name: 'web', inherit: true, intervalSeconds: 3600, revision: ids.since, rejected: { revision: ids.crash, reason: 'too short' },
+  })
+  const page = await openPage(t, url, '', { extraHTTPHeaders: bearer('team') })
+
+  await t.test('sees inherited changes and rollouts on the first page, and opens a change', async (t) => {
+    const recent = page.getByRole('region', { name: 'Changed in your tenants' })
+    await recent.getByText('EMERGENCY: <b>database</b> overloaded').waitFor()
+    await recent.getByText('STAGES SKIPPED by ann').waitFor()
+    const rollouts = page.getByRole('region', { name: 'Rollouts that reach your tenants' })
+    await rollouts.getByText('aborted').waitFor()
+    t.strictSame(await rollouts.locator('code').allTextContents(), ['env › RETRIES', 'env › POOL'])
+    await checkAccessibility(t, page, 'overview')
+    await post('/imports', { changes: [put('acme', 'LATER', 1)], message: 'While the page is open' })
+    await recent.getByRole('link', { name: 'While the page is open' }).waitFor()
+    await recent.getByRole('link', { name: 'Answer faster' }).click()
+    await page.getByRole('heading', { name: `Changes that reached ${checkout}` }).waitFor()
+    t.strictSame((await changedLines(page)).map((line) => line.replace(/\D/g, '')), ['250', '25'])
+    t.match(await page.locator('.facts').innerText(), /Author\s+ann\s+Message\s+Answer faster/)
+    await checkAccessibility(t, page, 'inherited change')
+  })
+
+  await t.test('finds no error and nothing unshared behind any link', async (t) => {
+    let pending = 0
+    const isPage = (address: string): boolean => !/[?&]since=\d+$/.test(address)
+    page.on('request', (request) => { if (isPage(request.url())) pending++ })
+    for (const event of ['requestfinished', 'requestfailed'] as const) {
+      page.on(event as 'requestfinished', (request) => { if (isPage(request.url())) pending-- })
+    }
+    const links = new Set(['#/'])
+    const faults: string[] = []
+    for (const link of links) {
+      await page.goto(`${url}/${link}`)
+      let quiet = 0
+      await waitFor(async () => {
+        await page.evaluate(() => new Promise(requestAnimationFrame))
+        quiet = pending > 0 ? 0 : quiet + 1
+        return quiet >= 8
+      }, `the page ${link}`)
+      await page.locator('details').evaluateAll((all) => all.forEach((each) => each.setAttribute('open', '')))
+      await page.evaluate(() => new Promise(requestAnimationFrame))
+      const text = await page.locator('main').innerText()
+      const errors = [...await page.getByRole('alert').allTextContents(), ...text.match(/.*(hidden|may not read).*/g) ?? []]
+      faults.push(...errors.map((error) => `${link}: ${error}`), ...text.trim() === '' ? [`${link} is empty`] : [])
+      for (const found of await page.locator('a[href^="#/"]').evaluateAll((all) => all.map((a) => a.getAttribute('href')!))) links.add(found)
+    }
+    t.strictSame(faults, [])
+    const expected = [`#/changes/${ids.crash}`, `#/rollouts/${ids.finished}`, `#/proposals/${ids.proposal}`]
+    t.strictSame(expected.filter((link) => !links.has(link)), [], `${links.size} pages`)
+  })
+
+  await t.test('lists the changes of a parent before the history limit of a child', async (t) => {
+    const { revision: until } = await post('/imports', { changes: [put(sibling, 'B', 1)] })
+    await post('/imports', { changes: [put(sibling, 'B', 2)] })
+    await send(url, 'PUT', 'cluster/settings', { tenants: [{ tenant: sibling, historyChanges: 1 }] }, bearer('ann'))
+    await waitFor(async () => await statusOf(`changes/${until}`) === 410, 'the gap')
+    const ann = await openPage(t, url, `changes?tenant=${production}`, { extraHTTPHeaders: bearer('ann') })
+    await ann.getByText(`Tenants with a history limit lack changes up to revision ${until}.`).waitFor()
+    await ann.getByRole('link', { name: /CACHE.*EMERGENCY/ }).click()
+    await ann.getByRole('status').getByText('EMERGENCY: <b>database</b> overloaded').waitFor()
+    await ann.getByRole('link', { name: 'Overview' }).click()
+    await ann.getByRole('region', { name: 'Changed in your tenants' }).getByText('EMERGENCY').waitFor()
+    t.pass()
+  })
+})
