@@ -1,5 +1,5 @@
 import type { IncomingHttpHeaders, IncomingMessage, OutgoingHttpHeaders } from 'node:http'
-import { PassThrough, pipeline, type Readable } from 'node:stream'
+import { PassThrough, pipeline, Readable } from 'node:stream'
 import { parseAddress } from '../../../clients/node/src/address.ts'
 import { ChangewellError, dependsOnNode, isUncertain } from '../../../clients/node/src/error.ts'
 import { bodyOf, errorOf, Http, type RequestOptions } from '../../../clients/node/src/http.ts'
@@ -80,7 +80,7 @@ let writeHeaders: OutgoingHttpHeaders = {}
 
 /** Lets the writes of this process pass protections and freezes, if there is a reason. */
 export function declareEmergency (reason: string | undefined): void {
-  // Node.js sends headers as Latin-1, and the node reads their bytes as UTF-8.
+  // Node.js sends headers as Latin-1, and the node reads their bytes as UTF-8. See also `contentOf`.
   writeHeaders = reason === undefined ? {} : { 'changewell-emergency': Buffer.from(reason).toString('latin1') }
 }
 
@@ -204,8 +204,8 @@ async function send (
   let response: IncomingMessage
   let rejection: ChangewellError | null = null
   try {
-    const content = typeof body === 'string' ? body : sourceOf(body)
-    const request = { ...options, body: content, ...timeoutMs === 0 && { isAlive } }
+    const content = typeof body === 'string' ? contentOf(body, options) : { body: sourceOf(body) }
+    const request = { ...options, ...content, ...timeoutMs === 0 && { isAlive } }
     response = await exchange(endpoint, path, request, timeoutMs)
     if (response.statusCode! >= 400) rejection = await errorOf(response)
   } catch (error) {
@@ -230,6 +230,13 @@ async function send (
     },
   })
   return { status, headers, body: pipeline(response, received, () => {}) }
+}
+
+/** Node.js writes the headers in the encoding of a body that is a string, which would encode a reason twice. */
+function contentOf (text: string, { headers = {} }: RequestOptions): RequestOptions {
+  if (text === '' || headers['changewell-emergency'] === undefined) return { body: text }
+  const bytes = Buffer.from(text)
+  return { headers: { ...headers, 'content-length': bytes.length }, body: Readable.from([bytes]) }
 }
 
 /** Returns the status of `GET /livez`. Rejects if the node does not respond. */

@@ -1,6 +1,7 @@
 import { escapeLine } from '../../../lib/escape-controls.ts'
 import type { StageRequest } from '../../../model/rollout.ts'
 import type { Violations } from '../../../model/schema-violation.ts'
+import { authorText } from '../../../presentation/author-text.ts'
 import { stagesText } from '../../../presentation/stages.ts'
 import { explainViolations } from './violations.ts'
 
@@ -28,6 +29,7 @@ export interface ProblemBody extends Partial<Violations> {
   /** Set if the code is TENANT_FROZEN. */
   reason?: string
   identity?: string
+  root?: string
   createdAt?: string
   /** Set if the code is ROLLOUT_CONFLICT. */
   id?: number
@@ -86,7 +88,8 @@ function explainProtection ({ tenant, stages = [], canStage }: ProblemBody): str
   return `${tenant} is protected, and ${fault}`
 }
 
-function explainFreeze ({ tenant, reason, identity, createdAt }: ProblemBody): string {
-  return `${tenant} was frozen${identity === undefined ? '' : ` by ${identity}`} at ${createdAt}: ${JSON.stringify(reason)}. Nothing was written. ` +
+function explainFreeze (problem: ProblemBody): string {
+  const { tenant, reason, identity, createdAt } = problem
+  return `${tenant} was frozen by ${authorText(identity, problem) ?? 'an anonymous caller'} at ${createdAt}: ${JSON.stringify(reason)}. Nothing was written. ` +
     'To write anyway, use --emergency REASON. To end the freeze, use: changewell unfreeze'
 }

@@ -1,4 +1,4 @@
-import { stderr, stdout } from 'node:process'
+import { stderr, stdin, stdout } from 'node:process'
 import type { Command } from 'commander'
 import type { Import, Submitted } from '../../../presentation/responses.ts'
 import { validateMessage } from '../../../model/names.ts'
@@ -10,6 +10,7 @@ import { printSkippedChecks } from '../terminal/print-skipped-checks.ts'
 import {
   collectChanges, isDenied, NotAtomicError, OldNodeError, SeparateUpdatesError, ViolatedSchemaError, writeAtomically,
 } from './atomic-write.ts'
+import { assertUnrestricted } from './assert-unrestricted.ts'
 import type { Change } from '../api/change.ts'
 import { putsOf } from './changes.ts'
 import { listUpdates, writeSchemasEarly, writeUpdates } from './collection-updates.ts'
@@ -21,8 +22,9 @@ import { describeReach, readReach } from '../api/reach.ts'
 import { writeInParts } from './write-in-parts.ts'
 import { assertStaysSealed } from '../sealing/stays-sealed.ts'
 import { warnAboutValues } from '../sealing/warnings.ts'
-import { isSubmission, type SubmitOptions } from '../api/post-write.ts'
+import { isSubmission, isSubmitted, type SubmitOptions } from '../api/post-write.ts'
 import { printStaging } from '../terminal/staging.ts'
+import { withRollout } from '../api/with-rollout.ts'
 
 export interface ApplyOptions extends SubmitOptions {
   url: string
@@ -88,15 +90,23 @@ export async function apply (source: Source, options: ApplyOptions): Promise<Imp
     stdout.write(`${(stdout.isTTY ? values : null) ?? listDifferences(comparison)}${listUpdates(updates)}${summary}\n`)
     const reach = describeReach(await readReach(url, [...comparison.differences(), ...comparison.removals]))
     if (reach !== '') (stdout.isTTY ? stdout : stderr).write(reach)
-    return check(changes, updates, options).then(() => null, allowParts)
+    return withRollout(options, (options) => check(changes, updates, options)).then(() => null, allowParts)
   }
-  if (deleted > 0 && yes !== true && !options.propose) await confirm(`${summary}. Continue?`, 'the deletion of keys')
-  if (isSubmission(options)) {
+  if (deleted > 0 && yes !== true && !options.propose) {
+    if (changes !== null && stdin.isTTY) {
+      await withRollout(options, (options) => check(changes, updates, { ...options, dryRun: true })).catch(allowParts)
+    }
+    await confirm(`${summary}. Continue?`, 'the deletion of keys')
+  }
+  const result = await withRollout(options, async (options) => {
+    if (changes === null) return null
+    if (!isSubmission(options)) return await writeTogether(changes, updates, options)
     stderr.write(`${summary}\n`)
-    return await writeAtomically(url, changes!, options, updates).catch(allowParts)
-  }
-  const result = changes === null ? null : await writeTogether(changes, updates, options).catch(allowParts)
+    return { written: await writeAtomically(url, changes, options, updates), remaining: [] }
+  }).catch(allowParts)
   const written = result?.written ?? null
+  if (isSubmission(options) || isSubmitted(written)) return written
+  if (result === null && options.emergency === undefined) await assertUnrestricted(url, comparison)
   let remaining = result?.remaining ?? updates
   const beforeValues = async (): Promise<void> => {
     if (options.checksSchemas === true) remaining = await writeSchemasEarly(remaining, options)

@@ -15,11 +15,17 @@ interface SendOptions extends SubmitOptions {
   /** For the files and lines in errors. */
   folder: Folder
   dryRun: boolean
-  message: string | undefined
+  message?: string | undefined
 }
+
+/** Thrown if the node rejects a plan for a reason that another client can have caused since the comparison. */
+export class OutdatedPlanError extends ExplainedError {}
 
 /** A response lists up to 100 violations. */
 const violationRequestsMax = 20
+
+/** The caller handles these rejections. */
+const passedCodes = ['STAGES_REQUIRED', 'TENANT_FROZEN', 'ROLLOUT_CONFLICT']
 
 const earlierTypes = ['put', 'delete', 'tenant-create', 'collection-create']
 
@@ -34,8 +40,11 @@ export async function sendPlan (
   try {
     return await post(send, changes, options)
   } catch (error) {
-    if (!(error instanceof RejectedError)) throw error
-    if (error.code !== 'SCHEMA_VIOLATED') throw await explain(error, changes, options)
+    if (!(error instanceof RejectedError) || passedCodes.includes(error.code!)) throw error
+    if (error.code !== 'SCHEMA_VIOLATED') {
+      const explained = await explain(error, changes, options)
+      throw [404, 409, 412].includes(error.problem.status!) ? new OutdatedPlanError(explained.message) : explained
+    }
     const violations = await allViolations(send, changes, error.problem as Violations, options)
     throw await explainViolations(violations, options.folder)
   }

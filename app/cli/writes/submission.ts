@@ -14,7 +14,7 @@ import { printStaging } from '../terminal/staging.ts'
 import { undoHint } from './listed-changes.ts'
 import { waitForRollout } from './wait-for-rollout.ts'
 import { waitForConsumers, type WaitOptions } from './wait.ts'
-import { findDirectOption, withRollout } from './with-rollout.ts'
+import { findDirectOption, withRollout } from '../api/with-rollout.ts'
 
 type Options = SubmitOptions & WaitOptions & { json?: true }
 

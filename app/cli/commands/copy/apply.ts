@@ -4,54 +4,60 @@ import { count, shortList } from '../../../../lib/amounts.ts'
 import type { Import, Submitted } from '../../../../presentation/responses.ts'
 import { escapeLine } from '../../../../lib/escape-controls.ts'
 import { ExplainedError } from '../../../../lib/explained-error.ts'
-import { isDecimal, parentOf, validateMessage } from '../../../../model/names.ts'
-import { callOf, nullIfRefused, openStreamCall, type StreamCall } from '../../api/call.ts'
-import { findTenant, throwMissing, unlessMissing } from '../../api/place.ts'
-import { explainPathFailure } from '../../failures/path-failure.ts'
+import { validateMessage } from '../../../../model/names.ts'
+import { isRolling } from '../../../../model/proposal-record.ts'
+import { callOf, isRejection, openStreamCall, type StreamCall } from '../../api/call.ts'
 import { messageOption } from '../../options/arguments.ts'
 import { addNodeOptions } from '../../options/node-options.ts'
-import { assertPlanStaysSealed } from '../../sealing/stays-sealed.ts'
 import { warnAboutValues } from '../../sealing/warnings.ts'
 import { confirm } from '../../terminal/confirm.ts'
 import { isTemporary } from '../../terminal/expiry.ts'
 import { printWarning } from '../../terminal/print-warning.ts'
-import { deletionDoubt, placeDoubt } from '../../tree/doubts.ts'
 import { planJson, planMarkdown, planText, subjectOf } from '../../tree/describe-plan.ts'
-import { isRemoval, planChanges, type Plan } from '../../tree/plan.ts'
+import {
+  abortContradicting, assertNotOvertaken, covers, describePending, isContradicting, overlaps,
+} from './other-writers.ts'
+import { keyOf, type Pending } from './pending.ts'
+import { isRemoval } from '../../tree/plan.ts'
+import { prepare, prepareAgain, type Prepared, type PrepareOptions } from './prepare.ts'
 import { reachOf } from '../../tree/reach.ts'
-import { readFolder, type Folder } from '../../tree/read-folder.ts'
-import { sendPlan } from '../../tree/send-plan.ts'
-import { readTree, Tree } from '../../tree/tree.ts'
-import { assertFitsOneWrite } from '../../tree/write-limit.ts'
+import { OutdatedPlanError, sendPlan } from '../../tree/send-plan.ts'
 import { undoHint } from '../../writes/listed-changes.ts'
 import type { ListedValue } from '../../writes/other-values.ts'
+import { NotAppliedError, waitForRollout } from '../../writes/wait-for-rollout.ts'
 import { addWaitOptions, assertCanWait, waitForConsumers, type WaitOptions } from '../../writes/wait.ts'
 import { isSubmitted, type SubmitOptions } from '../../api/post-write.ts'
 import { printStaging, stagingLines } from '../../terminal/staging.ts'
 import { addSubmitOptions, finishSubmission, outputOf } from '../../writes/submission.ts'
+import { withRollout } from '../../api/with-rollout.ts'
 
-interface Options extends WaitOptions, SubmitOptions {
+interface Options extends WaitOptions, SubmitOptions, PrepareOptions {
   check?: true
   dryRun?: true
-  plan?: string
-  delete?: true
-  force?: true
   yes?: true
   message?: string
   format: 'text' | 'markdown'
   json?: true
 }
 
-interface Prepared {
-  folder: Folder
-  current: Tree
-  plan: Plan
+/** The state of a command that writes. */
+interface Job {
+  send: StreamCall
+  options: Options
+  /** True if the plan was printed for a confirmation. */
+  isShown: boolean
+  /** The ids of the rollouts because of which the node has refused the plan. */
+  conflicts: Set<number>
 }
+
+/** Returns the error of an attempt if it is still true for the next plan. Otherwise, the command continues. */
+type Setback = (next: Prepared) => Error | null
 
 export default function apply (command: Command): void {
   addSubmitOptions(addWaitOptions(addNodeOptions(command)))
     .description('Makes a tenant and its child tenants equal to a folder, in one atomic write. A subfolder is a child tenant, ' +
-      'a file is a collection, and the file _tenant.yaml has the sharing and the schemas. Keys that expire are left alone.')
+      'a file is a collection, and the file _tenant.yaml has the sharing and the schemas. Keys that expire are left alone. ' +
+      'Joins a rollout with the same changes, aborts one that contradicts the folder, and waits for one with a part of the changes.')
     .argument('<path>', 'A folder, such as one from `changewell export --tree`')
     .argument('<tenant>', 'The tenant of the folder, such as acme')
     .addOption(new Option('--check', 'Like --dry-run, but exit with code 1 if the cluster differs, also if it only has more data')
@@ -83,49 +89,135 @@ async function run (path: string, tenant: string, options: Options): Promise<voi
   const fault = message === undefined ? null : validateMessage(message)
   if (fault !== null) throw new ExplainedError(`--message ${fault}`, 2)
   const send = await openStreamCall(options.url)
-  const prepared = await prepare(send, path, tenant, options).catch((error: NodeJS.ErrnoException) => {
-    throw explainPathFailure(error, error.path ?? path)
-  })
-  const { folder, plan } = prepared
-  assertPlanStaysSealed(plan.changes)
+  const prepared = await prepare(send, path, tenant, options)
+  const { folder, plan, pending } = prepared
   await warnAboutValues(options.url, plan.changes)
-  const post = async (dryRun: boolean): Promise<Import | Submitted | null> => (
-    plan.changes.length === 0 ? null : await sendPlan(send, plan.changes, { ...options, folder, dryRun, message }))
-  if (options.check ?? options.dryRun) {
-    const checked = await post(true) as Import | null
-    stdout.write(report(prepared, checked, options))
-    if (options.format !== 'markdown') printStaging(checked)
-    if (options.check && differs(plan)) process.exitCode = 1
-    return
-  }
+  if (options.check ?? options.dryRun) return await preview(send, prepared, options)
   await assertCanWait(options, folder.top)
   const removals = plan.changes.filter(isRemoval).length
   const asks = removals > 0 && !options.yes && !options.propose && options.plan === undefined
   if (asks) {
-    const checked = await post(true) as Import
-    stderr.write(planText(plan, reachOf(plan.changes, prepared.current)))
+    const checked = await check(send, prepared, options)
+    stderr.write(textOf(prepared) + linesOf(describePending(pending.filter(isRolling), plan)))
     printStaging(checked)
     await confirm(`Make ${count(plan.changes.length, 'change')} with ${count(removals, 'deletion')} in ${folder.top}?`, 'the deletions')
   }
-  const written = await post(false)
-  if (isSubmitted(written)) {
-    if (!asks) stderr.write(planText(plan, reachOf(plan.changes, prepared.current)))
-    await finishSubmission(written, options)
-  } else {
-    const isShown = asks && !options.json && options.format === 'text'
-    const output = options.json ? stdout : outputOf(options)
-    output.write(isShown ? `${outcomeOf(plan, written, options)}\n` : report(prepared, written, options))
-    await waitForConsumers(options, { tenant: folder.top, ...written, listUnchanged: async () => listCommon(prepared) })
-  }
-  if (plan.blocked.length === 0) return
-  const names = escapeLine(shortList(plan.blocked.map(subjectOf)))
-  throw new ExplainedError(`temporary values block ${count(plan.blocked.length, 'change')}: ${names}. ` +
+  stderr.write(linesOf(describePending(pending.filter(({ state }) => state === 'open'), plan)))
+  if (!await abortContradicting(callOf(send), pending)) return await run(path, tenant, options)
+  const job = { send, options, isShown: asks, conflicts: new Set<number>() }
+  const remaining = pending.map((each): Pending => isContradicting(each) ? { ...each, state: 'aborted' } : each)
+  const { plan: { blocked } } = await converge(job, { ...prepared, pending: remaining })
+  if (blocked.length === 0) return
+  const names = escapeLine(shortList(blocked.map(subjectOf)))
+  throw new ExplainedError(`temporary values block ${count(blocked.length, 'change')}: ${names}. ` +
     'When they end, values return that differ from the folder. Run the command again then, or undo their writes first.')
 }
 
-function differs ({ changes, kept, blocked }: Plan): boolean {
+async function preview (send: StreamCall, prepared: Prepared, options: Options): Promise<void> {
+  let freeze: Error | undefined
+  const checked = await check(send, prepared, options).catch((error: unknown) => {
+    if (!isRejection(error, 'TENANT_FROZEN')) throw error
+    freeze = error
+    return null
+  })
+  stdout.write(report(prepared, checked, options))
+  if (options.format !== 'markdown') printStaging(checked)
+  if (freeze !== undefined && !options.check) throw freeze
+  if (freeze !== undefined) printWarning(freeze.message)
+  if (options.check && differs(prepared)) process.exitCode = 1
+}
+
+/** Asks whether the cluster would accept the plan. Returns null without changes, and if it must wait for a rollout. */
+async function check (send: StreamCall, { folder, plan }: Prepared, options: Options): Promise<Import | null> {
+  if (plan.changes.length === 0) return null
+  try {
+    const post = (options: Options) => sendPlan(send, plan.changes, { ...options, folder, dryRun: true })
+    return await withRollout(options, post) as Import
+  } catch (error) {
+    if (!isRejection(error, 'ROLLOUT_CONFLICT')) throw error
+    printWarning(`the stages are not planned yet, because rollout ${error.problem.id} changes the same keys.`)
+    return null
+  }
+}
+
+/** Plans again after each rollout or write of another client that was in the way. Returns the last plan. */
+async function converge (job: Job, prepared: Prepared): Promise<Prepared> {
+  const setback = await attempt(job, prepared)
+  if (setback === null) return prepared
+  const next = await prepareAgain(job.send, prepared.folder, job.options)
+  const error = setback(next)
+  if (error !== null) throw error
+  assertNotOvertaken(prepared.plan, next.plan, next.pending)
+  return await converge(job, next)
+}
+
+/** Returns null if the command is complete. */
+async function attempt (job: Job, prepared: Prepared): Promise<Setback | null> {
+  const { options, conflicts } = job
+  const { plan } = prepared
+  // An emergency write aborts these rollouts.
+  const pending = options.emergency === undefined ? prepared.pending : []
+  const same = pending.find((each) => covers(each, plan))
+  const first = pending.find((each) => isRolling(each)
+    ? overlaps(each, plan) || conflicts.has(each.id)
+    : each.isWatched && each.agreed.size > 0 && options.wait !== undefined)
+  if (same === undefined && first !== undefined) return await waitFor(first, options)
+  try {
+    if (same === undefined) await withRollout(options, (options) => write({ ...job, options }, prepared))
+    else await join(job, prepared, same)
+    return null
+  } catch (error) {
+    // Of two equal rollouts, the first one to finish aborts the other.
+    if (error instanceof NotAppliedError) return unlessMade(new Set(plan.changes.map(keyOf)), error)
+    if (error instanceof OutdatedPlanError) return (next) => next.plan.id === plan.id ? error : null
+    if (!isRejection(error, 'ROLLOUT_CONFLICT') || conflicts.has(error.problem.id!)) throw error
+    conflicts.add(error.problem.id!)
+    return () => null
+  }
+}
+
+async function join ({ options, isShown }: Job, prepared: Prepared, rollout: Pending): Promise<void> {
+  const { id, state, stages, unstaged } = rollout
+  stderr.write(`${isShown ? '' : textOf(prepared)}Rollout ${id} is ${state}, and has all these changes, so this command joins it.\n`)
+  await finishSubmission({ id, needsApproval: false, stages: stages!, unstaged: unstaged! }, options)
+}
+
+async function waitFor ({ id, agreed }: Pending, { url }: Options): Promise<Setback> {
+  stderr.write(`Rollout ${id} changes the same keys. This command waits for its end, and then plans again.\n`)
+  try {
+    await waitForRollout({ url, id })
+    return () => null
+  } catch (error) {
+    if (!(error instanceof NotAppliedError)) throw error
+    error.message += '\nNothing was written, because the folder has changes of this rollout. To try them again, run the command again.'
+    return unlessMade(agreed, error)
+  }
+}
+
+/** The changes of a failed rollout were bad or unwanted, so the command does not repeat them. */
+function unlessMade (agreed: Set<string>, error: Error): Setback {
+  return ({ plan }) => overlaps({ agreed }, plan) ? error : null
+}
+
+async function write ({ send, options, isShown }: Job, prepared: Prepared): Promise<void> {
+  const { folder, plan: { changes } } = prepared
+  const written: Import | Submitted | null = changes.length === 0
+    ? null
+    : await sendPlan(send, changes, { ...options, folder, dryRun: false })
+  if (isSubmitted(written)) {
+    if (!isShown) stderr.write(textOf(prepared))
+    return await finishSubmission(written, options)
+  }
+  const isBrief = isShown && !options.json && options.format === 'text'
+  const output = options.json ? stdout : outputOf({ ...options, rollout: undefined })
+  output.write(isBrief ? `${outcomeOf(prepared, written, options)}\n` : report(prepared, written, options))
+  await waitForConsumers(options, { tenant: folder.top, ...written, listUnchanged: async () => listCommon(prepared) })
+}
+
+function differs ({ plan: { changes, kept, blocked }, pending }: Prepared): boolean {
   // A temporary override leaves an empty collection behind. If a collection has content, `kept` also lists that.
-  return changes.length + blocked.length > 0 || kept.some(({ type }) => type !== 'collection-delete')
+  const hasMore = kept.some(({ type }) => type !== 'collection-delete')
+  return changes.length + blocked.length > 0 || hasMore || pending.some(isContradicting)
 }
 
 /** Lists the values that the keys of the folder had before the write. */
@@ -137,51 +229,37 @@ function listCommon ({ folder, current }: Prepared): Array<Pick<ListedValue, 're
   }))
 }
 
-/** Computes the changes, and rejects those that must not be sent. */
-async function prepare (send: StreamCall, path: string, tenant: string, options: Options): Promise<Prepared> {
-  const current = await unlessMissing(readTree(send, tenant)) ?? new Tree()
-  if (current.size === 0 && isDecimal(tenant)) throwMissing(tenant)
-  // `tenant` can be an id.
-  const [top = tenant] = current.keys()
-  const folder = await readFolder(path, top)
-  const unknown = folder.ignored.filter((file) => /\.\w+$/.test(file) && !/\.(md|txt)$/i.test(file))
-  if (unknown.length > 0) printWarning(`files with an unknown format are ignored: ${shortList(unknown)}`)
-  const parents = current.size === 0 ? await missingParents(send, top) : []
-  const plan = planChanges(folder.tree, current, { deletes: options.delete === true, parents })
-  if (options.plan !== undefined && options.plan !== plan.id) {
-    throw new ExplainedError('the folder would now make other changes than in the preview, so nothing was written. ' +
-      'The files, the data or the arguments have changed. Preview it again.')
-  }
-  const doubt = options.force ? null : await placeDoubt(folder) ?? deletionDoubt(plan, folder)
-  if (doubt !== null) throw new ExplainedError(`nothing was written, because ${doubt}. Check the folder and the tenant. To continue anyway, add --force.`)
-  assertFitsOneWrite(plan.changes, folder)
-  return { folder, current, plan }
+function textOf ({ plan, current }: Prepared): string {
+  return planText(plan, reachOf(plan.changes, current))
 }
 
-async function missingParents (send: StreamCall, tenant: string): Promise<string[]> {
-  const parent = parentOf(tenant)
-  if (parent === '') return []
-  // A caller who cannot read the parent cannot create it either.
-  const isMissing = await findTenant(callOf(send), parent).then((found) => found === null, nullIfRefused)
-  return isMissing === true ? [...await missingParents(send, parent), parent] : []
+function linesOf (lines: string[]): string {
+  return lines.map((line) => `${line}\n`).join('')
 }
 
-/** @param result null if there are no changes */
-function report ({ folder, current, plan }: Prepared, result: Import | null, options: Options): string {
+/** @param result null if there are no changes, or if the node has not accepted the dry run */
+function report (prepared: Prepared, result: Import | null, options: Options): string {
+  const { folder, current, plan, pending } = prepared
   const reach = reachOf(plan.changes, current)
   const dryRun = options.check ?? options.dryRun ?? false
-  if (options.json) return planJson(plan, reach, { tenant: folder.top, dryRun, ...result })
-  const description = options.format === 'markdown' ? planMarkdown(plan, reach, stagingLines(result?.staging)) : planText(plan, reach)
+  const others = dryRun ? describePending(pending, plan) : []
+  if (options.json) {
+    return planJson(plan, reach, { tenant: folder.top, dryRun, ...result, ...others.length > 0 && { pending: others } })
+  }
+  const description = options.format === 'markdown'
+    ? planMarkdown(plan, reach, [...others, ...stagingLines(result?.staging)])
+    : planText(plan, reach) + linesOf(others)
   const skipped = result?.skippedChecks ?? []
   const note = skipped.length === 0 ? '' : `Not checked, because you cannot make this write: ${skipped.join(', ')}.\n`
-  return `${description}${note}${outcomeOf(plan, result, options)}\n`
+  return `${description}${note}${outcomeOf(prepared, result, options)}\n`
 }
 
 /** Contains no names, so it is also valid Markdown. */
-function outcomeOf (plan: Plan, result: Import | null, { check, dryRun }: Options): string {
-  const { id, changes, blocked } = plan
-  if (check) return differs(plan) ? 'The cluster differs from the folder.' : 'The cluster is equal to the folder.'
-  if (result === null) return blocked.length === 0 ? 'Nothing to do.' : 'Nothing was written.'
-  if (!dryRun) return `Applied ${count(changes.length, 'change')}. ${undoHint(result.revision)}`
+function outcomeOf (prepared: Prepared, result: Import | null, { check, dryRun }: Options): string {
+  const { plan: { id, changes, blocked }, pending } = prepared
+  if (check) return differs(prepared) ? 'The cluster differs from the folder.' : 'The cluster is equal to the folder.'
+  const isOpposed = pending.some((each) => isContradicting(each) || each.state === 'aborted')
+  if (changes.length === 0) return blocked.length > 0 || isOpposed ? 'Nothing was written.' : 'Nothing to do.'
+  if (!dryRun) return `Applied ${count(changes.length, 'change')}. ${undoHint(result!.revision)}`
   return `Nothing was written. To make exactly these changes, replace --dry-run with: --plan ${id}`
 }

@@ -2,9 +2,12 @@ import type { Command } from 'commander'
 import { addApplyOptions, apply, type ApplyOptions } from '../../transfer/apply.ts'
 import { useFileSource, type SourceOptions } from '../../transfer/file-source.ts'
 import { useInput } from '../../transfer/use-input.ts'
+import { isSubmitted } from '../../api/post-write.ts'
+import { addEmergencyOption } from '../../options/emergency.ts'
+import { finishSubmission } from '../../writes/submission.ts'
 
 export default function load (command: Command): void {
-  addApplyOptions(command)
+  addEmergencyOption(addApplyOptions(command))
     .description('Writes the data of a file to a cluster. Only differences are written, so an interrupted command can be repeated. ' +
       'The file is a dump, a backup, a snapshot of etcd, or the output of `etcdctl get --prefix KEY -w json` or `consul kv export`.')
     .argument('<file>', 'File, or - for standard input')
@@ -24,6 +27,7 @@ Examples:
 
 async function run (path: string, options: ApplyOptions & SourceOptions & { force?: true }): Promise<void> {
   await useInput(path, (file, name) => useFileSource(file, name, options, async (source, isUnedited) => {
-    await apply(source, { ...options, checksSchemas: options.force !== true, keepsOlderValues: isUnedited })
+    const written = await apply(source, { ...options, checksSchemas: !options.force, keepsOlderValues: isUnedited })
+    if (isSubmitted(written)) await finishSubmission(written, options)
   }))
 }

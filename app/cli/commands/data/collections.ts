@@ -19,13 +19,15 @@ import { warnIfTenant } from '../../api/place.ts'
 import { readJson, readList } from '../../api/raw-json.ts'
 import { describeReach, readReach, withoutRings } from '../../api/reach.ts'
 import { collectionArgument, messageOption } from '../../options/arguments.ts'
-import { callOnce, nullIfRefused, openCall, openStreamCall } from '../../api/call.ts'
+import { callOnce, isRejection, nullIfRefused, openCall, openStreamCall } from '../../api/call.ts'
 import { addNodeCommand } from '../../options/node-options.ts'
 import { collectionPath, tenantPath } from '../../api/paths.ts'
 import type { Change } from '../../api/change.ts'
 import { isSubmission, type SubmitOptions } from '../../api/post-write.ts'
 import { printStaging } from '../../terminal/staging.ts'
 import { postChanges, submitChanges } from '../../writes/key-writes.ts'
+import { addEmergencyOption } from '../../options/emergency.ts'
+import { submitDeletion } from '../../writes/staged-deletion.ts'
 import { addSubmitOptions } from '../../writes/submission.ts'
 
 interface Options extends SubmitOptions {
@@ -51,7 +53,7 @@ Examples:
   addNodeCommand(command, 'list', 'List the own and the inherited collections of a tenant', true).argument('<tenant>', 'Name or id of the tenant')
     .addOption(ownOption())
     .action(list)
-  addNodeCommand(command, 'create', 'Create a collection').addArgument(collectionArgument())
+  addEmergencyOption(addNodeCommand(command, 'create', 'Create a collection')).addArgument(collectionArgument())
     .action(async ({ tenant, collection: name }: Target, { url, json }: Options) => {
       await warnIfTenant(await openCall(url), { tenant, collection: name })
       printRevision(await callOnce<Collection>(url, 'POST', `${tenantPath(tenant)}/collections`, { name }), json)
@@ -66,7 +68,8 @@ Examples:
     .option('-n, --dry-run', 'Only print the tenants that would lose each key')
     .action((target: Target, options: Options) => (
       options.dryRun ? previewUnshare(target, options) : setSharing(false, target, options)))
-  addNodeCommand(command, 'delete', 'Delete a collection with all its keys').addArgument(collectionArgument())
+  addSubmitOptions(addNodeCommand(command, 'delete', 'Delete a collection with all its keys'))
+    .addArgument(collectionArgument())
     .option('--yes', 'Do not ask for confirmation')
     .action(remove)
 }
@@ -124,7 +127,11 @@ async function readLosses (target: Target, url: string): Promise<string[]> {
 
 async function previewUnshare (target: Target, options: Options): Promise<void> {
   const { url, json } = options
-  const checked = isSubmission(options) ? await postChanges<Import>([sharingChange(false, target)], options) : null
+  const checked = await postChanges<Import>([sharingChange(false, target)], options).catch((error: unknown) => {
+    // Nodes of earlier releases cannot check this change, but they can list the keys.
+    if (isSubmission(options) || isRejection(error, 'STAGES_REQUIRED', 'TENANT_FROZEN')) throw error
+    return nullIfRefused(error)
+  })
   const keys: Array<Target & { key: string }> = []
   const listed = readList<Key>(await openStreamCall(url), `${collectionPath(target)}/keys`)
   for await (const { key } of listed) keys.push({ ...target, key })
@@ -133,7 +140,8 @@ async function previewUnshare (target: Target, options: Options): Promise<void> 
   printStaging(checked)
 }
 
-async function remove (target: Target, { url, json, yes }: Options & { yes?: true }): Promise<void> {
+async function remove (target: Target, options: Options & { yes?: true }): Promise<void> {
+  const { url, json, yes } = options
   const call = await openCall(url)
   const { tenant, collection } = target
   // A caller can have the right to delete without the right to read.
@@ -141,6 +149,7 @@ async function remove (target: Target, { url, json, yes }: Options & { yes?: tru
   const { shared, from } = await readJson<Partial<Collection>>(send, collectionPath(target))
     .catch((): Partial<Collection> => ({}))
   if (from !== undefined) throw new ExplainedError(`${tenant} only inherits the collection ${collection} from ${from}, and cannot delete it.`)
+  if (isSubmission(options)) return await submitDeletion(target, options)
   if (!yes) {
     const { tenants } = (await call<Usage>('GET', `/usage?tenant=${encodeURIComponent(tenant)}&limit=1`)).body
     const keys = tenants[0]!.collections.find(({ name }) => name === collection)?.keys ?? 0

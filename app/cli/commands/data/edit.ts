@@ -24,7 +24,7 @@ import { shellWord } from '../../terminal/shell-word.ts'
 import { assertNotSealed, warnAboutValues } from '../../sealing/warnings.ts'
 import { isSubmission } from '../../api/post-write.ts'
 import { addSubmitOptions } from '../../writes/submission.ts'
-import { withRollout } from '../../writes/with-rollout.ts'
+import { withRollout } from '../../api/with-rollout.ts'
 
 /** A value in a temporary file. */
 interface Draft {

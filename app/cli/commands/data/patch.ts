@@ -14,7 +14,7 @@ import { readJson } from '../../files/value-input.ts'
 import { assertNotSealed, warnAboutValues } from '../../sealing/warnings.ts'
 import { isSubmission } from '../../api/post-write.ts'
 import { addSubmitOptions } from '../../writes/submission.ts'
-import { withRollout } from '../../writes/with-rollout.ts'
+import { withRollout } from '../../api/with-rollout.ts'
 
 /** The media type for the first character of a patch. */
 const types: Record<string, PatchType> = { '{': 'application/merge-patch+json', '[': 'application/json-patch+json' }

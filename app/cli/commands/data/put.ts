@@ -16,7 +16,7 @@ import { confirmPlainText } from '../../sealing/confirm-plain.ts'
 import { warnAboutValues } from '../../sealing/warnings.ts'
 import { isSubmission } from '../../api/post-write.ts'
 import { addSubmitOptions } from '../../writes/submission.ts'
-import { withRollout } from '../../writes/with-rollout.ts'
+import { withRollout } from '../../api/with-rollout.ts'
 
 interface Options extends WriteOptions, RecipientOptions {
   file?: string

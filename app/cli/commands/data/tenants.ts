@@ -11,6 +11,10 @@ import { callOnce, openCall, openStreamCall } from '../../api/call.ts'
 import { addNodeCommand, type NodeOptions } from '../../options/node-options.ts'
 import { explainMissingRings } from '../../api/old-node.ts'
 import { tenantPath } from '../../api/paths.ts'
+import { isSubmission, type SubmitOptions } from '../../api/post-write.ts'
+import { addEmergencyOption } from '../../options/emergency.ts'
+import { submitDeletion } from '../../writes/staged-deletion.ts'
+import { addSubmitOptions } from '../../writes/submission.ts'
 
 export default function tenants (command: Command): void {
   command
@@ -26,15 +30,16 @@ Examples:
   changewell tenants delete acme/website --yes`)
 
   addNodeCommand(command, 'list', 'List tenants', true).argument('[parent]', 'List only the tenants below this tenant').action(list)
-  addNodeCommand(command, 'create', 'Create a tenant').argument('<name>', 'Name, such as acme/web. The parent must exist.')
+  addEmergencyOption(addNodeCommand(command, 'create', 'Create a tenant'))
+    .argument('<name>', 'Name, such as acme/web. The parent must exist.')
     .option('--ring', 'Create a ring: it inherits everything that its parent sees, also collections that are not shared')
     .action(create)
-  addNodeCommand(command, 'rename', 'Rename a tenant. Its child tenants are renamed too.')
+  addEmergencyOption(addNodeCommand(command, 'rename', 'Rename a tenant. Its child tenants are renamed too.'))
     .argument('<name>', 'Current name').argument('<new-name>', 'New name with the same parent, such as acme/website')
     .action(async (name: string, newName: string, { url, json }: NodeOptions) => {
       printRevision(await callOnce<Tenant>(url, 'PUT', tenantPath(name), { name: newName }), json)
     })
-  addNodeCommand(command, 'delete', 'Delete a tenant with all its child tenants, collections and keys')
+  addSubmitOptions(addNodeCommand(command, 'delete', 'Delete a tenant with all its child tenants, collections and keys'))
     .argument('<name>', 'Name of the tenant')
     .option('--yes', 'Do not ask for confirmation')
     .action(remove)
@@ -53,7 +58,9 @@ async function create (name: string, { url, json, ring }: NodeOptions & { ring?:
   printRevision(await callOnce<Tenant>(url, 'POST', '/tenants', { name, ring }).catch(explainMissingRings), json)
 }
 
-async function remove (name: string, { url, json, yes }: NodeOptions & { yes?: true }): Promise<void> {
+async function remove (name: string, options: NodeOptions & SubmitOptions & { yes?: true }): Promise<void> {
+  if (isSubmission(options)) return await submitDeletion({ tenant: name }, options)
+  const { url, json, yes } = options
   const call = await openCall(url)
   if (!yes) {
     const { total, tenants } = (await call<Usage>('GET', `/usage?tenant=${encodeURIComponent(name)}`)).body

@@ -22,7 +22,7 @@ import { undoHint } from '../../writes/listed-changes.ts'
 import { addWaitOptions, assertCanWait, waitForConsumers, type WaitOptions } from '../../writes/wait.ts'
 import { isSubmitted, type SubmitOptions } from '../../api/post-write.ts'
 import { addSubmitOptions, finishSubmission, outputOf } from '../../writes/submission.ts'
-import { withRollout } from '../../writes/with-rollout.ts'
+import { withRollout } from '../../api/with-rollout.ts'
 
 interface Options extends RecipientOptions, SubmitOptions, WaitOptions {
   unseal: string[]

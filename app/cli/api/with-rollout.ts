@@ -1,8 +1,8 @@
 import { stderr } from 'node:process'
 import { escapeLine } from '../../../lib/escape-controls.ts'
 import { ExplainedError } from '../../../lib/explained-error.ts'
-import { isRejection } from '../api/call.ts'
-import { isSubmission, type SubmitOptions } from '../api/post-write.ts'
+import { isRejection } from './call.ts'
+import { isSubmission, type SubmitOptions } from './post-write.ts'
 
 interface Options extends SubmitOptions {
   ifLock?: true
