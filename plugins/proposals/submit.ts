@@ -75,7 +75,8 @@ export async function submit (
   const canJoin = needsApproval ? replaces === undefined : !stages?.length
   const rollout = await app.responses.resumeTurn(request, async (): Promise<Rollout | undefined> => {
     const defaults = needsApproval && stages === undefined ? await reachedDefaults(database, { then }, content) : []
-    const planned = await planRollout(database, content, stages?.length ? stages : stagesOf(reach.protections, defaults))
+    const wanted = stages?.length ? stages : stagesOf(reach.protections, defaults)
+    const planned = await planRollout(database, content, wanted)
     // A proposal can wait for the end of a freeze.
     const refusal = refusalOf(needsApproval ? { ...reach, freezes: [] } : reach, planned?.stages)
     if (refusal !== null) throw refusal

@@ -57,7 +57,7 @@ test('each command that writes can propose, and prints only the id', async (t) =
   matches(t, await ann(`put ${env} k 5 --if-revision 0 --propose`), { code: 1, stdout: '', stderr: /revision/ })
   matches(t, await ann(`put ${env} k 5`), { code: 1, stderr: /add --propose to the command\. / })
   t.equal(team.node.app.database.revision, revision, 'nothing was written')
-  t.equal((await ann('proposals')).stdout.match(/^\d+\topen\ttoken:ann\tacme\/production\t\d\twhy$/gm)?.length, 10)
+  t.equal((await ann('proposals')).stdout.match(/^\d+\topen\ttoken:ann\tacme\/production\t\d\twhy$/gm)?.length, 9, 'the undo repeats the revert')
 
   await t.test('reseal proposes the sealed values', async (t) => {
     await team.node.post('/proposals/2/approve', {}, team.bob)
