@@ -2,7 +2,7 @@ import type { FastifyInstance } from 'fastify'
 import fp from 'fastify-plugin'
 
 async function metricsRoute (app: FastifyInstance): Promise<void> {
-  const { registry } = app.metrics
+  const { registry, namingRegistry } = app.metrics
   app.get('/metrics', {
     config: { role: 'metrics' },
     logLevel: 'warn',
@@ -10,7 +10,7 @@ async function metricsRoute (app: FastifyInstance): Promise<void> {
       operationId: 'getMetrics',
       tags: ['health'],
       summary: 'Get Prometheus metrics',
-      description: 'Returns the metrics of this node in the Prometheus text format.',
+      description: 'Returns the metrics of this node in the Prometheus text format. An anonymous caller gets the metrics that name tenants only if it can read all tenants.',
       produces: ['text/plain'],
       response: {
         200: {
@@ -20,7 +20,12 @@ async function metricsRoute (app: FastifyInstance): Promise<void> {
         },
       },
     },
-  }, async (_request, reply) => reply.type(registry.contentType).send(await registry.metrics()))
+  }, async (request, reply) => {
+    const { identity, seesAll } = app.access.of(request)
+    const registries = identity !== null || seesAll ? [registry, namingRegistry] : [registry]
+    const texts = await Promise.all(registries.map((each) => each.metrics()))
+    return reply.type(registry.contentType).send(texts.join('\n'))
+  })
 }
 
-export default fp(metricsRoute, { name: 'api/metrics', fastify: '5.x', encapsulate: true, dependencies: ['metrics'] })
+export default fp(metricsRoute, { name: 'api/metrics', fastify: '5.x', encapsulate: true, dependencies: ['metrics', 'auth'] })

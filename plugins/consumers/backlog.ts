@@ -1,12 +1,5 @@
 import { headOf, timestampOf } from '../../storage/rows/change.ts'
-import type { Reading } from './reading.ts'
-
-/** A change that a consumer must apply. */
-export interface Pending {
-  revision: number
-  /** Milliseconds since 1970. */
-  timestamp: number
-}
+import type { Pending, Reading } from './reading.ts'
 
 /** The changes that a consumer has not applied. */
 export interface Lag {

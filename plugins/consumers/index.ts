@@ -2,12 +2,14 @@ import type { FastifyInstance } from 'fastify'
 import fp from 'fastify-plugin'
 import { repeat } from '../../lib/periodic.ts'
 import type { ConsumerList } from '../../model/consumer.ts'
+import type { FailingPrograms } from '../../model/failing-program.ts'
 import type { Verdict } from '../../model/verdict/types.ts'
 import { FairSemaphore } from '../fairness/fair-semaphore.ts'
 import { Exchange, type Query } from './exchange.ts'
+import type { JudgedWrite } from './facts.ts'
 import { Inquiries, type ConsumerQuery, type Scope, type VerdictQuery } from './inquiries.ts'
 import type { Members } from './members.ts'
-import { consumerMetrics } from './metrics.ts'
+import { consumerMetrics, failureMetrics } from './metrics.ts'
 import type { Recorder } from './recorder.ts'
 import { Reports, type Report } from './reports.ts'
 import { RevisionTimes } from './revision-times.ts'
@@ -23,10 +25,11 @@ declare module 'fastify' {
       recorder: Recorder
       /** Called with each report that has `rejected`. */
       onRejection: (report: Report) => void
-      /** These three ask all nodes, in a turn of the owner. */
+      /** These four ask all nodes, in a turn of the owner. */
       list: (owner: string, query: ConsumerQuery) => Promise<ConsumerList>
       judge: (owner: string, query: VerdictQuery) => Promise<Verdict>
       members: (owner: string, scope: Scope) => Promise<Members>
+      failing: (owner: string, scope: Scope) => Promise<FailingPrograms>
     }
   }
 }
@@ -86,7 +89,7 @@ async function consumers (app: FastifyInstance): Promise<void> {
 
   const times = new RevisionTimes()
   database.onChanges(([first]) => { if (first !== undefined) times.add(first.revision, now()) })
-  const timeOf = ({ since, until, writtenAt }: VerdictQuery): number => (
+  const timeOf = ({ since, until, writtenAt }: JudgedWrite): number => (
     Math.min(now() - Math.max(0, raft.clock.now - writtenAt), since < until ? times.latestTimeOf(until) : Infinity))
   const reading = { database, tail, limits: config }
   const inquiries = new Inquiries({ exchange, members, nodeId, now, timeOf, reading })
@@ -101,10 +104,13 @@ async function consumers (app: FastifyInstance): Promise<void> {
     list: (owner, query) => turns.run(owner, () => inquiries.list(query)),
     judge: (owner, query) => query.isLocal ? inquiries.judge(query) : turns.run(owner, () => inquiries.judge(query)),
     members: (owner, scope) => turns.run(owner, () => inquiries.members(scope)),
+    failing: (owner, scope) => turns.run(owner, () => inquiries.failing(scope)),
   })
   // The other metrics must remain available if the storage fails.
   consumerMetrics(app.metrics.registry, async () => (
     raft.status.leader === nodeId ? inquiries.list({ tenant: 0 }).catch(() => null) : null))
+  failureMetrics(app.metrics, async () => (
+    raft.status.leader === nodeId ? inquiries.failing({ tenant: 0 }).catch(() => null) : null))
 }
 
 export default fp(consumers, { name: 'consumers', fastify: '5.x', dependencies: ['storage', 'raft', 'feed', 'metrics'] })

@@ -1,9 +1,11 @@
 import { gapsOf, type ConsumerList } from '../../model/consumer.ts'
+import type { FailingPrograms } from '../../model/failing-program.ts'
 import { judge } from '../../model/verdict/judge.ts'
 import type { Rules, Verdict } from '../../model/verdict/types.ts'
 import type { Catalog } from '../../storage/rows/catalog.ts'
 import type { Census, Exchange } from './exchange.ts'
 import { processesOf, type JudgedWrite } from './facts.ts'
+import { Failures } from './failures.ts'
 import { membersOf, type Members } from './members.ts'
 import type { ReadingContext } from './reading.ts'
 import { surveyConsumers } from './survey.ts'
@@ -30,7 +32,7 @@ interface InquiryContext {
   members: () => Map<string, string>
   now: () => number
   /** Returns the time of a write on the clock `now`. */
-  timeOf: (query: VerdictQuery) => number
+  timeOf: (write: JudgedWrite) => number
 }
 
 type Completeness = Pick<ConsumerList, 'unreachable' | 'restarted' | 'full' | 'incompleteSeconds'>
@@ -48,9 +50,12 @@ export function scopeOf (catalog: Catalog, tenants: number[]): Required<Scope> {
 /** Makes lists of consumers and verdicts from the answers of all nodes. */
 export class Inquiries {
   readonly #context: InquiryContext
+  readonly #failures: Failures
 
   constructor (context: InquiryContext) {
     this.#context = context
+    this.#failures = new Failures(context.reading, ({ revision, timestamp }) => (
+      context.timeOf({ since: revision - 1, until: revision, writtenAt: timestamp })))
   }
 
   async list (query: ConsumerQuery): Promise<ConsumerList> {
@@ -89,6 +94,13 @@ export class Inquiries {
       gaps: gapsOf(completenessOf(census, query)),
       isReturning: census.restarted.size > 0,
     }, query)
+  }
+
+  async failing (scope: Scope): Promise<FailingPrograms> {
+    const { exchange, now } = this.#context
+    const census = await exchange.census(scope.tenant, 'progress')
+    const moment = { now: now(), gaps: gapsOf(completenessOf(census, scope)) }
+    return await this.#failures.find(await census.attendance.list(selectorOf(scope)), moment)
   }
 
   async members (scope: Scope): Promise<Members> {

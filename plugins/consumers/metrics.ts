@@ -1,6 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Gauge, type Registry } from 'prom-client'
 import type { ConsumerList } from '../../model/consumer.ts'
+import type { FailingPrograms } from '../../model/failing-program.ts'
+import type { Metrics } from '../metrics/index.ts'
 
 /** A scrape waits at most this long for a survey. Prometheus gives up after 10 seconds. */
 const patienceMs = 5000
@@ -8,14 +10,14 @@ const patienceMs = 5000
 /** After a slow survey, the next one starts only after this multiple of its duration. */
 const restFactor = 4
 
-type Survey = () => Promise<ConsumerList | null>
+type Survey<Result> = () => Promise<Result | null>
 
 /**
  * Only the leader has values, because a consumer can report to several nodes.
  *
  * @param list returns all consumers of the cluster, or null if this node is not the leader
  */
-export function consumerMetrics (registry: Registry, list: Survey): void {
+export function consumerMetrics (registry: Registry, list: Survey<ConsumerList>): void {
   const survey = paced(list)
   registry.registerMetric(new Gauge({
     name: 'changewell_consumers',
@@ -39,9 +41,31 @@ export function consumerMetrics (registry: Registry, list: Survey): void {
   }))
 }
 
+/** @param find returns the failing programs of the cluster, or null if this node is not the leader */
+export function failureMetrics ({ registry, namingRegistry }: Metrics, find: Survey<FailingPrograms>): void {
+  const survey = paced(find)
+  registry.registerMetric(new Gauge({
+    name: 'changewell_failing_programs',
+    help: 'Programs with instances that reject their values, have failed or crash (leader only)',
+    registers: [],
+    async collect () { this.set((await survey())?.programCount ?? 0) },
+  }))
+  namingRegistry.registerMetric(new Gauge({
+    name: 'changewell_failing_instances',
+    help: 'Instances that reject their values, have failed or crash, for at most 100 programs (leader only)',
+    labelNames: ['tenant', 'program'],
+    registers: [],
+    async collect () {
+      const programs = (await survey())?.programs ?? []
+      this.reset()
+      for (const { tenant, name, instances } of programs) this.set({ tenant, program: name }, instances)
+    },
+  }))
+}
+
 /** Lets concurrent calls share one survey. While surveys are slow, the calls get the result of the last one. */
-function paced (list: Survey): Survey {
-  let last: ConsumerList | null = null
+function paced<Result> (list: Survey<Result>): Survey<Result> {
+  let last: Result | null = null
   let running: Promise<unknown> | null = null
   let restUntil = 0
 

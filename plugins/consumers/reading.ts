@@ -3,10 +3,10 @@ import type { ConsumerReport } from '../../model/consumer.ts'
 import { Problem } from '../../model/problem.ts'
 import type { StoredValue } from '../../model/types.ts'
 import type { Database } from '../../storage/database/database.ts'
-import { allChanges, type Page } from '../../storage/read/history.ts'
+import { allChanges, readChange, type Page } from '../../storage/read/history.ts'
 import { readNewestEffectiveValue, sourcesOf } from '../../storage/read/inheritance.ts'
 import type { TenantNode } from '../../storage/rows/catalog.ts'
-import { dataOf, headOf, type Change } from '../../storage/rows/change.ts'
+import { dataOf, headOf, lastOfWrite, timestampOf, type Change } from '../../storage/rows/change.ts'
 import { EffectiveSource } from '../feed/effective-source.ts'
 import { historySource, type ReadLimits, type Source } from '../feed/source.ts'
 import type { Tail } from '../feed/tail.ts'
@@ -19,7 +19,16 @@ export interface ReadingContext {
   budget: ReadBudget
 }
 
+/** A change that a consumer must apply. */
+export interface Pending {
+  revision: number
+  /** Milliseconds since 1970. */
+  timestamp: number
+}
+
 export type Selection = Pick<ConsumerReport, 'inherit' | 'collections'>
+
+const writesMax = 1000
 
 const wholeFeed = { key: null, tags: [], author: null, startedAt: 0 }
 
@@ -75,6 +84,37 @@ export class Reading {
       yield * page.changes
       position = page.lastRevision
     }
+  }
+
+  /**
+   * Returns the last change of each of the newest writes after `since` that concern the consumer, as far as the history
+   * and the budget reach. A switch of sharing is such a write.
+   */
+  async lastWrites (since: number): Promise<Pending[]> {
+    const { revision: until, firstRevision, store } = this.#database
+    const writes = new Map<number, Pending>()
+    function add (change: Change): void {
+      writes.set(lastOfWrite(change), { revision: change.revision, timestamp: timestampOf(change) })
+    }
+    let position = Math.max(since, this.#tenant.id, firstRevision - 1)
+    while (position < until && this.#budget.startPage()) {
+      try {
+        const { changes, lastRevision } = await this.#source.read(position, writesMax)
+        this.#budget.count(changes)
+        for (const change of changes) if (this.#concerns(change)) add(change)
+        if (lastRevision <= position) break
+        position = lastRevision
+      } catch (error) {
+        if (!(error instanceof Problem) || error.code === 'STORAGE_FAILED') throw error
+        const { revision = 0, firstRevision = 0 } = error.params as { revision?: number, firstRevision?: number }
+        const next = error.code === 'INHERITANCE_CHANGED' ? revision : firstRevision - 1
+        if (next <= position) break
+        const change = error.code === 'INHERITANCE_CHANGED' ? await readChange(store, next) : null
+        if (change !== null) add(change)
+        position = next
+      }
+    }
+    return [...writes.values()].slice(-writesMax)
   }
 
   /**

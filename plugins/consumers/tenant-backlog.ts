@@ -1,6 +1,6 @@
 import type { TenantNode } from '../../storage/rows/catalog.ts'
-import { Backlog, type Lag, type Pending } from './backlog.ts'
-import { Reading, type ReadingContext, type Selection } from './reading.ts'
+import { Backlog, type Lag } from './backlog.ts'
+import { Reading, type Pending, type ReadingContext, type Selection } from './reading.ts'
 
 /** Like `Backlog`, for all consumers of a tenant. */
 export class TenantBacklog {

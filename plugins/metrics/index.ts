@@ -23,6 +23,8 @@ export interface Metrics {
   meterOf: (method: string, route: string) => RouteMeter
   /** Registry for the metrics of other plugins. Their names start with `changewell_`. */
   registry: Registry
+  /** Registry for metrics with the names of tenants. A caller without credentials must not learn these names. */
+  namingRegistry: Registry
   /** Counts a response that triggers no Fastify hook, such as the response to a malformed request. */
   countUnrouted: (method: string, status: number) => void
 }
@@ -36,7 +38,7 @@ async function metrics (app: FastifyInstance) {
   const { meters, countUnrouted } = measureRequests(app)
   const meterOf: Metrics['meterOf'] = (method, route) => (
     meters.find((meter) => meter.method === method && meter.route === route)!)
-  app.decorate('metrics', { registry, countUnrouted, meterOf })
+  app.decorate('metrics', { registry, namingRegistry: new Registry(), countUnrouted, meterOf })
   app.decorateRequest('blocked', false)
   collectDefaultMetrics({ register: registry })
   registerMeters(registry, meters)

@@ -23,6 +23,7 @@ export function proposalMetrics (registry: Registry, { database, time }: LeaderC
   gauge(registry, 'changewell_rollouts_recently_aborted', 'Rollouts that the cluster has aborted, or whose last write was bad, in the last 15 minutes', () => (
     [...database.proposals.byId.values()].filter((record) => (
       hasFailed(record) && secondsSince(record.updatedAt) < 15 * 60)).length))
+  gauge(registry, 'changewell_frozen_tenants', 'Tenants with a freeze of their own', () => database.settings.freezes?.length ?? 0)
 }
 
 function hasFailed ({ state, events, rollout }: ProposalRecord): boolean {

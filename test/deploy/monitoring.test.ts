@@ -85,6 +85,11 @@ const cases: Record<string, { firing: Series, quiet: Series, minutes?: number }>
     firing: { 'changewell_consumers{state="silent"}': '1x40' },
     quiet: { 'changewell_consumers{state="current"}': '9x40', 'changewell_consumers{state="rejected"}': '0x8 1x2 0x30' },
   },
+  ProgramFailing: {
+    firing: { 'changewell_failing_instances{tenant="acme",program="web"}': '_x37 4x2' },
+    quiet: { 'changewell_failing_instances{tenant="acme",program="web"}': '4x38 stale' },
+  },
+  ManyProgramsFailing: { firing: { changewell_failing_programs: '101x40' }, quiet: { changewell_failing_programs: '100x40' } },
   RolloutStuck: {
     firing: { changewell_rollout_stalled_seconds: '0+60x40', changewell_raft_has_leader: '1x40' },
     quiet: {
@@ -97,6 +102,11 @@ const cases: Record<string, { firing: Series, quiet: Series, minutes?: number }>
   RolloutAborted: {
     firing: { 'changewell_rollouts_recently_aborted{pod="a"}': '0x39 1', 'changewell_rollouts_recently_aborted{pod="b"}': '0x39 1' },
     quiet: { changewell_rollouts_recently_aborted: '1x14 0x25' },
+  },
+  FreezeForgotten: {
+    firing: { changewell_frozen_tenants: '1x730', changewell_raft_has_leader: '1x730' },
+    quiet: { changewell_frozen_tenants: '0x20 1x709', changewell_raft_has_leader: '1x730' },
+    minutes: 730,
   },
   AuthFileRefused: {
     firing: { 'changewell_auth_reloads_total{result="refused"}': '0x30 1x9' },

@@ -1,6 +1,7 @@
 import { once } from 'node:events'
 import { connect, type AddressInfo } from 'node:net'
 import Fastify, { type FastifyInstance } from 'fastify'
+import fp from 'fastify-plugin'
 import { Counter } from 'prom-client'
 import { test, type Test } from 'tap'
 import metricsRoute from '../../plugins/api/metrics.ts'
@@ -10,6 +11,8 @@ async function build (t: Test): Promise<FastifyInstance> {
   const app = Fastify()
   t.teardown(() => app.close())
   await app.register(metrics)
+  const access = { of: () => ({ identity: null, seesAll: true }) } as unknown as FastifyInstance['access']
+  await app.register(fp(async () => { app.decorate('access', access) }, { name: 'auth' }))
   await app.register(metricsRoute)
   app.get('/things/:name', async (request, reply) => {
     if ((request.params as { name: string }).name === 'none') reply.code(404)

@@ -7,6 +7,7 @@ import { Type } from '../../../lib/schema-type.ts'
 import { lagMax } from '../../consumers/backlog.ts'
 import { consumerHeader, problems, tenantParams } from '../../http/route-schemas.ts'
 import { acceptReport, newestRevisionIn } from './accept-report.ts'
+import { failingProgramsRoute } from './failing-programs.ts'
 import { fastReports } from './fast-reports.ts'
 import { reachRevision } from './reach-revision.ts'
 import { verdictRoute } from './verdict.ts'
@@ -111,6 +112,7 @@ async function consumerRoutes (instance: FastifyInstance): Promise<void> {
   const app = instance.withTypeProvider<TypeBoxTypeProvider>()
   const { config, consumers, database } = app
   verdictRoute(app)
+  failingProgramsRoute(app)
 
   app.post('/tenants/:tenant/consumers', {
     config: { role: 'read', tenant: 'path' },

@@ -197,6 +197,24 @@ groups:
           summary: '{{ $value }} consumers are in the state {{ $labels.state }}'
           description: These programs may be down, or run with old values. Run "changewell consumers" to see their names and reasons.
 
+      - alert: ChangewellProgramFailing
+        expr: max by (namespace, job, tenant, program) (changewell_failing_instances{job=~".*changewell.*"}) > 0
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $value }} instances of a program in {{ $labels.tenant }} are failing'
+          description: The label "program" has its name. Run "changewell consumers" and "changewell history" for this tenant.
+
+      - alert: ChangewellManyProgramsFailing
+        expr: max by (namespace, job) (changewell_failing_programs{job=~".*changewell.*"}) > 100
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $value }} programs are failing'
+          description: Only 100 of them have an alert of their own. Run "changewell consumers" to see all.
+
       # All nodes report these metrics, but a node without a leader can have old values.
       - alert: ChangewellRolloutStuck
         expr: |
@@ -216,6 +234,18 @@ groups:
         annotations:
           summary: The cluster has aborted a rollout
           description: The change was removed from its rings. Run "changewell rollouts --all" to see the reason.
+
+      - alert: ChangewellFreezeForgotten
+        expr: |
+          max by (namespace, job) (
+            changewell_frozen_tenants{job=~".*changewell.*"} and changewell_raft_has_leader{job=~".*changewell.*"} == 1
+          ) > 0
+        for: 12h
+        labels:
+          severity: info
+        annotations:
+          summary: Tenants have been frozen for more than 12 hours
+          description: Their values cannot change. If the incident is over, run "changewell unfreeze TENANT".
 
   - name: changewell-security
     rules:
