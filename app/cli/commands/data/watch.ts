@@ -9,7 +9,7 @@ import { timeText } from '../../terminal/time.ts'
 import { follow, type Position } from '../../api/follow.ts'
 import { ownOption } from '../../api/inheritance.ts'
 import { nameOf } from '../../api/item.ts'
-import { readPosition, savePosition } from '../../files/position-file.ts'
+import { readPosition, savePosition, type SavedPosition } from '../../files/position-file.ts'
 import { runUntilSuccess } from '../../processes/run-script.ts'
 import { placeArgument } from '../../options/arguments.ts'
 import { addWithholdOption } from '../../processes/withhold-credentials.ts'
@@ -29,10 +29,11 @@ interface Options {
   own?: true
   json?: true
   writes?: true
+  brief?: true
   consoleUrl?: string
 }
 
-interface Output extends Position {
+interface Output extends SavedPosition {
   /** Ends with a line break. Null if only the position has advanced. */
   text: string | null
 }
@@ -46,6 +47,8 @@ export default function watch (command: Command): void {
       'The changes of a collection include those of inherited values.')
     .addArgument(placeArgument())
     .option('--writes', 'Instead of each change, deliver one message for each write, and for each event of a proposal or rollout')
+    .addOption(new Option('--brief', 'Like --writes, for a chat: only the start, the end and the trouble of a rollout, ' +
+      'and also freezes and failing programs').implies({ writes: true }))
     .option('--console-url <url>', 'With --writes, the address of the console for links (default: the first URL of --url)', parseConsoleUrl)
     .option('--exec <script>', 'Run this shell command for each change, with the change as JSON on standard input. ' +
       'If the command fails, it is repeated until it succeeds.')
@@ -60,7 +63,7 @@ Examples:
   changewell watch acme/web/config --json | jq --unbuffered .key
   changewell watch acme/production --inherit
   changewell watch acme/web --exec ./reload.sh --position reload.position
-  changewell watch acme --writes --exec ./notify.sh --position notify.position`)
+  changewell watch acme --brief --exec ./notify.sh --position notify.position`)
 }
 
 function parseConsoleUrl (text: string): string {
@@ -107,9 +110,9 @@ async function * changeOutputs (name: string, saved: Position | null, options: O
   }
 }
 
-async function * noticeOutputs (name: string, saved: Position | null, options: Options): AsyncGenerator<Output> {
+async function * noticeOutputs (name: string, saved: SavedPosition | null, options: Options): AsyncGenerator<Output> {
   const { url, exec, inherit, own, json = exec !== undefined, consoleUrl = url.split(',')[0]!.trim() } = options
-  for await (const { notice, ...position } of followNotices(url, name, saved, own ? false : inherit)) {
+  for await (const { notice, ...position } of followNotices(url, name, saved, own ? false : inherit, options.brief)) {
     if (notice === null) yield { ...position, text: null }
     else if (json) yield { ...position, text: `${jsonOf(notice, consoleUrl)}\n` }
     else yield { ...position, text: `${timeText(notice.timestamp)}  ${summaryOf(notice)}\n${linkOf(notice, consoleUrl)}\n\n` }

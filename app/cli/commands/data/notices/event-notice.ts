@@ -1,10 +1,8 @@
 import { shortList } from '../../../../../lib/amounts.ts'
-import type { ProposalEventPage } from '../../../../../presentation/responses.ts'
 import { authorText } from '../../../../../presentation/author-text.ts'
 import type { LineChange } from '../../../writes/change-line.ts'
+import type { ProposalEvent } from './event-reader.ts'
 import { changesMax, type Notice } from './notice.ts'
-
-export type ProposalEvent = ProposalEventPage['events'][number]
 
 const rolloutVerbs: Record<string, string> = {
   started: 'was started',

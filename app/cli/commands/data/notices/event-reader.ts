@@ -1,11 +1,17 @@
-import type { ProposalEventPage, Tenant } from '../../../../../presentation/responses.ts'
+import type { ProposalDetails, ProposalEventPage, Tenant } from '../../../../../presentation/responses.ts'
 import { nullIfRefused, RejectedError } from '../../../api/call.ts'
 import { tenantPath } from '../../../api/paths.ts'
 import type { LineChange } from '../../../writes/change-line.ts'
 import { parseWithChanges } from '../../../writes/listed-changes.ts'
-import { eventNotice, type ProposalEvent } from './event-notice.ts'
 import { missedNotice, type Notice } from './notice.ts'
 import type { Watched } from './watched.ts'
+
+export type ProposalEvent = ProposalEventPage['events'][number]
+
+/** Has only the changes that concern the reader. */
+export type SeenProposal = Omit<ProposalDetails, 'changes'> & { changes: LineChange[] }
+
+type Describe = (event: ProposalEvent, proposal: SeenProposal) => Promise<Notice | null>
 
 /** Reads the events of the proposals and rollouts that change a place. */
 export class EventReader {
@@ -23,7 +29,7 @@ export class EventReader {
   }
 
   /** @param revision the end of a write. Events after this write are left for the next call. */
-  async * read (revision = Infinity): AsyncGenerator<Notice> {
+  async * read (describe: Describe, revision = Infinity): AsyncGenerator<Notice> {
     for (let atEnd = false; !atEnd;) {
       const page = await this.#readPage()
       if (page.missed && !this.#isInGap) yield missedNotice('the cluster has deleted old proposals with their events.')
@@ -31,13 +37,19 @@ export class EventReader {
       if (page.events.length > 0) await this.#learnName()
       for (const event of page.events) {
         if ((event.previous ?? event.revision) >= revision) return
-        const notice = await this.#noticeOf(event)
+        const notice = await this.#noticeOf(event, describe)
         this.sequence = event.sequence
         if (notice !== null) yield notice
       }
       this.sequence = page.last
       atEnd = page.atEnd
     }
+  }
+
+  /** Returns null if the proposal is hidden, or does not concern the place. */
+  async readProposal (id: number): Promise<SeenProposal | null> {
+    const body = await this.#watched.read(`/proposals/${id}`).catch(nullIfRefused)
+    return body && this.#seenPart(body)
   }
 
   async #readPage (): Promise<ProposalEventPage> {
@@ -57,16 +69,22 @@ export class EventReader {
     if (body !== null) this.#names.add((JSON.parse(body.toString()) as Tenant).name)
   }
 
-  async #noticeOf (event: ProposalEvent): Promise<Notice | null> {
+  async #noticeOf (event: ProposalEvent, describe: Describe): Promise<Notice | null> {
     const { id, tenants } = event.proposal
-    const { collection, read } = this.#watched
     if (!tenants.some((tenant) => this.#concerns(tenant))) return null
-    const body = await read(`/proposals/${id}`).catch(nullIfRefused)
+    const body = await this.#watched.read(`/proposals/${id}`).catch(nullIfRefused)
     if (body === null) return missedNotice(`proposal ${id} has the event "${event.type}", but can no longer be read.`)
-    const changes = parseWithChanges<{ changes: LineChange[] }>(body).changes
+    const proposal = this.#seenPart(body)
+    return proposal && await describe(event, proposal)
+  }
+
+  #seenPart (body: Buffer): SeenProposal | null {
+    const { collection } = this.#watched
+    const proposal = parseWithChanges<SeenProposal>(body)
+    const changes = proposal.changes
       .filter((change) => this.#concerns(change.tenant))
       .filter((change) => collection === undefined || change.collection === collection)
-    return changes.length === 0 ? null : eventNotice(event, changes)
+    return changes.length === 0 ? null : { ...proposal, changes }
   }
 
   #concerns (tenant: string): boolean {

@@ -4,13 +4,16 @@ import { follow, type Position, type Step } from '../../../api/follow.ts'
 import { inheriting } from '../../../api/inheritance.ts'
 import { patientReader } from '../../../api/patient-reader.ts'
 import { findPlace } from '../../../api/place.ts'
-import { EventReader } from './event-reader.ts'
+import type { SavedPosition } from '../../../files/position-file.ts'
+import { BriefMode, type BriefMemory } from './brief-mode.ts'
+import { eventNotice } from './event-notice.ts'
+import { EventReader, type ProposalEvent, type SeenProposal } from './event-reader.ts'
 import { changesMax, missedNotice, type Notice } from './notice.ts'
 import type { Watched } from './watched.ts'
 import { writeNotice, type FeedChange, type FeedWrite } from './write-notice.ts'
 
 /** The position is after the notice, and never inside a write. */
-export interface NoticeStep extends Position {
+export interface NoticeStep extends SavedPosition {
   notice: Notice | null
 }
 
@@ -19,10 +22,10 @@ const eventsMs = 1000
 
 /** Like `follow`, but returns one notice for each write, each event of a proposal, and each gap. */
 export async function * followNotices (
-  urls: string, name: string, saved: Position | null, inherits: boolean | undefined
+  urls: string, name: string, saved: SavedPosition | null, inherits: boolean | undefined, isBrief = false
 ): AsyncGenerator<NoticeStep> {
   const watched = await findWatched(urls, name, inherits)
-  const notices = new Notices(watched, saved)
+  const notices = new Notices(watched, saved, isBrief)
   const gaps: string[] = []
   const done = new AbortController()
   const feed = follow(urls, name, saved, { inherits, onGap: (reason) => gaps.push(reason), signal: done.signal })
@@ -30,6 +33,7 @@ export async function * followNotices (
     for await (const step of withPauses(feed)) {
       if (step === null) yield * notices.readEvents()
       else yield * notices.add(step, gaps.splice(0))
+      yield * notices.poll()
     }
   } catch (error) {
     // The feed of a deleted tenant can end inside the write that deletes it.
@@ -68,12 +72,14 @@ async function * withPauses (feed: AsyncGenerator<Step>): AsyncGenerator<Step | 
 class Notices {
   readonly #watched: Watched
   readonly #events: EventReader
+  readonly #brief: BriefMode | null
   #position: Position | null
   #write: FeedWrite | null = null
 
-  constructor (watched: Watched, saved: Position | null) {
+  constructor (watched: Watched, saved: SavedPosition | null, isBrief: boolean) {
     this.#watched = watched
     this.#events = new EventReader(watched, saved?.sequence)
+    this.#brief = isBrief ? new BriefMode(watched, this.#events, saved?.brief as BriefMemory | undefined) : null
     this.#position = saved
   }
 
@@ -94,7 +100,14 @@ class Notices {
   }
 
   async * readEvents (revision = this.#write?.revision): AsyncGenerator<NoticeStep> {
-    for await (const notice of this.#events.read(revision)) yield this.#step(notice)
+    const describe = async (event: ProposalEvent, proposal: SeenProposal): Promise<Notice | null> => (
+      this.#brief === null ? eventNotice(event, proposal.changes) : await this.#brief.ofEvent(event, proposal))
+    for await (const notice of this.#events.read(describe, revision)) yield this.#step(notice)
+  }
+
+  async * poll (): AsyncGenerator<NoticeStep> {
+    if (this.#brief === null || this.#write !== null) return
+    for await (const notice of this.#brief.poll()) yield this.#step(notice)
   }
 
   async * endWrite (position?: Position): AsyncGenerator<NoticeStep> {
@@ -102,7 +115,8 @@ class Notices {
     if (write === null) return
     this.#write = null
     yield * this.readEvents(write.revision)
-    const notice = await writeNotice(this.#watched, write)
+    const full = await writeNotice(this.#watched, write)
+    const notice = this.#brief === null ? full : await this.#brief.ofWrite(full)
     this.#position = position ?? { clusterId: this.#position!.clusterId, revision: write.revision }
     yield this.#step(notice)
   }
@@ -118,6 +132,6 @@ class Notices {
   }
 
   #step (notice: Notice | null): NoticeStep {
-    return { ...this.#position!, sequence: this.#events.sequence, notice }
+    return { ...this.#position!, sequence: this.#events.sequence, brief: this.#brief?.memory, notice }
   }
 }

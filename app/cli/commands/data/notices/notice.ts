@@ -8,7 +8,7 @@ import { startOf } from '../../../terminal/value-differences.ts'
 import { changeLine, type LineChange } from '../../../writes/change-line.ts'
 
 export interface Notice {
-  /** `write`, `missed`, or the type of an event. */
+  /** `write`, `missed`, `failing`, `frozen`, `unfrozen`, or the type of an event. */
   type: string
   /** Stays the same if the notice is delivered again. */
   id: string
@@ -24,6 +24,8 @@ export interface Notice {
   changeCount: number
   /** True if the summary omits the changes, because an earlier notice has listed them. */
   isBrief?: boolean
+  /** The summary has these lines instead of the changes. */
+  changeLines?: string[] | undefined
 }
 
 export const changesMax = 50
@@ -47,9 +49,10 @@ export function missedNotice (reason: string): Notice {
 }
 
 /** Returns plain text. No name, value or message can start a line of its own. */
-export function summaryOf ({ lines, changes, changeCount, isBrief }: Notice): string {
-  const listed = changes.slice(0, summaryChangesMax).map(changeLine)
-  if (changeCount > listed.length) listed.push(`and ${countText(changeCount - listed.length, 'more change')}`)
+export function summaryOf ({ lines, changes, changeCount, isBrief, changeLines }: Notice): string {
+  const listed = changeLines?.slice(0, summaryChangesMax) ?? changes.slice(0, summaryChangesMax).map(changeLine)
+  const unlisted = (changeLines?.length ?? changeCount) - listed.length
+  if (unlisted > 0) listed.push(`and ${countText(unlisted, 'more change')}`)
   return [...lines.map(escapeLine), ...isBrief ? [] : listed].map(shortened).join('\n')
 }
 

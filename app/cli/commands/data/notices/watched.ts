@@ -7,3 +7,7 @@ export interface Watched extends Place {
   inherits: boolean
   read: PatientReader
 }
+
+export function hasDescendants ({ inherits, collection }: Watched): boolean {
+  return !inherits && collection === undefined
+}

@@ -7,11 +7,12 @@ import { reviewOf } from '../../../../../model/proposal-record.ts'
 import { nullIfRefused } from '../../../api/call.ts'
 import { isTopLevel } from '../../../api/inheritance.ts'
 import { keyPath, tenantPath } from '../../../api/paths.ts'
+import type { Place } from '../../../api/place.ts'
 import { withNote } from '../../../terminal/expiry.ts'
 import { reviewText } from '../../../terminal/review-text.ts'
 import type { LineChange } from '../../../writes/change-line.ts'
 import { describePromotion, parseWithChanges } from '../../../writes/listed-changes.ts'
-import type { Notice } from './notice.ts'
+import { changesMax, type Notice } from './notice.ts'
 import type { Watched } from './watched.ts'
 
 export type FeedChange = Change<RawJson> & { tenant: string }
@@ -31,8 +32,25 @@ type PastChange = TenantHistory<RawJson>['changes'][number] & { tenant: string }
 
 /** Adds the old values from the history, because a feed has only the new ones. */
 export async function writeNotice (watched: Watched, write: FeedWrite): Promise<Notice> {
+  return await noticeOf(watched, write, await readPast(watched, write))
+}
+
+/** Describes the part of an earlier write that has reached a tenant. Returns null if the history lacks it. */
+export async function pastWriteNotice (
+  watched: Watched, { tenant, tenantId }: Place, revision: number
+): Promise<Notice | null> {
+  const path = `${tenantPath(tenantId)}/history?inherit=true&consistency=linearizable&before=${revision + 1}&limit=${changesMax}`
+  const body = await watched.read(path).catch(nullIfRefused)
+  const page = body === null ? [] : parseWithChanges<{ changes: PastChange[] }>(body).changes
+  const [last] = page
+  if (last === undefined || (last.writeEnd ?? last.revision) < revision) return null
+  const changes = page.filter((change) => change.previous === last.previous && change.tenant === last.tenant).reverse()
+  const write = { revision: last.writeEnd ?? last.revision, changes, changeCount: changes.length, tenant }
+  return await noticeOf(watched, write, new Map(changes.map((change) => [change.revision, change])))
+}
+
+async function noticeOf (watched: Watched, write: FeedWrite, past: Map<number, PastChange>): Promise<Notice> {
   const { revision, changeCount, tenant } = write
-  const past = await readPast(watched, write)
   const changes: Array<FeedChange & LineChange> = []
   for (const change of write.changes) {
     const found = past.get(change.revision)

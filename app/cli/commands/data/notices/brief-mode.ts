@@ -1,0 +1,56 @@
+import { effectiveLines } from './effective-lines.ts'
+import type { EventReader, ProposalEvent, SeenProposal } from './event-reader.ts'
+import { FailureWatch, type KnownFailure } from './failure-watch.ts'
+import { FreezeWatch, type KnownFreeze } from './freeze-watch.ts'
+import type { Notice } from './notice.ts'
+import { RolloutWatch, type PendingEvent } from './rollout-watch.ts'
+import type { Watched } from './watched.ts'
+
+/** The part of a position with which a restart neither repeats nor loses a message about a state. */
+export interface BriefMemory {
+  events: PendingEvent[]
+  freezes: KnownFreeze[]
+  failures: KnownFailure[]
+}
+
+const pollMs = 3000
+
+/** Selects the notices of `watch --brief`, and adds those about states that have no event. */
+export class BriefMode {
+  readonly #watched: Watched
+  readonly #rollouts: RolloutWatch
+  readonly #freezes: FreezeWatch
+  readonly #failures: FailureWatch
+  #polledAt = -Infinity
+
+  constructor (watched: Watched, events: EventReader, memory: Partial<BriefMemory> = {}) {
+    this.#watched = watched
+    this.#rollouts = new RolloutWatch((id) => events.readProposal(id), memory.events)
+    this.#freezes = new FreezeWatch(watched, memory.freezes)
+    this.#failures = new FailureWatch(watched, (write) => this.#rollouts.answersFor(write), memory.failures)
+  }
+
+  /** Includes the last returned notice. */
+  get memory (): BriefMemory {
+    return { events: this.#rollouts.pending, freezes: this.#freezes.known, failures: this.#failures.known }
+  }
+
+  async ofEvent (event: ProposalEvent, proposal: SeenProposal): Promise<Notice | null> {
+    const notice = this.#rollouts.add(event, proposal)
+    // The effective values do not show other changes, such as those of schemas.
+    const listsKeys = notice?.isBrief === false && proposal.changes.every(({ key }) => key !== undefined)
+    return listsKeys ? { ...notice, changeLines: await effectiveLines(this.#watched, proposal.id) } : notice
+  }
+
+  async ofWrite (notice: Notice): Promise<Notice | null> {
+    return await this.#rollouts.covers(notice.fields) ? null : notice
+  }
+
+  async * poll (): AsyncGenerator<Notice> {
+    if (performance.now() - this.#polledAt < pollMs) return
+    yield * this.#rollouts.poll(Date.now())
+    yield * this.#freezes.poll()
+    yield * this.#failures.poll(performance.now())
+    this.#polledAt = performance.now()
+  }
+}
