@@ -16,7 +16,7 @@ import { StagesField } from './stages-field.tsx'
 interface Planner {
   /** The result of the last dry run. `text` was in the field for the stages. */
   planned: Staging & { text: string } | undefined
-  /** Makes a dry run with the stages of the protections, and hides its failure. */
+  /** Makes a dry run with the stages of the protections. Its error omits a freeze, which the form already shows. */
   plan: () => Promise<void>
   forget: () => void
 }
@@ -139,7 +139,9 @@ export function useSubmit (send: Send) {
   }
   const planner: Planner = {
     planned,
-    plan: () => plan({ dryRun: true, rollout: true }, '').catch(() => {}),
+    plan: () => plan({ dryRun: true, rollout: true }, '').catch((reason: Error) => {
+      if (!isRestricted(reason)) setError(reason)
+    }),
     forget: () => { dryRuns.current++; setPlanned(undefined) },
   }
   return { onSubmit, isBusy, error, planner }

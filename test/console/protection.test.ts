@@ -130,6 +130,21 @@ test('protection and freeze', { skip: without('chromium') }, async (t) => {
     t.equal(await read(checkout, 'env', 'WORKERS'), 9)
   })
 
+  await t.test('sends a possible secret for a plan only after a click', async (t) => {
+    const sent: string[] = []
+    cy.page.on('request', (each) => { if (each.postData()?.includes('hunter2')) sent.push(new URL(each.url()).pathname) })
+    await cy.open(checkout, 'env', 'DB_PASSWORD')
+    await cy.click('Create')
+    await cy.field.fill('"hunter2-hunter2"')
+    await cy.click('Preview')
+    await cy.button('Plan rollout').waitFor()
+    t.strictSame(sent, [])
+    await cy.click('Plan rollout')
+    await cy.plan.waitFor()
+    t.strictSame(sent, ['/imports'])
+    await cy.click('Cancel')
+  })
+
   await t.test('starts a rollout for an import, a revert, a promotion and the end of sharing', async (t) => {
     const start = async (): Promise<any> => {
       await ann.plan.waitFor()
