@@ -1,20 +1,33 @@
 import type { FastifyInstance } from 'fastify'
 import fp from 'fastify-plugin'
 import type { TypeBoxTypeProvider } from '@fastify/type-provider-typebox'
+import { encodeCollectionUpdate } from '../../model/collection-update.ts'
+import { validateTenantName } from '../../model/names.ts'
 import { Problem } from '../../model/problem.ts'
 import { Type } from '../../lib/schema-type.ts'
 import { sourcesOf } from '../../storage/read/inheritance.ts'
-import { reachListedMax, reachReadsMax, readReach } from '../../storage/read/reach.ts'
-import { checkKey } from '../http/checks.ts'
+import { reachListedMax, reachReadsMax, readReach } from '../../storage/plan/key-reach.ts'
+import { PendingWrite } from '../../storage/plan/pending-write.ts'
+import { checkFault, checkKey } from '../http/checks.ts'
 import { keyLimits } from '../http/limits.ts'
 import { collectionParams, consistencyQuery, problems } from '../http/route-schemas.ts'
 
 const body = Type.Object({
   keys: Type.Array(Type.String({ limits: keyLimits }), { minItems: 1, maxItems: 100, description: 'Names of the keys. The keys need not exist.' }),
+  changes: Type.Optional(Type.Array(Type.Object({
+    type: Type.Enum(['put', 'delete', 'tenant-create', 'tenant-delete', 'collection-create', 'collection-delete', 'collection-update']),
+    tenant: Type.String({ description: 'Name of the tenant.' }),
+    key: Type.Optional(Type.String({ description: 'Name of the key, for a put or a deletion.' })),
+    ring: Type.Optional(Type.Boolean({ description: 'True if the new tenant is a ring.' })),
+    shared: Type.Optional(Type.Boolean({ description: 'The new sharing, for `collection-update`.' })),
+  }, { additionalProperties: false }), {
+    maxItems: 10_000,
+    description: 'The other changes that the same write makes to the descendants and to the collections with this name, in order. The lists then describe the state after the write.',
+  })),
 }, { additionalProperties: false, examples: [{ keys: ['checkout'] }] })
 
 export const reach = Type.Object({
-  shared: Type.Boolean({ description: 'False if the collection is not shared. The lists then contain only rings.' }),
+  shared: Type.Boolean({ description: 'False if the collection is shared neither now nor after `changes`. The lists then contain only rings.' }),
   keys: Type.Array(Type.Object({
     key: Type.String({ description: 'Name of the key.' }),
     reaches: Type.Array(Type.String(), { description: `The first ${reachListedMax} descendants that get the key from this collection.` }),
@@ -52,8 +65,9 @@ async function reachRoute (instance: FastifyInstance): Promise<void> {
     },
   }, async (request) => {
     const { tenant: reference, collection } = request.params
-    const { keys } = request.body
+    const { keys, changes = [] } = request.body
     for (const [at, key] of keys.entries()) checkKey(key, config.keyBytesMax, `/keys/${at}`)
+    for (const [at, { tenant }] of changes.entries()) checkFault(validateTenantName(tenant), `/changes/${at}/tenant`)
     if (request.query.consistency === 'linearizable') await app.raft.readBarrier()
     // The tenant may have been renamed during the read barrier.
     app.access.of(request).assert('read', reference)
@@ -61,8 +75,13 @@ async function reachRoute (instance: FastifyInstance): Promise<void> {
     if (sourcesOf(database.catalog, tenant, collection).length === 0) {
       throw new Problem('COLLECTION_NOT_FOUND', { tenant: tenant.name, collection })
     }
-    const shared = tenant.collections.get(collection)?.shared === true
-    return { shared, keys: await readReach(database, tenant, collection, keys) }
+    const pending = changes.map(({ ring, shared = false, ...change }) => ({
+      ...change,
+      ...!change.type.startsWith('tenant-') && { collection },
+      ...ring === true && { ring },
+      ...change.type === 'collection-update' && { data: encodeCollectionUpdate({ shared }).toString() },
+    }))
+    return await readReach(database, tenant, collection, keys, new PendingWrite({ changes: pending, compare: [] }))
   })
 }
 

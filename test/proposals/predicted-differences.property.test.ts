@@ -1,13 +1,19 @@
 import assert from 'node:assert/strict'
 import { test } from 'tap'
+import { planChanges } from '../../app/cli/tree/plan.ts'
+import { reachOf } from '../../app/cli/tree/reach.ts'
+import { Tree } from '../../app/cli/tree/tree.ts'
 import { encodeCollectionUpdate } from '../../model/collection-update.ts'
 import { parentOf } from '../../model/names.ts'
 import type { CommandDraft, Command, Operation } from '../../model/types.ts'
 import { Database } from '../../storage/database/database.ts'
+import { readReach } from '../../storage/plan/key-reach.ts'
 import { PendingWrite, readDifferences } from '../../storage/plan/pending-write.ts'
 import { planProposalContent } from '../../storage/plan/proposal-content.ts'
 import { readProposalReach } from '../../storage/plan/proposal-reach.ts'
-import { effectiveValues } from '../../storage/read/inheritance.ts'
+import { effectiveValues, readNewestEffectiveValue } from '../../storage/read/inheritance.ts'
+import { currentValues } from '../../storage/read/values.ts'
+import { idsOf } from '../../storage/rows/catalog.ts'
 import { effectiveCollections, sourcesOf } from '../../storage/rows/sources.ts'
 import { version4 } from '../support/database/arbitrary-proposals.ts'
 import fc from '../support/fast-check.ts'
@@ -69,6 +75,21 @@ class Cluster {
     return values
   }
 
+  /** Returns the data as `apply` reads it. */
+  async tree (): Promise<Tree> {
+    const tree = new Tree()
+    for (const { name, ring, collections } of this.database.catalog.tenants()) {
+      tree.set(name, new Map())
+      if (ring) tree.rings.add(name)
+      for (const row of collections.values()) {
+        const values = new Map()
+        for await (const value of currentValues(this.database.store, idsOf(row))) values.set(value.key, value)
+        tree.get(name)!.set(row.name, { values, shared: row.shared === true, schemas: new Map() })
+      }
+    }
+    return tree
+  }
+
   async #operationsOf ({ type, tenant, collection, key, value, isOn }: Wish): Promise<Operation[]> {
     const place = { tenant, collection }
     if (type === 'put') return [{ type, ...place, key, data: Buffer.from(value) }]
@@ -93,17 +114,17 @@ class Cluster {
 }
 
 /** Returns a cluster with a random tree, a write that fits it, and a second cluster that has made this write. */
-async function prepare (history: Wish[], wishes: Wish[]) {
+async function prepare (history: Wish[], wishes: Wish[], ...last: Operation[]) {
   const start: Operation[] = [
     ...['a', 'a/b'].map((tenant) => ({ type: 'tenant-create' as const, tenant })), { type: 'collection-create', tenant: 'a', collection: 'env' },
   ]
   const scratch = await Cluster.start(start)
   const past = [...start, ...await scratch.grant(history)]
-  const then = await scratch.grant(wishes)
+  const then = [...await scratch.grant(wishes), ...last]
   const [now, later] = [await Cluster.start(past), await Cluster.start(past)]
   fc.pre(then.length > 0 && await later.write(then) === 'ok')
   const content = await planProposalContent(now.database, { then })
-  return { now, later, then, content, before: await now.values(), after: await later.values() }
+  return { now, later, content, before: await now.values(), after: await later.values() }
 }
 
 test('reviews and trials predict the effective values after a write', async () => {
@@ -141,6 +162,36 @@ test('reviews and trials predict the effective values after a write', async () =
     const existing = [...after].filter(([place]) => database.catalog.tenantByName(place.split(' ')[0]!) !== null)
     assert.deepEqual(tried, new Map(existing.map(([place, { data }]) => [place, data])))
   }), { numRuns: 200 })
+})
+
+test('dry runs and the plans of apply predict the tenants that get a key', async () => {
+  await fc.assert(fc.asyncProperty(...writes, async (history, wishes) => {
+    const put: Operation = { type: 'put', tenant: 'a', collection: 'env', key: 'x', data: Buffer.from('"new"') }
+    const { now, later, content, after } = await prepare(history, wishes, put)
+    const { catalog } = later.database
+    const wasShared = now.database.catalog.tenantByName('a')!.collections.get('env')?.shared
+    // Both list the tenants that lose the key when the sharing ends.
+    fc.pre(wasShared !== true || catalog.tenantByName('a')!.collections.get('env')!.shared === true)
+    const descendants = [...catalog.tenants()].slice(1)
+    const reaches = descendants.map(({ name }) => name).filter((name) => after.get(placeOf(name, 'env', 'x'))?.from === 'a')
+    const overriddenBy: string[] = []
+    for (const tenant of descendants) {
+      const { from, overrides } = await readNewestEffectiveValue(later.database, sourcesOf(catalog, tenant, 'env'), 'x') ?? {}
+      if (from === tenant.name && overrides === 'a') overriddenBy.push(from)
+    }
+
+    const top = now.database.catalog.tenantByName('a')!
+    const { keys: [listed] } = await readReach(now.database, top, 'env', ['x'], new PendingWrite(content))
+    assert.deepEqual([listed!.reaches.sort(), listed!.overriddenBy.sort()], [reaches.sort(), overriddenBy.sort()])
+
+    const [current, wanted] = [await now.tree(), await later.tree()]
+    // `apply` refuses to turn a tenant into a ring.
+    const common = [...wanted.keys()].filter((name) => current.has(name))
+    if (common.some((name) => current.rings.has(name) !== wanted.rings.has(name))) return
+    const { changes } = planChanges(wanted, current, { deletes: true, parents: [] })
+    const planned = reachOf(changes, current).keys.find(({ tenant, collection, key }) => placeOf(tenant, collection, key) === 'a env x')
+    assert.deepEqual([planned?.reaches ?? [], planned?.overriddenBy ?? []], [reaches, overriddenBy])
+  }), { numRuns: 150 })
 })
 
 test('marks a result that exceeds a limit, and omits the tenants that the caller cannot read', async (t) => {

@@ -1,7 +1,9 @@
 import { count, shortList } from '../../../lib/amounts.ts'
 import { keysByCollection } from '../../../presentation/differences.ts'
 import { withoutRingsOf } from '../../../presentation/lost-keys.ts'
-import { jsonWith } from '../../../model/json/raw-json.ts'
+import { decodeCollectionUpdate } from '../../../model/collection-update.ts'
+import { jsonWith, RawJson } from '../../../model/json/raw-json.ts'
+import { isWithin } from '../../../model/names.ts'
 import type { Reach as ReachResponse } from '../../../presentation/responses.ts'
 import { nullIfRefused, openCall } from './call.ts'
 import { collectionPath } from './paths.ts'
@@ -24,23 +26,36 @@ export interface Reach {
   omitted: number
 }
 
+interface Change {
+  type?: string
+  tenant: string
+  collection?: string
+  key?: string
+  ring?: boolean | undefined
+  /** A `collection-update` that a command plans has `shared`, and one that the node lists has `data`. */
+  shared?: boolean
+  data?: Buffer | RawJson
+}
+
 /** Limits of one preview. The node accepts 100 keys in a request. */
 const [requestsMax, keysMax] = [100, 100]
 
 /** Asks which tenants inherit the keys that a write would change. */
-export async function readReach (
-  url: string, changes: Iterable<{ tenant: string, collection?: string, key?: string }>
-): Promise<Reach> {
+export async function readReach (url: string, changes: readonly Change[]): Promise<Reach> {
   const call = await openCall(url)
+  async function ask (target: Target, keys: string[]): Promise<ReachResponse | null> {
+    const others = otherChanges(target, new Set(keys), changes)
+    // The collection can be new, and the node can run an earlier release. The dry run itself reports invalid names.
+    const send = (body: object) => (
+      call<ReachResponse>('POST', `${collectionPath(target)}/reach`, body).then(({ body }) => body, nullIfRefused))
+    // Release 0.3.0 knows only the state before the write.
+    return (others.length > 0 ? await send({ keys, changes: others }) : null) ?? await send({ keys })
+  }
   const reach: Reach = { keys: [], omitted: 0 }
   // Shared collections are usually near the top.
   const sorted = keysByCollection(changes).sort((a, b) => a.tenant.split('/').length - b.tenant.split('/').length)
   for (const [at, { keys, ...target }] of sorted.entries()) {
-    // The collection can be new, and the node can run an earlier release. The dry run itself reports invalid names.
-    const body = at >= requestsMax
-      ? { shared: true, keys: [] }
-      : await call<ReachResponse>('POST', `${collectionPath(target)}/reach`, { keys: keys.slice(0, keysMax) })
-        .then(({ body }) => body, nullIfRefused)
+    const body = at >= requestsMax ? { shared: true, keys: [] } : await ask(target, keys.slice(0, keysMax))
     if (body === null) continue
     const hasHeirs = body.keys.some(({ reachesCount, overriddenByCount }) => reachesCount + overriddenByCount > 0)
     if (!body.shared && !hasHeirs) continue
@@ -48,6 +63,19 @@ export async function readReach (
     reach.omitted += keys.length - body.keys.length
   }
   return reach
+}
+
+/** Returns the changes of a write that decide which tenants get some keys of a collection. */
+function otherChanges (target: Target, keys: ReadonlySet<string>, changes: readonly Change[]): object[] {
+  return changes.flatMap(({ type, tenant, collection = target.collection, key, ring, shared, data }): object[] => {
+    if (type === undefined || type === 'tenant-rename') return []
+    if (collection !== target.collection || !isWithin(tenant, target.tenant)) return []
+    if (type === 'collection-update') {
+      const update = data instanceof RawJson ? decodeCollectionUpdate(data.bytes) : { shared }
+      return 'shared' in update && update.shared !== undefined ? [{ type, tenant, ...update }] : []
+    }
+    return tenant === target.tenant || (key !== undefined && !keys.has(key)) ? [] : [{ type, tenant, key, ring }]
+  })
 }
 
 /** Returns the part of a reach that ends with the sharing. Rings keep the keys. */

@@ -1,3 +1,4 @@
+import { descendantOf, divideDescendants } from '../../../model/lineage.ts'
 import { isWithin, parentOf } from '../../../model/names.ts'
 import type { Reach } from '../api/reach.ts'
 import type { PlannedChange } from './plan.ts'
@@ -7,15 +8,13 @@ import type { Tree } from './tree.ts'
 const [keysMax, namesMax] = [1000, 100]
 
 /**
- * Finds the tenants that inherit the changed keys. The node knows only the current state, but the same write can create
- * descendants, add overrides and share a collection.
+ * Finds the tenants that inherit the changed keys. The same write can create the collection and descendants, add
+ * overrides and change the sharing. This needs no request, so it also works with release 0.3.0.
  */
 export function reachOf (changes: PlannedChange[], current: Tree): Reach {
   const after = stateAfter(changes, current)
   const rings = new Set([...current.rings, ...changes.filter(({ ring }) => ring).map(({ tenant }) => tenant)])
   const ringParents = new Set([...rings].filter((ring) => after.has(ring)).map(parentOf))
-  const seesAllOf = (reader: string, owner: string): boolean => (
-    reader === owner || (rings.has(reader) && seesAllOf(parentOf(reader), owner)))
   const keys = new Map<string, { tenant: string, collection: string, key: string }>()
   for (const { tenant, collection, key, shared } of changes) {
     if (collection === undefined) continue
@@ -30,20 +29,16 @@ export function reachOf (changes: PlannedChange[], current: Tree): Reach {
   const listed = [...keys.values()].slice(0, keysMax).map((place) => {
     const { tenant: source, collection, key } = place
     const has = (tenant: string): boolean => after.get(tenant)?.get(collection)?.keys.has(key) === true
-    const isShared = (tenant: string): boolean => after.get(tenant)?.get(collection)?.shared === true
-    const isHidden = (reader: string, by = parentOf(reader)): boolean => (
-      by !== source && ((has(by) && (isShared(by) || seesAllOf(reader, by))) || isHidden(reader, parentOf(by))))
+    const isShared = (tenant: string): boolean | undefined => after.get(tenant)?.get(collection)?.shared
     const wasShared = current.get(source)?.get(collection)?.shared === true
     const ringsOnly = !wasShared && !isShared(source)
-    const unshared = wasShared && after.get(source)?.get(collection)?.shared === false
+    const unshared = wasShared && isShared(source) === false
     const descendants = [...after.keys()].filter((tenant) => tenant !== source && isWithin(tenant, source))
-    let heirs = descendants
-    if (ringsOnly) heirs = descendants.filter((tenant) => seesAllOf(tenant, source))
-    // Rings keep a collection whose sharing ends.
-    if (unshared) heirs = descendants.filter((tenant) => !seesAllOf(tenant, source))
-    const candidates = heirs.filter((tenant) => !isHidden(tenant)).sort()
-    const reaches = candidates.filter((tenant) => !has(tenant))
-    const overriddenBy = candidates.filter(has)
+      .sort().map((tenant) => descendantOf(tenant, source, { isRing: (name) => rings.has(name), isShared }))
+      // Rings keep a collection whose sharing ends.
+      .filter(({ isRing }) => isRing ? !unshared : !ringsOnly)
+    const { reached, overriding } = divideDescendants(descendants, has)
+    const [reaches, overriddenBy] = [reached.map(({ name }) => name), overriding.map(({ name }) => name)]
     return {
       ...place,
       ...unshared && { unshared },
