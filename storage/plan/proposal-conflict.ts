@@ -92,6 +92,6 @@ export function exists (catalog: Catalog, { tenant, collection }: ProposedChange
   return node !== null && (collection === undefined || node.collections.has(collection))
 }
 
-function pathOf ({ tenant, collection }: { tenant: string, collection?: string }): string {
+export function pathOf ({ tenant, collection }: { tenant: string, collection?: string }): string {
   return collection === undefined ? tenant : `${tenant}/${collection}`
 }
