@@ -15,6 +15,22 @@ export function escapeControls (text: string): string {
     character === '\n' || character === '\t' || text.startsWith('\r\n', at) ? character : escape(character)))
 }
 
+/**
+ * Characters that hide or reorder text. Tabs and line feeds are layout. Persian, Hindi and emoji need the joiners and
+ * U+FE0F, but ASCII does not.
+ */
+export const invisible = /((?![\t\n]|(?<=\P{ASCII})(?:\u200c|\u200d|\ufe0f)|\ufe0f\u20e3)[\p{Cc}\p{Cs}\p{Zl}\p{Zp}\p{Default_Ignorable_Code_Point}])/gu
+
+/** Ignores the carriage returns of line ends. */
+export function hasInvisible (text: string): boolean {
+  return text.replaceAll('\r\n', '\n').search(invisible) !== -1
+}
+
+/** Returns a text in which a person sees each character. Keeps tabs and line feeds. */
+export function escapeInvisible (text: string): string {
+  return text.replace(invisible, (character) => character.split('').map(escape).join(''))
+}
+
 const shortEscapes: Record<string, string> = { '\n': '\\n', '\r': '\\r', '\t': '\\t' }
 
 function escape (character: string): string {

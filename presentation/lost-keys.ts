@@ -19,7 +19,9 @@ export function withoutRingsOf<Key extends Reach['keys'][number]> ({ rings = [],
  * @param keys the reach of the first keys of the collection
  * @param hasMore true if the collection has other keys
  */
-export function describeLostKeys (keys: Reach['keys'], hasMore: boolean): string[] {
+export function describeLostKeys (
+  keys: Array<Pick<Reach['keys'][number], 'key' | 'reaches' | 'reachesCount'>>, hasMore: boolean
+): string[] {
   const groups = new Map<string, string[]>()
   for (const { key, reaches, reachesCount } of keys) {
     if (reachesCount === 0) continue

@@ -6,10 +6,12 @@ import { useProposal, type ProposalKind } from '../api/proposals.ts'
 import { Moment } from '../parts/moment.tsx'
 import { Failure } from '../parts/notice.tsx'
 import { badgeOf, extentText, titleOf } from '../parts/proposal-list.tsx'
+import { ReachedPart } from '../parts/reached-rollout.tsx'
 import { link } from '../parts/route.ts'
 import { Decision } from './proposal/decision.tsx'
 import { Deliveries } from './proposal/deliveries.tsx'
 import { Differences } from './proposal/differences.tsx'
+import { EffectiveValues } from './proposal/effective-values.tsx'
 import { Effects } from './proposal/effects.tsx'
 import { Programs } from './proposal/programs.tsx'
 import { Stages } from './proposal/stages.tsx'
@@ -27,7 +29,7 @@ export function ProposalPage ({ kind, id }: { kind: ProposalKind, id: string }) 
     checked.reload()
   }
   const path = <p class='path'><a href={link([kind])}>{kind === 'proposals' ? 'Proposals' : 'Rollouts'}</a></p>
-  if (proposal === undefined) return <>{path}<Failure error={error} /></>
+  if (proposal === undefined) return <>{path}<ReachedPart id={id} error={error} /></>
   const { state, author, approver, needsApproval, createdAt } = proposal
   const { label, tone } = badgeOf(proposal)
   // A reviewer needs the differences first. Afterwards, the progress matters most.
@@ -50,7 +52,8 @@ export function ProposalPage ({ kind, id }: { kind: ProposalKind, id: string }) 
       {programs.length > 0 && <Programs programs={programs} />}
       <div class='columns'>
         <div>
-          <Differences proposal={proposal} />
+          <Differences proposal={proposal} effects={effects} />
+          {effects !== undefined && <EffectiveValues proposal={proposal} effects={effects} />}
           {!hasStarted && stages}
         </div>
         <div class='side'>

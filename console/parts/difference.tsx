@@ -1,6 +1,7 @@
 import { isDeletion } from '../../presentation/differences.ts'
 import type { ProposalDetails } from '../../presentation/responses.ts'
-import { isSealed, isSealedFor, readEnvelope } from '../../model/sealed/format.ts'
+import { valueFaultOf, type ValueFault } from '../../presentation/value-faults.ts'
+import { isSealed } from '../../model/sealed/format.ts'
 import { updateText } from '../api/change.ts'
 import { Details } from './details.tsx'
 import { DiffView } from './diff-view.tsx'
@@ -13,6 +14,10 @@ export const kinds = ['added', 'changed', 'deleted'] as const
 export type Kind = typeof kinds[number]
 
 const badges = { added: 'create', changed: '', deleted: 'delete' }
+
+const sealWarnings: Partial<Record<ValueFault, string>> = {
+  opened: 'no longer sealed', damaged: 'damaged sealed value', moved: 'sealed for another key',
+}
 
 export function kindOf (change: ShownChange): Kind {
   if (isDeletion(change)) return 'deleted'
@@ -66,8 +71,6 @@ function * notesOf (change: ShownChange): Generator<string> {
 /** A reviewer cannot read a sealed value, so the page checks its public parts. */
 function sealWarningOf ({ collection, key, before, inherited, data }: ShownChange): string | null {
   if (collection === undefined || key === undefined || data === undefined) return null
-  if (!isSealed(data)) return isSealed(before ?? inherited ?? '') ? 'no longer sealed' : null
-  const envelope = readEnvelope(data)
-  if (envelope === null) return 'damaged sealed value'
-  return isSealedFor(envelope, { collection, key }) ? null : 'sealed for another key'
+  const fault = valueFaultOf({ collection, key }, data, before ?? inherited)
+  return (fault && sealWarnings[fault]) ?? null
 }

@@ -1,6 +1,8 @@
 import type { FastifyInstance, FastifyRequest } from 'fastify'
 import type { Update } from '../../model/proposal-record.ts'
 import { refusalOf } from '../../model/protection.ts'
+import { Problem } from '../../model/problem.ts'
+import type { ReviewNote } from '../../model/review-note.ts'
 import type { WriteDraft } from '../../model/types.ts'
 import { boundValuesOf } from '../schemas/bindings.ts'
 import { inputFor } from '../webhooks/payload.ts'
@@ -44,4 +46,22 @@ export function checksOf (app: FastifyInstance, request: FastifyRequest, write: 
       if (refusal !== null) throw refusal
     },
   }]
+}
+
+/** Finds the values of a revert or an undo that their schemas would refuse. */
+export async function readViolationNotes (
+  app: FastifyInstance, request: FastifyRequest, write: WriteDraft
+): Promise<{ notes: ReviewNote[], isTruncated: boolean }> {
+  try {
+    const values = boundValuesOf(app.database.catalog, write)
+    if (values.length === 0) return { notes: [], isTruncated: false }
+    const { violations, truncated = false } = await app.schemas.checker.check(values, () => !request.socket.destroyed)
+    const notes = violations.map(({ tenant, collection, key, pointer, message }): ReviewNote => (
+      { type: 'schema-violated', tenant, collection, key, detail: `${pointer} ${message}`.trim() }))
+    return { notes, isTruncated: truncated }
+  } catch (error) {
+    // The check was too slow, or has found no worker.
+    if (!(error instanceof Problem)) throw error
+    return { notes: [], isTruncated: true }
+  }
 }

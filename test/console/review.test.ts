@@ -177,6 +177,15 @@ test('two people with single sign-on', { skip: without('chromium') }, async (t) 
     t.strictSame(await bob.locator('.difference .badge').allTextContents(), ['added', 'sealed', 'changed', 'no longer sealed'])
   })
 
+  await t.test('shows the warnings and the effective values that the command line shows', async (t) => {
+    await write(put('level', 1))
+    await review([{ ...put('level', '2'), ttlSeconds: 1800 }])
+    await bob.getByText('shop/env/level loses its permanent value.').waitFor()
+    await bob.getByText('These values get another type: shop/env/level (number → text).').waitFor()
+    t.strictSame(await region(bob, 'Effective values').locator('h3, li').allTextContents(), ['env in shop, shop/canary', 'level: 1 → "2" (from shop)'])
+    t.ok(await fitsScreen(bob))
+  })
+
   await t.test('finds each change of a large proposal', async (t) => {
     const puts = Array.from({ length: 9999 }, (_, at) => put(`key-${at}`, at))
     const id = await review([...puts, { type: 'delete', tenant: 'shop', collection: 'env', key: 'pool' }], { message: 'x'.repeat(100) })

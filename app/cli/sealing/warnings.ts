@@ -1,9 +1,8 @@
 import { stderr } from 'node:process'
-import { shortList } from '../../../lib/amounts.ts'
 import { escapeLine } from '../../../lib/escape-controls.ts'
 import { ExplainedError } from '../../../lib/explained-error.ts'
-import { hasSealedPart, isSealed, isSealedFor, readEnvelope } from '../../../model/sealed/format.ts'
-import { looksSecret } from '../../../presentation/looks-secret.ts'
+import { isSealed, readEnvelope } from '../../../model/sealed/format.ts'
+import { describeValueFault, valueFaultOf, type ValueFault as Fault } from '../../../presentation/value-faults.ts'
 import type { Change } from '../api/change.ts'
 import { nameOf } from '../api/item.ts'
 import { printWarning } from '../terminal/print-warning.ts'
@@ -11,27 +10,16 @@ import { futureRecipients } from './recipients.ts'
 
 type Put = Pick<Change, 'tenant' | 'collection' | 'key' | 'data'>
 
-type Fault = 'plain' | 'nested' | 'damaged' | 'moved' | 'foreign'
-
-const texts: Record<Fault, string> = {
-  plain: 'these values look like secrets, and stay in the history as plain text: %. To encrypt a value, use put --seal or import --seal.',
-  nested: 'these values contain a sealed value, which no reader opens: %. Give the secret its own key, or seal the whole value.',
-  damaged: 'these sealed values are damaged, and cannot be opened: %. Seal them again.',
-  moved: 'these values were sealed for another collection or key, and cannot be opened: %. Seal them again.',
-  foreign: 'no recipient of their tenant can open these sealed values: %. Add the recipient, or run: changewell reseal',
-}
-
 /** Warns about sealed values that no recipient can open. On a terminal, also warns about secrets in plain text. */
 export async function warnAboutValues (url: string, puts: Iterable<Put> | AsyncIterable<Put>): Promise<void> {
   const keyIds = new Map<string, string[] | null>()
   const found = new Map<Fault, string[]>()
 
   async function faultOf (tenant: string, collection: string, key: string, data: Buffer): Promise<Fault | null> {
-    if (hasSealedPart(data.toString())) return 'nested'
-    if (!isSealed(data)) return stderr.isTTY && looksSecret(key, data.toString()) ? 'plain' : null
+    const fault = valueFaultOf({ collection, key }, data.toString())
+    if (fault !== null) return fault === 'plain' && !stderr.isTTY ? null : fault
     const envelope = readEnvelope(data.toString())
-    if (envelope === null) return 'damaged'
-    if (!isSealedFor(envelope, { collection, key })) return 'moved'
+    if (envelope === null) return null
     if (!keyIds.has(tenant)) keyIds.set(tenant, await readKeyIds(url, tenant))
     return keyIds.get(tenant)?.some((keyId) => envelope.keyIds.includes(keyId)) === false ? 'foreign' : null
   }
@@ -43,7 +31,7 @@ export async function warnAboutValues (url: string, puts: Iterable<Put> | AsyncI
     if (!found.has(fault)) found.set(fault, [])
     found.get(fault)!.push(nameOf(tenant, collection, key))
   }
-  for (const [fault, names] of found) printWarning(texts[fault].replace('%', () => escapeLine(shortList(names))))
+  for (const [fault, names] of found) printWarning(escapeLine(describeValueFault(fault, names)))
 }
 
 /** Returns null if the node does not tell. */

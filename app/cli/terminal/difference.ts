@@ -1,8 +1,8 @@
 import { stdout } from 'node:process'
-import { escapeLine } from '../../../lib/escape-controls.ts'
+import { escapeInvisible, escapeLine } from '../../../lib/escape-controls.ts'
 import type { RawJson } from '../../../model/json/raw-json.ts'
 import { inLine, styled } from './guard.ts'
-import { allLines, describeTexts } from './line-differences.ts'
+import { describeTexts } from './line-differences.ts'
 import { startOf, valueChanges } from './value-differences.ts'
 
 export interface Difference {
@@ -38,11 +38,11 @@ export function describeValues (before: RawJson, after: RawJson, comparesLines =
   return `${lines.map((line) => `    ${inLine(line)}\n`).join('')}${describeTexts(texts)}`
 }
 
-/** Like `describeValues`, but shortens nothing. */
+/** Like `describeValues`, but shortens and hides nothing. */
 export function describeWholeValues (before: RawJson, after: RawJson): string {
   const { lines, texts } = valueChanges(before.bytes, after.bytes, true, Infinity)
   if (lines.length + texts.length === 0) return describeEqual(before, after)
-  return `${lines.map((line) => `    ${escapeLine(line)}\n`).join('')}${describeTexts(texts, allLines)}`
+  return `${lines.map((line) => `    ${escapeInvisible(escapeLine(line))}\n`).join('')}${describeTexts(texts, true)}`
 }
 
 function describeEqual (before: RawJson, after: RawJson): string {

@@ -1,4 +1,5 @@
 import { createRequire } from 'node:module'
+import { escapeInvisible, escapeLine } from '../../../lib/escape-controls.ts'
 import { inLine, styled } from './guard.ts'
 import type { ValueChanges } from './value-differences.ts'
 
@@ -10,12 +11,14 @@ const limits = { maxEditLength: 2000, timeout: 1000 }
 /**
  * Describes changed texts as indented unified diffs.
  *
- * @param fallback describes texts that have too little in common
+ * @param isReview lists all lines of texts that have too little in common, and shows each character, also in a pipe
  */
-export function describeTexts (texts: ValueChanges['texts'], fallback = summarize): string {
+export function describeTexts (texts: ValueChanges['texts'], isReview = false): string {
+  const fallback = isReview ? allLines : summarize
+  const shown = (line: string): string => isReview ? escapeInvisible(line) : line
   return texts.flatMap(({ name, before, after }) => [
-    ...name === '' ? [] : [`${inLine(name)}:`],
-    ...(lineDifferences(before, after) ?? fallback(before, after)).map(colored),
+    ...name === '' ? [] : [`${shown(isReview ? escapeLine(name) : inLine(name))}:`],
+    ...(lineDifferences(before, after) ?? fallback(before, after)).map(shown).map(colored),
   ]).map((line) => `    ${line}\n`).join('')
 }
 
@@ -39,7 +42,7 @@ function summarize (before: string, after: string): string[] {
   return [`too many changed lines to show (${lineCount(before)} before, ${lineCount(after)} after)`]
 }
 
-export function allLines (before: string, after: string): string[] {
+function allLines (before: string, after: string): string[] {
   return [...before.split('\n').map((line) => `-${line}`), ...after.split('\n').map((line) => `+${line}`)]
 }
 

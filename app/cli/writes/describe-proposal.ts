@@ -2,8 +2,10 @@
 import { count, shortList } from '../../../lib/amounts.ts'
 import type { ProposalDetails, ProposalEffects, ProposalSummary } from '../../../presentation/responses.ts'
 import { authorText } from '../../../presentation/author-text.ts'
-import { escapeLine } from '../../../lib/escape-controls.ts'
-import type { RawJson } from '../../../model/json/raw-json.ts'
+import { effectiveLines, reviewWarnings } from '../../../presentation/review.ts'
+import { withinWholeWrite } from '../../../presentation/whole-write.ts'
+import { escapeInvisible, escapeLine } from '../../../lib/escape-controls.ts'
+import { RawJson } from '../../../model/json/raw-json.ts'
 import { shownValue } from '../../../model/sealed/format.ts'
 import { nameOf } from '../api/item.ts'
 import { describeDifference, describeWholeValues } from '../terminal/difference.ts'
@@ -21,9 +23,14 @@ type Row = [name: string, text: string | undefined]
 /** @param effects absent unless the proposal is open */
 export function describeProposal (proposal: Proposal, effects?: ProposalEffects): string {
   const forecast = effects?.forecast && proposal.stages && forecastLines(effects.forecast, proposal.stages)
+  const texts = withTexts(proposal)
+  const effective = effectiveLines(texts, effects).flatMap(({ heading, lines }): Row[] => (
+    [['effective', heading], ...lines.map((line): Row => ['', `  ${line}`])]))
+  const warnings = reviewWarnings(texts, effects).map((warning): Row => ['warning', warning])
   return [
     tableOf(factsOf(proposal)),
-    proposal.changes.map(describeChange).join(''),
+    describeChanges(proposal),
+    ...[effective, warnings].filter((rows) => rows.length > 0).map(tableOf),
     effects === undefined
       ? tableOf(proposal.events.map((event) => [timeText(event.timestamp), eventText(event)]))
       : tableOf(effectsOf(effects)),
@@ -31,12 +38,27 @@ export function describeProposal (proposal: Proposal, effects?: ProposalEffects)
   ].join('\n')
 }
 
+export function describeChanges ({ changes }: Proposal): string {
+  return withinWholeWrite(changes).map(describeChange).join('')
+}
+
+export function withTexts ({ changes, ...proposal }: Proposal): ProposalDetails<string> {
+  const textOf = (value: unknown): unknown => value instanceof RawJson ? value.bytes.toString() : value
+  const texts = changes.map((change) => Object.entries(change).map(([name, value]) => [name, textOf(value)]))
+  return { ...proposal, changes: texts.map((entries) => Object.fromEntries(entries)) }
+}
+
+/** Returns one line in which a person sees each character, also in a pipe. */
+export function visibleLine (text: string): string {
+  return escapeInvisible(escapeLine(text))
+}
+
 export function stateText ({ state, reason, revision }: ProposalSummary): string {
-  return state === 'applied' ? `applied at revision ${revision}` : escapeLine(withNote(state, reason))
+  return state === 'applied' ? `applied at revision ${revision}` : visibleLine(withNote(state, reason))
 }
 
 function tableOf (rows: Row[]): string {
-  return table(rows.flatMap(([name, text]) => text === undefined ? [] : [[name, escapeLine(text)]]))
+  return table(rows.flatMap(([name, text]) => text === undefined ? [] : [[name, visibleLine(text)]]))
 }
 
 function factsOf (proposal: Proposal): Row[] {
@@ -61,12 +83,12 @@ function describeChange (change: Change): string {
   const { type, tenant, collection, key, before, data, inherited } = change
   const isDeletion = type.endsWith('delete')
   const place = `${nameOf(tenant, collection, key)}${key === undefined ? '/' : ''}`
-  const name = escapeLine(withNote(place, notesOf(change).join('; ') || undefined))
+  const name = visibleLine(withNote(place, notesOf(change).join('; ') || undefined))
   const head = describeDifference({ name, type: isDeletion ? 'removed' : before === undefined ? 'added' : 'changed' })
   const [old, current] = isDeletion ? [before, inherited] : [before ?? inherited, data]
   if (old !== undefined && current !== undefined) return head + describeWholeValues(old, current)
   const only = old ?? current
-  return only === undefined ? head : `${head}    ${escapeLine(shownValue(only.bytes.toString()))}\n`
+  return only === undefined ? head : `${head}    ${visibleLine(shownValue(only.bytes.toString()))}\n`
 }
 
 function notesOf (change: Change): string[] {
@@ -76,7 +98,7 @@ function notesOf (change: Change): string[] {
     type === 'collection-update' && (pattern === undefined ? 'sharing' : `schema for ${pattern}`),
     inheritedFrom !== undefined && `${type === 'delete' ? 'inherits again from' : 'overrides'} ${inheritedFrom}`,
     ring === true && 'ring',
-    expiryNote(change, false),
+    change.ttlSeconds !== undefined && `${expiryNote(change, false)}${change.keepPrevious ? '' : ', then deleted'}`,
     tags.length > 0 && `tags: ${tags.join(', ')}`,
     staged === false && 'not staged',
   ].filter((note) => typeof note === 'string')

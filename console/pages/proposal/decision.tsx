@@ -18,7 +18,7 @@ type Action = Exclude<Proposal['actions'][number], 'undo'>
 /** In the order of the buttons */
 const choices: Record<Action, { label: string, of: ProposalKind, style?: string, effect?: string }> = {
   approve: { label: 'Approve', of: 'proposals', style: 'primary' },
-  renew: { label: 'Propose again', of: 'proposals', effect: 'This submits the same values and stages in your name. Nothing is merged: they will replace the current values.' },
+  renew: { label: 'Propose again', of: 'proposals', effect: 'This submits the same values and stages in your name. They will replace the current values. The node refuses if that would take back a later change to another part of a value.' },
   reject: { label: 'Reject', of: 'proposals', style: 'danger', effect: 'This closes the proposal without a change. Tell its author why.' },
   withdraw: { label: 'Withdraw', of: 'proposals', effect: 'This closes the proposal without a change.' },
   resume: { label: 'Resume', of: 'rollouts', style: 'primary', effect: 'The rollout continues with its current stage.' },

@@ -1,6 +1,8 @@
 import { useMemo, useState } from 'preact/hooks'
 import { numberText } from '../../../lib/amounts.ts'
-import { deletionsText, isDeletion } from '../../../presentation/differences.ts'
+import type { ProposalEffects } from '../../../presentation/responses.ts'
+import { reviewWarnings, shortListMax } from '../../../presentation/review.ts'
+import { withinWholeWrite } from '../../../presentation/whole-write.ts'
 import { placeOf } from '../../api/change.ts'
 import type { Proposal } from '../../api/proposals.ts'
 import { Difference, kindOf, kinds, type Kind, type ShownChange } from '../../parts/difference.tsx'
@@ -9,11 +11,10 @@ import { link } from '../../parts/route.ts'
 
 const pageSize = 50
 
-/** A shorter list needs no filter, and hides no deletion. */
-const shortMax = 10
-
-/** All changes of a proposal in their order, page by page. */
-export function Differences ({ proposal: { changes } }: { proposal: Proposal }) {
+/** All changes of a proposal in their order, page by page, after the warnings about them. */
+export function Differences ({ proposal, effects }: { proposal: Proposal, effects: ProposalEffects | undefined }) {
+  const changes = useMemo(() => withinWholeWrite(proposal.changes), [proposal.changes])
+  const warnings = useMemo(() => reviewWarnings(proposal, effects), [proposal.changes, effects])
   const [view, setView] = useState({ kind: 'all' as Kind | 'all', text: '', start: 0 })
   const { kind, text, start } = view
   const found = useMemo(() => {
@@ -29,23 +30,21 @@ export function Differences ({ proposal: { changes } }: { proposal: Proposal }) 
   return (
     <section aria-label='Changes'>
       <h2>Changes <span class='count'>{numberText(changes.length)}</span></h2>
-      {changes.length > shortMax && (
-        <>
-          {changes.some(isDeletion) && <Notice kind='warning'><b>This deletes {deletionsText(changes)}.</b></Notice>}
-          <div class='toolbar'>
-            <div class='tabs kinds'>
-              {(['all', ...kinds] as const).map((each) => (
-                <button key={each} aria-pressed={each === kind} onClick={() => setView({ text, kind: each, start: 0 })}>
-                  {each} <span class='count'>{numberText(changes.filter((change) => isOfKind(change, each)).length)}</span>
-                </button>
-              ))}
-            </div>
-            <input
-              type='search' aria-label='Filter by name' placeholder='Filter by name' value={text}
-              onInput={({ currentTarget }) => setView({ kind, text: currentTarget.value, start: 0 })}
-            />
+      {warnings.length > 0 && <Notice kind='warning'>{warnings.map((text, at) => <p key={at}>{text}</p>)}</Notice>}
+      {changes.length > shortListMax && (
+        <div class='toolbar'>
+          <div class='tabs kinds'>
+            {(['all', ...kinds] as const).map((each) => (
+              <button key={each} aria-pressed={each === kind} onClick={() => setView({ text, kind: each, start: 0 })}>
+                {each} <span class='count'>{numberText(changes.filter((change) => isOfKind(change, each)).length)}</span>
+              </button>
+            ))}
           </div>
-        </>
+          <input
+            type='search' aria-label='Filter by name' placeholder='Filter by name' value={text}
+            onInput={({ currentTarget }) => setView({ kind, text: currentTarget.value, start: 0 })}
+          />
+        </div>
       )}
       {found.length === 0 && <p class='panel empty'>No change matches.</p>}
       <div key={JSON.stringify(view)}>

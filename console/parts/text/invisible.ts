@@ -1,8 +1,6 @@
 /** Shows characters that would otherwise hide or reorder text as markers such as `<U+202E>`. */
 import { Fragment, h, options, type ComponentChildren } from 'preact'
-
-/** Tabs and line feeds are layout. Persian, Hindi and emoji need the joiners and U+FE0F. */
-const invisible = /((?![\t\n]|\u200c|\u200d|\ufe0f)[\p{Cc}\p{Cs}\p{Zl}\p{Zp}\p{Default_Ignorable_Code_Point}])/gu
+import { invisible } from '../../../lib/escape-controls.ts'
 
 const marker = /<U\+([0-9A-F]{4,5})>/g
 

@@ -4,14 +4,17 @@ import type { Static } from 'typebox'
 import { gapsOf, type Consumer } from '../../../model/consumer.ts'
 import { Problem } from '../../../model/problem.ts'
 import { isRolling, type ProposalContent, type ProposalRecord } from '../../../model/proposal-record.ts'
+import { reviewNotesMax, reviewNoteTypes, type ReviewNote } from '../../../model/review-note.ts'
+import { groupBy } from '../../../lib/group-by.ts'
 import { Type } from '../../../lib/schema-type.ts'
 import { readProposalContent } from '../../../storage/read/proposals.ts'
 import {
   readProposalReach, tenantsListedMax, valueLengthMax, type ProposalReach,
 } from '../../../storage/plan/proposal-reach.ts'
+import { readReviewNotes } from '../../../storage/plan/review-notes.ts'
 import { problems } from '../../http/route-schemas.ts'
 import { findProposal } from '../../proposals/act.ts'
-import { checksOf } from '../../proposals/checks.ts'
+import { checksOf, readViolationNotes } from '../../proposals/checks.ts'
 import { detailOf } from '../../proposals/problem-detail.ts'
 import { Permitted } from '../../proposals/permitted.ts'
 import { finalWrite } from '../../proposals/step-writes.ts'
@@ -38,6 +41,17 @@ const differences = Type.Array(Type.Object({
   })),
 }), { description: 'The own and inherited values that differ after the whole write, grouped by the tenants that get the same differences. Empty unless the proposal is open, running or paused.' })
 
+const notes = Type.Array(Type.Object({
+  type: Type.Enum([...reviewNoteTypes], {
+    description: '`permanent-value-replaced` and `no-value-returns`: the key is deleted after its TTL. `made-permanent` and `lease-removed`: the current value has a TTL or a lease. ' +
+      '`similar-key`: a new key may be misspelt. `no-recipient`: no recipient opens the sealed value. `schema-violated`: in a revert or an undo. Later releases can add types.',
+  }),
+  tenant: Type.String({ description: 'Name of the tenant.' }),
+  collection: Type.String({ description: 'Name of the collection.' }),
+  key: Type.String({ description: 'Name of the key.' }),
+  detail: Type.Optional(Type.String({ description: 'The similar key, or the broken rule of the schema.' })),
+}), { description: `The facts about changed keys that only the current data shows, at most ${reviewNotesMax} of each type. Empty unless the proposal is open.` })
+
 export const proposalEffects = Type.Object({
   checks: Type.Array(Type.Object({
     type: Type.Enum(['schemas', 'hooks', 'data'], { description: '`data`: the keys are unchanged, and the quotas have room.' }),
@@ -52,6 +66,8 @@ export const proposalEffects = Type.Object({
   truncated: Type.Optional(Type.Boolean({ description: 'True if the proposal has too many keys and descendants to check them all. The lists and counts are then lower bounds.' })),
   differences,
   differencesTruncated: Type.Optional(Type.Boolean({ description: 'True if `differences` is incomplete. It has at most 2 MiB.' })),
+  notes,
+  notesTruncated: Type.Optional(Type.Boolean({ description: 'True if `notes` may be incomplete.' })),
   consumers: Type.Array(list.properties.consumers.items, { description: `The first ${listedMax} consumers that would get a change, with problems first.` }),
   consumersCount: Type.Integer({ minimum: 0, description: 'Number of all these consumers.' }),
   gaps,
@@ -69,6 +85,7 @@ export const proposalEffects = Type.Object({
       tenantsCount: 2,
       keys: [{ key: 'checkout', type: 'changed', beforeJson: '3', afterJson: '5', from: 'acme/production' }],
     }],
+    notes: [{ type: 'made-permanent', tenant: 'acme/production', collection: 'settings', key: 'checkout' }],
     consumers: [],
     consumersCount: 0,
     gaps: [],
@@ -97,6 +114,7 @@ export function effectsRoute (instance: FastifyInstance): void {
     const record = await findProposal(app, request, request.params.id)
     const content = await readProposalContent(database.store, record.id)
     const reach = await readProposalReach(database, content, (tenant) => app.access.of(request).can('read', tenant))
+    const noted = record.state === 'open' ? await readNotes(request, record, content) : { notes: [] }
     const checks = await runChecks(request, record, content)
     const found = await app.consumers.list(request.owner, { tenant: 0, includes: (id) => reach.collections.has(id) })
     const planned = record.state === 'open' && record.rollout && await forecastFor(request, content, record.rollout)
@@ -113,12 +131,25 @@ export function effectsRoute (instance: FastifyInstance): void {
       ...reach.isTruncated && { truncated: true },
       differences: isPending ? reach.differences : [],
       ...isPending && reach.hasMoreDifferences && { differencesTruncated: true },
+      ...noted,
       consumers: consumers.slice(0, listedMax),
       consumersCount: consumers.length,
       gaps: gapsOf(found),
       ...planned && { forecast: planned },
     }
   })
+
+  async function readNotes (
+    request: FastifyRequest, record: ProposalRecord, content: ProposalContent
+  ): Promise<{ notes: ReviewNote[], notesTruncated?: true }> {
+    const { seesChecks } = new Permitted(app.access.of(request), database.access, record)
+    const violations = content.skipsSchemas === true && seesChecks
+      ? await readViolationNotes(app, request, finalWrite(record, content, { state: 'applied' }))
+      : { notes: [], isTruncated: false }
+    const all = [...await readReviewNotes(database, content), ...violations.notes]
+    const notes = [...groupBy(all, ({ type }) => type).values()].flatMap((each) => each.slice(0, reviewNotesMax))
+    return { notes, ...(violations.isTruncated || notes.length < all.length) && { notesTruncated: true } }
+  }
 
   /** Like a dry run, this shows neither hooks nor hidden schemas to a caller who can only read. */
   async function runChecks (

@@ -1,5 +1,4 @@
 import { stderr, stdout } from 'node:process'
-import { buffer } from 'node:stream/consumers'
 import type { Command } from 'commander'
 import { isUncertain, ChangewellError } from '../../../../clients/node/src/error.ts'
 import { count } from '../../../../lib/amounts.ts'
@@ -7,19 +6,20 @@ import type {
   ProposalDetails, ProposalEffects, ProposalPage, ProposalSummary, Submitted,
 } from '../../../../presentation/responses.ts'
 import { authorText } from '../../../../presentation/author-text.ts'
-import { escapeLine } from '../../../../lib/escape-controls.ts'
+import { reviewWarnings } from '../../../../presentation/review.ts'
 import { ExplainedError } from '../../../../lib/explained-error.ts'
 import { jsonWith, type RawJson } from '../../../../model/json/raw-json.ts'
 import { isRolling } from '../../../../model/proposal-record.ts'
-import { callOnce, openStreamCall } from '../../api/call.ts'
+import { callOnce } from '../../api/call.ts'
 import { idArgument, messageOption } from '../../options/arguments.ts'
 import { addNodeCommand, type NodeOptions } from '../../options/node-options.ts'
 import { confirm } from '../../terminal/confirm.ts'
 import { printJson } from '../../terminal/print-json.ts'
 import { printRows } from '../../terminal/print-rows.ts'
 import { printWarning } from '../../terminal/print-warning.ts'
-import { describeProposal, stateText } from '../../writes/describe-proposal.ts'
-import { parseWithChanges, undoHint } from '../../writes/listed-changes.ts'
+import { describeProposal, stateText, visibleLine, withTexts } from '../../writes/describe-proposal.ts'
+import { undoHint } from '../../writes/listed-changes.ts'
+import { readProposal } from '../../writes/read-proposal.ts'
 import { explainSubmission, type SubmitOptions } from '../../api/post-write.ts'
 import { finishSubmission, followRollout, stagesOption } from '../../writes/submission.ts'
 import { addWaitOptions, assertCanWait, waitForConsumers, type WaitOptions } from '../../writes/wait.ts'
@@ -62,7 +62,7 @@ Examples:
     .argument('[tenant]', 'Name of a tenant. Includes its child tenants.')
     .option('--all', 'Also list the proposals that have ended')
     .action(list)
-  add('show', 'Show the changes of a proposal, its checks, and the tenants and consumers that it reaches').action(show)
+  add('show', 'Show the changes of a proposal, the effective values, warnings and checks, and the tenants and consumers that it reaches').action(show)
   addWaitOptions(add('approve', 'Show the proposal of another person, then apply it or start its rollout'))
     .option('--plan <plan>', 'Approve only if the proposal has this plan, as printed by show. Does not ask for confirmation.')
     .option('--yes', 'Do not ask for confirmation')
@@ -77,7 +77,7 @@ Examples:
         if (message && closed.reason !== message) printWarning('this reason was not stored, because the proposal was already closed.')
       })
   }
-  add('renew', 'Propose the same values again, such as those of an outdated proposal, and print the new id. Nothing is merged.')
+  add('renew', 'Propose the same values again, such as those of an outdated proposal, and print the new id. Refuses to take back a later change to another part of a value.')
     .addOption(messageOption())
     .addOption(stagesOption('Use other stages, such as 5%:10m,25%:30m, or none'))
     .action(async (id: number, options: DecisionOptions & SubmitOptions) => {
@@ -102,12 +102,15 @@ async function list (tenant: string | undefined, { url, json, all }: NodeOptions
 
 function rowOf (proposal: ProposalSummary): string[] {
   const { id, state, author, tenants, changeCount, message = '' } = proposal
-  return [String(id), state, authorText(author, proposal) ?? '', tenants.join(','), String(changeCount), message].map(escapeLine)
+  return [String(id), state, authorText(author, proposal) ?? '', tenants.join(','), String(changeCount), message].map(visibleLine)
 }
 
 async function show (id: number, { url, json }: NodeOptions): Promise<void> {
   const { proposal, text, effects } = await readReview(url, id)
-  if (json) return void stdout.write(`${jsonWith(text, { effects: JSON.stringify(effects ?? null) })}\n`)
+  if (json) {
+    const warnings = JSON.stringify(reviewWarnings(withTexts(proposal), effects))
+    return void stdout.write(`${jsonWith(text, { effects: JSON.stringify(effects ?? null), warnings })}\n`)
+  }
   stdout.write(describeProposal(proposal, effects))
   if (proposal.state === 'outdated') stderr.write(`To propose the same values again, run: changewell proposals renew ${id}\n`)
 }
@@ -153,11 +156,9 @@ async function review (id: number, options: ApproveOptions): Promise<string> {
 }
 
 async function readReview (url: string, id: number): Promise<Review> {
-  const send = await openStreamCall(url)
-  const text = await buffer((await send('GET', `/proposals/${id}`).catch(explainSubmission)).body)
-  const proposal = parseWithChanges<Review['proposal']>(text)
+  const { proposal, text } = await readProposal(url, id)
   const effects = proposal.state === 'open' ? await request<ProposalEffects>(url, 'GET', `/proposals/${id}/effects`) : undefined
-  return { proposal, text: text.toString(), effects }
+  return { proposal, text, effects }
 }
 
 function withRetryAdvice (error: Error): Error {

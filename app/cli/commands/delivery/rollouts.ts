@@ -19,7 +19,8 @@ import { table } from '../../terminal/table.ts'
 import { durationText, timeText } from '../../terminal/time.ts'
 import { rolloutExitCodes, waitForRollout } from '../../writes/wait-for-rollout.ts'
 import { addDefaultStages } from './default-stages.ts'
-import { stateText } from '../../writes/describe-proposal.ts'
+import { describeChanges, stateText, visibleLine } from '../../writes/describe-proposal.ts'
+import { readProposal } from '../../writes/read-proposal.ts'
 
 const decisions = {
   pause: 'Stop the time of a rollout until you resume it. A failure still aborts it.',
@@ -30,7 +31,7 @@ const decisions = {
 
 export default function rollouts (command: Command): void {
   command
-    .description('Shows and controls rollouts. To start one, add --stages to a command that writes.')
+    .description('Shows and controls rollouts. To start one, write to a protected tenant, or add --stages to a command that writes.')
     .addHelpText('afterAll', `
 Examples:
   id=$(changewell put acme/production/env WORKERS 8 --stages 5%:10m,25%:30m)
@@ -43,7 +44,7 @@ Examples:
     .argument('[tenant]', 'Name of a tenant. Includes its child tenants.')
     .option('--all', 'Also list the rollouts that have ended')
     .action(list)
-  addNodeCommand(command, 'show', 'Show the stages, the instances and the events of a rollout').addArgument(idArgument('rollout')).action(show)
+  addNodeCommand(command, 'show', 'Show the stages, the instances, the events and the changes of a rollout').addArgument(idArgument('rollout')).action(show)
   addNodeCommand(command, 'wait', 'Wait until a rollout has ended, and print its revision. Also waits for the approval of a proposal with stages.')
     .addArgument(idArgument('rollout'))
     .addOption(durationOption('--timeout <duration>', 'Stop waiting after this time. The rollout continues.', [0, 100]))
@@ -95,7 +96,7 @@ function rowOf (rollout: ProposalSummary | RolloutDetails): string[] {
   const secondsLeft = stages.reduce((sum, each) => sum + each.secondsLeft, 0)
   const left = isRolling(rollout) ? durationText(secondsLeft) : ''
   const consumers = counted === undefined ? '' : consumersText(counted)
-  return [String(id), state, tenants.join(','), position, consumers, left, escapeLine(reason ?? message ?? '')]
+  return [String(id), state, tenants.join(','), position, consumers, left, visibleLine(reason ?? message ?? '')]
 }
 
 async function show (id: number, { url, json }: NodeOptions): Promise<void> {
@@ -113,7 +114,8 @@ async function show (id: number, { url, json }: NodeOptions): Promise<void> {
     approver,
     message,
   }
-  const factRows = Object.entries(facts).flatMap(([name, text]) => text === undefined ? [] : [[name, escapeLine(text)]])
+  const factRows = Object.entries(facts).flatMap(([name, text]) => (
+    text === undefined ? [] : [[name, visibleLine(text)]]))
   const stageRows = stages.map((stage) => {
     const left = isRolling(rollout) ? durationText(stage.secondsLeft) : ''
     const isStopped = stage === currentStage(stages) && rollout.state !== 'running'
@@ -125,6 +127,7 @@ async function show (id: number, { url, json }: NodeOptions): Promise<void> {
     table([[stages.some(({ percent }) => percent !== undefined) ? 'STAGE' : 'RING', 'STATE', 'TIME', 'LEFT', 'CHECK', 'CONSUMERS'], ...stageRows]),
     ...programs.length === 0 ? [] : [programsTable(programs)],
     table(events.map((event) => [timeText(event.timestamp), eventText(event)])),
+    describeChanges((await readProposal(url, id)).proposal),
   ].join('\n'))
   if (gaps.length > 0) printWarning(`consumers can be missing. ${gaps.join(' ')}`)
 }
