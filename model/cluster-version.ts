@@ -18,7 +18,7 @@ export const supportedClusterVersion = 4
 function versionFor (draft: CommandDraft): number {
   // Only `VersionRaiser` can raise the version, because it does not pass this check.
   if (draft.kind === 'cluster-version') return draft.version
-  if (draft.kind === 'guard' || (draft.kind === 'write' && isRepairOrShortcut(draft))) return 4
+  if (draft.kind === 'guard' || (draft.kind === 'write' && concernsGuards(draft))) return 4
   if (draft.kind === 'settings' && draft.expectedHash !== undefined) return 4
   if (draft.kind === 'settings' && draft.settings.healthChecks?.some((check) => 'allowHttp' in check)) return 4
   if (draft.kind === 'access' && draft.change.action === 'issuer-set' && 'userinfoKey' in draft.change.issuer.settings) return 3
@@ -44,8 +44,8 @@ function usesVersion4 ({ rollout }: { rollout?: Rollout }): boolean {
     isTrialStage(stage) || stage.source !== undefined))
 }
 
-function isRepairOrShortcut ({ repair, attribution }: WriteDraft): boolean {
-  return (repair ?? attribution?.review?.emergency ?? attribution?.review?.skippedBy) !== undefined
+function concernsGuards ({ repair, isBlind, attribution }: WriteDraft): boolean {
+  return (repair ?? isBlind ?? attribution?.review?.emergency ?? attribution?.review?.skippedBy) !== undefined
 }
 
 function grantsLaterRole (change: AccessChange): boolean {

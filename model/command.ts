@@ -42,8 +42,8 @@ const allLaterFlags = Object.values(laterFlags).reduce((all, flag) => all | flag
 /** Each field has one bit in a byte of flags, and the fields follow in this order. */
 const attributionFields = ['tokenId', 'root', 'actor'] as const
 
-/** More bits in the same byte, for fields that follow as JSON. */
-const proposalFlags = { review: 8, step: 16, repair: 32 }
+/** More bits in the same byte. The first three are for fields that follow as JSON. */
+const proposalFlags = { review: 8, step: 16, repair: 32, isBlind: 64 }
 
 const settingNames: Record<Exclude<keyof Settings, 'protections' | 'freezes'>, 1> = {
   historyDays: 1,
@@ -313,7 +313,7 @@ function readAnyWrite (from: BinaryReader, timestamp: number): WriteCommand {
 
 function writeWrite (out: BinaryWriter, command: WriteCommand): void {
   const { idempotency, expectedTenantNames, expectedCollections, author, expiryClock } = command
-  const isAttributed = command.attribution !== undefined || command.step !== undefined || command.repair !== undefined
+  const isAttributed = (command.attribution ?? command.step ?? command.repair ?? command.isBlind) !== undefined
   out.u8((idempotency === undefined ? 0 : 1) | (command.else === undefined ? 0 : 2) |
     (expectedTenantNames === undefined ? 0 : 4) | (author === undefined ? 0 : 8) |
     (command.skipsSchemas === undefined ? 0 : 16) | (expiryClock === undefined ? 0 : 32) |
@@ -335,12 +335,12 @@ function writeWrite (out: BinaryWriter, command: WriteCommand): void {
   if (command.else !== undefined) writeOperations(out, command.else)
 }
 
-type Attributed = Pick<WriteCommand, 'attribution' | 'step' | 'repair'>
+type Attributed = Pick<WriteCommand, 'attribution' | 'step' | 'repair' | 'isBlind'>
 
-function writeAttribution (out: BinaryWriter, { attribution = {}, step, repair }: Attributed): void {
+function writeAttribution (out: BinaryWriter, { attribution = {}, step, repair, isBlind }: Attributed): void {
   const { review } = attribution
   let flags = (review === undefined ? 0 : proposalFlags.review) | (step === undefined ? 0 : proposalFlags.step) |
-    (repair === undefined ? 0 : proposalFlags.repair)
+    (repair === undefined ? 0 : proposalFlags.repair) | (isBlind === undefined ? 0 : proposalFlags.isBlind)
   for (const [bit, name] of attributionFields.entries()) if (attribution[name] !== undefined) flags |= 1 << bit
   out.u8(flags)
   for (const name of attributionFields) if (attribution[name] !== undefined) out.text(attribution[name])
@@ -350,7 +350,7 @@ function writeAttribution (out: BinaryWriter, { attribution = {}, step, repair }
 }
 
 function readAttribution (from: BinaryReader): Attributed {
-  const flags = readFlags(from, 2 * proposalFlags.repair - 1)
+  const flags = readFlags(from, 2 * proposalFlags.isBlind - 1)
   if (flags === 0) throw new UnknownCommandError('with an empty attribution')
   const attribution: Attribution = {}
   for (const [bit, name] of attributionFields.entries()) if ((flags & 1 << bit) !== 0) attribution[name] = from.text()
@@ -369,6 +369,7 @@ function readAttribution (from: BinaryReader): Attributed {
     fields.repair = JSON.parse(from.bytes().toString()) as { aborts: number[] }
     assertKnownFields(fields.repair, { aborts: 1 })
   }
+  if ((flags & proposalFlags.isBlind) !== 0) fields.isBlind = true
   return fields
 }
 
@@ -559,6 +560,7 @@ export function addTimestamp (draft: CommandDraft, timestamp: number, expiresAt:
   if (draft.attribution !== undefined) command.attribution = draft.attribution
   if (draft.step !== undefined) command.step = draft.step
   if (draft.repair !== undefined) command.repair = draft.repair
+  if (draft.isBlind !== undefined) command.isBlind = true
   if (draft.skipsSchemas !== undefined) command.skipsSchemas = true
   if (otherwise !== undefined) command.else = otherwise
   if (expectedTenantNames !== undefined) command.expectedTenantNames = expectedTenantNames
@@ -584,6 +586,7 @@ export function addReceipt (draft: WriteDraft, receipt: Receipt): WriteDraft {
   if (draft.attribution !== undefined) write.attribution = draft.attribution
   if (draft.step !== undefined) write.step = draft.step
   if (draft.repair !== undefined) write.repair = draft.repair
+  if (draft.isBlind !== undefined) write.isBlind = true
   if (draft.skipsSchemas !== undefined) write.skipsSchemas = true
   if (otherwise !== undefined) write.else = otherwise
   if (expectedTenantNames !== undefined) write.expectedTenantNames = expectedTenantNames

@@ -49,7 +49,8 @@ export const guardLimits = { protections: 1000, freezes: 200, exempt: 20, reason
  *
  * @param stages those of its rollout
  */
-export function refusalOf ({ protections, freezes: [freeze], canStage }: GuardReach, stages: readonly Stage[] = []): Problem | null {
+export function refusalOf (reach: GuardReach, stages: readonly Stage[] = []): Problem | null {
+  const { protections, freezes: [freeze], canStage } = reach
   if (freeze !== undefined) {
     const { tenant, reason, identity, root, createdAt } = freeze
     const party = { ...identity !== undefined && { identity }, ...root !== undefined && { root } }
@@ -66,7 +67,9 @@ function isMet ({ path, stages: demanded }: Protection, stages: readonly Stage[]
   const own = stages.filter(({ group }) => group?.tenants.includes(path.at(-1)!) !== false)
   return demanded.every(({ ring, seconds, check }) => own.some((stage) => {
     const percent = percentOf(ring)
-    const isAsSmall = percent === undefined ? (stage.group?.ring ?? stage.ring) === ring : (stage.percent ?? Infinity) <= percent
+    const isAsSmall = percent === undefined
+      ? (stage.group?.ring ?? stage.ring) === ring
+      : (stage.percent ?? Infinity) <= percent
     return isAsSmall && stage.seconds >= seconds && (check === undefined || stage.check === check)
   }))
 }

@@ -85,6 +85,11 @@ export interface WriteCommand extends Authored {
    */
   repair?: { aborts: number[] }
   /**
+   * The caller cannot read all changed tenants. A protection then also refuses an unchanged value, or it would confirm
+   * a guess. Needs cluster version 4.
+   */
+  isBlind?: true
+  /**
    * Splits `compare` and `then` into independent writes, which are applied in this order. Without parts, the whole
    * write is atomic.
    */

@@ -23,7 +23,8 @@ export function statusOf (list: ProtectionList, tenant: string, collection?: str
   const above = <Entry extends { tenant: string }>(entries: Entry[], name: string): Entry[] => (
     entries.filter((entry) => isWithin(name, entry.tenant)).sort((a, b) => b.tenant.length - a.tenant.length))
   const isExempt = (name: string): boolean => above(list.protections, name)[0]?.exempt.includes(collection!) === true
-  const isBelow = ({ tenant: name }: { tenant: string }): boolean => name !== tenant && isWithin(name, tenant) && !isExempt(name)
+  const isBelow = ({ tenant: name }: { tenant: string }): boolean => (
+    name !== tenant && isWithin(name, tenant) && !isExempt(name))
   const staged = list.protections.filter(({ stages }) => stages.length > 0)
   const below = { protections: staged.filter(isBelow), freezes: list.freezes.filter(isBelow) }
   if (isExempt(tenant)) return { protection: undefined, freezes: [], below }

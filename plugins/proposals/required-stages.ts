@@ -33,7 +33,8 @@ export async function reachedDefaults (
   }
   const { protections } = await database.reachOf(write, Guards.of({ protections: defaults }))
   // Release 0.3.0 applies a proposal without a put at once, because a ring cannot try it.
-  return protections.filter(({ stages }) => written.size > 0 || stages.every(({ ring }) => percentOf(ring) !== undefined))
+  if (written.size > 0) return protections
+  return protections.filter(({ stages }) => stages.every(({ ring }) => percentOf(ring) !== undefined))
 }
 
 /** Tenants with equal stages share them. The other groups follow one after the other. */

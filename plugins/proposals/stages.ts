@@ -87,8 +87,8 @@ async function planStage (database: Database, puts: RingPuts, requests: WantedSt
   // Any writer could create a ring named `5%`, and so avoid the trials that a protection demands.
   const children = source === 'protection' && percent !== undefined ? [] : puts.childrenNamed(ring)
   for (const child of children) {
-    const isCandidate = child.ring === true && isStageOf(stage, requests, child.path) && !(isDerived && puts.changes(child))
-    if (isCandidate && await puts.add(child)) stage.rings.push({ id: child.id, name: child.name })
+    if (child.ring !== true || !isStageOf(stage, requests, child.path) || (isDerived && puts.changes(child))) continue
+    if (await puts.add(child)) stage.rings.push({ id: child.id, name: child.name })
   }
   if (stage.rings.length > 0) return stage
   checkPercent(ring, at)

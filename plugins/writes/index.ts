@@ -2,7 +2,7 @@ import { isUtf8 } from 'node:buffer'
 import { hash } from 'node:crypto'
 import type { FastifyInstance, FastifyRequest } from 'fastify'
 import fp from 'fastify-plugin'
-import { expectedTenantNames } from '../../storage/rows/catalog.ts'
+import { expectedTenantNames, type Catalog } from '../../storage/rows/catalog.ts'
 import { Guards } from '../../storage/rows/guards.ts'
 import { invalidField, Problem, type OperationPlace } from '../../model/problem.ts'
 import { versionRefusal } from '../../model/cluster-version.ts'
@@ -23,7 +23,7 @@ import { referenceTo } from '../http/references.ts'
 import { partyOf } from '../proposals/step-writes.ts'
 import { DryRunRights } from './dry-run-rights.ts'
 import { memoryOf } from './memory-of.ts'
-import { overlappingRollouts } from './repair.ts'
+import { addAborts } from './repair.ts'
 import { serverTiming } from './server-timing.ts'
 
 type Branch = OperationPlace['branch']
@@ -164,6 +164,7 @@ async function writes (app: FastifyInstance): Promise<void> {
       write.attribution = { ...write.attribution, review: { ...write.attribution?.review, emergency } }
     }
     if (hasGuards && !isProposed && (isRepair || emergency !== null)) write.repair = { aborts: [] }
+    if (hasGuards && !access.seesAll && isBlind(access, write, app.database.catalog)) write.isBlind = true
     // Permissions apply to tenant names, and a tenant in the write may be renamed before the write is applied. The
     // state machine checks these names again when it applies the write.
     if (!access.writesAll || (compare.length > 0 && !access.seesAll)) {
@@ -190,7 +191,7 @@ async function writes (app: FastifyInstance): Promise<void> {
       refusal: write.refusal,
     }
     const ack = ackOf(request)
-    if (draft.repair !== undefined) draft.repair.aborts = await overlappingRollouts(app.database, draft.then)
+    if (draft.repair !== undefined) await addAborts(request, draft)
     if (ack !== 'commit') {
       if (Guards.of(app.database.settings) !== null) await assertUnguarded(draft)
       const receipt = await (ack === 'queue' ? app.queue.add(draft, origin) : app.raft.append(draft, origin))
@@ -275,6 +276,16 @@ function assertPermissions (
       if (name !== undefined) access.assertWritesParent(name, pointer, role)
     })
   }
+}
+
+function isBlind (access: Access, { then, else: otherwise = [] }: WriteDraft, catalog: Catalog): boolean {
+  let checked: string | undefined
+  const isHidden = ({ tenant }: Operation): boolean => {
+    if (tenant === undefined || tenant === checked) return false
+    checked = tenant
+    return !access.can('read', catalog.tenant(tenant)?.name ?? tenant)
+  }
+  return then.some(isHidden) || otherwise.some(isHidden)
 }
 
 /** Returns a 16-byte hash of the content of a write. A retry has the same fingerprint, even through another route. */

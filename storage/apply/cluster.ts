@@ -104,8 +104,8 @@ export class Cluster {
       }
       case 'guard': {
         const changed = changeGuards(workspace, this.settings, command)
-        if (changed !== null) this.#setSettings(workspace, command, { ...this.settings, ...changed.lists }, [changed.event])
-        return
+        if (changed === null) return
+        return this.#setSettings(workspace, command, { ...this.settings, ...changed.lists }, [changed.event])
       }
       case 'cluster-version': {
         // A leader can propose the same version twice.

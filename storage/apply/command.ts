@@ -159,6 +159,7 @@ function executeParts (workspace: Workspace, command: WriteCommand, parts: Write
     }
     if (author !== undefined) write.author = author
     if (command.attribution !== undefined) write.attribution = command.attribution
+    if (command.isBlind !== undefined) write.isBlind = true
     if (part.idempotency !== undefined) write.idempotency = part.idempotency
     if (expectedTenantNames !== undefined) {
       const tenants = new Set([...write.compare, ...write.then].map(({ tenant }) => tenant))

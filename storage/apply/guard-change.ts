@@ -17,7 +17,8 @@ export function changeGuards (
   const isOther = (entry: GuardedTenant): boolean => entry.tenant !== tenant
   const protections = (settings.protections ?? []).map((entry) => asOfNow(catalog, entry))
   // The freezes of deleted tenants would use up the share of their authors.
-  const freezes = (settings.freezes ?? []).filter((entry) => holderOf(catalog, entry) !== null).map((entry) => asOfNow(catalog, entry))
+  const freezes = (settings.freezes ?? []).filter((entry) => holderOf(catalog, entry) !== null)
+    .map((entry) => asOfNow(catalog, entry))
   const { action, ...details } = change
   const event = { action, target: tenant, details }
   switch (change.action) {
@@ -27,7 +28,8 @@ export function changeGuards (
       const { path } = catalog.existingTenant(tenant)
       const others = protections.filter(isOther)
       if (others.length >= guardLimits.protections) throw new Problem('GUARD_LIMIT_REACHED', { kind: 'protections', limit: guardLimits.protections })
-      return { lists: { protections: [...others, { tenant, path, stages: change.stages, exempt: change.exempt }] }, event }
+      const { stages, exempt } = change
+      return { lists: { protections: [...others, { tenant, path, stages, exempt }] }, event }
     }
     case 'freeze': {
       const { path } = catalog.existingTenant(tenant)

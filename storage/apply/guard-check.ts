@@ -28,6 +28,8 @@ const nullData = Buffer.from('null')
 export class GuardCheck {
   readonly #workspace: Workspace
   readonly #guards: Guards
+  /** See `WriteCommand.isBlind`. */
+  readonly #isBlind: boolean
   /** A tenant with a higher id is new in this write. */
   readonly #previous: number
   readonly #regions = new Map<TenantNode, Region[]>()
@@ -38,7 +40,8 @@ export class GuardCheck {
   #canStage = true
   #searches = 0
 
-  constructor (workspace: Workspace, guards: Guards) {
+  constructor (workspace: Workspace, guards: Guards, isBlind: boolean) {
+    this.#isBlind = isBlind
     this.#workspace = workspace
     this.#guards = guards
     this.#previous = workspace.position.revision
@@ -47,7 +50,8 @@ export class GuardCheck {
   /** @throws MissingRows with the rows of all operations, because each load executes the write again */
   get reach (): GuardReach {
     if (this.#missing.length > 0) throw new MissingRows({ cached: this.#missing })
-    return { protections: [...this.#protections.values()], freezes: [...this.#freezes.values()], canStage: this.#canStage }
+    const [protections, freezes] = [[...this.#protections.values()], [...this.#freezes.values()]]
+    return { protections, freezes, canStage: this.#canStage }
   }
 
   /** Call this before each operation. Ignores an operation that is about to fail. */
@@ -72,7 +76,8 @@ export class GuardCheck {
   #inspectCreation (name: string): void {
     const { catalog } = this.#workspace
     const parent = catalog.tenantByName(name.slice(0, Math.max(0, name.lastIndexOf('/'))))
-    if (parent !== null) this.#add({ top: parent, protection: undefined, freeze: this.#guards.freezes.nearest(catalog, parent) })
+    if (parent === null) return
+    this.#add({ top: parent, protection: undefined, freeze: this.#guards.freezes.nearest(catalog, parent) })
   }
 
   #inspectCollection ({ type, data }: Operation, row: CollectionRow, regions: Region[]): void {
@@ -101,7 +106,7 @@ export class GuardCheck {
   /** Returns true if the readers of a collection have the same permanent value before and after an operation. */
   #keepsValue (operation: Operation, source: Source, own: KeyState): boolean {
     const { type, key = '', data = nullData, ttlSeconds, lease } = operation
-    if (own.expiry !== undefined || ttlSeconds !== undefined || lease !== undefined) return false
+    if (this.#isBlind || own.expiry !== undefined || ttlSeconds !== undefined || lease !== undefined) return false
     const exists = own.dataBytes > 0
     if (type === 'put' && exists) return own.dataBytes === data.length && this.#dataOf(source, key).equals(data)
     // The descendants of a ring can inherit another value than the ring.
@@ -119,19 +124,22 @@ export class GuardCheck {
     const { catalog } = this.#workspace
     if (!isSourceOf(catalog, top, collection)) return false
     if (top === tenant || ++this.#searches > searchesMax) return true
-    const nearer = sourcesOf(catalog, top, collection.name).filter((each) => each.tenant.path.length > tenant.path.length)
-    const overrides = nearer.filter((each) => {
+    const overrides = sourcesOf(catalog, top, collection.name).filter((each) => {
+      if (each.tenant.path.length <= tenant.path.length) return false
       const state = this.#stateOf(each, key)
       return state === null || isLasting(state)
     })
     if (overrides.length === 0) return true
-    return collection.shared === true && overrides.every((each) => each.collection.shared !== true) && hasPlainDescendant(top)
+    const passesOverrides = collection.shared === true && overrides.every((each) => each.collection.shared !== true)
+    return passesOverrides && hasPlainDescendant(top)
   }
 
   #regionsOf (tenant: TenantNode): Region[] {
     const { catalog } = this.#workspace
     const { protections, freezes } = this.#guards
-    const regions = this.#regions.get(tenant) ?? [tenant, ...this.#guards.holdersBelow(catalog, tenant)].flatMap((top) => {
+    const known = this.#regions.get(tenant)
+    if (known !== undefined) return known
+    const regions = [tenant, ...this.#guards.holdersBelow(catalog, tenant)].flatMap((top) => {
       const region = { top, protection: protections.nearest(catalog, top), freeze: freezes.nearest(catalog, top) }
       return (region.protection ?? region.freeze) === undefined ? [] : region
     })
@@ -147,7 +155,8 @@ export class GuardCheck {
   #has (region: Region): boolean {
     const protection = this.#stagesOf(region)
     const { freeze } = region
-    return (protection === undefined || this.#protections.has(protection)) && (freeze === undefined || this.#freezes.has(freeze))
+    return (protection === undefined || this.#protections.has(protection)) &&
+      (freeze === undefined || this.#freezes.has(freeze))
   }
 
   #add (region: Region, canStage = true): void {
@@ -155,8 +164,9 @@ export class GuardCheck {
     const protection = this.#stagesOf(region)
     const { freeze } = region
     if (protection !== undefined) this.#canStage &&= canStage
-    if (protection !== undefined && !this.#protections.has(protection)) this.#protections.set(protection, asOfNow(catalog, protection))
-    if (freeze !== undefined && !this.#freezes.has(freeze)) this.#freezes.set(freeze, asOfNow(catalog, freeze))
+    if (this.#has(region)) return
+    if (protection !== undefined) this.#protections.set(protection, asOfNow(catalog, protection))
+    if (freeze !== undefined) this.#freezes.set(freeze, asOfNow(catalog, freeze))
   }
 
   /** Returns null for a row that is not loaded. The result of this execution is then discarded. */

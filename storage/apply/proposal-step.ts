@@ -28,9 +28,11 @@ export function executeStep (workspace: Workspace, command: WriteCommand, step: 
 }
 
 /** Aborts the rollouts that are in the way of a repair, unless they have ended. Each abort is a write of its own. */
-export function abortOverlapping (workspace: Workspace, { timestamp, author, attribution = {}, repair }: WriteCommand): void {
+export function abortOverlapping (workspace: Workspace, command: WriteCommand): void {
+  const { timestamp, author, attribution = {}, repair } = command
   const { review, ...credential } = attribution
-  const party = { ...author !== undefined && { identity: author }, ...credential.root !== undefined && { root: credential.root } }
+  const { root } = credential
+  const party = { ...author !== undefined && { identity: author }, ...root !== undefined && { root } }
   const cause = review?.emergency === undefined ? 'an undo' : 'an emergency write'
   const event: NewEvent = { type: 'aborted', ...party, reason: `${cause} has changed its keys at revision ${workspace.position.revision}` }
   for (const id of repair!.aborts) {

@@ -63,7 +63,8 @@ export function executeWrite (workspace: Workspace, command: WriteCommand, rule:
   const timestamp = timestampText(workspace.position.timestamp)
   const overriding = firstOverrides(catalog, operations)
   const writer = new Writer(workspace, timestamp, command, endOf(workspace, operations) + (overriding?.size ?? 0))
-  const check = guards === null || rule === null || isRepair(command) ? null : new GuardCheck(workspace, guards)
+  const isFree = guards === null || rule === null || isRepair(command)
+  const check = isFree ? null : new GuardCheck(workspace, guards, command.isBlind === true)
   let place = 0
   try {
     for (; place < operations.length; place++) {

@@ -305,12 +305,12 @@ export class Database {
   }
 
   /** Returns the protections and freezes that the operations of a write would reach now. See `tryWrite`. */
-  async reachOf (draft: Pick<WriteDraft, 'then' | 'author' | 'attribution'>, guards = Guards.of(this.settings)): Promise<GuardReach> {
+  async reachOf (draft: Omit<WriteDraft, 'kind' | 'compare'>, guards = Guards.of(this.settings)): Promise<GuardReach> {
     return guards === null ? noReach : await this.#dryRun({ ...draft, compare: [] }, guards, executeReach)
   }
 
   #dryRun<Result> (
-    { compare, then, author, attribution, repair }: Omit<WriteDraft, 'kind'>, guards: Guards | null,
+    { compare, then, author, attribution, repair, isBlind }: Omit<WriteDraft, 'kind'>, guards: Guards | null,
     execute: (workspace: Workspace, write: WriteCommand) => Promise<Result>
   ): Promise<Result> {
     return this.#runExclusively(() => {
@@ -319,6 +319,7 @@ export class Database {
       if (author !== undefined) write.author = author
       if (attribution !== undefined) write.attribution = attribution
       if (repair !== undefined) write.repair = { aborts: [] }
+      if (isBlind !== undefined) write.isBlind = true
       this.cache.pin()
       return execute(this.#newWorkspace(() => [write], guards), write).finally(() => this.cache.unpin())
     })

@@ -125,6 +125,23 @@ const requests: Record<ProblemCode, (t: Test) => Promise<Refusal>> = {
     await team.until((await start()).body.id, ({ stages }) => stages[0].state === 'confirming')
     return await start()
   },
+  async STAGES_REQUIRED () {
+    await shared.post('/tenants', { name: 'protected' })
+    await shared.put('/tenants/protected/protection', { stages: [{ ring: '5%', seconds: 60 }] })
+    return await shared.delete('/tenants/protected')
+  },
+  async TENANT_FROZEN () {
+    await shared.post('/tenants', { name: 'frozen' })
+    await shared.put('/tenants/frozen/freeze', { reason: 'Incident 212' })
+    return await shared.delete('/tenants/frozen')
+  },
+  async GUARD_LIMIT_REACHED (t) {
+    const node = await startNode(t)
+    const names = Array.from({ length: 225 }, (_, at) => `t${at}`)
+    await node.post('/imports', { changes: [...names, 'last'].map((tenant) => ({ type: 'tenant-create', tenant })) })
+    await Promise.all(names.map((name) => node.put(`/tenants/${name}/freeze`, { reason: 'r' })))
+    return await node.put('/tenants/last/freeze', { reason: 'r' })
+  },
   RECIPIENT_NOT_FOUND: () => shared.delete('/tenants/acme/recipients/missing'),
   async RECIPIENT_EXISTS () {
     await addRecipient('twice')

@@ -128,6 +128,7 @@ const table: Record<string, Case[]> = {
   'GET /tenants/:tenant/changes': [{ allowed: readsAcme, url: `${acme}/changes` }],
   'GET /consumers': [{ allowed: readsSomething }],
   'GET /tenants/:tenant/consumers': [{ allowed: readsAcme, url: `${acme}/consumers` }],
+  'GET /tenants/:tenant/failing-programs': [{ allowed: readsAcme, url: `${acme}/failing-programs` }],
   'POST /tenants/:tenant/consumers': [{ allowed: readsAcme, url: `${acme}/consumers`, body: { name: 'web', revision: 1 } }],
   'POST /verdicts': [
     { allowed: readsAcme, body: { tenants: ['acme'], since: 3, until: 4 } },
@@ -178,6 +179,13 @@ const table: Record<string, Case[]> = {
   ].map((route) => [route, [{
     allowed: readsSomething, url: route.split(' ')[1]!.replace(':id', '99'), ...route.startsWith('POST') && { body: {} },
   }]])),
+
+  // test/protection checks the role `approve`.
+  'GET /protections': [{ allowed: any }],
+  'PUT /tenants/:tenant/protection': [{ allowed: admin, url: `${acme}/protection`, body: {} }],
+  'DELETE /tenants/:tenant/protection': [{ allowed: admin, url: `${acme}/protection` }],
+  'PUT /tenants/:tenant/freeze': [{ allowed: writesAcme, url: `${acme}/freeze`, body: { reason: 'r' } }],
+  'DELETE /tenants/:tenant/freeze': [{ allowed: writesAcme, url: `${acme}/freeze` }],
 
   'GET /receipts/:id': [{ allowed: any, url: '/receipts/none' }],
   'GET /queue': [{ allowed: admin }],

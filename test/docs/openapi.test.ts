@@ -213,6 +213,10 @@ const harmless: Record<string, number> = {
   resumeRollout: 404,
   abortRollout: 404,
   finishRollout: 404,
+  protectTenant: 404,
+  unprotectTenant: 404,
+  freezeTenant: 404,
+  unfreezeTenant: 404,
 }
 
 test('keeps existing data and members when the prefilled examples are sent', async (t) => {

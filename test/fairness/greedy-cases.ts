@@ -77,6 +77,9 @@ export const greedyCases: Record<string, GreedyCase> = {
   'POST /proposals/:id/reject': send('/proposals/1/reject', {}),
   'POST /proposals/:id/renew': send('/proposals/1/renew', {}, 202),
   'POST /proposals/:id/withdraw': each((at) => ({ path: `/proposals/${at + 2}/withdraw`, body: {} })),
+  'PUT /tenants/:tenant/freeze': send(`${tenant}/freeze`, { reason: 'x'.repeat(250) }),
+  'GET /protections': get('/protections'),
+  'DELETE /tenants/:tenant/freeze': get(`${tenant}/freeze`),
   'GET /rollouts': get('/rollouts?all=true'),
   'GET /rollouts/:id': get('/rollouts/1', 404),
   ...Object.fromEntries(['pause', 'resume', 'abort', 'finish'].map((action) => (
@@ -88,6 +91,7 @@ export const greedyCases: Record<string, GreedyCase> = {
   [`DELETE ${collection}/schemas/:pattern`]: each((at) => ({ path: `${schemas}/k${at}` })),
   'POST /tenants/:tenant/consumers': each((at) => ({ path: `${tenant}/consumers`, body: { name: `c${at}`, revision: 4, collections: [`c${at}`] } })),
   'GET /tenants/:tenant/consumers': get(`${tenant}/consumers?since=4`),
+  'GET /tenants/:tenant/failing-programs': get(`${tenant}/failing-programs`),
   'GET /consumers': get('/consumers'),
   'POST /verdicts': send('/verdicts', { tenants: Array(10_000).fill('greedy'), since: 4, until: 7 }),
   'POST /leases': send('/leases', { ttlSeconds: 3600 }, 201),

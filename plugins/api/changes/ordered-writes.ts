@@ -46,6 +46,7 @@ function combine (writes: WriteDraft[]): WriteDraft {
   const { author, attribution } = writes[0]!
   if (author !== undefined) combined.author = author
   if (attribution !== undefined) combined.attribution = attribution
+  if (writes.some(({ isBlind }) => isBlind)) combined.isBlind = true
   if (expected.size > 0) combined.expectedTenantNames = [...expected.values()]
   return combined
 }

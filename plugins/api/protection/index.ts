@@ -13,7 +13,7 @@ import { asOfNow, holderOf } from '../../../storage/rows/guards.ts'
 import { checkFault, rejectConditions } from '../../http/checks.ts'
 import { consistencyQuery, problems, tenantParams } from '../../http/route-schemas.ts'
 import { isVisible } from '../../proposals/permitted.ts'
-import { pauseFrozenRollouts } from '../../proposals/rollouts/frozen.ts'
+import { findFrozenRollouts, pauseForFreeze } from '../../proposals/rollouts/frozen.ts'
 import { checkStages } from '../../proposals/stages.ts'
 import { frozen, guardList, newFreeze, newProtection, protection, unfrozen, unprotected } from './schemas.ts'
 
@@ -42,7 +42,8 @@ async function protectionRoutes (instance: FastifyInstance): Promise<void> {
     const access = app.access.of(request)
     const patterns = tenantRoles.flatMap((role) => access.grant[role] ?? [])
     const isShown = ({ tenant }: GuardedTenant): boolean => access.isAdmin ||
-      tenantRoles.some((role) => access.can(role, tenant)) || patterns.some((pattern) => patternIsBelow(pattern, tenant))
+      tenantRoles.some((role) => access.can(role, tenant)) ||
+      patterns.some((pattern) => patternIsBelow(pattern, tenant))
     return {
       protections: current(database.settings.protections).filter(isShown),
       freezes: currentFreezes().filter(isShown).map(renderFreeze),
@@ -114,9 +115,12 @@ async function protectionRoutes (instance: FastifyInstance): Promise<void> {
     await change(request, tenant, { action: 'freeze', reason })
     const freeze = currentFreezes().find((entry) => entry.tenant === tenant)
     if (freeze === undefined) throw new Problem('PLAN_OUTDATED', { revision: database.revision })
-    const paused = await pauseFrozenRollouts({ database, propose: (write) => raft.propose(write) }, freeze)
+    const ids = await app.responses.inTurn(request, () => findFrozenRollouts(database, freeze))
+    const records = await Promise.all(ids.map((id) => (
+      pauseForFreeze({ database, propose: (write) => raft.propose(write) }, id, freeze))))
     const access = app.access.of(request)
-    return { ...renderFreeze(freeze), pausedRollouts: paused.filter((record) => isVisible(access, record)).map(({ id }) => id) }
+    const pausedRollouts = records.flatMap((record) => record && isVisible(access, record) ? record.id : [])
+    return { ...renderFreeze(freeze), pausedRollouts }
   })
 
   app.delete('/tenants/:tenant/freeze', {
@@ -133,9 +137,9 @@ async function protectionRoutes (instance: FastifyInstance): Promise<void> {
   }, async (request) => {
     const tenant = await freezableName(request, request.params.tenant)
     const wasFrozen = currentFreezes().some((entry) => entry.tenant === tenant)
-    // A write without effect would let any writer fill the Raft log with cluster commands.
     if (wasFrozen) await change(request, tenant, { action: 'unfreeze' })
-    return { wasFrozen, remaining: currentFreezes().filter((entry) => isWithin(tenant, entry.tenant)).map(renderFreeze) }
+    const remaining = currentFreezes().filter((entry) => isWithin(tenant, entry.tenant))
+    return { wasFrozen, remaining: remaining.map(renderFreeze) }
   })
 
   function current<Entry extends GuardedTenant> (entries: Entry[] = []): Entry[] {
@@ -174,4 +178,4 @@ function renderFreeze ({ path, createdAt, ...freeze }: Freeze): Static<typeof gu
   return { ...freeze, createdAt: new Date(createdAt).toISOString() }
 }
 
-export default fp(protectionRoutes, { name: 'api/protection', fastify: '5.x', encapsulate: true, dependencies: ['storage', 'raft', 'auth'] })
+export default fp(protectionRoutes, { name: 'api/protection', fastify: '5.x', encapsulate: true, dependencies: ['storage', 'raft', 'auth', 'fairness'] })

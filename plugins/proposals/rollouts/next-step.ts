@@ -109,7 +109,8 @@ function startTrial (rollout: Rollout, stage: Stage, view: TrialView): Start | n
   const wave = waveOf(rollout, view, stage)
   const advance = wave ?? { rollout }
   const { trial } = advance.rollout
-  const hasOwnPlaces = view.crews.some(({ sample, places }) => places.length > 0 && view.isOf(stage, rollout.stages, sample.tenantId))
+  const hasOwnPlaces = view.crews.some(({ sample, places }) => (
+    places.length > 0 && view.isOf(stage, rollout.stages, sample.tenantId)))
   if (trial === undefined || (stage.group !== undefined && wave === null && !hasOwnPlaces)) return null
   return { ...advance, rollout: { ...advance.rollout, trial: { ...trial, moved: [] } }, started: stage }
 }

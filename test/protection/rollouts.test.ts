@@ -1,0 +1,121 @@
+import t from 'tap'
+import { Fleet } from '../rollouts/fleet.ts'
+import { matches } from '../support/matches.ts'
+import { startNode } from '../support/node.ts'
+import { waitFor } from '../support/wait-for.ts'
+
+t.jobs = 8
+
+const node = await startNode(t)
+const long = [{ ring: '5%', seconds: 3600 }]
+const pathOf = (tenant: string) => `/tenants/${encodeURIComponent(tenant)}`
+const protect = (tenant: string, stages: object[]) => node.put(`${pathOf(tenant)}/protection`, { stages })
+const start = async (fleet: Fleet, changes: object[] = [fleet.put('MODE', 'new')]): Promise<number> => (
+  await fleet.write(changes, { rollout: true })).id
+const emergency = { 'changewell-emergency': 'overload' }
+
+t.test('gives each tenant its own stages, and writes when all have passed', async (t) => {
+  const fleet = await Fleet.create(t, node, ['api', 'web'])
+  const [api, web] = [await fleet.add(4, 'api'), await fleet.add(4, 'web')]
+  await protect(fleet.tenant, [{ ring: '25%', seconds: 1 }])
+  await protect(`${fleet.tenant}/web`, [{ ring: '50%', seconds: 3600 }])
+  const { id, stages, forecast } = await fleet.write([fleet.put('MODE', 'new')], { rollout: true })
+  matches(t, stages, [{ ring: `25% of ${fleet.tenant}` }, { ring: `50% of ${fleet.tenant}/web` }])
+  matches(t, forecast.programs, [{ name: 'api', stages: [1, 1] }, { name: 'web', stages: [0, 2] }])
+  await waitFor(() => fleet.record(id).rollout!.stages[1]!.state === 'baking', 'the second stage', 90)
+  t.strictSame([api, web].map((own) => own.filter(({ trial }) => trial !== null).length), [1, 2])
+  const { body } = await node.post(`/rollouts/${id}/finish`, {})
+  matches(t, (await node.get(`/changes/${body.revision}`)).body, { data: 'new', skippedBy: 'anonymous' })
+})
+
+t.test('completes a deletion although the stage names a ring', async (t) => {
+  const fleet = await Fleet.create(t, node)
+  await fleet.add(2)
+  await protect(fleet.tenant, [{ ring: 'canary', seconds: 1 }])
+  const id = await start(fleet, [{ type: 'delete', tenant: fleet.tenant, collection: 'env', key: 'MODE' }])
+  await fleet.event(id, 'finished')
+  t.equal(fleet.exposed.length, 1)
+  t.equal(fleet.record(id).rollout!.stages[0]!.state, 'passed')
+})
+
+t.test('picks a process if the ring of a protection has no consumer, and needs none', async (t) => {
+  const fleet = await Fleet.create(t, node, ['web', 'idle'])
+  await fleet.write(['web', 'idle'].map((name) => ({ type: 'tenant-create', tenant: `${fleet.tenant}/${name}/canary`, ring: true })))
+  await fleet.add(2)
+  await protect(fleet.tenant, [{ ring: 'canary', seconds: 1 }])
+  const ids = [await start(fleet, [fleet.put('A', 1, 'web')]), await start(fleet, [fleet.put('B', 1, 'idle')])]
+  for (const id of ids) await fleet.event(id, 'finished')
+  t.strictSame(ids.map((id) => fleet.record(id).rollout!.stages[0]!.state), ['passed', 'skipped'])
+  t.equal(fleet.exposed.length, 1)
+})
+
+t.test('pauses the rollouts that reach a frozen tenant until the freeze ends', async (t) => {
+  const fleet = await Fleet.create(t, node, ['api', 'web'])
+  await fleet.add(2)
+  await fleet.add(2, 'api')
+  await fleet.write([fleet.put('OWN', 1, 'web')])
+  const id = await fleet.start(undefined, [{ ring: '5%', seconds: 4 }])
+  const hidden = await fleet.start([fleet.put('OWN', 2)], [{ ring: '5%', seconds: 4 }])
+  const path = `${pathOf(`${fleet.tenant}/web`)}/freeze`
+  t.strictSame((await node.put(path, { reason: 'Incident 212' })).body.pausedRollouts, [id])
+  const { trial } = fleet.record(id).rollout!
+  t.equal((await node.post(`/rollouts/${id}/finish`, {})).body.code, 'TENANT_FROZEN')
+  await fleet.event(hidden, 'finished')
+  matches(t, (await node.get(`/rollouts/${id}`)).body, {
+    state: 'paused', pauseCause: 'frozen', reason: `an anonymous caller has frozen ${fleet.tenant}/web: Incident 212`,
+  })
+  t.equal(fleet.record(id).rollout!.trial?.waves, trial?.waves)
+  await node.delete(path)
+  await fleet.event(id, 'finished')
+})
+
+t.test('aborts a rollout in a freeze if an instance rejects its values', async (t) => {
+  const fleet = await Fleet.create(t, node)
+  await fleet.add(2)
+  const id = await fleet.start()
+  await fleet.event(id, 'stage-confirmed')
+  await node.put(`${pathOf(fleet.tenant)}/freeze`, { reason: 'r' })
+  const [canary] = fleet.trying
+  await canary!.report({ trial: undefined, rejected: { revision: canary!.revision, reason: 'invalid', trial: canary!.trial!.id } })
+  t.match((await fleet.event(id, 'aborted')).reason, /invalid/)
+})
+
+t.test('ends the overlapping rollouts together with an emergency write', async (t) => {
+  const fleet = await Fleet.create(t, node)
+  const ring = `${fleet.tenant}/web/canary`
+  await fleet.write([{ type: 'tenant-create', tenant: ring, ring: true }])
+  await fleet.add(1, 'web/canary', { name: 'web' })
+  await fleet.add(2)
+  const [same, other] = [await fleet.start([fleet.put('A', 1)]), await fleet.start([fleet.put('B', 1)])]
+  const hiding = await fleet.start([fleet.put('C', 1)], [{ ring: 'canary', seconds: 3600 }])
+  await fleet.event(hiding, 'stage-started')
+  const { revision } = (await node.post('/imports', { changes: [fleet.put('A', 2), fleet.put('C', 2, 'web')] }, emergency)).body
+  t.strictSame([same, other, hiding].map((id) => fleet.record(id).state), ['aborted', 'running', 'aborted'])
+  t.equal(fleet.record(same).events.at(-1)!.reason, `an emergency write has changed its keys at revision ${revision}`)
+  t.equal((await node.get(`${pathOf(ring)}/collections/env/keys/C?inherit=true`)).body.data, 2)
+  matches(t, (await node.get(`/changes/${revision}`)).body, { key: 'C', emergency: 'overload' })
+})
+
+t.test('aborts a rollout whose stages a new protection does not accept', async (t) => {
+  const fleet = await Fleet.create(t, node)
+  await fleet.add(2)
+  const id = await fleet.start(undefined, [{ ring: '50%', seconds: 1 }])
+  await node.post(`/rollouts/${id}/pause`, {})
+  await protect(fleet.tenant, long)
+  await node.post(`/rollouts/${id}/resume`, {})
+  t.match((await fleet.event(id, 'aborted')).reason, /is protected, so this change needs the stages 5%:1h/)
+})
+
+t.test('undoes a bad last write in a protected and frozen tenant', async (t) => {
+  const fleet = await Fleet.create(t, node)
+  const [, last] = await fleet.add(2)
+  await protect(fleet.tenant, long)
+  const id = await start(fleet)
+  const { revision } = (await node.post(`/rollouts/${id}/finish`, {})).body
+  await node.put(`${pathOf(fleet.tenant)}/freeze`, { reason: 'r' })
+  await waitFor(() => last!.revision >= revision, 'the last write')
+  last!.kill()
+  await last!.report({ revision: revision - 1, rejected: { revision, reason: 'invalid' } })
+  await fleet.event(id, 'undone')
+  t.equal((await node.get(`${pathOf(fleet.tenant)}/collections/env/keys/MODE`)).body.data, 'old')
+})

@@ -1,0 +1,248 @@
+import assert from 'node:assert/strict'
+import { join } from 'node:path'
+import t from 'tap'
+import { run } from '../app/command.ts'
+import { production, put, startTeam } from '../proposals/team.ts'
+import { matches } from '../support/matches.ts'
+import { startNode } from '../support/node.ts'
+import { tempDir } from '../support/temp-dir.ts'
+import { waitFor } from '../support/wait-for.ts'
+
+const team = await startTeam(t)
+const { node, admin, ann, bob } = team
+await waitFor(() => node.app.database.clusterVersion >= 4, 'cluster version 4')
+
+const stages = [{ ring: '5%', seconds: 600 }, { ring: '25%', seconds: 1800 }]
+const pathOf = (tenant: string) => `/tenants/${encodeURIComponent(tenant)}`
+const send = (changes: object[], more = {}, headers = admin) => node.post('/imports', { changes, ...more }, headers)
+const codeOf = async (changes: object[], more = {}, headers = admin) => (await send(changes, more, headers)).body.code ?? 'written'
+const remove = (key: string, tenant: string) => ({ type: 'delete', tenant, collection: 'env', key })
+const sharing = (tenant: string, shared: boolean) => ({ type: 'collection-update', tenant, collection: 'env', shared })
+
+let count = 0
+
+/** Creates a company that shares `A`, and whose production has one service. */
+async function company () {
+  const top = `acme/c${++count}`
+  const [prod, web] = [`${top}/prod`, `${top}/prod/web`]
+  await team.write(...[top, prod, web].flatMap((tenant) => [
+    { type: 'tenant-create', tenant }, { type: 'collection-create', tenant, collection: 'env' },
+  ]), sharing(top, true), sharing(prod, true), put('A', 1, top))
+  return { top, prod, web }
+}
+
+async function protect (tenant: string, body: object = { stages }): Promise<void> {
+  const response = await node.put(`${pathOf(tenant)}/protection`, body, admin)
+  assert.equal(response.status, 200, response.text)
+}
+
+const freeze = (tenant: string, caller = bob) => node.put(`${pathOf(tenant)}/freeze`, { reason: 'Incident 212' }, caller)
+const unfreeze = (tenant: string, caller = bob) => node.delete(`${pathOf(tenant)}/freeze`, caller)
+
+t.test('lets a write pass that changes no protected value', async (t) => {
+  const { top, prod, web } = await company()
+  await team.write(put('B', 1, top), put('B', 2, prod), put('C', 1, top), { ...put('C', 2, prod), ttlSeconds: 600 })
+  await protect(prod)
+  t.equal(await codeOf([put('B', 3, top)]), 'written', 'hidden by an override')
+  t.equal(await codeOf([put('A', 1, top)]), 'written', 'the same value')
+  t.equal(await codeOf([put('A', 1, web)]), 'written', 'an override with the inherited value')
+  t.equal(await codeOf([remove('A', web)]), 'written', 'its deletion')
+  t.equal(await codeOf([put('C', 3, top)]), 'STAGES_REQUIRED', 'the override ends')
+  t.equal(await codeOf([put('B', 4, top), remove('B', prod)]), 'STAGES_REQUIRED')
+  const tenant = `${prod}/new`
+  const creation = [{ type: 'tenant-create', tenant }, { type: 'collection-create', tenant, collection: 'env' }]
+  t.equal(await codeOf([...creation, put('A', 5, tenant)]), 'written', 'a new service')
+  t.equal(await codeOf([put('A', 6, tenant)]), 'STAGES_REQUIRED', 'which is then protected')
+})
+
+t.test('does not confirm a guessed value to a caller who cannot read it', async (t) => {
+  const { prod, web } = await company()
+  await protect(prod)
+  const writer = await team.create('blind', { write: [web] })
+  t.equal(await codeOf([put('A', 1, web)], {}, writer), 'STAGES_REQUIRED')
+})
+
+t.test('applies the nearest protection', async (t) => {
+  const { top, prod, web } = await company()
+  await protect(prod)
+  await protect(web, { stages: [] })
+  t.equal(await codeOf([put('A', 2, web)]), 'written')
+  matches(t, (await send([put('A', 3, top)])).body, { code: 'STAGES_REQUIRED', tenant: prod, stages, canStage: true })
+  t.strictSame((await node.delete(`${pathOf(web)}/protection`, admin)).body, { wasProtected: true })
+  t.equal(await codeOf([put('A', 4, web)]), 'STAGES_REQUIRED')
+})
+
+t.test('keeps the protection through a rename, and for a new tenant after a deletion', async (t) => {
+  const { top, prod } = await company()
+  const emergency = { ...admin, 'changewell-emergency': 'test' }
+  await protect(prod)
+  matches(t, (await node.put(pathOf(prod), { name: `${top}/live` }, admin)).body, { code: 'STAGES_REQUIRED', canStage: false })
+  await node.put(pathOf(prod), { name: `${top}/live` }, emergency)
+  matches(t, (await send([put('A', 2, top)])).body, { code: 'STAGES_REQUIRED', tenant: `${top}/live` })
+  await node.put(pathOf(`${top}/live`), { name: prod }, emergency)
+  await node.delete(`${pathOf(prod)}?recursive=true`, emergency)
+  t.equal(await codeOf([put('A', 2, top)]), 'written')
+  await team.write({ type: 'tenant-create', tenant: prod })
+  t.equal(await codeOf([put('A', 3, top)]), 'STAGES_REQUIRED')
+})
+
+t.test('needs no stages for locks and expiry, also in a freeze', async (t) => {
+  const { prod, web } = await company()
+  const { id: lease } = (await node.post('/leases', { ttlSeconds: 600 }, admin)).body
+  await team.write({ ...put('T', 1, web), ttlSeconds: 2 }, { ...put('L', 1, web), lease })
+  await protect(prod)
+  await freeze(prod)
+  t.equal(await codeOf([{ ...put(`deploy/${lease}`, 1, web), lease }]), 'written')
+  t.equal(await codeOf([remove(`deploy/${lease}`, web)]), 'written')
+  t.equal(await codeOf([{ ...put('M', 1, web), lease }]), 'TENANT_FROZEN')
+  t.equal((await node.delete(`/leases/${lease}`, admin)).status, 200)
+  await waitFor(async () => await team.valueOf(web, 'T') === undefined, 'the expiry')
+  t.equal(await team.valueOf(web, 'L'), undefined)
+})
+
+t.test('refuses stages that are less careful than the protection', async (t) => {
+  const { prod, web } = await company()
+  await team.write({ type: 'tenant-create', tenant: `${web}/5%`, ring: true })
+  await protect(prod)
+  const resultOf = async (...own: object[]) => (await send([put('A', 2, prod)], { stages: own, dryRun: true })).body
+  matches(t, await resultOf({ ring: '100%', seconds: 0 }), { code: 'STAGES_REQUIRED', hasOtherStages: true })
+  matches(t, await resultOf({ ring: '1%', seconds: 600 }, { ring: '25%', seconds: 60 }), { code: 'STAGES_REQUIRED' })
+  matches(t, await resultOf(...stages), { code: 'STAGES_REQUIRED' }, 'a ring named 5%')
+  matches(t, await resultOf({ ring: '2%', seconds: 1800 }), { staging: { stages: [{ percent: 2 }] } })
+  matches(t, (await send([put('A', 2, prod)], { rollout: true, dryRun: true })).body, {
+    staging: { stages: [{ percent: 5, source: 'protection' }, { percent: 25 }] },
+  })
+})
+
+t.test('writes directly if a request for a rollout reaches no protection', async (t) => {
+  t.equal((await send([put('A', 1, 'acme/staging')], { rollout: true })).status, 200)
+})
+
+t.test('gives a proposal the stages, and outdates one from before the protection', async (t) => {
+  const { top, prod } = await company()
+  const earlier = await team.propose([put('A', 2, top)])
+  await protect(prod)
+  const { body } = await node.post(`/proposals/${earlier}/approve`, {}, bob)
+  t.equal(body.code, 'PROPOSAL_OUTDATED')
+  t.match(body.detail, /is protected, so this change needs the stages 5%:10m,25%:30m/)
+  for (const more of [{}, { stages: [] }]) {
+    matches(t, (await send([put('A', 3, top)], { propose: true, dryRun: true, ...more }, ann)).body, { staging: { stages } })
+  }
+  matches(t, (await node.post(`/proposals/${earlier}/renew`, {}, ann)).body, { stages })
+})
+
+t.test('gives default stages to the proposals that reach a tenant, and refuses nothing', async (t) => {
+  const { top, prod, web } = await company()
+  await node.put('/cluster/settings', { defaultStages: [{ tenant: prod, stages }] }, admin)
+  for (const tenant of [top, prod, web]) {
+    const { body } = await send([put('A', 2, tenant)], { propose: true, dryRun: true }, ann)
+    matches(t, body, { staging: { stages: stages.map((stage) => ({ ...stage, source: 'default' })) } }, tenant)
+  }
+  t.equal(await codeOf([put('A', 2, web)]), 'written')
+})
+
+t.test('names the reason and the person of a freeze', async (t) => {
+  const { top, prod, web } = await company()
+  const proposal = await team.propose([put('A', 2, web)])
+  t.equal((await freeze(prod, await team.create('proposer', { read: [top], propose: [top] }))).status, 403)
+  matches(t, (await freeze(prod)).body, { tenant: prod, identity: 'token:bob', pausedRollouts: [] })
+  matches(t, (await freeze(prod, ann)).body, { identity: 'token:bob' }, 'the first freeze stays')
+  const { body } = await send([put('A', 2, top)])
+  matches(t, body, { code: 'TENANT_FROZEN', tenant: prod, reason: 'Incident 212', identity: 'token:bob' })
+  t.match(body.detail, /frozen by token:bob .*"Incident 212"/)
+  t.equal(await codeOf([{ type: 'tenant-create', tenant: `${prod}/new` }]), 'TENANT_FROZEN')
+  t.equal(await codeOf([put('A', 2, top)], { stages }), 'TENANT_FROZEN')
+  t.equal((await send([put('B', 2, top)], { propose: true }, ann)).status, 202)
+  t.equal((await node.post(`/proposals/${proposal}/approve`, {}, bob)).body.code, 'TENANT_FROZEN')
+  matches(t, (await unfreeze(web)).body, { wasFrozen: false, remaining: [{ tenant: prod }] })
+  t.strictSame((await unfreeze(prod)).body, { wasFrozen: true, remaining: [] })
+  matches(t, (await node.post(`/proposals/${proposal}/approve`, {}, bob)).body, { state: 'applied' })
+  matches(t, (await node.get('/audit?limit=2', admin)).body.records, [
+    { action: 'unfreeze', target: prod }, { action: 'freeze', identity: 'token:bob', details: { reason: 'Incident 212' } },
+  ])
+})
+
+t.test('applies a refused write when it is repeated with its idempotency key', async (t) => {
+  const { prod } = await company()
+  const headers = { ...admin, 'idempotency-key': 'job-1' }
+  await freeze(prod)
+  t.equal(await codeOf([put('A', 2, prod)], {}, headers), 'TENANT_FROZEN')
+  await unfreeze(prod)
+  t.equal(await codeOf([put('A', 2, prod)], {}, headers), 'written')
+})
+
+t.test('stores the reason of an emergency, which needs the role write', async (t) => {
+  const { prod } = await company()
+  await protect(prod)
+  await freeze(prod)
+  const emergency = { 'changewell-emergency': Buffer.from('база перегружена').toString('latin1') }
+  t.equal(await codeOf([put('A', 2, prod)], {}, { ...ann, ...emergency }), 'FORBIDDEN')
+  t.equal(await codeOf([put('A', 2, prod)], { propose: true }, { ...admin, ...emergency }), 'INVALID_FIELD')
+  for (const reason of ['', 'x'.repeat(251)]) {
+    t.equal(await codeOf([put('A', 2, prod)], {}, { ...admin, 'changewell-emergency': reason }), 'INVALID_FIELD')
+  }
+  const { revision } = (await send([put('A', 2, prod)], {}, { ...admin, ...emergency })).body
+  t.equal((await node.get(`/changes/${revision}`, ann)).body.emergency, 'база перегружена')
+})
+
+t.test('lists only the entries at, above and below the tenants of a caller', async (t) => {
+  const [{ prod, web }, other] = [await company(), await company()]
+  for (const tenant of [prod, other.prod]) await protect(tenant)
+  for (const tenant of [web, other.web]) await freeze(tenant)
+  const { body } = await node.get('/protections', await team.create('service', { read: [web] }))
+  t.strictSame(body.protections, [{ tenant: prod, stages, exempt: [] }])
+  matches(t, body.freezes, [{ tenant: web }])
+  t.notOk('freezes' in (await node.get('/cluster/settings', admin)).body)
+})
+
+t.test('keeps room for the freeze of another caller', async (t) => {
+  const { node, create, write } = await startTeam(t)
+  const names = Array.from({ length: 260 }, (_, at) => `acme/staging/t${at}`)
+  await write(...names.map((tenant) => ({ type: 'tenant-create', tenant })))
+  const greedy = await create('greedy', { write: ['acme/staging'] })
+  const statuses = await Promise.all(names.map(async (name) => (await node.put(`${pathOf(name)}/freeze`, { reason: 'r' }, greedy)).status))
+  t.equal(statuses.filter((status) => status === 200).length, 200)
+  t.equal((await node.put(`${pathOf(production)}/freeze`, { reason: 'r' }, await create('ops', { write: [production] }))).status, 200)
+})
+
+t.test('refuses invalid stages, and the removal of their health check', async (t) => {
+  const { prod } = await company()
+  for (const ring of ['0%', '5', 'a/b']) {
+    t.equal((await node.put(`${pathOf(prod)}/protection`, { stages: [{ ring, seconds: 1 }] }, admin)).status, 400, ring)
+  }
+  const checked = { stages: [{ ring: '5%', seconds: 1, check: 'errors' }] }
+  t.equal((await node.put(`${pathOf(prod)}/protection`, checked, admin)).status, 400)
+  await node.put('/cluster/settings', { healthChecks: [{ name: 'errors', url: 'http://127.0.0.1:1/' }] }, admin)
+  await protect(prod, checked)
+  t.match((await node.put('/cluster/settings', { healthChecks: [] }, admin)).body.detail, /must keep the check errors/)
+})
+
+t.test('has no protection in cluster version 3, where an emergency is an ordinary write', async (t) => {
+  const { node, admin } = await startTeam(t, { clusterVersionMax: 3 })
+  t.equal((await node.put(`${pathOf(production)}/protection`, { stages }, admin)).body.code, 'CLUSTER_VERSION_TOO_LOW')
+  t.equal((await node.put(`${pathOf(production)}/freeze`, { reason: 'r' }, admin)).body.code, 'CLUSTER_VERSION_TOO_LOW')
+  const { revision } = (await node.post('/imports', { changes: [put('A', 1)] }, { ...admin, 'changewell-emergency': 'fire' })).body
+  t.equal((await node.get(`/changes/${revision}`, admin)).body.message, 'fire')
+})
+
+t.test('restores protections, freezes and emergencies from a backup', async (t) => {
+  const source = await startNode(t)
+  await waitFor(() => source.app.database.clusterVersion >= 4, 'cluster version 4')
+  await source.post('/imports', { changes: [{ type: 'tenant-create', tenant: 'a' }, { type: 'collection-create', tenant: 'a', collection: 'env' }] })
+  await source.put('/tenants/a/protection', { stages })
+  await source.put('/tenants/a/freeze', { reason: 'r' })
+  const dataDir = join(tempDir(t), 'data')
+  const file = `${dataDir}.backup`
+  async function succeed (...args: string[]): Promise<void> {
+    const { code, stderr } = await run(t, args, { CHANGEWELL_URL: source.url })
+    assert.equal(code, 0, stderr)
+  }
+  await succeed('backup', '--since', file)
+  const { revision } = (await source.post('/imports', { changes: [put('A', 1, 'a')] }, { 'changewell-emergency': 'fire' })).body
+  await succeed('backup', '--since', file)
+  await succeed('restore', file, '--data-dir', dataDir)
+  const restored = await startNode(t, { dataDir })
+  t.strictSame((await restored.get('/protections')).body, (await source.get('/protections')).body)
+  t.equal((await restored.get(`/changes/${revision}`)).body.emergency, 'fire')
+  t.equal((await restored.post('/imports', { changes: [put('A', 2, 'a')] })).body.code, 'TENANT_FROZEN')
+})
