@@ -88,7 +88,7 @@ export async function apply (source: Source, options: ApplyOptions): Promise<Imp
     // Programs read the list of names, so values go to standard output only on a terminal.
     if (values !== null && !stdout.isTTY) stderr.write(values)
     stdout.write(`${(stdout.isTTY ? values : null) ?? listDifferences(comparison)}${listUpdates(updates)}${summary}\n`)
-    const reach = describeReach(await readReach(url, [...comparison.differences(), ...comparison.removals]))
+    const reach = describeReach(await readReach(url, changes ?? [...comparison.differences(), ...comparison.removals]))
     if (reach !== '') (stdout.isTTY ? stdout : stderr).write(reach)
     return withRollout(options, (options) => check(changes, updates, options)).then(() => null, allowParts)
   }
