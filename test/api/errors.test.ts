@@ -98,6 +98,12 @@ const requests: Record<ProblemCode, (t: Test) => Promise<Refusal>> = {
   PROPOSAL_NOT_FOUND: () => shared.get('/proposals/17'),
   PROPOSAL_REFUSED: async () => approve(await team.propose([put('own', 1)]), {}, team.ann),
   PROPOSAL_CHANGED: async () => approve(await team.propose([put('other', 1)]), { plan: 'other' }),
+  async RENEWAL_REFUSED () {
+    await team.write(put('edited', { a: 1, b: 1 }))
+    const id = await team.propose([put('edited', { a: 2, b: 1 })])
+    await team.write(put('edited', { a: 1, b: 2 }))
+    return await team.node.post(`/proposals/${id}/renew`, {}, team.ann)
+  },
   async PROPOSAL_STATE () {
     const id = await team.propose([put('withdrawn', 1)])
     await team.node.post(`/proposals/${id}/withdraw`, {}, team.ann)
