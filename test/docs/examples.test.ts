@@ -89,6 +89,7 @@ const pages: Page[] = [
   },
   { path: 'docs/start/getting-started.md', tokens: [] },
   { path: 'docs/start/git.md', tokens: [] },
+  { path: 'docs/start/incident.md', tokens: [] },
   { path: 'docs/start/locks.md', tokens: [] },
   { path: 'docs/start/many-services.md', tokens: [] },
   { path: 'docs/start/protect-production.md', tokens: [] },
