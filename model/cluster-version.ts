@@ -19,6 +19,7 @@ function versionFor (draft: CommandDraft): number {
   // Only `VersionRaiser` can raise the version, because it does not pass this check.
   if (draft.kind === 'cluster-version') return draft.version
   if (draft.kind === 'guard' || (draft.kind === 'write' && concernsGuards(draft))) return 4
+  if (storesPeople(draft)) return 4
   if (draft.kind === 'settings' && draft.expectedHash !== undefined) return 4
   if (draft.kind === 'settings' && draft.settings.healthChecks?.some((check) => 'allowHttp' in check)) return 4
   if (draft.kind === 'access' && draft.change.action === 'issuer-set' && 'userinfoKey' in draft.change.issuer.settings) return 3
@@ -46,6 +47,12 @@ function usesVersion4 ({ rollout }: { rollout?: Rollout }): boolean {
 
 function concernsGuards ({ repair, isBlind, attribution }: WriteDraft): boolean {
   return (repair ?? isBlind ?? attribution?.review?.emergency ?? attribution?.review?.skippedBy) !== undefined
+}
+
+function storesPeople (draft: CommandDraft): boolean {
+  if (draft.kind === 'access') return 'token' in draft.change && draft.change.token.people !== undefined
+  const step = draft.kind === 'write' ? draft.step : undefined
+  return step !== undefined && 'proposal' in step && step.proposal.author.people !== undefined
 }
 
 function grantsLaterRole (change: AccessChange): boolean {

@@ -112,6 +112,8 @@ export const rolloutLimits = {
   groupedStages: 40,
   rings: 1000,
   overrides: 10_000,
+  /** Each ring gets a copy of the values and tags. */
+  overrideBytes: 32 * 1024 * 1024,
   stageSeconds: 7 * 86_400,
   /** A rollout that waits for this time is aborted. A longer stage also waits longer. */
   waitSeconds: 600,

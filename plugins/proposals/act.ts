@@ -16,6 +16,7 @@ import { authorRefusal } from './author.ts'
 import { checksOf } from './checks.ts'
 import { detailOf } from './problem-detail.ts'
 import { conflictWrite } from './keeper.ts'
+import { locate, type LocatedProposal } from './locate.ts'
 import { isVisible, Permitted, type ProposalAction } from './permitted.ts'
 import { conditionalWrite, conflictCodes, finalWrite, partyOf, stepWrite, type Transition } from './step-writes.ts'
 
@@ -37,10 +38,11 @@ const attemptsMax = 10
 /** @throws Problem PROPOSAL_NOT_FOUND, which does not reveal whether the proposal exists */
 export async function findProposal (
   app: FastifyInstance, request: FastifyRequest, id: number
-): Promise<ProposalRecord> {
+): Promise<LocatedProposal> {
   const { database, access } = app
   await catchUp(app)
-  const record = await database.betweenBatches(() => database.proposals.byId.get(id))
+  const stored = await database.betweenBatches(() => database.proposals.byId.get(id))
+  const record = stored && await locate(database, stored)
   access.recheck(request)
   if (record === undefined || !isVisible(access.of(request), record)) throw new Problem('PROPOSAL_NOT_FOUND', { id })
   return record

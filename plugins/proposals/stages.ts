@@ -114,6 +114,7 @@ class RingPuts {
   #changed: Set<string> | undefined
   #rings = 0
   #overrides = 0
+  #bytes = 0
 
   constructor (database: Database, content: ProposalContent) {
     this.#database = database
@@ -141,7 +142,12 @@ class RingPuts {
    * @throws Problem PROPOSAL_TOO_LARGE
    */
   async add (ring: TenantNode): Promise<boolean> {
-    const { length } = await this.of(ring)
+    const puts = await this.of(ring)
+    const { length } = puts
+    for (const { data = '', tags = [] } of puts) this.#bytes += Buffer.byteLength(data + tags.join(''))
+    if (this.#bytes > rolloutLimits.overrideBytes) {
+      throw new Problem('PROPOSAL_TOO_LARGE', { limit: `${rolloutLimits.overrideBytes / 1024 / 1024} MiB in all its rings together` })
+    }
     if (length > 0 && ++this.#rings > rolloutLimits.rings) throw new Problem('PROPOSAL_TOO_LARGE', { limit: `${rolloutLimits.rings} rings` })
     if ((this.#overrides += length) <= rolloutLimits.overrides) return length > 0
     throw new Problem('PROPOSAL_TOO_LARGE', { limit: `${rolloutLimits.overrides} keys in all its rings together` })

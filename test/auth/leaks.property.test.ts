@@ -272,6 +272,7 @@ class Run {
       plan: undefined,
       stages: undefined,
       reason: 'Why not',
+      'changewell-emergency': 'Why not',
       pattern: '*',
       // The violations of the last schema contain stored values.
       schema: random.pick([true, true, { type: 'null' }]),

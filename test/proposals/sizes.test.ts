@@ -36,3 +36,14 @@ t.test('ends pages of tokens and of the audit log at their size', async (t) => {
   matches(t, records, [{ target: 'x2' }])
   matches(t, (await node.get(`/audit?before=${next}`, admin)).body.records, [{ target: 'x1' }])
 })
+
+t.test('refuses a rollout whose copies in the rings are too large', async (t) => {
+  const children = Array.from({ length: 17 }, (_, at) => `acme/production/s${at}`)
+  const changes = [
+    { type: 'collection-update', tenant: 'acme/production', collection: 'env', shared: true },
+    ...children.flatMap((tenant) => [{ type: 'tenant-create', tenant }, { type: 'tenant-create', tenant: `${tenant}/canary`, ring: true }]),
+  ]
+  await node.post('/imports', { changes }, admin)
+  const body = { changes: [put('LARGE', 'x'.repeat(2_000_000))], stages: [{ ring: 'canary', seconds: 1 }] }
+  matches(t, (await node.post('/imports', body, admin)).body, { code: 'PROPOSAL_TOO_LARGE', limit: /in all its rings/ })
+})

@@ -129,6 +129,7 @@ class Run {
     ]
     return {
       ...Object.fromEntries(omitted.map((name) => [name, undefined])),
+      'changewell-emergency': 'Why not',
       id: Math.max(1, this.#proposals.size - random.below(3)),
       tenant,
       from: random.pick(tenants),

@@ -170,12 +170,17 @@ function drawFor (random: Random): (top: string, revision: number) => Draw {
 
 const all = Object.entries(requests).flatMap(([route, list]) => list.map((request, at) => ({ name: `${route} ${at}`, request })))
 
+/** A new collection has no values. */
+const harmless = 'POST /tenants/:tenant/collections 0'
+
 t.test('refuses each write that changes a guarded value, and no write that stays elsewhere', async (t) => {
   const refused = new Set<string>()
   let [count, passed] = [0, 0]
   for (const seed of seeds(1)) {
     const random = new Random(seed)
-    for (const { name, request } of Array.from({ length: 12 }, () => all).flat()) {
+    for (const [at, { name, request }] of Array.from({ length: 100 }, () => all).flat().entries()) {
+      // The later rounds are for the routes that chance has not yet led to a guarded value.
+      if (at >= 8 * all.length && (refused.has(name) || name === harmless)) continue
       const [top, copy] = [`c${++count}`, `copy${count}`]
       const [layout, guarded, isFreeze] = [random.below(2 ** 31), random.pick(['/prod', '/prod', '/prod/web']), random.chance(0.4)]
       const [first, draw] = [drawFor(random), drawFor(random)]
@@ -211,8 +216,7 @@ t.test('refuses each write that changes a guarded value, and no write that stays
       await node.delete(`${tenantPath(top + guarded)}/protection`)
     }
   }
-  // A new collection has no values.
-  t.strictSame(all.filter(({ name }) => !refused.has(name)).map(({ name }) => name), ['POST /tenants/:tenant/collections 0'])
+  t.strictSame(all.filter(({ name }) => !refused.has(name)).map(({ name }) => name), [harmless])
   t.ok(passed > count / 4, `${passed} of ${count} writes have passed`)
 })
 

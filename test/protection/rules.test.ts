@@ -4,7 +4,7 @@ import t from 'tap'
 import { run } from '../app/command.ts'
 import { production, put, startTeam } from '../proposals/team.ts'
 import { matches } from '../support/matches.ts'
-import { startNode } from '../support/node.ts'
+import { startNode, type RequestHeaders } from '../support/node.ts'
 import { tempDir } from '../support/temp-dir.ts'
 import { waitFor } from '../support/wait-for.ts'
 
@@ -14,8 +14,9 @@ await waitFor(() => node.app.database.clusterVersion >= 4, 'cluster version 4')
 
 const stages = [{ ring: '5%', seconds: 600 }, { ring: '25%', seconds: 1800 }]
 const pathOf = (tenant: string) => `/tenants/${encodeURIComponent(tenant)}`
-const send = (changes: object[], more = {}, headers = admin) => node.post('/imports', { changes, ...more }, headers)
-const codeOf = async (changes: object[], more = {}, headers = admin) => (await send(changes, more, headers)).body.code ?? 'written'
+const send = (changes: object[], more = {}, headers: RequestHeaders = admin) => node.post('/imports', { changes, ...more }, headers)
+const codeOf = async (changes: object[], more = {}, headers: RequestHeaders = admin) => (
+  await send(changes, more, headers)).body.code ?? 'written'
 const remove = (key: string, tenant: string) => ({ type: 'delete', tenant, collection: 'env', key })
 const sharing = (tenant: string, shared: boolean) => ({ type: 'collection-update', tenant, collection: 'env', shared })
 

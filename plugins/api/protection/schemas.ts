@@ -1,6 +1,6 @@
 import { Type } from '../../../lib/schema-type.ts'
 import { guardLimits } from '../../../model/protection.ts'
-import { referenceLimits } from '../../http/limits.ts'
+import { collectionNameLimits } from '../../http/limits.ts'
 import { attribution } from '../../http/route-schemas.ts'
 import { reason, stageRequests } from '../proposals/schemas.ts'
 
@@ -11,7 +11,7 @@ const stages = {
   description: 'The stages of each write that changes an effective value. An empty list lifts the protection of an ancestor.',
 }
 
-const exempt = Type.Array(Type.String({ limits: referenceLimits }), {
+const exempt = Type.Array(Type.String({ examples: ['switches'], limits: collectionNameLimits }), {
   maxItems: guardLimits.exempt,
   description: 'Names of the collections that need no stages, and that a freeze does not stop, such as kill switches.',
 })
