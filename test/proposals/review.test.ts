@@ -163,3 +163,16 @@ t.test('refuses to renew a proposal for another tenant with the same name', asyn
   matches(t, await renew(replaced), { code: 'RENEWAL_REFUSED', reason: 'the name acme/replaced now belongs to another tenant' })
   matches(t, await renew(ring), { code: 'RENEWAL_REFUSED', reason: /acme\/ring, but not as a ring/ })
 })
+
+t.test('plans the stages of a protection again', async (t) => {
+  const path = '/tenants/acme%2Fstaging/protection'
+  await node.put(path, { stages: [{ ring: '5%', seconds: 3600 }] }, admin)
+  const { id } = (await node.post('/imports', { changes: [put('guarded', 1, 'acme/staging')], rollout: true }, ann)).body
+  await node.post(`/rollouts/${id}/abort`, {}, ann)
+  await node.put(path, { stages: [{ ring: '10%', seconds: 3600 }] }, admin)
+  const renewed = await renew(id)
+  matches(t, renewed, { needsApproval: false, stages: [{ ring: '10%' }] })
+  await node.post(`/rollouts/${renewed.id}/abort`, {}, ann)
+  await node.delete(path, admin)
+  matches(t, await renew(renewed.id), { code: 'RENEWAL_REFUSED', reason: /protection that no longer applies/ })
+})

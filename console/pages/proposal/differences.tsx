@@ -30,7 +30,7 @@ export function Differences ({ proposal, effects }: { proposal: Proposal, effect
   return (
     <section aria-label='Changes'>
       <h2>Changes <span class='count'>{numberText(changes.length)}</span></h2>
-      {warnings.length > 0 && <Notice kind='warning'>{warnings.map((text, at) => <p key={at}>{text}</p>)}</Notice>}
+      {warnings.map((warning, at) => <Notice key={at} kind='warning'>{warning}</Notice>)}
       {changes.length > shortListMax && (
         <div class='toolbar'>
           <div class='tabs kinds'>
