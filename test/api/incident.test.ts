@@ -1,4 +1,5 @@
 import t from 'tap'
+import { parseMoment } from '../../app/cli/options/moment.ts'
 import { run } from '../app/command.ts'
 import { bearer, tokenOf } from '../auth/files.ts'
 import { matches } from '../support/matches.ts'
@@ -52,6 +53,12 @@ t.test('history --since lists inherited changes, rollouts and emergencies', asyn
 t.test('keeps the reason of an inherited emergency in the effective feed', async (t) => {
   const { body } = await node.get(`/changes?tenant=${checkout}&inherit=true&since=${ids.unseen}`, bearer('team'))
   matches(t, body.changes.filter(({ key }: any) => key === 'CACHE'), [{ emergency: '<b>database</b> overloaded' }])
+})
+
+t.test('history --since omits older writes', async (t) => {
+  const { writes } = JSON.parse((await command('team', 'history', checkout, '--since', String(ids.unseen), '--json')).stdout)
+  t.strictSame(writes.map(({ changes }: any) => changes[0].key), ['RETRIES', 'CACHE', 'REGION', 'LIMIT'])
+  t.strictSame(parseMoment('90m', new Date('2026-01-01T12:00Z')), { at: '2026-01-01T10:30:00.000Z' })
 })
 
 t.test('audits the emergencies and skipped stages of ancestors', async (t) => {

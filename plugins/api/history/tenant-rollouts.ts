@@ -61,7 +61,7 @@ export function tenantRolloutsRoute (instance: FastifyInstance): void {
     config: { role: 'read', tenant: 'path', takesTurn: true },
     schema: {
       operationId: 'listTenantRollouts',
-      summary: 'List the rollouts that reach a tenant',
+      summary: 'List the rollouts of a tenant',
       description: 'Returns the running, paused and aborted rollouts that change a value of the tenant, also those of its ancestors. Needs no role on the ancestors, and names only the keys that reach the tenant. A page can be empty although older rollouts exist, so read until `next` is null.',
       tags: ['tenants'],
       params: tenantParams(),

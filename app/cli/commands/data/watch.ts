@@ -1,7 +1,8 @@
 import { stderr, stdout } from 'node:process'
 import { InvalidArgumentError, Option, type Command } from 'commander'
 import type { Review } from '../../../../model/access.ts'
-import { authorText, type Responsible } from '../../../../presentation/author-text.ts'
+import { escapeLine } from '../../../../lib/escape-controls.ts'
+import { authorText, bypassText, type Responsible } from '../../../../presentation/author-text.ts'
 import { splitMembers } from '../../../../model/json/envelope.ts'
 import { ExplainedError } from '../../../../lib/explained-error.ts'
 import { inLine } from '../../terminal/guard.ts'
@@ -125,8 +126,8 @@ function describe (change: Buffer): string {
   const { timestamp, type, tenant = '', collection, key, from } = fields
   const notes = [from === undefined ? undefined : `from ${from}`, expiryNote(fields, type === 'delete')].filter((note) => note !== undefined)
   if (stdout.isTTY && fields.author !== undefined) notes.push(inLine(`by ${authorText(fields.author, fields)}`))
-  const review = reviewText(fields)
-  if (stdout.isTTY && review !== undefined) notes.push(inLine(review))
+  const review = stdout.isTTY ? reviewText(fields, 'proposal or rollout') : bypassText(fields)
+  if (review !== undefined) notes.push(escapeLine(review))
   const json = splitMembers(change)!.get('data')?.toString() ?? ''
   const data = stdout.isTTY ? shownValue(json) : json
   return `${[timeText(timestamp!), type, nameOf(tenant, collection, key), data, ...notes].join(stdout.isTTY ? '  ' : '\t').trimEnd()}\n`
