@@ -6,7 +6,7 @@ import { quoted } from './error-words.ts'
 export function undoRefusalAdvice ({ newState, parts, ancestor }: UndoAdvice, mayPropose: boolean): string {
   const sentences = newState === undefined ? [] : [describeNewState(newState), 'It therefore needs a second person.']
   sentences.push(mayPropose
-    ? 'Propose the undo: add --propose to the command, or send "propose":true.'
+    ? 'Propose the undo: add --propose to the command, or the field propose to the request.'
     : 'Ask a person who has the roles read and write, or read and propose, on all tenants of the write.')
   if (ancestor !== undefined) {
     sentences.push(`The write has changed values that ${quoted(ancestor)} shares, so only a person with these roles on it can take them back.`,

@@ -97,6 +97,11 @@ for (const [name, prepare] of Object.entries(newStates)) {
   })
 }
 
+t.test('advises --propose for the undo itself on the command line', async (t) => {
+  const { stderr } = await run(ann, 'undo', `${await write(put('DIRECT', 1))}`)
+  t.match(stderr, /Propose the undo: add --propose to the command, or the field propose to the request\.\n$/)
+})
+
 t.test('lets one person undo approved writes in reverse order', async (t) => {
   const { top, web } = await family()
   const schema = (title: string): object => ({ type: 'collection-update', tenant: web, collection: 'env', pattern: '*', schema: { title } })
