@@ -19,7 +19,9 @@ interface SendOptions extends SubmitOptions {
 }
 
 /** Thrown if the node rejects a plan for a reason that another client can have caused since the comparison. */
-export class OutdatedPlanError extends ExplainedError {}
+export class OutdatedPlanError extends ExplainedError {
+  readonly code = 'PLAN_OUTDATED'
+}
 
 /** A response lists up to 100 violations. */
 const violationRequestsMax = 20

@@ -9,7 +9,8 @@ test('completes commands, subcommands and options in bash', async (t) => {
     COMP_WORDS=(changewell "$@"); COMP_CWORD=$#; _changewell; echo "\${COMPREPLY[@]}"`, 'bash', ...words], { encoding: 'utf8' }).trim().split(' ')
   t.strictSame(complete('ten'), ['tenants'])
   t.strictSame(complete('tenants', 're'), ['rename'])
-  t.strictSame([complete('pro'), complete('promote', '--pl'), complete('collections', 'uns')], [['promote', 'proposals'], ['--plan'], ['unshare']])
+  t.strictSame([complete('pro'), complete('promote', '--pl'), complete('collections', 'uns')],
+    [['promote', 'proposals', 'protect'], ['--plan'], ['unshare']])
   t.strictSame(complete('put', '--if'), ['--if-revision', '--if-lock'])
   t.strictSame(complete('tenants', 'delete', '--y'), ['--yes'])
 })

@@ -58,6 +58,13 @@ t.test('each command starts the rollout of a protected write, and prints no id',
   t.strictSame(changes.filter(({ type }: any) => type === 'tenant-delete').map((each: any) => each.tenant), [web, `${tenant}/dev`, tenant])
 })
 
+t.test('an undo that uncovers a value that was never in effect starts a rollout', async (t) => {
+  const { fleet, web } = await protectedFleet()
+  const { revision } = JSON.parse((await run(`put ${web}/env MODE "own" --json --emergency test`)).stdout)
+  await fleet.write([fleet.put('MODE', 'untried')])
+  t.equal(fleet.record(startedId(await run(`undo ${revision} --yes`))).state, 'running')
+})
+
 t.test('reads standard input once, and shows the stages in a dry run', async (t) => {
   const { fleet, web } = await protectedFleet()
   for (const line of [`put ${web}/env MODE 1`, `collections unshare ${fleet.tenant}/env`]) {
