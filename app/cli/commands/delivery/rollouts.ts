@@ -44,7 +44,7 @@ Examples:
     .argument('[tenant]', 'Name of a tenant. Includes its child tenants.')
     .option('--all', 'Also list the rollouts that have ended')
     .action(list)
-  addNodeCommand(command, 'show', 'Show the stages, the instances, the events and the changes of a rollout').addArgument(idArgument('rollout')).action(show)
+  addNodeCommand(command, 'show', 'Show the changes, the stages, the instances and the events of a rollout').addArgument(idArgument('rollout')).action(show)
   addNodeCommand(command, 'wait', 'Wait until a rollout has ended, and print its revision. Also waits for the approval of a proposal with stages.')
     .addArgument(idArgument('rollout'))
     .addOption(durationOption('--timeout <duration>', 'Stop waiting after this time. The rollout continues.', [0, 100]))
@@ -124,10 +124,10 @@ async function show (id: number, { url, json }: NodeOptions): Promise<void> {
   })
   stdout.write([
     table(factRows),
+    describeChanges((await readProposal(url, id)).proposal),
     table([[stages.some(({ percent }) => percent !== undefined) ? 'STAGE' : 'RING', 'STATE', 'TIME', 'LEFT', 'CHECK', 'CONSUMERS'], ...stageRows]),
     ...programs.length === 0 ? [] : [programsTable(programs)],
     table(events.map((event) => [timeText(event.timestamp), eventText(event)])),
-    describeChanges((await readProposal(url, id)).proposal),
   ].join('\n'))
   if (gaps.length > 0) printWarning(`consumers can be missing. ${gaps.join(' ')}`)
 }
