@@ -6,7 +6,7 @@ import type { AccessRecords } from '../../storage/rows/access-records.ts'
 import type { Access } from '../auth/rights/caller.ts'
 import type { DataRole } from '../auth/rights/rights.ts'
 import { peopleOf } from './author.ts'
-import { errorCodeOf } from './causes.ts'
+import { errorCodeOf, pauseCauseOf } from './causes.ts'
 import type { LocatedProposal } from './locate.ts'
 
 export const proposalActions = ['approve', 'reject', 'withdraw', 'renew', 'undo', 'pause', 'resume', 'abort', 'finish'] as const
@@ -55,7 +55,8 @@ export class Permitted {
   }
 
   get actions (): ProposalAction[] {
-    return proposalActions.filter((action) => (
+    const isFrozen = pauseCauseOf(this.#record) === 'frozen'
+    return proposalActions.filter((action) => !(isFrozen && action === 'finish') && (
       this.#fitsState(action) && this.#hasRole(action) && this.#personalRefusal(action) === null))
   }
 

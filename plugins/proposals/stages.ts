@@ -177,7 +177,7 @@ export function requestedStagesOf ({ rollout }: ProposalRecord): StageRequest[] 
 /** Returns true for a change that can alter the values of a reader. */
 function canBeTried (change: ProposedChange): boolean {
   const { type, key } = change
-  return key !== undefined || type === 'collection-create' || type === 'collection-delete' || sharingOf(change) !== undefined
+  return key !== undefined || type === 'collection-create' || type.endsWith('-delete') || sharingOf(change) !== undefined
 }
 
 /** Returns the changes that at least one stage tries. */

@@ -38,6 +38,17 @@ t.test('completes a deletion although the stage names a ring', async (t) => {
   t.equal(fleet.record(id).rollout!.stages[0]!.state, 'passed')
 })
 
+t.test('tries the deletion of a service that still runs', async (t) => {
+  const fleet = await Fleet.create(t, node, ['web', 'stopped'])
+  const [canary] = await fleet.add(2, 'web', { onTrial: () => 'reject' })
+  await protect(fleet.tenant, long)
+  const remove = (name: string) => start(fleet, [{ type: 'tenant-delete', tenant: `${fleet.tenant}/${name}` }])
+  await fleet.event(await remove('web'), 'aborted')
+  matches(t, canary.trials[0]!.changes, [{ type: 'collection-delete', collection: 'env' }])
+  await fleet.event(await remove('stopped'), 'finished')
+  t.equal((await node.get(pathOf(`${fleet.tenant}/stopped`))).status, 404)
+})
+
 t.test('picks a process if the ring of a protection has no consumer, and needs none', async (t) => {
   const fleet = await Fleet.create(t, node, ['web', 'idle'])
   await fleet.write(['web', 'idle'].map((name) => ({ type: 'tenant-create', tenant: `${fleet.tenant}/${name}/canary`, ring: true })))

@@ -59,6 +59,7 @@ function appliedVerdict (proposal: Proposal): Verdict {
 export function approvalText ({ stages }: Proposal): string {
   if (stages === undefined) return 'Your approval applies these changes at once.'
   const { ring, percent } = stages[0]!
+  if (percent !== undefined && !ring.endsWith('%')) return `Your approval starts the rollout with the stage ${ring}.`
   return `Your approval starts the rollout ${percent === undefined ? `in the ring ${ring}` : `with ${ring} of each program`}.`
 }
 

@@ -24,15 +24,20 @@ export class Effect {
     this.#database = database
     this.#createdAt = database.revision
     this.write = new PendingWrite(content)
-    this.tops = new Set([...this.write.tenants.keys()].flatMap((name) => (
-      database.catalog.tenantByName(name.split('/', 1)[0]!)?.id ?? [])))
+    this.tops = new Set(this.tenants.flatMap((name) => database.catalog.tenantByName(name.split('/', 1)[0]!)?.id ?? []))
+  }
+
+  /** The names of the tenants whose collections the write changes, and of those that it deletes. */
+  get tenants (): string[] {
+    return [...this.write.tenants.keys(), ...this.write.deletedTenants]
   }
 
   /** Returns true if the write changes a tenant or one of its ancestors. */
   canReach (tenant: number): boolean {
     const { catalog } = this.#database
     const node = catalog.tenantById(tenant)
-    if (node === null || this.write.deletedTenants.has(node.name)) return false
+    if (node === null) return false
+    if (this.write.deletedTenants.has(node.name)) return true
     return node.path.some((id) => this.write.tenants.has(catalog.tenantById(id)!.name))
   }
 

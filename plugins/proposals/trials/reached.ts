@@ -18,7 +18,7 @@ export async function viewOf (
   { database: { catalog }, members: ask, time }: ViewContext, owner: string, effect: Effect,
   rollout: { id: number, trial?: Trial | undefined } = { id: 0 }
 ): Promise<TrialView> {
-  const tenants = [...effect.write.tenants.keys()].flatMap((name) => catalog.tenantByName(name)?.id ?? [])
+  const tenants = effect.tenants.flatMap((name) => catalog.tenantByName(name)?.id ?? [])
   const found = await ask(owner, { tenant: scopeOf(catalog, tenants).tenant, includes: (id) => effect.canReach(id) })
   const pathOf = (id: number): number[] => catalog.tenantById(id)?.path ?? []
   const facts = { ...found, pathOf, time: time(), members: [] as Member[], oversized: new Set<Member>() }
