@@ -93,7 +93,8 @@ export class UndoStates {
         this.reads++
         const value = await readPastValue(this.#database.store, idsOf(row), key, revision)
         onRead?.(layer, value?.revision)
-        data = value?.data
+        // The stages of a rollout are part of the write that ends it.
+        data = value?.lease !== undefined && value.lease === this.#write.stageLease ? undefined : value?.data
       }
       if (data != null) return { from: layer.tenant.name, data }
     }

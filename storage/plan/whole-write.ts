@@ -20,6 +20,8 @@ export interface WholeWrite {
   isPart: boolean
   /** True if the write has taken back a proposal or a rollout. */
   isUndo: boolean
+  /** The lease of the overrides that the write has deleted at the end of its rollout. */
+  stageLease?: string | undefined
 }
 
 /**
@@ -41,15 +43,17 @@ export async function readWholeWrite (
   if (revision - previous > changesMax) throw new Problem('UNDO_TOO_LARGE', { limit: `${changesMax} changes` })
   const scopes: Scope[] = []
   let isPart = false
+  let stageLease: string | undefined
   for await (const { key, value } of store.scan('changes', changeRange(previous + 1, revision + 1))) {
     const next = decodeChange(revisionOfKey(key), value)
     const isSelected = select(next) !== false
-    if (endsOverride(next)) continue
-    if (isSelected) scopes.push(next.scope)
+    if (endsOverride(next)) stageLease = headOf(next.text).lease
+    else if (isSelected) scopes.push(next.scope)
     else isPart = true
   }
   if (!await isWholeWrite(database, previous + 1, revision)) throw trimmed(database, previous)
-  return { previous, revision, scopes, isPart, isUndo: headOf(change.text).undoneProposal !== undefined }
+  const isUndo = headOf(change.text).undoneProposal !== undefined
+  return { previous, revision, scopes, isPart, isUndo, stageLease }
 }
 
 function endsOverride ({ scope, text }: Change): boolean {

@@ -38,6 +38,7 @@ class Run {
   readonly #people: Person[]
   readonly #proposals = new Map<number, Known>()
   readonly #tokens: string[] = []
+  readonly #renames: Array<{ from: string, to: string }> = []
   readonly #approvedRevisions: number[] = []
   #revision: number
 
@@ -96,14 +97,19 @@ class Run {
   #isJustified (change: any, person: Person): boolean {
     const canWrite = ({ rights }: Person): boolean => (
       covers(rights.write, change.type.startsWith('tenant-') ? change.tenant.replace(/\/?[^/]+$/, '') : change.tenant))
+    if (change.type === 'tenant-rename') this.#renames.push({ from: change.data.previous, to: change.tenant })
     const known = this.#proposals.get(change.proposal ?? change.rollout ?? change.undoneProposal)
     if (known === undefined) {
       seen.direct++
       return canWrite(person)
     }
-    const hasTwoPeople = known.approver !== undefined && known.approver !== known.author &&
-      covers([...known.author.rights.propose, ...known.author.rights.write], change.tenant) &&
-      covers(known.approver.rights.approve, change.tenant)
+    // A rename aborts a rollout, which then deletes its overrides under the new name.
+    const isAbort = change.message?.startsWith('Abort rollout') === true
+    const names = (isAbort ? this.#renames : []).reduceRight<string[]>((all, { from, to }) => (
+      [...all, all.at(-1)!.replace(to, from)]), [change.tenant])
+    const hasTwoPeople = known.approver !== undefined && known.approver !== known.author && names.some((name) => (
+      covers([...known.author.rights.propose, ...known.author.rights.write], name) &&
+      covers(known.approver!.rights.approve, name)))
     const isUndo = change.undoneProposal !== undefined
     if (isUndo && canWrite(person)) return true
     if (!known.needsApproval) return !isUndo && canWrite(known.author)
