@@ -164,6 +164,7 @@ const table: Record<string, Case[]> = {
   ],
   'DELETE /tenants/:tenant/collections/:collection/schemas/:pattern': [{ allowed: writesAcme, url: `${settings}/schemas/none` }],
   'GET /tenants/:tenant/history': [{ allowed: readsAcme, url: `${acme}/history` }],
+  'GET /tenants/:tenant/rollouts': [{ allowed: readsAcme, url: `${acme}/rollouts` }],
   // Requires the read role too, because the response contains current values.
   'POST /tenants/:tenant/revert': [{ allowed: ['all'], url: `${acme}/revert`, body: { revision: 2, dryRun: true } }],
   'POST /changes/:revision/undo': [{ allowed: ['all'], url: '/changes/2/undo', body: { dryRun: true } }],

@@ -39,6 +39,7 @@ export const greedyCases: Record<string, GreedyCase> = {
   [`GET ${key}/text`]: get(`${data}/keys/large0/text`),
   [`GET ${key}/history`]: get(`${data}/keys/large0/history`),
   'GET /tenants/:tenant/history': get(`${tenant}/history`),
+  'GET /tenants/:tenant/rollouts': get(`${tenant}/rollouts`),
   'GET /v1/kv/*': get('/v1/kv/data/?recurse'),
   'POST /tenants/:tenant/revert': send(`${tenant}/revert`, { revision: 6, dryRun: true }),
   'POST /changes/:revision/undo': send('/changes/7/undo', { dryRun: true }),
