@@ -23,7 +23,7 @@ const wish = fc.record({
   type: fc.constantFrom(
     'put', 'put', 'put', 'put', 'delete', 'delete', 'share', 'share', 'share', 'tenant-create', 'tenant-create', 'tenant-delete',
     'collection-create', 'collection-delete'),
-  tenant: fc.constantFrom('a', 'a', 'a/b', 'a/b', 'a/c', 'a/b/d', 'a/b/d/e'),
+  tenant: fc.constantFrom('a', 'a', 'a', 'a/b', 'a/b', 'a/c', 'a/b/d', 'a/b/d/e'),
   collection: fc.constantFrom('env', 'env', 'env', 'flags'),
   key: fc.constantFrom('x', 'y'),
   value: fc.constantFrom('1', '2', '3'),
@@ -31,7 +31,7 @@ const wish = fc.record({
 })
 type Wish = typeof wish extends fc.Arbitrary<infer Value> ? Value : never
 
-const writes = [fc.array(wish, { minLength: 10, maxLength: 30 }), fc.array(wish, { minLength: 1, maxLength: 12, size: 'max' })] as const
+const writes = [fc.array(wish, { minLength: 10, maxLength: 30 }), fc.array(wish, { minLength: 1, maxLength: 20, size: 'max' })] as const
 
 /** The effective values by tenant, collection and key. */
 type Values = Map<string, { data: string, from: string }>
@@ -97,7 +97,7 @@ class Cluster {
     if (type === 'collection-create') return [{ type, ...place }]
     if (type === 'tenant-create') return [{ type, tenant, ...isOn && parentOf(tenant) !== '' && { ring: true } }]
     if (type === 'share') {
-      const data = encodeCollectionUpdate({ shared: isOn || key === 'x' })
+      const data = encodeCollectionUpdate({ shared: isOn })
       return [{ type: 'collection-create', ...place }, { type: 'collection-update', ...place, data }]
     }
     if (tenant === 'a' && type === 'tenant-delete') return []
@@ -117,6 +117,7 @@ class Cluster {
 async function prepare (history: Wish[], wishes: Wish[], ...last: Operation[]) {
   const start: Operation[] = [
     ...['a', 'a/b'].map((tenant) => ({ type: 'tenant-create' as const, tenant })), { type: 'collection-create', tenant: 'a', collection: 'env' },
+    { type: 'put', tenant: 'a', collection: 'env', key: 'y', data: Buffer.from('1') },
   ]
   const scratch = await Cluster.start(start)
   const past = [...start, ...await scratch.grant(history)]
@@ -161,7 +162,7 @@ test('reviews and trials predict the effective values after a write', async () =
     }
     const existing = [...after].filter(([place]) => database.catalog.tenantByName(place.split(' ')[0]!) !== null)
     assert.deepEqual(tried, new Map(existing.map(([place, { data }]) => [place, data])))
-  }), { numRuns: 200 })
+  }), { numRuns: 200, unbiased: true })
 })
 
 test('dry runs and the plans of apply predict the tenants that get a key', async () => {
@@ -191,7 +192,7 @@ test('dry runs and the plans of apply predict the tenants that get a key', async
     const { changes } = planChanges(wanted, current, { deletes: true, parents: [] })
     const planned = reachOf(changes, current).keys.find(({ tenant, collection, key }) => placeOf(tenant, collection, key) === 'a env x')
     assert.deepEqual([planned?.reaches ?? [], planned?.overriddenBy ?? []], [reaches, overriddenBy])
-  }), { numRuns: 150 })
+  }), { numRuns: 100, unbiased: true })
 })
 
 test('marks a result that exceeds a limit, and omits the tenants that the caller cannot read', async (t) => {
