@@ -19,7 +19,9 @@ export function escapeControls (text: string): string {
  * Characters that hide or reorder text. Tabs and line feeds are layout. Persian, Hindi and emoji need the joiners and
  * U+FE0F, but ASCII does not.
  */
-export const invisible = /((?![\t\n]|(?<=\P{ASCII})(?:\u200c|\u200d|\ufe0f)|\ufe0f\u20e3)[\p{Cc}\p{Cs}\p{Zl}\p{Zp}\p{Default_Ignorable_Code_Point}])/gu
+export const invisible = new RegExp(
+  String.raw`((?![\t\n]|(?<=\P{ASCII})[\u200c\u200d\ufe0f]|\ufe0f\u20e3)` +
+  String.raw`[\p{Cc}\p{Cs}\p{Zl}\p{Zp}\p{Default_Ignorable_Code_Point}])`, 'gu')
 
 /** Ignores the carriage returns of line ends. */
 export function hasInvisible (text: string): boolean {
