@@ -71,12 +71,11 @@ async function renewOnce (
   return submitted
 }
 
-/** Says why a name no longer stands for the tenant that the author meant, or returns null. */
+/** Says why a name no longer stands for the tenant that the author meant, or returns null. See also `Permitted`. */
 function findOtherTenant (catalog: Catalog, { changes, expectedTenantNames }: ProposalContent): string | null {
   const changed = [...new Set(changes.map(({ tenant }) => tenant))]
   for (const { id, name } of expectedTenantNames) {
     if (name === null || catalog.tenant(id)?.name === name || !changed.some((each) => isWithin(each, name))) continue
-    if (catalog.tenant(id) !== null) return `the tenant ${name} was renamed`
     const successor = catalog.tenantByName(name)
     // An undo restores a deleted tenant with a new id.
     const isRestored = [...successor?.collections.values() ?? []].some(({ continues = [] }) => (

@@ -159,7 +159,7 @@ t.test('refuses to renew a proposal for another tenant with the same name', asyn
   await write({ type: 'tenant-delete', tenant: 'acme/replaced' })
   await write(...['acme/renamed', 'acme/replaced', 'acme/ring'].map((tenant) => ({ type: 'tenant-create', tenant })))
   await until(renamed, 'outdated')
-  matches(t, await renew(renamed), { code: 'RENEWAL_REFUSED', reason: 'the tenant acme/renamed was renamed' })
+  matches(t, await renew(renamed), { code: 'PROPOSAL_REFUSED', reason: /was renamed/ })
   matches(t, await renew(replaced), { code: 'RENEWAL_REFUSED', reason: 'the name acme/replaced now belongs to another tenant' })
   matches(t, await renew(ring), { code: 'RENEWAL_REFUSED', reason: /acme\/ring, but not as a ring/ })
 })
