@@ -20,7 +20,7 @@ export function escapeControls (text: string): string {
  * U+FE0F, but ASCII does not.
  */
 export const invisible = new RegExp(
-  String.raw`((?![\t\n]|(?<=\P{ASCII})[\u200c\u200d\ufe0f]|\ufe0f\u20e3)` +
+  String.raw`((?![\t\n]|(?<=\P{ASCII})(?:\u200c|\u200d|\ufe0f)|\ufe0f\u20e3)` +
   String.raw`[\p{Cc}\p{Cs}\p{Zl}\p{Zp}\p{Default_Ignorable_Code_Point}])`, 'gu')
 
 /** Ignores the carriage returns of line ends. */
