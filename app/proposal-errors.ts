@@ -1,5 +1,5 @@
 import type { ErrorTable } from '../plugins/http/problems/render.ts'
-import { stagesText } from '../presentation/stages.ts'
+import { stagesText } from '../model/stage-notation.ts'
 import { quoted, sentence } from './error-words.ts'
 
 const howToInsist = 'In an emergency, give a reason with --emergency, or in the header Changewell-Emergency.'

@@ -136,7 +136,10 @@ export interface Problems {
   ROLLOUT_CONFLICT: { id: number, tenant: string, collection: string, key: string }
   // Protection
   STAGES_REQUIRED: {
-    tenant: string, stages: Array<{ ring: string, seconds: number, check?: string }>, canStage: boolean, hasOtherStages?: true
+    tenant: string
+    stages: Array<{ ring: string, seconds: number, check?: string }>
+    canStage: boolean
+    hasOtherStages?: true
   }
   TENANT_FROZEN: { tenant: string, reason: string, identity?: string, root?: string, createdAt: string }
   GUARD_LIMIT_REACHED: { kind: string, limit: number }

@@ -1,7 +1,7 @@
 /** The end of each form that changes data: it writes, proposes, or starts a rollout. */
 import { useLayoutEffect, useRef, useState } from 'preact/hooks'
 import type { Staging, Submitted } from '../../presentation/responses.ts'
-import { parseStages } from '../../presentation/stages.ts'
+import { parseStages } from '../../model/stage-notation.ts'
 import { useCaller } from '../api/caller.ts'
 import { useProtections } from '../api/protections.ts'
 import { isRestricted, sendOrStage, type Send, type Submission } from '../api/submission.ts'

@@ -266,6 +266,7 @@ export const messageHeader = {
   })),
   'changewell-emergency': Type.Optional(Type.String({
     description: 'The reason of an emergency, with at most 250 characters. The write then passes protections and freezes, and aborts the rollouts of its keys. All readers see the reason.',
+    examples: ['Database overloaded'],
     limits: messageLimits,
   })),
 }

@@ -120,8 +120,8 @@ const requests: Record<ProblemCode, (t: Test) => Promise<Refusal>> = {
     return await team.node.post('/imports', { changes, propose: true }, team.ann)
   },
   async PROPOSAL_LIMIT_REACHED () {
-    await Promise.all(Array.from({ length: 200 }, () => team.propose([put('many', 1)], {}, team.bob)))
-    return await team.node.post('/imports', { changes: [put('many', 1)], propose: true }, team.bob)
+    await Promise.all(Array.from({ length: 200 }, (_, at) => team.propose([put('many', at)], {}, team.bob)))
+    return await team.node.post('/imports', { changes: [put('many', 200)], propose: true }, team.bob)
   },
   async ROLLOUT_CONFLICT () {
     const { node, admin } = team
@@ -137,9 +137,9 @@ const requests: Record<ProblemCode, (t: Test) => Promise<Refusal>> = {
     return await shared.delete('/tenants/protected')
   },
   async TENANT_FROZEN () {
-    await shared.post('/tenants', { name: 'frozen' })
-    await shared.put('/tenants/frozen/freeze', { reason: 'Incident 212' })
-    return await shared.delete('/tenants/frozen')
+    await team.write({ type: 'tenant-create', tenant: 'frozen' })
+    await team.node.put('/tenants/frozen/freeze', { reason: 'Incident 212' }, team.admin)
+    return await team.node.delete('/tenants/frozen', team.admin)
   },
   async GUARD_LIMIT_REACHED (t) {
     const node = await startNode(t)

@@ -1,4 +1,4 @@
-import { shellWord } from '../terminal/shell-word.ts'
+import { shellWord } from '../../../lib/shell-word.ts'
 
 /** The collection that a command reads or writes. */
 export interface Target {

@@ -1,8 +1,9 @@
+import { shellWord } from '../../../lib/shell-word.ts'
 import { escapeLine } from '../../../lib/escape-controls.ts'
 import type { StageRequest } from '../../../model/rollout.ts'
 import type { Violations } from '../../../model/schema-violation.ts'
 import { authorText } from '../../../presentation/author-text.ts'
-import { stagesText } from '../../../presentation/stages.ts'
+import { stagesText } from '../../../model/stage-notation.ts'
 import { explainViolations } from './violations.ts'
 
 /** The parts of a problem document that commands use. */
@@ -63,17 +64,17 @@ export function explainRejection (problem: ProblemBody, method: string): string 
   if (code === 'SCHEMA_VIOLATED') return explainViolations({ violations: [], ...problem })
   if (code === 'STAGES_REQUIRED') return escapeLine(explainProtection(problem))
   if (code === 'TENANT_FROZEN') return escapeLine(explainFreeze(problem))
-  if (code === 'KEY_NOT_FOUND') return replace(' (Create it|If the tenant)', ` To list all keys, run: changewell ls ${place}`)
+  if (code === 'KEY_NOT_FOUND') return replace(' (Create it|If the tenant)', ` To list all keys, run: changewell ls ${shellWord(place)}`)
   const expectsExisting = method === 'GET' || method === 'DELETE'
   if (code === 'TENANT_NOT_FOUND' && revision === undefined) {
     const note = tenant?.includes('/') === true ? `If ${tenant} is a collection, name only its tenant. ` : ''
-    const fix = expectsExisting ? 'To list all tenants, run: changewell tenants' : `To create it, run: changewell tenants create ${tenant}`
+    const fix = expectsExisting ? 'To list all tenants, run: changewell tenants' : `To create it, run: changewell tenants create ${shellWord(tenant ?? '')}`
     return `the tenant ${tenant} does not exist. ${note}${fix}`
   }
   if (code === 'COLLECTION_NOT_FOUND' && revision === undefined) {
     const fix = expectsExisting
-      ? `To list the collections of ${tenant}, run: changewell collections ${tenant}`
-      : `To create the collection, run: changewell collections create ${place}`
+      ? `To list the collections of ${tenant}, run: changewell collections ${shellWord(tenant ?? '')}`
+      : `To create the collection, run: changewell collections create ${shellWord(place)}`
     return `the tenant ${tenant} has no collection ${collection}. If ${place} is a tenant, write ${place}/COLLECTION. ${fix}`
   }
   return detail

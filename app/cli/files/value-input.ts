@@ -10,7 +10,7 @@ import { Problem } from '../../../model/problem.ts'
 import { ExplainedError } from '../../../lib/explained-error.ts'
 import { throwPathFailure } from '../failures/path-failure.ts'
 import { formatOf, toJson } from './format.ts'
-import { shellWord } from '../terminal/shell-word.ts'
+import { shellWord } from '../../../lib/shell-word.ts'
 
 /** Where a command reads a value. Exactly one of `argument` and `file` is set. `-` means standard input. */
 export interface ValueInput {

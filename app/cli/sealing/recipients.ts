@@ -8,7 +8,7 @@ import { callOnce } from '../api/call.ts'
 import { explainOldNode } from '../api/old-node.ts'
 import { tenantPath } from '../api/paths.ts'
 import { unlessMissing } from '../api/place.ts'
-import { shellWord } from '../terminal/shell-word.ts'
+import { shellWord } from '../../../lib/shell-word.ts'
 import { readRecipientsFile } from './key-files.ts'
 
 export interface RecipientOptions {

@@ -2,7 +2,7 @@
 import { escapeLine } from '../../../lib/escape-controls.ts'
 import { authorText } from '../../../presentation/author-text.ts'
 import type { ProtectionList, ShownFreeze, ShownProtection } from '../../../presentation/protection.ts'
-import { stagesText } from '../../../presentation/stages.ts'
+import { stagesText } from '../../../model/stage-notation.ts'
 import { printRows } from './print-rows.ts'
 import { timeText } from './time.ts'
 

@@ -4,7 +4,7 @@ import type { Forecast, Import, Staging } from '../../../presentation/responses.
 import { escapeLine } from '../../../lib/escape-controls.ts'
 import type { StageRequest } from '../../../model/rollout.ts'
 import { describeForecast } from '../../../presentation/forecast.ts'
-import { stagesText } from '../../../presentation/stages.ts'
+import { stagesText } from '../../../model/stage-notation.ts'
 import { table } from './table.ts'
 import { durationText } from './time.ts'
 

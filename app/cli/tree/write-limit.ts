@@ -2,7 +2,7 @@ import { bytesText, countText, numberText } from '../../../lib/amounts.ts'
 import { ExplainedError } from '../../../lib/explained-error.ts'
 import { importBytesMax, importChangesMax } from '../../../model/import-limits.ts'
 import { parentOf } from '../../../model/names.ts'
-import { shellWord } from '../terminal/shell-word.ts'
+import { shellWord } from '../../../lib/shell-word.ts'
 import { requestText, type PlannedChange } from './plan.ts'
 import type { Folder } from './read-folder.ts'
 

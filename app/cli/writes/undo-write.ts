@@ -10,7 +10,7 @@ import { RejectedError, type Call } from '../api/call.ts'
 import { nameOf } from '../api/item.ts'
 import { oldNodeError } from '../api/old-node.ts'
 import { listViolations } from '../failures/violations.ts'
-import { shellWord } from '../terminal/shell-word.ts'
+import { shellWord } from '../../../lib/shell-word.ts'
 import { NoExactRevertError, revertWrite } from './revert-write.ts'
 
 /** An atomic write that a command has made. */

@@ -18,6 +18,7 @@ import { checkStages } from '../../proposals/stages.ts'
 import { frozen, guardList, newFreeze, newProtection, protection, unfrozen, unprotected } from './schemas.ts'
 
 const tags = ['proposals']
+const notFound = 'Returns 404 if the tenant does not exist.'
 
 /** The example must not match a tenant of a live system. */
 const params = tenantParams('no-such-tenant')
@@ -56,7 +57,7 @@ async function protectionRoutes (instance: FastifyInstance): Promise<void> {
       operationId: 'protectTenant',
       summary: 'Protect a tenant',
       description: 'From now on, a write that changes an effective value of the tenant or of a descendant needs these stages. ' +
-        'Replaces the earlier protection of the tenant. Requires cluster version 4.',
+        'Replaces the earlier protection of the tenant. Requires cluster version 4. ' + notFound,
       tags,
       params,
       querystring,
@@ -79,7 +80,7 @@ async function protectionRoutes (instance: FastifyInstance): Promise<void> {
     schema: {
       operationId: 'unprotectTenant',
       summary: 'Remove a protection',
-      description: 'Removes the protection of a tenant. That of an ancestor then applies. Requires cluster version 4.',
+      description: 'Removes the protection of a tenant. That of an ancestor then applies. Requires cluster version 4. ' + notFound,
       tags,
       params,
       querystring,
@@ -100,7 +101,7 @@ async function protectionRoutes (instance: FastifyInstance): Promise<void> {
       operationId: 'freezeTenant',
       summary: 'Freeze a tenant',
       description: 'Refuses the writes that change an effective value of the tenant or of a descendant, and pauses their rollouts. ' +
-        'An earlier freeze of the tenant keeps its reason. Requires the role `write` or `approve`, and cluster version 4.',
+        'An earlier freeze of the tenant keeps its reason. Requires the role `write` or `approve`, and cluster version 4. ' + notFound,
       tags,
       params,
       querystring,
@@ -128,7 +129,7 @@ async function protectionRoutes (instance: FastifyInstance): Promise<void> {
     schema: {
       operationId: 'unfreezeTenant',
       summary: 'End a freeze',
-      description: 'Ends the freeze of a tenant. Its rollouts continue. Requires the role `write` or `approve`, and cluster version 4.',
+      description: 'Ends the freeze of a tenant. Its rollouts continue. Requires the role `write` or `approve`, and cluster version 4. ' + notFound,
       tags,
       params,
       querystring,

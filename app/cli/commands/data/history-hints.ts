@@ -4,7 +4,7 @@ import { patternCovers } from '../../../../model/tenant-pattern.ts'
 import type { Caller } from '../../../../presentation/responses.ts'
 import type { HistoryChange } from '../../api/history-pages.ts'
 import type { PlaceName } from '../../api/place.ts'
-import { shellWord } from '../../terminal/shell-word.ts'
+import { shellWord } from '../../../../lib/shell-word.ts'
 import { createsPlace } from '../../writes/listed-changes.ts'
 
 export interface HintOptions {

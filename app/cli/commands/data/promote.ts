@@ -18,7 +18,7 @@ import { callOf, openStreamCall, RejectedError, type Call, type StreamCall } fro
 import { addNodeOptions } from '../../options/node-options.ts'
 import { describeChange, earlierStateLine, parseWithChanges, undoHint } from '../../writes/listed-changes.ts'
 import { printSkippedChecks } from '../../terminal/print-skipped-checks.ts'
-import { shellWord } from '../../terminal/shell-word.ts'
+import { shellWord } from '../../../../lib/shell-word.ts'
 import { isSubmission, postWrite, type SubmitOptions } from '../../api/post-write.ts'
 import { printStaging } from '../../terminal/staging.ts'
 import { addSubmitOptions, outputOf, submitPlan } from '../../writes/submission.ts'

@@ -139,9 +139,6 @@ async function review (id: number, options: ApproveOptions): Promise<string> {
   if (options.plan !== undefined && options.plan !== plan) {
     throw new ExplainedError(`nothing was approved, because proposal ${id} has another plan. To review it, run: changewell proposals show ${id}`)
   }
-  if (stages !== undefined && (options.revertOnFailure ?? options.bake) !== undefined) {
-    throw new ExplainedError(`proposal ${id} has stages, which bake and abort by themselves. Remove --bake and --revert-on-failure.`, 2)
-  }
   // A proposal never becomes open again, so the node only explains its state.
   if (state !== 'open') return plan
   for (const tenant of tenants) await assertCanWait(options, tenant)

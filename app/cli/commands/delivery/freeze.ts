@@ -8,7 +8,7 @@ import { addNodeOptions, type NodeOptions } from '../../options/node-options.ts'
 import { printJson } from '../../terminal/print-json.ts'
 import { printWarning } from '../../terminal/print-warning.ts'
 import { freezeText, printProtections } from '../../terminal/protection-text.ts'
-import { shellWord } from '../../terminal/shell-word.ts'
+import { shellWord } from '../../../../lib/shell-word.ts'
 
 export default function freeze (command: Command): void {
   addNodeOptions(command)

@@ -9,7 +9,7 @@ import { addNodeOptions, type NodeOptions } from '../../options/node-options.ts'
 import { printJson } from '../../terminal/print-json.ts'
 import { printWarning } from '../../terminal/print-warning.ts'
 import { freezeText, protectionText } from '../../terminal/protection-text.ts'
-import { shellWord } from '../../terminal/shell-word.ts'
+import { shellWord } from '../../../../lib/shell-word.ts'
 
 export default function unprotect (command: Command): void {
   addNodeOptions(command)

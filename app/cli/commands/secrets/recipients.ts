@@ -21,7 +21,7 @@ import { listRecipients } from '../../sealing/recipients.ts'
 import { warnAboutValues } from '../../sealing/warnings.ts'
 import { printJson } from '../../terminal/print-json.ts'
 import { printRows } from '../../terminal/print-rows.ts'
-import { shellWord } from '../../terminal/shell-word.ts'
+import { shellWord } from '../../../../lib/shell-word.ts'
 
 export default function recipients (command: Command): void {
   command

@@ -1,5 +1,5 @@
 import type { Review } from '../../../../../model/access.ts'
-import { stagesText } from '../../../../../presentation/stages.ts'
+import { stagesText } from '../../../../../model/stage-notation.ts'
 import { authorText, bypassText } from '../../../../../presentation/author-text.ts'
 import { undoHint } from '../../../writes/listed-changes.ts'
 import { eventNotice } from './event-notice.ts'
