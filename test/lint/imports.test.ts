@@ -31,7 +31,7 @@ test('refuses each kind of import from a higher layer', async (t) => {
     ['lib/new.ts', "import '../model/names.ts'"],
     ['formats/new.ts', "import '../storage/rows/keys.ts'"],
     ['storage/read/new.ts', "import '../plan/undo.ts'"],
-    ['plugins/api/new.ts', "import '../../presentation/stages.ts'"],
+    ['plugins/api/new.ts', "import '../../presentation/forecast.ts'"],
     ['clients/node/src/new.ts', "import '../../../model/names.ts'"],
     ['console/new.ts', "import '../app/version.ts'"],
     ['console/api/new.ts', "import '../parts/notice.tsx'"],
