@@ -76,7 +76,7 @@ export const proposalErrors = {
     title: 'Stages required',
     detail: ({ tenant, stages, canStage, hasOtherStages }) => {
       const advice = !canStage
-        ? 'A rename and a key with a lease cannot be staged. An administrator can exempt the collection of such keys.'
+        ? 'A rename, a key with a lease, and a TTL that deletes a permanent value cannot be staged. An administrator can exempt the collection of such keys.'
         : hasOtherStages
           ? 'Omit the other stages, or name more careful ones.'
           : 'The command line and the console start the rollout. A program sends its changes to POST /imports with "rollout": true.'

@@ -40,7 +40,8 @@ export function describeNewState ({ type, tenant, collection, key }: NewState): 
   const start = 'This undo is more than a return to earlier values:'
   switch (type) {
     case 'value':
-      return `${start} for readers of ${place}, the key ${key} would not be as it was before the write.`
+      return `${start} for readers of ${place}, the key ${key} would not be as it was before the write, ` +
+        'because another write has changed a value that they inherit or override.'
     case 'later-key':
       return `${start} the descendants of ${tenant} would lose the key ${key} of ${place}, which was written later.`
     case 'inheritance':

@@ -27,15 +27,16 @@ export interface Freeze extends GuardedTenant, Party {
 
 export type GuardChange =
   { action: 'protect' } & Pick<Protection, 'stages' | 'exempt'> | { action: 'freeze', reason: string } |
-  { action: 'unprotect' | 'unfreeze' }
+  { action: 'unprotect' | 'unfreeze' | 'rebind' }
 
-export const guardActions = ['protect', 'unprotect', 'freeze', 'unfreeze'] as const
+/** `rebind` only stores the current names and ids of all tenants. */
+export const guardActions = ['protect', 'unprotect', 'freeze', 'unfreeze', 'rebind'] as const
 
 /** The protections with stages and the freezes that a write reaches, with the current names of their tenants. */
 export interface GuardReach {
   protections: Protection[]
   freezes: Freeze[]
-  /** False if the write renames a protected tenant, or puts a key with a lease into one. */
+  /** False for a rename, a key with a lease, and a TTL that replaces a permanent value. */
   canStage: boolean
 }
 
@@ -56,7 +57,7 @@ export function refusalOf (reach: GuardReach, stages: readonly Stage[] = []): Pr
     const party = { ...identity !== undefined && { identity }, ...root !== undefined && { root } }
     return new Problem('TENANT_FROZEN', { tenant, reason, ...party, createdAt: new Date(createdAt).toISOString() })
   }
-  const unmet = protections.find((protection) => !isMet(protection, stages))
+  const unmet = protections.find((protection) => !canStage || !isMet(protection, stages))
   if (unmet === undefined) return null
   const hasOthers = stages.length > 0 && { hasOtherStages: true as const }
   return new Problem('STAGES_REQUIRED', { tenant: unmet.tenant, stages: unmet.stages, canStage, ...hasOthers })

@@ -2,19 +2,16 @@ import { isUtf8 } from 'node:buffer'
 import { hash } from 'node:crypto'
 import type { FastifyInstance, FastifyRequest } from 'fastify'
 import fp from 'fastify-plugin'
-import { expectedTenantNames, type Catalog } from '../../storage/rows/catalog.ts'
-import { Guards } from '../../storage/rows/guards.ts'
+import { expectedTenantNames } from '../../storage/rows/catalog.ts'
 import { invalidField, Problem, type OperationPlace } from '../../model/problem.ts'
 import { versionRefusal } from '../../model/cluster-version.ts'
 import { encodeDraft } from '../../model/command.ts'
 import type { ProposalRecord } from '../../model/proposal-record.ts'
-import { guardLimits, refusalOf } from '../../model/protection.ts'
+import { guardLimits } from '../../model/protection.ts'
 import type {
   Compare, ExpectedCollection, ExpectedTenantName, Operation, Outcome, WriteDraft,
 } from '../../model/types.ts'
-import {
-  parentOf, validateCollectionName, validateMessage, validateReference, validateTenantName,
-} from '../../model/names.ts'
+import { validateCollectionName, validateMessage, validateReference, validateTenantName } from '../../model/names.ts'
 import { rejectConditions, checkFault, checkKey, checkTag, keyFault } from '../http/checks.ts'
 import type { Access } from '../auth/rights/caller.ts'
 import type { DataRole } from '../auth/rights/rights.ts'
@@ -22,6 +19,7 @@ import { keyWithIdentity, redactParams } from '../auth/visibility/redaction.ts'
 import { referenceTo } from '../http/references.ts'
 import { partyOf } from '../proposals/step-writes.ts'
 import { DryRunRights } from './dry-run-rights.ts'
+import { assertUnguarded, isBlind, rebindGuards } from './guards.ts'
 import { memoryOf } from './memory-of.ts'
 import { addAborts } from './repair.ts'
 import { serverTiming } from './server-timing.ts'
@@ -192,8 +190,9 @@ async function writes (app: FastifyInstance): Promise<void> {
     }
     const ack = ackOf(request)
     if (draft.repair !== undefined) await addAborts(request, draft)
+    if (draft.repair !== undefined && draft.then.some(({ type }) => type === 'tenant-rename')) await rebindGuards(app)
     if (ack !== 'commit') {
-      if (Guards.of(app.database.settings) !== null) await assertUnguarded(draft)
+      await assertUnguarded(app, draft)
       const receipt = await (ack === 'queue' ? app.queue.add(draft, origin) : app.raft.append(draft, origin))
       reply.code(202)
       reply.header('location', referenceTo(`/receipts/${receipt}`, request.url))
@@ -203,20 +202,6 @@ async function writes (app: FastifyInstance): Promise<void> {
     if (!outcome.ok) throw app.rejectionOf(request, write, outcome)
     return toResponse(outcome)
   })
-
-  /** A program takes the status 202 for success. The state machine checks again, also the branch that it takes. */
-  async function assertUnguarded (draft: WriteDraft): Promise<void> {
-    const { database } = app
-    const guards = Guards.of(database.settings)!
-    const isConcerned = ({ tenant = '' }: Operation): boolean => {
-      const node = database.catalog.tenant(tenant) ?? database.catalog.tenantByName(parentOf(tenant))
-      return node !== null && guards.concerns(database.catalog, node)
-    }
-    for (const then of [draft.then, draft.else ?? []]) {
-      const refusal = then.some(isConcerned) ? refusalOf(await database.reachOf({ ...draft, then })) : null
-      if (refusal !== null) throw refusal
-    }
-  }
 
   app.decorate('canWrite', (request, operations) => {
     const rights = rightsOf(app.access.of(request))
@@ -276,16 +261,6 @@ function assertPermissions (
       if (name !== undefined) access.assertWritesParent(name, pointer, role)
     })
   }
-}
-
-function isBlind (access: Access, { then, else: otherwise = [] }: WriteDraft, catalog: Catalog): boolean {
-  let checked: string | undefined
-  const isHidden = ({ tenant }: Operation): boolean => {
-    if (tenant === undefined || tenant === checked) return false
-    checked = tenant
-    return !access.can('read', catalog.tenant(tenant)?.name ?? tenant)
-  }
-  return then.some(isHidden) || otherwise.some(isHidden)
 }
 
 /** Returns a 16-byte hash of the content of a write. A retry has the same fingerprint, even through another route. */

@@ -105,7 +105,7 @@ export class Cluster {
       case 'guard': {
         const changed = changeGuards(workspace, this.settings, command)
         if (changed === null) return
-        return this.#setSettings(workspace, command, { ...this.settings, ...changed.lists }, [changed.event])
+        return this.#setSettings(workspace, command, { ...this.settings, ...changed.lists }, changed.events)
       }
       case 'cluster-version': {
         // A leader can propose the same version twice.

@@ -13,23 +13,24 @@ import type { Workspace } from './workspace.ts'
  */
 export function changeGuards (
   { catalog, access, position }: Workspace, settings: Settings, { tenant, change, author }: GuardCommand
-): { lists: Pick<Settings, 'protections' | 'freezes'>, event: AuditEvent } | null {
+): { lists: Pick<Settings, 'protections' | 'freezes'>, events: AuditEvent[] } | null {
   const isOther = (entry: GuardedTenant): boolean => entry.tenant !== tenant
   const protections = (settings.protections ?? []).map((entry) => asOfNow(catalog, entry))
   // The freezes of deleted tenants would use up the share of their authors.
   const freezes = (settings.freezes ?? []).filter((entry) => holderOf(catalog, entry) !== null)
     .map((entry) => asOfNow(catalog, entry))
+  if (change.action === 'rebind') return { lists: { protections, freezes }, events: [] }
   const { action, ...details } = change
-  const event = { action, target: tenant, details }
+  const events = [{ action: action as AuditEvent['action'], target: tenant, details }]
   switch (change.action) {
-    case 'unprotect': return protections.every(isOther) ? null : { lists: { protections: protections.filter(isOther) }, event }
-    case 'unfreeze': return freezes.every(isOther) ? null : { lists: { freezes: freezes.filter(isOther) }, event }
+    case 'unprotect': return protections.every(isOther) ? null : { lists: { protections: protections.filter(isOther) }, events }
+    case 'unfreeze': return freezes.every(isOther) ? null : { lists: { freezes: freezes.filter(isOther) }, events }
     case 'protect': {
       const { path } = catalog.existingTenant(tenant)
       const others = protections.filter(isOther)
       if (others.length >= guardLimits.protections) throw new Problem('GUARD_LIMIT_REACHED', { kind: 'protections', limit: guardLimits.protections })
       const { stages, exempt } = change
-      return { lists: { protections: [...others, { tenant, path, stages, exempt }] }, event }
+      return { lists: { protections: [...others, { tenant, path, stages, exempt }] }, events }
     }
     case 'freeze': {
       const { path } = catalog.existingTenant(tenant)
@@ -41,7 +42,7 @@ export function changeGuards (
       }
       const party = { ...author !== undefined && { identity: author }, ...root !== author && { root: root! } }
       const freeze: Freeze = { tenant, path, reason: change.reason, ...party, createdAt: position.timestamp }
-      return { lists: { freezes: [...freezes, freeze] }, event }
+      return { lists: { freezes: [...freezes, freeze] }, events }
     }
   }
 }

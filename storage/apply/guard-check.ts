@@ -97,10 +97,17 @@ export class GuardCheck {
     const key = operation.key!
     const own = this.#stateOf(source, key)
     if (own === null || isLockOperation(operation, own) || this.#keepsValue(operation, source, own)) return
-    const canStage = operation.type === 'delete' || operation.lease === undefined
+    const canStage = this.#canBeTried(operation, own)
     for (const region of regions) {
       if ((!canStage || !this.#has(region)) && this.#reaches(source, key, region.top)) this.#add(region, canStage)
     }
+  }
+
+  /** A stage tries the new value, but not the deletion at the end of its TTL. A lease can end before the stages do. */
+  #canBeTried ({ type, lease, ttlSeconds, keepPrevious }: Operation, own: KeyState): boolean {
+    if (type === 'delete') return true
+    if (lease !== undefined) return this.#workspace.leases.byId.get(lease)?.rollout !== undefined
+    return ttlSeconds === undefined || keepPrevious === true || !isLasting(own)
   }
 
   /** Returns true if the readers of a collection have the same permanent value before and after an operation. */

@@ -76,7 +76,10 @@ t.test('pauses the rollouts that reach a frozen tenant until the freeze ends', a
     state: 'paused', pauseCause: 'frozen', reason: `an anonymous caller has frozen ${fleet.tenant}/web: Incident 212`,
   })
   t.equal(fleet.record(id).rollout!.trial?.waves, trial?.waves)
+  await node.put(`${pathOf(fleet.tenant)}/freeze`, { reason: 'Holidays' })
   await node.delete(path)
+  await waitFor(() => fleet.record(id).events.at(-1)!.reason!.endsWith('Holidays'), 'the reason of the other freeze')
+  await node.delete(`${pathOf(fleet.tenant)}/freeze`)
   await fleet.event(id, 'finished')
 })
 

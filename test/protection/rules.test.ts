@@ -85,6 +85,8 @@ t.test('keeps the protection through a rename, and for a new tenant after a dele
   t.equal(await codeOf([put('A', 2, top)]), 'written')
   await team.write({ type: 'tenant-create', tenant: prod })
   t.equal(await codeOf([put('A', 3, top)]), 'STAGES_REQUIRED')
+  await node.put(pathOf(prod), { name: `${top}/next` }, emergency)
+  matches(t, (await send([put('A', 3, top)])).body, { code: 'STAGES_REQUIRED', tenant: `${top}/next` })
 })
 
 t.test('needs no stages for locks and expiry, also in a freeze', async (t) => {
@@ -113,6 +115,16 @@ t.test('refuses stages that are less careful than the protection', async (t) => 
   matches(t, (await send([put('A', 2, prod)], { rollout: true, dryRun: true })).body, {
     staging: { stages: [{ percent: 5, source: 'protection' }, { percent: 25 }] },
   })
+})
+
+t.test('refuses a rollout whose TTL would delete a permanent value without a stage', async (t) => {
+  const { top, prod } = await company()
+  await protect(prod)
+  const resultOf = async (key: string, more = {}) => (
+    await send([{ ...put(key, 1, top), ttlSeconds: 5, ...more }], { rollout: true, dryRun: true })).body
+  matches(t, await resultOf('A'), { code: 'STAGES_REQUIRED', canStage: false })
+  matches(t, await resultOf('A', { keepPrevious: true }), { staging: { stages } })
+  matches(t, await resultOf('NEW'), { staging: { stages } })
 })
 
 t.test('writes directly if a request for a rollout reaches no protection', async (t) => {

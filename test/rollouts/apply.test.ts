@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import t from 'tap'
 import { start, type CommandResult } from '../app/command.ts'
+import { production, put, startTeam } from '../proposals/team.ts'
 import { matches } from '../support/matches.ts'
 import { startNode } from '../support/node.ts'
 import { tempDir } from '../support/temp-dir.ts'
@@ -163,4 +164,27 @@ t.test('jobs that start together all succeed', async (t) => {
   const commits = [{ dev: { A: 2 }, new: { A: 1 } }, { dev: { A: 2 }, new: { A: 1 }, 'prod/web': { A: 2 } }]
   for (const commit of commits) (await Promise.all([1, 2, 3].map(() => merge(commit)))).forEach(succeeded)
   t.strictSame([await value('dev', 'A'), await value('prod/web', 'A')], [2, 2])
+})
+
+t.test('aborts no rollout if the cluster refuses the merge', async (t) => {
+  const { fleet, merge, held, states } = await company()
+  await held({ 'prod/web': { A: 2, B: 1 } })
+  await node.put(`/tenants/${fleet.tenant}/freeze`, { reason: 'Incident 212' })
+  matches(t, await merge({ dev: { A: 2 } }), { code: 1, stderr: /Incident 212/ })
+  t.strictSame(await states(), ['paused'])
+})
+
+t.test('aborts only the rollouts of its own author with --propose', async (t) => {
+  const team = await startTeam(t)
+  await team.write(put('A', 1), put('B', 1))
+  const stages = [{ ring: 'canary', seconds: 600 }]
+  await team.write({ type: 'tenant-create', tenant: `${production}/canary`, ring: true })
+  const foreign = (await team.node.post('/imports', { changes: [put('A', 2)], stages }, team.admin)).body.id
+  const own = await team.propose([put('B', 2)], { stages })
+  await team.node.post(`/proposals/${own}/approve`, {}, team.bob)
+  const folder = withFiles(tempDir(t), { 'env.json': '{"A":1,"B":1,"C":1}' })
+  const settings = { CHANGEWELL_URL: team.node.url, CHANGEWELL_TOKEN: team.ann.authorization.slice('Bearer '.length) }
+  const { stderr } = succeeded(await start(t, ['apply', folder, production, '--propose'], settings).ended)
+  t.match(stderr, `rollout ${foreign} of another author contradicts the folder`)
+  t.strictSame([foreign, own].map((id) => team.node.app.database.proposals.byId.get(id)!.state === 'aborted'), [false, true])
 })

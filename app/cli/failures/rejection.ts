@@ -82,7 +82,8 @@ export function explainRejection (problem: ProblemBody, method: string): string 
 
 function explainProtection ({ tenant, stages = [], canStage }: ProblemBody): string {
   const fault = canStage === false
-    ? 'a rename or a key with a lease cannot have stages. Nothing was written. To write anyway, add --emergency REASON. ' +
+    ? 'a rename, a key with a lease, and a TTL that deletes a permanent value cannot have stages. Nothing was written. ' +
+      'For a temporary value, use --for. To write anyway, add --emergency REASON. ' +
       'For keys with a lease, an administrator can exempt the collection with: changewell protect --exempt'
     : `this write needs at least the stages ${stagesText(stages)}. Nothing was written. ` +
       'Without --stages, a rollout gets the stages of the protection. To write at once, use --emergency REASON.'
@@ -92,5 +93,6 @@ function explainProtection ({ tenant, stages = [], canStage }: ProblemBody): str
 function explainFreeze (problem: ProblemBody): string {
   const { tenant, reason, identity, createdAt } = problem
   return `${tenant} was frozen by ${authorText(identity, problem) ?? 'an anonymous caller'} at ${createdAt}: ${JSON.stringify(reason)}. Nothing was written. ` +
-    'To write anyway, use --emergency REASON. To end the freeze, use: changewell unfreeze'
+    'A direct write with --emergency REASON passes. ' +
+    `A person who can write or approve there ends the freeze with: changewell unfreeze ${shellWord(tenant!)}`
 }

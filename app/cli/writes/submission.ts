@@ -9,6 +9,7 @@ import { openStreamCall } from '../api/call.ts'
 import { isSubmission, isSubmitted, postWrite, type SubmitOptions } from '../api/post-write.ts'
 import { addEmergencyOption } from '../options/emergency.ts'
 import { printJson } from '../terminal/print-json.ts'
+import { withoutRepeatedWarnings } from '../terminal/print-warning.ts'
 import { printRevision } from '../terminal/print-revision.ts'
 import { printStaging } from '../terminal/staging.ts'
 import { undoHint } from './listed-changes.ts'
@@ -25,10 +26,10 @@ type Options = SubmitOptions & WaitOptions & { json?: true }
  */
 export function addSubmitOptions (command: Command): Command {
   const setAction = command.action.bind(command)
-  command.action = (action) => setAction(async () => {
+  command.action = (action) => setAction(() => withoutRepeatedWarnings(async () => {
     const { processedArgs } = command
     await withRollout(command.opts(), async (options) => action.call(command, ...processedArgs, options, command))
-  })
+  }))
   command
     .option('--propose', 'Store the write for the approval of a second person, and print the id of the proposal')
     .addOption(stagesOption('Try the change on a part of each program first, such as 5%:10m,25%:30m, and print the id of the rollout. ' +

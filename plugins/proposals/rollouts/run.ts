@@ -10,7 +10,7 @@ import { ownerOfProposal } from '../../../storage/rows/proposals.ts'
 import { errorCodeOf, pauseCauseOf } from '../causes.ts'
 import type { LeaderContext } from '../keeper.ts'
 import {
-  abortWrite, assertApplied, conflictCodes, finalWrite, stageWrite, stepWrite, type Transition,
+  abortWrite, assertApplied, conflictCodes, finalWrite, shortText, stageWrite, stepWrite, type Transition,
 } from '../step-writes.ts'
 import { currentStageOf, finishedRollout } from '../stages.ts'
 import type { Setback, TrialView } from '../trials/trial-view.ts'
@@ -284,9 +284,10 @@ export class RolloutRun {
 
   async #waitForThaw (reason: string): Promise<void> {
     this.#interrupt()
-    if (pauseCauseOf(this.#record) === 'frozen') return await this.#hold(this.#bake)
+    const isKnown = pauseCauseOf(this.#record) === 'frozen' && this.#record.events.at(-1)!.reason === shortText(reason)
+    if (isKnown) return await this.#hold(this.#bake)
     this.#patience.interrupt()
-    await this.#pause(pauseFor('frozen', reason))
+    await this.#step(pauseFor('frozen', reason), this.#bake === null ? this.#rollout : this.#withStage(this.#bake))
   }
 
   /** Most consumers confirm at once, so the first intervals are short. */

@@ -41,12 +41,13 @@ t.test('each command starts the rollout of a protected write, and prints no id',
   await fleet.write([fleet.put('POOL', { size: 3 }, 'dev')])
   const folder = withFiles(tempDir(t), { 'env.json': '{"MODE":"new"}' })
   const dump = (await run(`dump - --tenant ${web}`)).stdout
+  await run(`backup ${folder}/backup --tenant ${web}`)
   await node.post('/imports', { changes: [fleet.put('POOL', { size: 2 }, 'web')] }, { 'changewell-emergency': 'test' })
   writeFileSync(join(folder, 'dump'), dump)
   const lines = [
     `put ${tenant}/env MODE "new"`, `patch ${web}/env POOL {"size":5}`, `rm ${web}/env POOL`, `import ${folder}/env.json ${web}/env`,
     `load ${folder}/dump`, `promote ${tenant}/dev ${web} --yes`, `revert ${web}/env --at ${revision}`, `collections unshare ${tenant}/env`,
-    `collections delete ${web}/env --yes`,
+    `collections delete ${web}/env --yes`, `restore ${folder}/backup --tenant ${web}`,
   ]
   for (const line of lines) {
     const id = startedId(await run(line))

@@ -7,6 +7,9 @@ import { BackupError } from '../../../../formats/backup/members.ts'
 import { readBackup } from '../../../../formats/backup/read.ts'
 import { restoreBackup } from '../../../../storage/backup/restore.ts'
 import { warnOfOmittedInheritance } from '../../api/omitted-inheritance.ts'
+import { isSubmitted } from '../../api/post-write.ts'
+import { addEmergencyOption } from '../../options/emergency.ts'
+import { finishSubmission } from '../../writes/submission.ts'
 import { addApplyOptions, apply, type ApplyOptions } from '../../transfer/apply.ts'
 import { useBackup } from '../../transfer/backup-source.ts'
 import { useInput } from '../../transfer/use-input.ts'
@@ -21,7 +24,7 @@ interface Options extends ApplyOptions, TakeOverFlags {
 }
 
 export default function restore (command: Command): void {
-  addTakeOverOptions(addApplyOptions(command))
+  addTakeOverOptions(addEmergencyOption(addApplyOptions(command)))
     .description('Creates the data directory of a new cluster from a backup, or restores one tenant in a running cluster. ' +
       'If the command is interrupted, run it again.')
     .argument('<file>', 'Backup file, or - for standard input')
@@ -41,7 +44,10 @@ Examples:
 async function run (path: string, { dataDir, tenant, as, ...options }: Options, command: Command): Promise<void> {
   if (tenant !== undefined && dataDir === undefined) {
     if (options.withoutTokens || options.withoutHooks) command.error('--without-tokens and --without-hooks require --data-dir')
-    return useInput(path, (file, name) => useBackup(file, name, { tenant, as }, (source) => apply(source, options)))
+    return useInput(path, (file, name) => useBackup(file, name, { tenant, as }, async (source) => {
+      const written = await apply(source, options)
+      if (isSubmitted(written)) await finishSubmission(written, options)
+    }))
   }
   if (tenant !== undefined || dataDir === undefined) command.error('set either --data-dir or --tenant')
   if (as !== undefined || options.dryRun || options.delete) command.error('--as, --dry-run and --delete require --tenant')

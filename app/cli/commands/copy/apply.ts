@@ -1,7 +1,7 @@
 import { stderr, stdout } from 'node:process'
 import { Option, type Command } from 'commander'
 import { count, shortList } from '../../../../lib/amounts.ts'
-import type { Import, Submitted } from '../../../../presentation/responses.ts'
+import type { Caller, Import, Submitted } from '../../../../presentation/responses.ts'
 import { escapeLine } from '../../../../lib/escape-controls.ts'
 import { ExplainedError } from '../../../../lib/explained-error.ts'
 import { validateMessage } from '../../../../model/names.ts'
@@ -103,14 +103,37 @@ async function run (path: string, tenant: string, options: Options): Promise<voi
     await confirm(`Make ${count(plan.changes.length, 'change')} with ${count(removals, 'deletion')} in ${folder.top}?`, 'the deletions')
   }
   stderr.write(linesOf(describePending(pending.filter(({ state }) => state === 'open'), plan)))
-  if (!await abortContradicting(callOf(send), pending)) return await run(path, tenant, options)
+  const opposed = await abortable(send, prepared, options)
+  if (!await abortContradicting(callOf(send), opposed)) return await run(path, tenant, options)
   const job = { send, options, isShown: asks, conflicts: new Set<number>() }
-  const remaining = pending.map((each): Pending => isContradicting(each) ? { ...each, state: 'aborted' } : each)
+  const remaining = pending.map((each): Pending => opposed.includes(each) ? { ...each, state: 'aborted' } : each)
   const { plan: { blocked } } = await converge(job, { ...prepared, pending: remaining })
   if (blocked.length === 0) return
   const names = escapeLine(shortList(blocked.map(subjectOf)))
   throw new ExplainedError(`temporary values block ${count(blocked.length, 'change')}: ${names}. ` +
     'When they end, values return that differ from the folder. Run the command again then, or undo their writes first.')
+}
+
+/**
+ * Returns the contradicting rollouts that the command aborts. A folder that still needs an approval takes back only
+ * the rollouts of its own author.
+ *
+ * @throws RejectedError if the cluster would refuse the plan anyway
+ */
+async function abortable (send: StreamCall, { folder, plan, pending }: Prepared, options: Options): Promise<Pending[]> {
+  const all = pending.filter(isContradicting)
+  if (all.length === 0) return all
+  if (plan.changes.length > 0) {
+    await sendPlan(send, plan.changes, { ...options, folder, dryRun: true }).catch((error: unknown) => {
+      if (!isRejection(error, 'ROLLOUT_CONFLICT', 'STAGES_REQUIRED')) throw error
+    })
+  }
+  if (!options.propose) return all
+  const { identity } = (await callOf(send)<Caller>('GET', '/whoami')).body
+  for (const { id } of all.filter(({ author }) => author !== identity)) {
+    printWarning(`rollout ${id} of another author contradicts the folder, and continues. To end it, run: changewell rollouts abort ${id}`)
+  }
+  return all.filter(({ author }) => author === identity)
 }
 
 async function preview (send: StreamCall, prepared: Prepared, options: Options): Promise<void> {

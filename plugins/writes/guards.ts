@@ -1,0 +1,47 @@
+/* The part of the receiving node in protections and freezes. The state machine enforces them. */
+import type { FastifyInstance } from 'fastify'
+import { parentOf } from '../../model/names.ts'
+import { refusalOf, type GuardedTenant } from '../../model/protection.ts'
+import type { Operation, WriteDraft } from '../../model/types.ts'
+import type { Catalog } from '../../storage/rows/catalog.ts'
+import { asOfNow, Guards } from '../../storage/rows/guards.ts'
+import type { Access } from '../auth/rights/caller.ts'
+import { assertApplied } from '../proposals/step-writes.ts'
+
+/**
+ * Checks both branches of a write that gets an early response, because a program takes the status 202 for success.
+ *
+ * @throws Problem STAGES_REQUIRED, TENANT_FROZEN
+ */
+export async function assertUnguarded ({ database }: FastifyInstance, draft: WriteDraft): Promise<void> {
+  const guards = Guards.of(database.settings)
+  if (guards === null) return
+  const isConcerned = ({ tenant = '' }: Operation): boolean => {
+    const node = database.catalog.tenant(tenant) ?? database.catalog.tenantByName(parentOf(tenant))
+    return node !== null && guards.concerns(database.catalog, node)
+  }
+  for (const then of [draft.then, draft.else ?? []]) {
+    const refusal = then.some(isConcerned) ? refusalOf(await database.reachOf({ ...draft, then })) : null
+    if (refusal !== null) throw refusal
+  }
+}
+
+/** The entry of a tenant that was deleted and created again knows only its name, which a rename would change. */
+export async function rebindGuards ({ database, raft }: FastifyInstance): Promise<void> {
+  await raft.readBarrier()
+  const { catalog, settings: { protections = [], freezes = [] } } = database
+  const isByName = (entry: GuardedTenant): boolean => asOfNow(catalog, entry).path.at(-1) !== entry.path.at(-1)
+  if (![...protections, ...freezes].some(isByName)) return
+  assertApplied(await raft.propose({ kind: 'guard', tenant: '', change: { action: 'rebind' } }))
+}
+
+/** See `WriteCommand.isBlind`. */
+export function isBlind (access: Access, { then, else: otherwise = [] }: WriteDraft, catalog: Catalog): boolean {
+  let checked: string | undefined
+  const isHidden = ({ tenant }: Operation): boolean => {
+    if (tenant === undefined || tenant === checked) return false
+    checked = tenant
+    return !access.can('read', catalog.tenant(tenant)?.name ?? tenant)
+  }
+  return then.some(isHidden) || otherwise.some(isHidden)
+}
