@@ -28,7 +28,8 @@ const ecosystem = {
   ],
   'test/app/commands': [
     'completion', 'control-characters', 'edit', 'expiry', 'history-hints', 'inheritance', 'login', 'past', 'patch', 'promote',
-    'proposals', 'protection', 'revert-question', 'slow', 'standard-output', 'tenants', 'text-differences', 'trials', 'undo',
+    'proposals', 'protection', 'revert-question', 'service-team', 'slow', 'standard-output', 'tenants', 'text-differences',
+    'trials', 'undo',
   ],
   'test/auth': ['allowed-origins', 'attribution', 'web-pages'],
   'test/consul': ['differential', 'programs'],

@@ -21,6 +21,11 @@ export function changeLine (change: LineChange): string {
   return escapeLine(withNote(line, from && `inherited from ${from}`))
 }
 
+/** Returns a note such as `inherits 100 again from acme` for the deletion of an override. */
+export function inheritanceNote ({ inherited, inheritedFrom }: LineChange): string | undefined {
+  return inherited && `inherits ${shown(inherited)} again from ${inheritedFrom}`
+}
+
 function describe (change: LineChange): string {
   const { type, tenant, collection, key, before, data, inherited, inheritedFrom } = change
   const name = nameOf(tenant, collection, key)

@@ -1,4 +1,5 @@
 import { jsonWith } from '../../../model/json/raw-json.ts'
+import type { EffectiveValue } from '../../../storage/read/inheritance.ts'
 import type { Change } from '../../../storage/rows/change.ts'
 
 /** A change in the history of a tenant. */
@@ -24,11 +25,13 @@ export interface PageSize {
 /**
  * @param previous the revision before the write that contains the change
  * @param before the value that the change has replaced
+ * @param uncovered the inherited value that applies again after the change
  */
 export function entryOf (
-  { revision, text }: Pick<Change, 'revision' | 'text'>, previous: number, before?: Buffer
+  { revision, text }: Pick<Change, 'revision' | 'text'>, previous: number, before?: Buffer, uncovered?: EffectiveValue | null
 ): HistoryEntry {
-  return { revision, text: jsonWith(text.toString(), { previous: `${previous}`, before }) }
+  const inheritance = uncovered && { inheritedFrom: JSON.stringify(uncovered.from), inherited: uncovered.data }
+  return { revision, text: jsonWith(text.toString(), { previous: `${previous}`, before, ...inheritance }) }
 }
 
 /** Merges pages that start at the same revision. The result ends where the shortest of them ends. */

@@ -15,6 +15,11 @@ export interface ReachedKey {
   from: string
 }
 
+/** Returns true if the history can restore the state of some tenants at a revision. */
+export function hasStateAt (database: CachedDatabase, tenants: readonly number[], revision: number): boolean {
+  return tenants.every((tenant) => firstRevisionOf(database, { ...allChanges, tenant }) <= revision + 1)
+}
+
 /**
  * Yields the changes that would have reached a tenant at a revision. The present state cannot decide this: a collection
  * that is shared today can have been secret then. Yields nothing if the history no longer has this state.
@@ -24,8 +29,7 @@ export interface ReachedKey {
 export async function * reachedKeys (
   database: CachedDatabase, path: readonly number[], changes: readonly ProposedChange[], revision: number
 ): AsyncGenerator<ReachedKey> {
-  const isKnown = (): boolean => path.every((tenant) => (
-    firstRevisionOf(database, { ...allChanges, tenant }) <= revision + 1))
+  const isKnown = (): boolean => hasStateAt(database, path, revision)
   if (!isKnown()) return
   const { catalog } = await readLineage(database, path, revision)
   const reader = catalog.tenantById(path.at(-1)!)

@@ -18,6 +18,7 @@ import { entryOf, mergePages, type HistoryPage } from './history-page.ts'
 import { readInheritedPage } from './inherited-history.ts'
 import { describeMissing, gapsBelow, missingChanges } from './missing-changes.ts'
 import { periodOf, periodQuery, type Period } from './period.ts'
+import { UncoveredValues } from './uncovered-values.ts'
 
 /** Query parameters for pages of changes, newest first. */
 export const historyQuery = {
@@ -43,6 +44,8 @@ export const history = Type.Object({
     ...change.properties,
     previous: Type.Integer({ minimum: 0, description: 'The revision before the atomic write that contains this change.' }),
     before: Type.Optional(Type.Any({ description: 'The value of the key before this change. Absent if the key did not exist.' })),
+    inheritedFrom: Type.Optional(Type.String({ description: 'Only with `inherit=true`, for the deletion of an override: the tenant whose value applies again.' })),
+    inherited: Type.Optional(Type.Any({ description: 'The value of `inheritedFrom` at the end of the write.' })),
   })),
   next: nextBefore,
   trimmed: Type.Boolean({ description: 'True on the last page if older changes were removed from the history. With `since`, only changes after it count.' }),
@@ -79,8 +82,10 @@ export function tenantHistoryRoute (instance: FastifyInstance): void {
     // No change has the revision 0, so this only looks for the place.
     const period = { first, last: own ? last : 0 }
     const gaps: HistoryGap[] = []
-    let page = await readPage(placesNamed(database, tenant, collection), period, limit, access, gaps)
-    if (confirmInherit(request.query, reply)) {
+    const inherits = confirmInherit(request.query, reply)
+    const uncovered = inherits ? new UncoveredValues(database) : null
+    let page = await readPage(placesNamed(database, tenant, collection), period, limit, access, gaps, uncovered)
+    if (inherits) {
       const size = { limit, bytesMax: config.pageBytesMax, scanMax: config.pageScanMax }
       const range = { first: page?.next ?? first, last }
       const inherited = await readInheritedPage(database, { tenant, collection, access, ...range, ...size })
@@ -105,7 +110,8 @@ export function tenantHistoryRoute (instance: FastifyInstance): void {
    * @param gaps receives the gaps of child tenants. They do not end the list.
    */
   async function readPage (
-    places: AsyncIterable<Place>, { first, last }: Period, limit: number, access: Access, gaps: HistoryGap[]
+    places: AsyncIterable<Place>, { first, last }: Period, limit: number, access: Access, gaps: HistoryGap[],
+    uncovered: UncoveredValues | null
   ): Promise<HistoryPage | null> {
     let page: HistoryPage | null = null
     let [bytes, scanned, previous] = [0, 0, Infinity]
@@ -119,7 +125,8 @@ export function tenantHistoryRoute (instance: FastifyInstance): void {
               return { ...page, next: change.revision + 1 }
             }
             if (change.revision <= previous) previous = await revisionBeforeWrite(database, change)
-            const entry = entryOf(change, previous, await valueBefore(change, access))
+            const before = await valueBefore(change, access)
+            const entry = entryOf(change, previous, before, before && await uncovered?.of(change))
             // The history can be trimmed during the read.
             if (change.revision < firstOf(place)) return { ...page, trimmed: true }
             if (isInGap(database, change)) continue

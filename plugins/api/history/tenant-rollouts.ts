@@ -4,7 +4,7 @@ import { Type } from '../../../lib/schema-type.ts'
 import { isDecimal } from '../../../model/names.ts'
 import { approvalOf, isRolling, proposalStates, type ProposalRecord } from '../../../model/proposal-record.ts'
 import { readProposalContent } from '../../../storage/read/proposals.ts'
-import { problems, tenantParams } from '../../http/route-schemas.ts'
+import { consistency, problems, tenantParams } from '../../http/route-schemas.ts'
 import { periodOf, periodQuery } from './period.ts'
 import { reachedKeys, type ReachedKey } from './reached-keys.ts'
 
@@ -19,12 +19,14 @@ const query = Type.Object({
   since: Type.Optional({ ...periodQuery.since, description: 'Omits rollouts that were aborted up to this revision or time.' }),
   before: id('Returns only those with a smaller id.'),
   id: id('Returns only this rollout or approved proposal, in any state.'),
+  consistency,
 }, { additionalProperties: false })
 
 export const tenantRollouts = Type.Object({
   rollouts: Type.Array(Type.Object({
     id: Type.Integer({ minimum: 1, description: 'Id of the rollout.' }),
     state: Type.Unsafe<ProposalRecord['state']>({ type: 'string', enum: [...proposalStates], description: 'State of the rollout.' }),
+    needsApproval: Type.Boolean({ description: 'True if it has started as a proposal.' }),
     author: Type.Optional(Type.String({ description: 'Identity of the author.' })),
     message: Type.Optional(Type.String({ description: 'The message of the author.' })),
     startedAt: Type.String({ format: 'date-time', description: 'Time of the start.' }),
@@ -42,6 +44,7 @@ export const tenantRollouts = Type.Object({
     rollouts: [{
       id: 17,
       state: 'aborted',
+      needsApproval: false,
       author: 'ann',
       startedAt: '2026-11-23T21:45:10.000Z',
       updatedAt: '2026-11-23T21:46:02.000Z',
@@ -70,6 +73,7 @@ export function tenantRolloutsRoute (instance: FastifyInstance): void {
     },
   }, async (request) => {
     const { since = '0', before = Infinity, id } = request.query
+    if (request.query.consistency === 'linearizable') await app.raft.readBarrier()
     const { name, path } = database.catalog.existingTenant(request.params.tenant)
     // Validates `since`.
     await periodOf(database, { since })
@@ -118,10 +122,11 @@ function endsAfter ({ events }: ProposalRecord, since: string): boolean {
 }
 
 function render (record: ProposalRecord, keys: ReachedKey[]) {
-  const { id, state, author: { identity }, message, events } = record
+  const { id, state, needsApproval, author: { identity }, message, events } = record
   return {
     id,
     state,
+    needsApproval,
     ...identity !== undefined && { author: identity },
     ...message !== undefined && { message },
     startedAt: new Date(startOf(record)!.timestamp).toISOString(),

@@ -15,7 +15,7 @@ import { withNote } from '../../terminal/expiry.ts'
 import { printWarning } from '../../terminal/print-warning.ts'
 import { table } from '../../terminal/table.ts'
 import { timeText } from '../../terminal/time.ts'
-import { changeLine } from '../../writes/change-line.ts'
+import { changeLine, inheritanceNote } from '../../writes/change-line.ts'
 import { parseWithChanges } from '../../writes/listed-changes.ts'
 
 export interface PeriodOptions {
@@ -124,5 +124,8 @@ function rowOf (change: Change, review: string | undefined): string[] {
   const { revision, timestamp, author, approval, message = '' } = change
   const marks = { approved: review!, none: withNote('NOT APPROVED', review), automatic: 'automatic', unknown: withNote('UNKNOWN', review) }
   const person = authorText(author, change) ?? '-'
-  return [String(revision), timeText(timestamp), person, marks[approval], message, changeLine(change)]
+  // Programs read the text that release 0.3.0 printed for a deletion, so the inherited value follows it.
+  const { inherited, ...own } = change
+  const line = withNote(changeLine(own), inheritanceNote(change))
+  return [String(revision), timeText(timestamp), person, marks[approval], message, line]
 }

@@ -1,4 +1,5 @@
 import { stdout } from 'node:process'
+import { buffer } from 'node:stream/consumers'
 import type { Command } from 'commander'
 import type { Caller, Change, KeyHistory } from '../../../../presentation/responses.ts'
 import type { RawJson } from '../../../../model/json/raw-json.ts'
@@ -15,14 +16,16 @@ import { meaningsOf } from '../../api/place.ts'
 import { readJson, toJsonText } from '../../api/raw-json.ts'
 import { startOf, valueChanges } from '../../terminal/value-differences.ts'
 import { integerOption, placeArgument } from '../../options/arguments.ts'
-import { openStreamCall, RejectedError, type StreamCall } from '../../api/call.ts'
+import { nullIfRefused, openStreamCall, RejectedError, type StreamCall } from '../../api/call.ts'
 import { momentOption } from '../../options/moment.ts'
 import { addNodeOptions } from '../../options/node-options.ts'
-import { keyPath } from '../../api/paths.ts'
+import type { HistoryPage } from '../../api/history-pages.ts'
+import { keyPath, tenantPath } from '../../api/paths.ts'
 import { expiryNote, isTemporary, withNote } from '../../terminal/expiry.ts'
-import { describePromotion } from '../../writes/listed-changes.ts'
+import { inheritanceNote } from '../../writes/change-line.ts'
+import { describePromotion, parseWithChanges } from '../../writes/listed-changes.ts'
 import { commandLine, repeatedFlags } from './history-hints.ts'
-import { printLog, type Options } from './log.ts'
+import { isForScripts, printLog, type Options } from './log.ts'
 
 type Version = Change<RawJson>
 
@@ -81,6 +84,10 @@ async function printKeyHistory (target: Target, key: string, options: Options): 
     return
   }
   const described = listed.map((change, index) => describe(change, changes[index + 1]))
+  for (const [index, change] of listed.entries()) {
+    if (change.data !== undefined || isForScripts(options)) continue
+    described[index] = { cell: withNote('deleted', await readInheritanceNote(send, target, change)) }
+  }
   const records = new ReviewRecords(send)
   const messages: string[] = []
   for (const change of listed) messages.push(messageOf(change, await records.describe(change)))
@@ -88,6 +95,16 @@ async function printKeyHistory (target: Target, key: string, options: Options): 
     [String(change.revision), timeText(change.timestamp), shownAuthor(change.author, change) ?? '', messages[index]!,
       withNote(described[index]!.cell, noteOf(change, changes[index + 1]))]))
   printRows(['REVISION', 'TIME', 'AUTHOR', 'MESSAGE', 'CHANGE'], rows, described.map(({ details = '' }) => details))
+}
+
+/** Only the history of the tenant has the value that applies again after a deletion. */
+async function readInheritanceNote (
+  send: StreamCall, target: Target, { revision }: Version
+): Promise<string | undefined> {
+  const query = new URLSearchParams({ collection: target.collection, inherit: 'true', before: String(revision + 1), limit: '1' })
+  const response = await send('GET', `${tenantPath(target.tenant)}/history?${query}`).catch(nullIfRefused)
+  const [change] = response === null ? [] : parseWithChanges<HistoryPage>(await buffer(response.body)).changes
+  return change?.revision === revision ? inheritanceNote(change) : undefined
 }
 
 function noteOf (change: Version, previous: Version | undefined): string | undefined {

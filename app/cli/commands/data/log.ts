@@ -8,6 +8,7 @@ import { reviewOf } from '../../../../model/proposal-record.ts'
 import { printWarning } from '../../terminal/print-warning.ts'
 import { isTopLevel } from '../../api/inheritance.ts'
 import { inLine, styled } from '../../terminal/guard.ts'
+import { describeReachedRollout } from '../../writes/reached-rollout-text.ts'
 import { shownAuthor } from '../../terminal/shown-author.ts'
 import { timeText } from '../../terminal/time.ts'
 import { findCurrentPlace, meaningsOf, throwMissing, unlessMissing, type Moment, type PlaceName } from '../../api/place.ts'
@@ -17,8 +18,9 @@ import { boundOf, describeMissing, type HistoryChange as Change, type HistoryPag
 import { ReviewRecords } from '../../api/review-records.ts'
 import { tenantPath } from '../../api/paths.ts'
 import { createsPlace, describeChange, describePromotion, parseWithChanges } from '../../writes/listed-changes.ts'
+import { HistoryGuards } from './history-guards.ts'
 import { HistoryHints } from './history-hints.ts'
-import { describeTrial, readRollouts } from './history-rollouts.ts'
+import { readRollouts } from './history-rollouts.ts'
 
 export interface Options {
   url: string
@@ -51,7 +53,7 @@ export async function printLog (name: string, options: Options): Promise<void> {
     const writes = writesOf(readPage, first)
     let count = 0
     if (json) stdout.write(`{${rollouts === undefined ? '' : `"rollouts":${JSON.stringify(rollouts)},`}"writes":[`)
-    else stdout.write(rollouts?.map((rollout) => `${describeTrial(rollout, place.tenant)}\n`).join('') ?? '')
+    else stdout.write(rollouts?.map((rollout) => `${describeReachedRollout(rollout, place.tenant)}\n`).join('') ?? '')
     for await (const text of json ? jsonTexts(writes) : texts(send, writes, place, options)) {
       stdout.write(`${count === 0 ? '' : json ? ',' : '\n'}${text}`)
       if (++count === limit) break
@@ -64,7 +66,7 @@ export async function printLog (name: string, options: Options): Promise<void> {
 }
 
 /** Scripts can depend on the output that release 0.3.0 sent to a pipe. That release had no `--since`. */
-function isForScripts ({ since, json }: Options): boolean {
+export function isForScripts ({ since, json }: Options): boolean {
   return since === undefined && (json === true || !stdout.isTTY)
 }
 
@@ -84,20 +86,21 @@ async function * texts (
     if (hints === null) notes.push(earlierState(changes, place))
     const state = rollouts.has(signed.rollout) ? '' : await describeRollout(send, signed.rollout!)
     rollouts.add(signed.rollout)
-    yield describe(changes, notes) + state + (hints?.next(changes) ?? '')
+    const listed = hints === null ? changes.map(({ inheritedFrom, ...change }) => change) : changes
+    yield describe(listed, notes) + state + (await hints?.next(changes) ?? '')
   }
 }
 
 async function openHints (send: StreamCall, place: PlaceName, { flags }: Options): Promise<HistoryHints> {
   // The same release has added this route and the undo of a part.
   const probe = readJson(send, `${tenantPath(place.tenant)}/rollouts?before=1`).catch(nullIfRefused)
-  const [caller, rollouts] = await Promise.all([readJson<Caller>(send, '/whoami'), probe])
-  return new HistoryHints({ caller, place, flags, undoesParts: rollouts !== null })
+  const [caller, guards, rollouts] = await Promise.all([readJson<Caller>(send, '/whoami'), HistoryGuards.read(send), probe])
+  return new HistoryHints({ caller, place, flags, guards, undoesParts: rollouts !== null })
 }
 
 function pageReader (send: StreamCall, { tenant, collection }: PlaceName, options: Options): PageReader {
   const { inherit, own, since } = options
-  let inherits = !isTopLevel(tenant) && (inherit ?? (!isForScripts(options) && !own))
+  let inherits = inherit ?? (!isForScripts(options) && !own)
   return async function readPage (limit, before): Promise<Page> {
     const query = new URLSearchParams({ limit: String(limit) })
     if (collection !== undefined) query.set('collection', collection)
@@ -109,8 +112,10 @@ function pageReader (send: StreamCall, { tenant, collection }: PlaceName, option
     } catch (error) {
       if (!inherits || !(error instanceof RejectedError) || error.problem.field !== 'inherit') throw error
       const reason = 'the node runs a release whose history has no inherited changes'
-      if (inherit) throw new ExplainedError(`${reason}. Upgrade it, or run the command for each ancestor.`)
-      printWarning(`${reason}.`)
+      if (!isTopLevel(tenant)) {
+        if (inherit) throw new ExplainedError(`${reason}. Upgrade it, or run the command for each ancestor.`)
+        printWarning(`${reason}.`)
+      }
       inherits = false
       return await readPage(limit, before)
     }

@@ -6,14 +6,17 @@ import { authorText } from '../../../../presentation/author-text.ts'
 import { isInWaves } from '../../../../presentation/rollout-progress.ts'
 import { escapeLine } from '../../../../lib/escape-controls.ts'
 import { isRolling } from '../../../../model/proposal-record.ts'
-import { callOnce } from '../../api/call.ts'
+import { ExplainedError } from '../../../../lib/explained-error.ts'
+import { callOnce, isRejection } from '../../api/call.ts'
 import { explainOldNode } from '../../api/old-node.ts'
+import { findReachedRollouts, readRoots, type Get } from '../../api/tenant-rollouts.ts'
 import { durationOption } from '../../options/duration.ts'
 import { idArgument } from '../../options/arguments.ts'
 import { addNodeCommand, type NodeOptions } from '../../options/node-options.ts'
 import { printJson } from '../../terminal/print-json.ts'
 import { printRows } from '../../terminal/print-rows.ts'
 import { printWarning } from '../../terminal/print-warning.ts'
+import { describeReachedRollout } from '../../writes/reached-rollout-text.ts'
 import { consumersText, currentStage, eventText, programsTable } from '../../terminal/rollout-text.ts'
 import { table } from '../../terminal/table.ts'
 import { durationText, timeText } from '../../terminal/time.ts'
@@ -65,6 +68,7 @@ Exit codes:
       .option('-m, --message <text>', 'Give the reason')
       .action(async (id: number, { url, json, message }: NodeOptions & { message?: string }) => {
         const rollout = await request<ProposalSummary>(url, 'POST', `/rollouts/${id}/${decision}`, { reason: message })
+          .catch(async (error: unknown) => refuseHidden(id, await describeHidden(url, id, error)))
         if (json) printJson(rollout)
         else stdout.write(`rollout ${id}: ${stateText(rollout)}\n`)
       })
@@ -82,9 +86,17 @@ async function list (tenant: string | undefined, { url, json, all }: NodeOptions
     if (page.next === null) break
     query.set('before', String(page.next))
   }
-  if (json) return printJson({ rollouts: found })
-  if (found.length === 0) stderr.write(all ? 'No rollout has started.\n' : 'No rollout is running. To list those that have ended, add --all.\n')
-  else printRows(['ID', 'STATE', 'TENANTS', 'STAGE', 'CONSUMERS', 'LEFT', 'NOTE'], found.map(rowOf))
+  const roots = await readRoots(getter(url))
+  const tenants = tenant === undefined ? roots ?? [] : [tenant]
+  const reaching = await findReachedRollouts(getter(url), tenants, { since: new Date().toISOString() })
+  const others = reaching.filter((other) => isRolling(other) && !found.some(({ id }) => id === other.id))
+  const subject = roots === null ? 'No rollout' : 'No rollout that you can read'
+  if (json) printJson({ rollouts: found })
+  else if (found.length > 0) printRows(['ID', 'STATE', 'TENANTS', 'STAGE', 'CONSUMERS', 'LEFT', 'NOTE'], found.map(rowOf))
+  else if (others.length === 0) stderr.write(all ? `${subject} has started.\n` : `${subject} is running. To list those that have ended, add --all.\n`)
+  for (const other of others) {
+    stderr.write(`A rollout of other tenants reaches ${escapeLine(other.tenant)}:\n${describeReachedRollout(other, other.tenant)}`)
+  }
 }
 
 function rowOf (rollout: ProposalSummary | RolloutDetails): string[] {
@@ -100,7 +112,12 @@ function rowOf (rollout: ProposalSummary | RolloutDetails): string[] {
 }
 
 async function show (id: number, { url, json }: NodeOptions): Promise<void> {
-  const rollout = await request<RolloutDetails>(url, 'GET', `/rollouts/${id}`)
+  const rollout = await request<RolloutDetails>(url, 'GET', `/rollouts/${id}`).catch((error: unknown) => describeHidden(url, id, error))
+  if (typeof rollout === 'string') {
+    if (json) refuseHidden(id, rollout)
+    stdout.write(rollout)
+    return void stderr.write('Its values, stages and events are visible only to the readers of all its tenants.\n')
+  }
   if (json) return printJson(rollout)
   const { changeCount, unstaged = 0, tenants, author, approver, message, stages, events, gaps } = rollout
   const { isWatched, verdict, programs = [] } = rollout
@@ -130,6 +147,24 @@ async function show (id: number, { url, json }: NodeOptions): Promise<void> {
     table(events.map((event) => [timeText(event.timestamp), eventText(event)])),
   ].join('\n'))
   if (gaps.length > 0) printWarning(`consumers can be missing. ${gaps.join(' ')}`)
+}
+
+/** Describes the part of a rollout that reaches the caller. Throws `error` unless the rollout is only hidden. */
+async function describeHidden (url: string, id: number, error: unknown): Promise<string> {
+  if (!isRejection(error, 'PROPOSAL_NOT_FOUND')) throw error
+  const [rollout] = await findReachedRollouts(getter(url), await readRoots(getter(url)) ?? [], { id: String(id) })
+  // An approved proposal can be applied without a rollout.
+  if (rollout === undefined || (rollout.needsApproval && !isRolling(rollout) && rollout.state !== 'aborted')) throw error
+  return describeReachedRollout(rollout, rollout.tenant)
+}
+
+function refuseHidden (id: number, description: string): never {
+  stderr.write(description)
+  throw new ExplainedError(`this command needs the role read on all tenants of rollout ${id}.`)
+}
+
+function getter (url: string): Get {
+  return (path) => callOnce(url, 'GET', path)
 }
 
 async function request<Body> (url: string, method: 'GET' | 'POST', path: string, body?: object): Promise<Body> {

@@ -2,6 +2,7 @@ import { effectiveLines } from './effective-lines.ts'
 import type { EventReader, ProposalEvent, SeenProposal } from './event-reader.ts'
 import { FailureWatch, type KnownFailure } from './failure-watch.ts'
 import { FreezeWatch, type KnownFreeze } from './freeze-watch.ts'
+import { HiddenRolloutWatch, type KnownRollouts } from './hidden-rollout-watch.ts'
 import type { Notice } from './notice.ts'
 import { RolloutWatch, type PendingEvent } from './rollout-watch.ts'
 import type { Watched } from './watched.ts'
@@ -11,6 +12,7 @@ export interface BriefMemory {
   events: PendingEvent[]
   freezes: KnownFreeze[]
   failures: KnownFailure[]
+  hidden: KnownRollouts
 }
 
 const pollMs = 3000
@@ -21,6 +23,7 @@ export class BriefMode {
   readonly #rollouts: RolloutWatch
   readonly #freezes: FreezeWatch
   readonly #failures: FailureWatch
+  readonly #hidden: HiddenRolloutWatch
   #polledAt = -Infinity
 
   constructor (watched: Watched, events: EventReader, memory: Partial<BriefMemory> = {}) {
@@ -28,11 +31,17 @@ export class BriefMode {
     this.#rollouts = new RolloutWatch((id) => events.readProposal(id), memory.events)
     this.#freezes = new FreezeWatch(watched, memory.freezes)
     this.#failures = new FailureWatch(watched, (write) => this.#rollouts.answersFor(write), memory.failures)
+    this.#hidden = new HiddenRolloutWatch(watched, memory.hidden)
   }
 
   /** Includes the last returned notice. */
   get memory (): BriefMemory {
-    return { events: this.#rollouts.pending, freezes: this.#freezes.known, failures: this.#failures.known }
+    return {
+      events: this.#rollouts.pending,
+      freezes: this.#freezes.known,
+      failures: this.#failures.known,
+      hidden: this.#hidden.known,
+    }
   }
 
   async ofEvent (event: ProposalEvent, proposal: SeenProposal): Promise<Notice | null> {
@@ -50,6 +59,7 @@ export class BriefMode {
     if (performance.now() - this.#polledAt < pollMs) return
     yield * this.#rollouts.poll(Date.now())
     yield * this.#freezes.poll()
+    yield * this.#hidden.poll(Date.now(), this.#freezes.known.length > 0)
     yield * this.#failures.poll(performance.now())
     this.#polledAt = performance.now()
   }

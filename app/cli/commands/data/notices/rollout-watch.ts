@@ -13,7 +13,7 @@ export interface PendingEvent {
 }
 
 /** A shorter pause is part of a normal rollout, for example while a node restarts. */
-const pauseMs = 2 * 60_000
+export const pauseMs = 2 * 60_000
 
 const alwaysTold = ['proposed', 'outdated', 'rejected', 'withdrawn', 'expired', 'aborted']
 

@@ -1,11 +1,16 @@
 import type { PatientReader } from '../../../api/patient-reader.ts'
 import type { Place } from '../../../api/place.ts'
+import type { Get } from '../../../api/tenant-rollouts.ts'
 
 /** The tenant or collection of `watch --writes`. */
 export interface Watched extends Place {
   /** True for the values that the tenant inherits, instead of its descendants. */
   inherits: boolean
   read: PatientReader
+}
+
+export function getterOf ({ read }: Watched): Get {
+  return async (path) => JSON.parse((await read(path)).toString())
 }
 
 export function hasDescendants ({ inherits, collection }: Watched): boolean {

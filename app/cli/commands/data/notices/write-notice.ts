@@ -8,12 +8,13 @@ import { nullIfRefused } from '../../../api/call.ts'
 import { isTopLevel } from '../../../api/inheritance.ts'
 import { keyPath, tenantPath } from '../../../api/paths.ts'
 import type { Place } from '../../../api/place.ts'
+import { findReachedRollouts } from '../../../api/tenant-rollouts.ts'
 import { withNote } from '../../../terminal/expiry.ts'
-import { reviewText } from '../../../terminal/review-text.ts'
+import { reviewText, type UndoneKind } from '../../../terminal/review-text.ts'
 import type { LineChange } from '../../../writes/change-line.ts'
 import { describePromotion, parseWithChanges } from '../../../writes/listed-changes.ts'
 import { changesMax, type Notice } from './notice.ts'
-import type { Watched } from './watched.ts'
+import { getterOf, type Watched } from './watched.ts'
 
 export type FeedChange = Change<RawJson> & { tenant: string }
 
@@ -63,7 +64,8 @@ async function noticeOf (watched: Watched, write: FeedWrite, past: Map<number, P
   const { message } = changes.find((change) => change.message !== undefined) ?? {}
   const { promotedFrom } = changes.find((change) => change.promotedFrom !== undefined) ?? {}
   const person = author === undefined ? '' : ` by ${authorText(author, signed)}`
-  const head = withNote(`${countText(changeCount, 'change')} in ${tenant}${person}`, reviewText(signed))
+  const review = reviewText(signed, await undoneKindOf(watched, signed))
+  const head = withNote(`${countText(changeCount, 'change')} in ${tenant}${person}`, review)
   return {
     type: 'write',
     id: `write-${revision}`,
@@ -74,6 +76,15 @@ async function noticeOf (watched: Watched, write: FeedWrite, past: Map<number, P
     changes,
     changeCount,
   }
+}
+
+/** Without a record, returns the word of release 0.3.0. */
+async function undoneKindOf (watched: Watched, { undoneProposal: id, tenant }: FeedChange): Promise<UndoneKind> {
+  if (id === undefined) return 'proposal'
+  const get = getterOf(watched)
+  const record = await get<{ needsApproval: boolean }>(`/proposals/${id}`).catch(nullIfRefused) ??
+    (await findReachedRollouts(get, [tenant], { id: String(id) }))[0]
+  return record?.needsApproval === false ? 'rollout' : 'proposal'
 }
 
 /** Returns the changes that the history still has, by revision. */
@@ -102,7 +113,7 @@ async function readInherited ({ read }: Watched, change: PastChange): Promise<Pi
   const { type, tenant, collection, key, before, from } = change
   const addsOrRemoves = type === 'delete' || (type === 'put' && before === undefined)
   if (!addsOrRemoves || key === undefined || from !== undefined || isTopLevel(tenant)) return {}
-  const revision = type === 'delete' ? change.revision : change.previous
+  const revision = type === 'delete' ? change.writeEnd ?? change.revision : change.previous
   const path = `${keyPath({ tenant, collection: collection! }, key)}?inherit=true&revision=${revision}`
   const body = await read(path).catch(nullIfRefused)
   if (body === null) return {}
