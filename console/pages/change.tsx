@@ -80,7 +80,8 @@ function Effect ({ change }: { change: Change }) {
   return (
     <>
       <h2>Differences</h2>
-      <DiffView before={earlier.before} after={change.data} />
+      {earlier.inheritedFrom !== undefined && <p class='muted'>The key then inherits the value of {earlier.inheritedFrom}.</p>}
+      <DiffView before={earlier.before} after={change.data ?? earlier.inherited} />
       {mayRevert && <RevertBefore change={change} revision={earlier.previous} />}
     </>
   )

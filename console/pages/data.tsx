@@ -3,7 +3,7 @@ import { statusOf } from '../../presentation/protection.ts'
 import { useProtections } from '../api/protections.ts'
 import { useTenants } from '../api/tenants.ts'
 import { lazy } from '../parts/lazy.tsx'
-import { FreezeNotice, RestrictionMarks } from '../parts/restrictions.tsx'
+import { FreezeNotice, PageFreezes, RestrictionMarks } from '../parts/restrictions.tsx'
 import { RoleMark } from '../parts/role-mark.tsx'
 import { link } from '../parts/route.ts'
 import { CollectionPage } from './collection.tsx'
@@ -20,6 +20,7 @@ export function DataPage ({ path }: { path: string[] }) {
   const onCreated = (): void => setTenantsCreated((count) => count + 1)
   const { list } = useProtections()
   const selected = tenants.items.find(({ name }) => name === tenant)
+  const freezes = tenant === undefined ? [] : statusOf(list, tenant, collection).freezes
   return (
     <div class={`data ${tenant === undefined ? '' : 'selected'}`}>
       <TenantTree tenants={tenants} selected={tenant} onCreated={onCreated} />
@@ -34,10 +35,12 @@ export function DataPage ({ path }: { path: string[] }) {
             <RestrictionMarks tenant={tenant} collection={collection} hasText />
           </nav>
         )}
-        {tenant !== undefined && <FreezeNotice freezes={statusOf(list, tenant, collection).freezes} />}
-        {key !== undefined && <KeyPage key={path.join('\n')} tenant={tenant!} collection={collection!} name={key} />}
-        {path.length === 2 && <CollectionPage key={path.join('\n')} tenant={tenant!} collection={collection!} />}
-        {path.length === 1 && <TenantPage key={tenant} tenant={tenant!} all={tenants.items} onCreated={onCreated} />}
+        <FreezeNotice freezes={freezes} />
+        <PageFreezes.Provider value={freezes}>
+          {key !== undefined && <KeyPage key={path.join('\n')} tenant={tenant!} collection={collection!} name={key} />}
+          {path.length === 2 && <CollectionPage key={path.join('\n')} tenant={tenant!} collection={collection!} />}
+          {path.length === 1 && <TenantPage key={tenant} tenant={tenant!} all={tenants.items} onCreated={onCreated} />}
+        </PageFreezes.Provider>
       </section>
     </div>
   )

@@ -1,4 +1,5 @@
 /** Finds and shows the protections and freezes that apply to a write. */
+import { createContext } from 'preact'
 import { numberText } from '../../lib/amounts.ts'
 import { authorText } from '../../presentation/author-text.ts'
 import { keysByCollection } from '../../presentation/differences.ts'
@@ -80,6 +81,9 @@ async function readReached ({ tenant, collection = '', keys = [] }: Target, sign
   if (isPartial || reach.keys.some(({ reaches, reachesCount }) => reaches.length < reachesCount)) return null
   return [...new Set(reach.keys.flatMap(({ reaches }) => reaches))].map((name) => ({ tenant: name, collection }))
 }
+
+/** The freezes that the page shows at its top. A form does not repeat them. */
+export const PageFreezes = createContext<ShownFreeze[]>([])
 
 interface FreezeProps {
   freezes: ShownFreeze[]

@@ -1,14 +1,15 @@
 /** The end of each form that changes data: it writes, proposes, or starts a rollout. */
-import { useLayoutEffect, useRef, useState } from 'preact/hooks'
+import { useContext, useLayoutEffect, useRef, useState } from 'preact/hooks'
 import type { Staging, Submitted } from '../../presentation/responses.ts'
 import { parseStages } from '../../model/stage-notation.ts'
+import { ApiError } from '../api/call.ts'
 import { useCaller } from '../api/caller.ts'
 import { useProtections } from '../api/protections.ts'
 import { isRestricted, sendOrStage, type Send, type Submission } from '../api/submission.ts'
 import { EmergencyChoice } from './emergency-choice.tsx'
 import { takeFocus } from './focus.ts'
 import { Forecast } from './forecast.tsx'
-import { FreezeNotice, ProtectionNotice, useRestrictions, type Target } from './restrictions.tsx'
+import { FreezeNotice, PageFreezes, ProtectionNotice, useRestrictions, type Target } from './restrictions.tsx'
 import { link } from './route.ts'
 import { StagesField } from './stages-field.tsx'
 
@@ -16,6 +17,8 @@ import { StagesField } from './stages-field.tsx'
 interface Planner {
   /** The result of the last dry run. `text` was in the field for the stages. */
   planned: Staging & { text: string } | undefined
+  /** True if a freeze has refused the last dry run. */
+  isFrozen: boolean
   /** Makes a dry run with the stages of the protections. Its error omits a freeze, which the form already shows. */
   plan: () => Promise<void>
   forget: () => void
@@ -51,6 +54,7 @@ export function Submit (props: Props) {
   const { label, mayWrite, targets, planner, content, isPrivate, message, needsPreview, isDisabled, hasFocus } = props
   const hasIdentity = useCaller().identity !== null
   const { protections, freezes, isCertain } = useRestrictions(targets)
+  const shownAbove = useContext(PageFreezes)
   const [stages, setStages] = useState('')
   const [wantsEmergency, setWantsEmergency] = useState(false)
   const offersEmergency = mayWrite && protections.length + freezes.length > 0
@@ -76,9 +80,10 @@ export function Submit (props: Props) {
   }
   const [action, text] = firstButton()
   const offersMore = mayWrite && !needsPreview && !isEmergency
+  const isRefused = planner.isFrozen && offersMore
   return (
     <div class='submit'>
-      <FreezeNotice freezes={freezes} />
+      <FreezeNotice freezes={freezes.filter(({ tenant }) => !shownAbove.some((shown) => shown.tenant === tenant))} />
       <ProtectionNotice protections={protections}>{protectionText(mayWrite, isEmergency, plan)}</ProtectionNotice>
       <div class='fields'>
         <label>Message (optional)<input name='message' defaultValue={message} placeholder='Reason for the change' autocomplete='off' /></label>
@@ -89,13 +94,14 @@ export function Submit (props: Props) {
       {plan?.forecast !== undefined && <Forecast forecast={plan.forecast} stages={plan.stages!} />}
       {offersEmergency && <EmergencyChoice isOn={isEmergency} onChange={setWantsEmergency} />}
       <div class='actions'>
-        <button class='primary' value={action} disabled={isDisabled} ref={hasFocus ? takeFocus : null} formNoValidate={needsPreview}>
+        <button class='primary' value={action} disabled={isDisabled || isRefused} ref={hasFocus ? takeFocus : null} formNoValidate={needsPreview}>
           {needsPreview ? 'Preview' : text}
         </button>
-        {offersMore && action === 'rollout' && plan === undefined && <button value='plan' disabled={isDisabled}>Plan rollout</button>}
+        {offersMore && action === 'rollout' && plan === undefined && <button value='plan' disabled={isDisabled || isRefused}>Plan rollout</button>}
         {/* A proposal needs an author. */}
         {offersMore && hasIdentity && <button value='propose' disabled={isDisabled}>Propose</button>}
         <button type='button' onClick={props.onCancel}>Cancel</button>
+        {isRefused && <span class='muted' role='status'>During the freeze, this change needs an emergency write.</span>}
         {!mayWrite && <span class='muted'>Nothing changes until a second person approves.</span>}
       </div>
     </div>
@@ -115,12 +121,18 @@ export function useSubmit (send: Send) {
   const [error, setError] = useState<Error>()
   const [isBusy, setBusy] = useState(false)
   const [planned, setPlanned] = useState<Planner['planned']>()
+  const [isFrozen, setFrozen] = useState(false)
   /** Only the newest dry run may set the plan. */
   const dryRuns = useRef(0)
   const plan = async (submission: Submission, text: string): Promise<void> => {
     const number = ++dryRuns.current
-    const response = await send(submission)
-    if (response !== undefined && number === dryRuns.current) setPlanned({ ...response.staging, text })
+    try {
+      const response = await send(submission)
+      if (response !== undefined && number === dryRuns.current) setPlanned({ ...response.staging, text })
+    } catch (reason) {
+      if (number === dryRuns.current) setFrozen(reason instanceof ApiError && reason.code === 'TENANT_FROZEN')
+      throw reason
+    }
   }
   const onSubmit = async (event: SubmitEvent): Promise<void> => {
     event.preventDefault()
@@ -139,10 +151,11 @@ export function useSubmit (send: Send) {
   }
   const planner: Planner = {
     planned,
+    isFrozen,
     plan: () => plan({ dryRun: true, rollout: true }, '').catch((reason: Error) => {
       if (!isRestricted(reason)) setError(reason)
     }),
-    forget: () => { dryRuns.current++; setPlanned(undefined) },
+    forget: () => { dryRuns.current++; setPlanned(undefined); setFrozen(false) },
   }
   return { onSubmit, isBusy, error, planner }
 }

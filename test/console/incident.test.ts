@@ -67,6 +67,18 @@ test('a team that can read only its service', { skip: without('chromium') }, asy
     t.strictSame(expected.filter((link) => !links.has(link)), [], `${links.size} pages`)
   })
 
+  await t.test('sees the value that applies again after the deletion of an override', async (t) => {
+    const changes = [put('acme', 'WORKERS', 100), { type: 'delete', tenant: checkout, collection: 'env', key: 'WORKERS' }]
+    await post('/imports', { changes, message: 'One default' })
+    await page.goto(`${url}/#/`)
+    const card = page.getByRole('article').filter({ hasText: 'One default' })
+    await card.getByText('then inherits the value of acme').waitFor()
+    await card.getByText('100', { exact: true }).waitFor()
+    await card.getByRole('link', { name: 'One default' }).click()
+    await page.getByText('The key then inherits the value of acme.').waitFor()
+    t.strictSame((await changedLines(page)).map((line) => line.replace(/\D/g, '')), ['4', '100'])
+  })
+
   await t.test('lists the changes of a parent before the history limit of a child', async (t) => {
     const { revision: until } = await post('/imports', { changes: [put(sibling, 'B', 1)] })
     await post('/imports', { changes: [put(sibling, 'B', 2)] })

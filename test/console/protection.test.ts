@@ -244,13 +244,26 @@ test('protection and freeze', { skip: without('chromium') }, async (t) => {
     await request('POST', `rollouts/${id}/abort`, {})
   })
 
+  await t.test('offers no rollout after a freeze has refused the preview', async (t) => {
+    await cy.open(checkout, 'env', 'WORKERS')
+    await cy.click('Edit')
+    await cy.field.fill('3')
+    await cy.click('Preview')
+    await cy.form.getByText('this change needs an emergency write').waitFor()
+    t.strictSame([await cy.freeze.count(), await cy.button('Start rollout').isDisabled()], [1, true])
+    await cy.chooseEmergency('Overload')
+    t.ok(await cy.button('Save as an emergency').isEnabled())
+    await cy.click('Cancel')
+  })
+
   await t.test('writes during a freeze only as an emergency with a reason, and undoes without one', async (t) => {
     // The last byte of this text is a space in Latin-1.
     const reason = 'База перегружена 数据库 voilà'
     await cy.open(checkout, 'env')
     await cy.click(/^Edit WORKERS/)
     await cy.field.fill('2')
-    await cy.form.getByText(`${checkout} is frozen`).waitFor()
+    await cy.page.getByLabel('Emergency write').waitFor()
+    t.equal(await cy.freeze.getByText(`${checkout} is frozen`).count(), 1)
     await cy.click('Start rollout')
     await cy.form.getByRole('alert').getByText('frozen').waitFor()
     await cy.chooseEmergency(' ')
