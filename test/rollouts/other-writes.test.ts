@@ -107,18 +107,29 @@ t.test('aborts after a revert of its key, and a revert to the stage restores no 
   t.strictSame(await service.values(), { parent: 'old' })
 })
 
-t.test('apply leaves the overrides alone, and aborts if it changes the key', async (t) => {
+t.test('apply leaves the overrides alone, unless its folder contradicts the rollout', async (t) => {
   const service = await Service.create(node)
   const [before, during] = [join(folder, 'before'), join(folder, 'during')]
   await changewell('export', service.tenant, before, '--tree')
   await service.start()
   await service.confirm('canary')
-  await changewell('apply', before, service.tenant, '--delete', '--yes')
-  t.strictSame(await service.values(), { parent: 'old', canary: 'new' })
   await changewell('export', service.tenant, during, '--tree', '--format', 'json')
-  writeFileSync(join(during, 'env.json'), '{"MODE":"applied"}')
+  writeFileSync(join(during, 'env.json'), '{"MODE":"new"}')
   await changewell('apply', during, service.tenant, '--delete', '--yes')
-  await assertAborted(service, 'has changed', { parent: 'applied' })
+  t.strictSame(await service.values(), { parent: 'old', canary: 'new' })
+  await changewell('apply', before, service.tenant, '--delete', '--yes')
+  await assertAborted(service, 'contradicts', { parent: 'old' })
+})
+
+t.test('apply aborts a rollout if it writes another value to its key', async () => {
+  const service = await Service.create(node)
+  const path = join(folder, 'other')
+  await service.start()
+  await service.confirm('canary')
+  await changewell('export', service.tenant, path, '--tree', '--format', 'json')
+  writeFileSync(join(path, 'env.json'), '{"MODE":"applied"}')
+  await changewell('apply', path, service.tenant, '--delete', '--yes')
+  await assertAborted(service, 'contradicts', { parent: 'applied' })
 })
 
 t.test('restore --tenant leaves the overrides alone, and restores none', async (t) => {
